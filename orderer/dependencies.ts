@@ -20,6 +20,7 @@ export type NodeOptions = {
   /** Incarnation number of this process: part of the IDs of its batches. */
   readonly incarnation: number;
   readonly viewTimeoutTicks: number;
+  readonly idleTimeoutTicks?: number | undefined;
   readonly paceTicks: number;
   readonly statusTicks: number;
   /** Duration of a tick. Default: 10. */

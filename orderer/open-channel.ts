@@ -49,7 +49,10 @@ export type ChannelSettings = Pick<
   | 'paceMs'
   | 'sealMs'
   | 'poolBytes'
->;
+> & {
+  /** After this time a disconnected primary is replaced, even if no transaction waits. */
+  readonly idleTimeoutMs?: number;
+};
 
 /** How the channel reaches other orderers, and the keys with which it signs. */
 export type ChannelConnections = Pick<Environment, 'remoteChains' | 'signer' | 'transport'> &
@@ -143,6 +146,7 @@ export async function openChannel(
       options: {
         incarnation,
         viewTimeoutTicks: toTicks(settings.viewTimeoutMs),
+        idleTimeoutTicks: settings.idleTimeoutMs && toTicks(settings.idleTimeoutMs),
         paceTicks: toTicks(settings.paceMs),
         statusTicks: toTicks(100),
         tickMs: settings.tickMs,

@@ -175,6 +175,7 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
     copiedFolder: 'recover',
     tickMs: 10,
     viewTimeoutMs: 150,
+    idleTimeoutMs: 2_000,
     paceMs: 30,
     sealMs: 5,
     poolBytes: 64 << 20,

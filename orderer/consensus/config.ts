@@ -21,6 +21,11 @@ export type CoreConfig = {
   /** Local: T₀, and the interval between proposals that are not full, in ticks. */
   readonly viewTimeoutTicks: number;
   readonly paceTicks: number;
+  /**
+   * Local: ticks after which a disconnected primary is suspected although no work is pending.
+   * Undefined: the next batch ends its view.
+   */
+  readonly idleTimeoutTicks?: number | undefined;
   /** Local: maximum interval between two status messages, in ticks. */
   readonly statusTicks: number;
   /** Pure functions. Injected, so that a simulator can use cheap ones. */

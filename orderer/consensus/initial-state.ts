@@ -92,6 +92,7 @@ export function initialState(
       voteRound: viewTimeoutTicks,
       diskTimeout: 0,
       noProgress: 0,
+      primaryLost: 0,
       missingPayload: 0,
       uncertified: 0,
       unsuspected: 0,

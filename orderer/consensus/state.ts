@@ -174,6 +174,8 @@ export type Timers = {
   diskTimeout: number;
   /** Work was pending and no batch took effect. */
   noProgress: number;
+  /** The primary was disconnected, and a quorum connected. Runs only with `idleTimeoutTicks`. */
+  primaryLost: number;
   /** The lowest undecided sequence lacked payload here. */
   missingPayload: number;
   /** A decided sequence was not certified, or a signed checkpoint not stable. */

@@ -72,6 +72,7 @@ export function isIdle(state: Replica): boolean {
     isViewActive(state) &&
     suspectedView < view &&
     !hasPendingWork(state) &&
+    state.timers.primaryLost === 0 &&
     certified === decided &&
     newestCheckpoint.sequence === lowWatermark &&
     !state.shouldResend &&

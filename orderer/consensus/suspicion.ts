@@ -70,6 +70,16 @@ function isUnreachable({ config, peers, timers }: Replica, replica: ReplicaId): 
   return wasConnected || timers.quorumConnected >= 2 * config.viewTimeoutTicks;
 }
 
+/** True while `timers.primaryLost` runs. Without a quorum, no other primary could take over. */
+function isPrimaryLost(state: Replica): boolean {
+  return (
+    state.config.idleTimeoutTicks !== undefined &&
+    state.timers.quorumConnected > 0 &&
+    isViewActive(state) &&
+    isUnreachable(state, primaryOf(state, state.view))
+  );
+}
+
 /** The reason to suspect the primary of the active view, from this replica's own observations. */
 function findSuspicionCause(state: Replica): SuspicionCause | undefined {
   const { timers, config } = state;
@@ -80,6 +90,7 @@ function findSuspicionCause(state: Replica): SuspicionCause | undefined {
   }
   const timeout = timeoutTicks(state);
   if (hasPendingWork(state) && isUnreachable(state, primary)) return 'disconnected';
+  if (timers.primaryLost > (config.idleTimeoutTicks ?? 0)) return 'disconnected';
   if (timers.noProgress >= (hasProposedAll(state) ? 3 : 1) * timeout) return 'no progress';
   if (timers.uncertified >= 4 * timeout) return 'no certificates';
   return unfairnessCause(state, timeout);
@@ -158,6 +169,7 @@ export function watchPrimary(state: Replica, ticksPassed: number): void {
   timers.quorumConnected = hasConnectedQuorum ? timers.quorumConnected + 1 : 0;
   timers.behindCheckpoint =
     state.newestCheckpoint.sequence > state.decided ? timers.behindCheckpoint + 1 : 0;
+  timers.primaryLost = isPrimaryLost(state) ? timers.primaryLost + 1 : 0;
   if (!isViewActive(state)) return;
   updateTimers(state);
   const shouldJoin = shouldJoinHigherView(state, ticksPassed);

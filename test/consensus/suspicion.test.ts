@@ -4,7 +4,7 @@ import { initialState } from '../../orderer/consensus/initial-state.ts';
 import type { Input } from '../../orderer/consensus/input.ts';
 import type { Message } from '../../orderer/consensus/message.ts';
 import type { Replica } from '../../orderer/consensus/state.ts';
-import { step } from '../../orderer/consensus/step.ts';
+import { isIdle, step } from '../../orderer/consensus/step.ts';
 import { slowTicksMax, timeoutTicks } from '../../orderer/consensus/suspicion.ts';
 import { startViewChange } from '../../orderer/consensus/view-change.ts';
 import { batch, config, genesis } from './fixtures.ts';
@@ -173,5 +173,27 @@ t.test(
       state.suspectedView = -1;
     }
     t.same(suspectedAfter, [500, 1_500, 3_500]);
+  },
+);
+
+t.test(
+  'suspicion: an idle replica suspects a lost primary only with an idle timeout',
+  async (t) => {
+    const run = (idleTimeoutTicks: number | undefined, connected: boolean[], ticks: number) => {
+      const state = initialState({ ...config, idleTimeoutTicks }, { certificate: genesis });
+      tick(state, 1);
+      for (let i = 0; i < ticks; i++)
+        step(state, { kind: 'tick', clock: 0, missedTicks: 0, connected });
+      return state;
+    };
+    const withoutPrimary = [false, true, true, true];
+    t.equal(run(undefined, withoutPrimary, 1_000).suspectedView, -1);
+    const waiting = run(20, withoutPrimary, 20);
+    t.equal(waiting.suspectedView, -1);
+    t.notOk(isIdle(waiting), 'the timer needs ticks');
+    tick(waiting, 1);
+    t.ok(isIdle(waiting), 'the primary is back');
+    t.match(run(20, withoutPrimary, 21), { suspectedView: 0, suspicionCause: 'disconnected' });
+    t.equal(run(20, [false, true, true, false], 1_000).suspectedView, -1, 'no quorum');
   },
 );
