@@ -47,6 +47,7 @@ export type OpenChannels = (
     /** Holds the ledgers. */
     readonly folder: string;
     readonly log: Log;
+    readonly logs: (component: string) => Log;
     /** Blocks of a channel are on disk, after as many seconds since their certificate. */
     readonly onStored: (channel: string, seconds: readonly number[]) => void;
   },
@@ -134,6 +135,7 @@ async function open(
     identity,
     clientTls: readClientTls(settings),
     log: logs('orderer.consensus'),
+    logs,
     onStored: addStorageTimes(metrics),
   });
   channels = registrar;

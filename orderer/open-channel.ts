@@ -57,7 +57,9 @@ export type ChannelSettings = Pick<
 /** How the channel reaches other orderers, and the keys with which it signs. */
 export type ChannelConnections = Pick<Environment, 'remoteChains' | 'signer' | 'transport'> &
   /** By default, the consenter with the id of the settings. */
-  Partial<Pick<Environment, 'isSelf' | 'onEpoch' | 'onPrimary' | 'writer' | 'findStandbyCause'>>;
+  Partial<
+    Pick<Environment, 'isSelf' | 'onEpoch' | 'onClusterView' | 'writer' | 'findStandbyCause'>
+  >;
 
 export type OpenChannel = {
   readonly epochs: EpochManager;

@@ -8,6 +8,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ChannelPort } from '../../api/port.ts';
+import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { signerFromKey } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
@@ -17,6 +18,7 @@ import { toHex } from '../../ledger/text.ts';
 import { type ApiDependencies, createApiPort } from '../../orderer/api-adapter/api-adapter.ts';
 import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
 import { versionOf } from '../../orderer/encoding/protocol-versions.ts';
+import type { ClusterView } from '../../orderer/observability/consensus-reporter.ts';
 import type { Log, LogEntry } from '../../orderer/observability/log.ts';
 import { type ChannelConnections, openChannel } from '../../orderer/open-channel.ts';
 import { describeError } from '../../orderer/runtime/log-output.ts';
@@ -29,6 +31,7 @@ import { copyChain, readJoinBlock } from './onboarding.ts';
 import { orderResult } from './order-result.ts';
 import { addressOf, OtherOrderers } from './other-orderers.ts';
 import { copyForPeers } from './peer-signature.ts';
+import { raftIds } from './raft-ids.ts';
 import { StorageTimes } from './storage-times.ts';
 import { findStandbyCause } from './takeover.ts';
 import type {
@@ -87,6 +90,9 @@ const isSelf = (consenter: { readonly identity: string }): boolean =>
 /** Takes over connections of other orderers; set while the transport runs. */
 let takeConnection: ((descriptor: number, received: Uint8Array) => void) | undefined;
 
+/** Held back until the main thread knows the height, which it logs with them. */
+let earlyViews: ClusterView[] | undefined = [];
+
 const connectionsWith = (others: OtherOrderers): ChannelConnections => ({
   isSelf,
   signer: signerOf,
@@ -114,12 +120,16 @@ const connectionsWith = (others: OtherOrderers): ChannelConnections => ({
       log: (message, peer, details) =>
         log({ level: 'info', message, orderer: consenters[peer ?? -1]?.id, ...details }),
     }),
-  onEpoch({ id, configBlock, config }, position) {
+  onEpoch({ id, configBlock, config }, position, configs) {
     others.setConfig(configBlock);
-    const self = config.consenters[position]?.id ?? 0;
-    send({ kind: 'config', block: configBlock, cluster: toHex(id), self });
+    const isRaft = fabricConfigOfBlock(fastestCrypto, configBlock).consensus.type === 'etcdraft';
+    const ids = isRaft ? raftIds(configs) : config.consenters.map(({ id }) => id);
+    send({ kind: 'config', block: configBlock, cluster: toHex(id), ids, self: ids[position] ?? 0 });
   },
-  onPrimary: (id = 0) => send({ kind: 'leader', id }),
+  onClusterView(view) {
+    if (earlyViews === undefined) send({ kind: 'cluster-view', view });
+    else earlyViews.push(view);
+  },
 });
 
 async function order(channel: ChannelPort, id: number, list: Uint8Array): Promise<void> {
@@ -203,6 +213,8 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
   };
   channel.onHeight(onCertified);
   onCertified(channel.height);
+  for (const view of earlyViews ?? []) send({ kind: 'cluster-view', view });
+  earlyViews = undefined;
   store.onDurable((height) => {
     const seconds = storageTimes.onDurable(height, performance.now());
     if (seconds.length > 0) send({ kind: 'stored', seconds });

@@ -22,6 +22,17 @@ export type OrderResult =
   /** The orderer cannot take it now. */
   | { readonly kind: 'unavailable'; readonly why: string };
 
+/** The consenters of a channel as this orderer sees them. */
+export type ConsenterStatus = {
+  /** The numbers of this orderer and of the primary; 0 if there is none. */
+  readonly self: number;
+  readonly leader: number;
+  /** True if there has been no primary for seconds. */
+  readonly hasLostLeader: boolean;
+  /** By position in the config: true for this orderer, and for those that it reaches. */
+  readonly active: readonly boolean[];
+};
+
 export interface Channel {
   readonly name: ChannelId;
   /** Followers copy blocks and order nothing. */
@@ -29,9 +40,7 @@ export interface Channel {
   readonly status: 'active' | 'onboarding' | 'inactive' | 'failed';
   /** Number of certified blocks here, numbered 0 … height−1. */
   readonly height: number;
-  /** The consenter ids of this orderer and of the primary; 0 if there is none. */
-  readonly self: number;
-  readonly leader: number;
+  readonly consenters: ConsenterStatus;
   /** The config in force after the newest block. */
   readonly config: FabricConfig;
   /**
@@ -66,7 +75,7 @@ export interface Registrar {
   join(configBlock: Uint8Array): Promise<Channel>;
   /** Stops the channel and deletes its ledger. */
   remove(name: ChannelId): Promise<void>;
-  /** Called after a channel was joined, removed, or got another config. */
+  /** Called after a channel was joined or removed, got another config, or lost or found its leader. */
   onChange(listener: () => void): () => void;
 }
 

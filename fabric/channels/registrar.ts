@@ -24,6 +24,8 @@ export type RegistrarOptions = Credentials<LocalIdentity> & {
   readonly folder: string;
   readonly logLevel?: LogLevel;
   readonly log: Log;
+  /** The logs of Fabric's components. Default: `log`. */
+  readonly logs?: (component: string) => Log;
   /** Blocks of a channel are on disk, after as many seconds since their certificate. */
   readonly onStored?: (channel: string, seconds: readonly number[]) => void;
 };
@@ -53,6 +55,9 @@ async function readFirstConfig(folder: string): Promise<Uint8Array> {
 export async function openRegistrar(options: RegistrarOptions): Promise<ThreadRegistrar> {
   const registrar = new ChannelRegistrar(options);
   const names = await listChannelFolders(options.folder);
+  // Fabric's text, which scripts wait for.
+  const message = 'Registrar initializing without a system channel';
+  options.log({ level: 'info', message, channels: names.length });
   await Promise.all(names.map((name) => registrar.open(name)));
   return registrar;
 }
@@ -84,13 +89,14 @@ class ChannelRegistrar implements ThreadRegistrar {
   }
 
   async open(name: string): Promise<ThreadChannel> {
-    const { log, logLevel = 'info', onStored } = this.#options;
+    const { log, logs = () => log, logLevel = 'info', onStored } = this.#options;
     const folder = join(this.#options.folder, name);
     const channel = new ThreadChannel({
       name,
       setup: { folder, credentials: this.#credentials, logLevel },
       config: fabricConfigOfBlock(fastestCrypto, await readFirstConfig(folder)),
       log,
+      logs,
       onChange: () => this.#notify(),
       onStored: (seconds) => onStored?.(name, seconds),
     });

@@ -6,6 +6,8 @@ import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { Channel, OrderResult } from './channel.ts';
+import { ClusterLog } from './cluster-log.ts';
+import { ClusterWatch } from './cluster-watch.ts';
 import { EnvelopeList } from './envelope-list.ts';
 import type {
   ChannelEvent,
@@ -21,7 +23,9 @@ export type ThreadChannelOptions = {
   /** The config with which this orderer joined, until the thread has read its ledger. */
   readonly config: FabricConfig;
   readonly log: Log;
-  /** Relation, status or config have changed. */
+  /** The log of another component. */
+  readonly logs: (component: string) => Log;
+  /** Relation, status, config or `hasLostLeader` have changed. */
   readonly onChange: () => void;
   /** Blocks are on disk, after as many seconds since their certificate. */
   readonly onStored: (seconds: readonly number[]) => void;
@@ -57,12 +61,12 @@ export class ThreadChannel implements Channel {
   relation: Channel['relation'];
   status: Channel['status'] = 'inactive';
   height = 0;
-  self = 0;
-  leader = 0;
+  readonly consenters: ClusterWatch;
   /** Identifies the connections of the present consenters, in hex. */
   cluster = '';
   readonly #options: ThreadChannelOptions;
   readonly #credentials: Credentials[];
+  readonly #clusterLog: ClusterLog;
   readonly #listeners = new Set<(height: number) => void>();
   #worker: Worker | undefined;
   #nextId = 0;
@@ -87,6 +91,8 @@ export class ThreadChannel implements Channel {
     this.name = options.name;
     this.config = options.config;
     this.#options = options;
+    this.#clusterLog = new ClusterLog(this, options.logs);
+    this.consenters = new ClusterWatch(this.#clusterLog, options.onChange);
     this.#credentials = [...options.setup.credentials];
     this.relation = isListed(this.config, this.#credentials) ? 'consenter' : 'follower';
   }
@@ -112,7 +118,7 @@ export class ThreadChannel implements Channel {
       });
       worker.on('exit', () => {
         this.#worker = undefined;
-        this.leader = 0;
+        this.consenters.stop();
         this.#releaseAll();
         resolve();
         const onRestart = this.#onRestart;
@@ -237,18 +243,10 @@ export class ThreadChannel implements Channel {
     this.#options.onChange();
   }
 
-  /** The texts are those of Fabric's Raft orderers, which scripts and alerts of operators look for. */
-  #setLeader(leader: number): void {
-    if (this.leader === leader) return;
-    const event = this.config.consensus.type === 'etcdraft' ? 'Raft leader' : 'Leader';
-    const message = `${event} changed: ${this.leader} -> ${leader}`;
-    this.leader = leader;
-    this.#options.log({ level: 'info', message, channel: this.name, node: this.self });
-  }
-
   #onEvent(event: ChannelEvent): void {
     switch (event.kind) {
       case 'height':
+        if (this.consenters.leader !== 0) this.#clusterLog.onBlock(event.height - 1);
         this.height = event.height;
         for (const listener of [...this.#listeners]) listener(event.height);
         break;
@@ -257,12 +255,11 @@ export class ThreadChannel implements Channel {
         break;
       case 'config':
         this.cluster = event.cluster;
-        this.self = event.self;
-        if (event.self === 0) this.#setLeader(0);
         this.#setConfig(fabricConfigOfBlock(fastestCrypto, event.block), event.self > 0);
+        this.consenters.onConfig(event.ids, event.self);
         break;
-      case 'leader':
-        this.#setLeader(event.id);
+      case 'cluster-view':
+        this.consenters.onClusterView(event.view);
         break;
       case 'onboarding':
         this.#setStatus('onboarding');

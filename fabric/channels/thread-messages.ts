@@ -1,6 +1,7 @@
 /** The messages between the main thread and the thread of a channel. */
 import type { KeyObject } from 'node:crypto';
 import type { BrowserAccessOptions } from '../../api/rest/browser-access.ts';
+import type { ClusterView } from '../../orderer/observability/consensus-reporter.ts';
 import type { LogEntry, LogLevel } from '../../orderer/observability/log.ts';
 import type { OrderResult } from './channel.ts';
 
@@ -68,11 +69,12 @@ export type ChannelEvent =
       readonly kind: 'config';
       readonly block: Uint8Array;
       readonly cluster: string;
-      /** The consenter id of this orderer; 0 if it is none. */
+      /** The number of each consenter, and that of this orderer; 0 if it is none. */
+      readonly ids: readonly number[];
       readonly self: number;
     }
-  /** Another consenter is the primary; 0: none is. */
-  | { readonly kind: 'leader'; readonly id: number }
+  /** The view, the primary or the connections have changed. */
+  | { readonly kind: 'cluster-view'; readonly view: ClusterView }
   /** Blocks before the one with which this orderer joined are missing. */
   | { readonly kind: 'onboarding' }
   /** All blocks up to that one are here. */

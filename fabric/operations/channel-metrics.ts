@@ -62,15 +62,23 @@ export function addChannelMetrics(metrics: Metrics, registrar: Pick<Registrar, '
     perChannel(
       `consensus_${type}_is_leader`,
       '1 if this orderer is the primary.',
-      ({ leader, self }) => Number(leader === self),
+      ({ consenters: { leader, self } }) => Number(leader !== 0 && leader === self),
       isConsenter,
     );
-    if (type === 'etcdraft') continue; // Fabric has no such metric there.
-    perChannel(
-      `consensus_${type}_leader_id`,
-      'Consenter id of the primary, 0 if there is none.',
-      ({ leader }) => leader,
-      isConsenter,
-    );
+    if (type === 'etcdraft') {
+      perChannel(
+        'consensus_etcdraft_active_nodes',
+        'Consenters that this orderer reaches, itself included.',
+        ({ consenters }) => consenters.active.filter(Boolean).length,
+        isConsenter,
+      );
+    } else {
+      perChannel(
+        'consensus_BFT_leader_id',
+        'Consenter id of the primary, 0 if there is none.',
+        ({ consenters }) => consenters.leader,
+        isConsenter,
+      );
+    }
   }
 }

@@ -1,12 +1,12 @@
 /**
- * Logs and counts faults of other orderers and changes of the view, and reports which orderer is the
- * primary. Orderers appear by consenter id, not by their position in the config.
+ * Logs and counts faults of other orderers and changes of the view, and reports the primary and the
+ * connections. Orderers appear by consenter id, not by their position in the config.
  */
 import type { Consenter } from '../../ledger/channel/membership.ts';
 import type { FaultReport } from '../consensus/effect.ts';
 import type { Peer, Replica, Timers } from '../consensus/state.ts';
 import { slowTicksMax } from '../consensus/suspicion.ts';
-import type { View } from '../consensus/types.ts';
+import type { ReplicaId, View } from '../consensus/types.ts';
 import type { Log, LogLevel } from './log.ts';
 import type { Metrics } from './metrics.ts';
 
@@ -18,22 +18,28 @@ type ViewState = Pick<
   readonly peers: readonly Pick<Peer, 'connected'>[];
 };
 
+/** The consenters as this replica sees them, by their position in the config. */
+export type ClusterView = {
+  readonly view: View;
+  /** Undefined: there is none, because it or a quorum is not connected, or the view is changing. */
+  readonly primary: ReplicaId | undefined;
+  /** This replica included. */
+  readonly connected: readonly boolean[];
+};
+
 export type ReporterDependencies = {
   readonly log: Log;
   readonly metrics: Metrics;
-  /**
-   * Called when the primary has changed. Undefined: there is none, because it or a quorum is not
-   * connected, or the view is changing. The next transaction ends the view of a lost primary.
-   */
-  readonly onPrimary?: ((id: number | undefined) => void) | undefined;
+  /** Called at the first turn of an epoch, and after each change. */
+  readonly onClusterView?: ((cluster: ClusterView) => void) | undefined;
 };
 
 export class ConsensusReporter {
   readonly #ids: readonly number[];
   readonly #log: Log;
   readonly #metrics: Metrics;
-  readonly #onPrimary: ReporterDependencies['onPrimary'];
-  #primary: number | undefined;
+  readonly #onClusterView: ReporterDependencies['onClusterView'];
+  #cluster: ClusterView | undefined;
   /** The values of the last report. */
   #view: View;
   #requestedView: View;
@@ -44,12 +50,12 @@ export class ConsensusReporter {
   constructor(
     consenters: readonly Pick<Consenter, 'id'>[],
     { view, requestedView, suspectedView }: ViewState,
-    { log, metrics, onPrimary }: ReporterDependencies,
+    { log, metrics, onClusterView }: ReporterDependencies,
   ) {
     this.#ids = consenters.map(({ id }) => id);
     this.#log = log;
     this.#metrics = metrics;
-    this.#onPrimary = onPrimary;
+    this.#onClusterView = onClusterView;
     this.#view = view;
     this.#requestedView = requestedView;
     this.#suspectedView = suspectedView;
@@ -87,18 +93,23 @@ export class ConsensusReporter {
     this.#view = view;
     this.#requestedView = requestedView;
     this.#suspectedView = suspectedView;
-    this.#reportPrimary(state);
+    if (this.#onClusterView !== undefined) this.#reportCluster(state);
   }
 
-  #reportPrimary(state: ViewState): void {
+  #reportCluster(state: ViewState): void {
     const { view, requestedView, isAwaitingPeerHistory, timers, peers } = state;
     const position = view % this.#ids.length;
     const isActive = view === requestedView && !isAwaitingPeerHistory;
     const isConnected = timers.quorumConnected > 0 && peers[position]?.connected === true;
-    const primary = isActive && isConnected ? this.#ids[position] : undefined;
-    if (primary === this.#primary) return;
-    this.#primary = primary;
-    this.#onPrimary?.(primary);
+    const primary = isActive && isConnected ? position : undefined;
+    const last = this.#cluster;
+    const isSame =
+      last?.view === view &&
+      last.primary === primary &&
+      peers.every(({ connected }, replica) => connected === last.connected[replica]);
+    if (isSame) return;
+    this.#cluster = { view, primary, connected: peers.map(({ connected }) => connected) };
+    this.#onClusterView?.(this.#cluster);
   }
 
   #logView(level: LogLevel, message: string, view: View, details?: object): void {

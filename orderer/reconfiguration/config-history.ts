@@ -26,6 +26,11 @@ export class ConfigHistory {
     return config ?? (this.#configs[0] as ChannelConfig);
   }
 
+  /** The configs up to the one in this block, ascending. */
+  upTo(number: BlockNumber): readonly ChannelConfig[] {
+    return this.#configs.filter(({ block }) => block <= number);
+  }
+
   get newest(): ChannelConfig {
     return this.#configs.at(-1) as ChannelConfig;
   }

@@ -65,8 +65,13 @@ export type Environment = Omit<
   };
   /** Why this orderer must not take part in an epoch, although its config lists it. */
   readonly findStandbyCause?: (epoch: Epoch, store: Store) => Promise<string | undefined>;
-  /** Called at the beginning of each epoch. `self`: −1 if this orderer is not a consenter. */
-  readonly onEpoch?: ((epoch: Epoch, self: ReplicaId) => void) | undefined;
+  /**
+   * Called at the beginning of each epoch. `self`: −1 if this orderer is not a consenter. `configs`:
+   * those of the chain, up to that of the epoch.
+   */
+  readonly onEpoch?:
+    | ((epoch: Epoch, self: ReplicaId, configs: readonly ChannelConfig[]) => void)
+    | undefined;
   /** Reports an error after which the process must exit. */
   readonly onFatal: (error: Error) => void;
 };
@@ -207,7 +212,7 @@ export class EpochManager {
     if (this.#isClosed) return;
     const active = this.#createEpoch(epoch, recovered, previous, standbyCause);
     this.#active = active;
-    this.#environment.onEpoch?.(epoch, active.self);
+    this.#environment.onEpoch?.(epoch, active.self, this.#configs.upTo(epoch.config.block));
     const { channel, transport } = active;
     await channel.start(recovered);
     if (previous !== undefined) channel.takeOver(previous);

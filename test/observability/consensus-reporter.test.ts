@@ -1,6 +1,9 @@
 import t from 'tap';
 import { slowTicksMax } from '../../orderer/consensus/suspicion.ts';
-import { ConsensusReporter } from '../../orderer/observability/consensus-reporter.ts';
+import {
+  type ClusterView,
+  ConsensusReporter,
+} from '../../orderer/observability/consensus-reporter.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';
 
@@ -20,10 +23,10 @@ function createReports() {
   const metrics = new Metrics();
   const consenters = [1, 2, 3, 4].map((id) => ({ id }));
   const log = (line: LogEntry): number => lines.push(line);
-  const primaries: (number | undefined)[] = [];
-  const onPrimary = (id: number | undefined): number => primaries.push(id);
-  const reports = new ConsensusReporter(consenters, normal, { log, metrics, onPrimary });
-  return { lines, metrics, primaries, reports };
+  const clusters: ClusterView[] = [];
+  const onClusterView = (cluster: ClusterView): number => clusters.push(cluster);
+  const reports = new ConsensusReporter(consenters, normal, { log, metrics, onClusterView });
+  return { lines, metrics, clusters, reports };
 }
 
 t.test('reporter: a view change logs three lines with consenter ids', async (t) => {
@@ -47,19 +50,32 @@ t.test('reporter: a view that other replicas began is logged as entered', async 
 });
 
 t.test('reporter: the primary is known in a view that a quorum takes part in', async (t) => {
-  const { primaries, reports } = createReports();
+  const { clusters, reports } = createReports();
+  const primaries = () => clusters.splice(0).map(({ view, primary }) => [view, primary]);
   const alone = { ...normal, timers: { ...timers, quorumConnected: 0 } };
   const starting = { ...normal, isAwaitingPeerHistory: true };
   for (const state of [alone, starting]) reports.reportViewChanges(state);
-  t.strictSame(primaries, []);
+  t.strictSame(primaries(), [[0, undefined]]);
   const left = { ...normal, requestedView: 1 };
   const entered = { ...left, view: 1 };
   for (const state of [normal, normal, left, entered, { ...entered, timers: alone.timers }])
     reports.reportViewChanges(state);
-  t.strictSame(primaries, [1, undefined, 2, undefined]);
+  t.strictSame(primaries(), [
+    [0, 0],
+    [0, undefined],
+    [1, 1],
+    [1, undefined],
+  ]);
   reports.reportViewChanges(entered);
-  reports.reportViewChanges({ ...entered, peers: Array(4).fill({ connected: false }) });
-  t.strictSame(primaries.slice(4), [2, undefined], 'the primary is lost');
+  for (const connected of [
+    [true, true, true, false],
+    [true, false, true, true],
+  ])
+    reports.reportViewChanges({ ...entered, peers: connected.map((connected) => ({ connected })) });
+  t.strictSame(clusters.slice(1), [
+    { view: 1, primary: 1, connected: [true, true, true, false] },
+    { view: 1, primary: undefined, connected: [true, false, true, true] },
+  ]);
 });
 
 t.test('reporter: a slow primary is logged once per view, and counted', async (t) => {

@@ -1,6 +1,7 @@
 /** Channels in memory: the interfaces of `fabric/channels/channel.ts` without consensus and disk. */
 import {
   type Channel,
+  type ConsenterStatus,
   type OrderResult,
   ParticipationError,
   type Registrar,
@@ -36,8 +37,12 @@ export class MemoryChannel implements Channel {
   /** Use `MemoryRegistrar.change` to change them while a server runs. */
   relation: Channel['relation'];
   status: Channel['status'];
-  self = 1;
-  leader = 1;
+  consenters: ConsenterStatus = {
+    self: 1,
+    leader: 1,
+    hasLostLeader: false,
+    active: [true, true, true, true],
+  };
   /** If set, `order` returns it. */
   nextResult: OrderResult | undefined;
   /** Number of calls of `blocks`. */

@@ -1,0 +1,120 @@
+/**
+ * Keeps what the thread of a channel reports of the consenters: the leader, which is Fabric's word
+ * for the primary, and the connections. Consenters appear by the numbers that Fabric gives them.
+ */
+import type { ClusterView } from '../../orderer/observability/consensus-reporter.ts';
+import type { ClusterEvents } from './cluster-log.ts';
+
+/** Fabric's usual election timeout. View changes and new configs take far less. */
+const leaderTimeoutMs = 5_000;
+/** A consenter stays active for so long without a connection: each config ends all connections. */
+const reconnectMs = 2_000;
+const reportIntervalMs = 1_000;
+
+export class ClusterWatch {
+  /** The numbers of this orderer and of the leader; 0 if there is none. */
+  self = 0;
+  leader = 0;
+  /** True if there has been no leader for seconds. */
+  hasLostLeader = false;
+  readonly #events: ClusterEvents;
+  readonly #onChange: () => void;
+  readonly #now: () => number;
+  /** By position in the config. */
+  #ids: readonly number[] = [];
+  #connected: readonly number[] = [];
+  /** By number: until when a consenter was connected. */
+  #lastConnectedMs = new Map<number, number>();
+  /** Undefined until the first report under this config. */
+  #view: number | undefined;
+  #lastLeader = 0;
+  #leaderTimer: NodeJS.Timeout | undefined;
+  #reportTimer: NodeJS.Timeout | undefined;
+
+  /** `onChange`: `hasLostLeader` has changed. */
+  constructor(events: ClusterEvents, onChange: () => void, now = () => performance.now()) {
+    this.#events = events;
+    this.#onChange = onChange;
+    this.#now = now;
+  }
+
+  /** By position in the config: true for consenters that are connected, or were a moment ago. */
+  get active(): readonly boolean[] {
+    const sinceMs = this.#now() - reconnectMs;
+    return this.#ids.map(
+      (id) => this.#connected.includes(id) || (this.#lastConnectedMs.get(id) ?? sinceMs) > sinceMs,
+    );
+  }
+
+  /** Another config is in force. `self`: 0 if it does not list this orderer. */
+  onConfig(ids: readonly number[], self: number): void {
+    const isEvicted = this.self !== 0 && self === 0;
+    this.#setConnected([]);
+    this.#lastConnectedMs = new Map([...this.#lastConnectedMs].filter(([id]) => ids.includes(id)));
+    this.#ids = ids;
+    this.#view = undefined;
+    if (self === 0) this.stop();
+    else this.#reportTimer ??= setInterval(() => this.#report(), reportIntervalMs).unref();
+    this.self = self;
+    if (isEvicted) this.#events.onEviction();
+  }
+
+  onClusterView({ view, primary, connected }: ClusterView): void {
+    if (this.self === 0) return;
+    const before = { leader: this.leader, connected: String(this.#connected) };
+    const leader = this.#ids[primary ?? -1] ?? 0;
+    this.#setConnected(this.#ids.filter((_, position) => connected[position]));
+    this.#setLeader(leader);
+    if (view !== this.#view) {
+      const designated = this.#ids[view % this.#ids.length] ?? 0;
+      this.#events.onView(view, designated, this.self, this.#view !== undefined);
+      this.#view = view;
+    }
+    const hasChanged = leader !== before.leader || String(this.#connected) !== before.connected;
+    if (leader !== 0 && hasChanged) this.#events.onConnections(this.#connected);
+    if (leader === 0)
+      this.#leaderTimer ??= setTimeout(() => this.#onLeaderLost(), leaderTimeoutMs).unref();
+  }
+
+  /** The channel no longer runs as a consenter. */
+  stop(): void {
+    this.#setLeader(0);
+    this.#setConnected([]);
+    clearInterval(this.#reportTimer);
+    this.#reportTimer = undefined;
+    this.#lastLeader = 0;
+    this.#cancelLeaderTimer();
+  }
+
+  #setConnected(connected: readonly number[]): void {
+    for (const id of this.#connected) this.#lastConnectedMs.set(id, this.#now());
+    this.#connected = connected;
+  }
+
+  #setLeader(leader: number): void {
+    if (leader === this.leader) return;
+    this.#events.onLeader(this.leader, leader, this.self);
+    this.leader = leader;
+    if (leader === 0) return;
+    this.#lastLeader = leader;
+    this.#cancelLeaderTimer();
+  }
+
+  #cancelLeaderTimer(): void {
+    clearTimeout(this.#leaderTimer);
+    this.#leaderTimer = undefined;
+    if (!this.hasLostLeader) return;
+    this.hasLostLeader = false;
+    this.#onChange();
+  }
+
+  #onLeaderLost(): void {
+    this.hasLostLeader = true;
+    this.#events.onLeaderLost(this.self, this.#lastLeader, this.#ids.length);
+    this.#onChange();
+  }
+
+  #report(): void {
+    this.#events.onInterval(this.#connected, this.self);
+  }
+}
