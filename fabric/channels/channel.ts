@@ -57,6 +57,18 @@ export interface Channel {
   onHeight(listener: (height: number) => void): () => void;
 }
 
+export function isRaft({ config }: Pick<Channel, 'config'>): boolean {
+  return config.consensus.type === 'etcdraft';
+}
+
+/**
+ * True if a Raft channel is without a leader here. Its clients and peers use one orderer at a time,
+ * and turn to the next only after an error. Those of BFT channels use all at once.
+ */
+export function isLeaderless(channel: Channel): boolean {
+  return channel.consenters.hasLostLeader && isRaft(channel);
+}
+
 /** Why a channel was not joined or removed. The participation API has a status for each. */
 export class ParticipationError extends Error {
   readonly kind: 'exists' | 'missing' | 'pending-removal' | 'invalid' | 'failed';

@@ -3,7 +3,7 @@
  * scripts, alerts and tests wait for them. Only events that exist here are logged.
  */
 import type { Log, LogLevel } from '../../orderer/observability/log.ts';
-import type { Channel } from './channel.ts';
+import { type Channel, isRaft } from './channel.ts';
 
 /** Consenters appear by their numbers; 0 stands for none. */
 export interface ClusterEvents {
@@ -38,7 +38,7 @@ export class ClusterLog implements ClusterEvents {
   }
 
   get #isRaft(): boolean {
-    return this.#channel.config.consensus.type === 'etcdraft';
+    return isRaft(this.#channel);
   }
 
   get #log(): Log {

@@ -3,10 +3,18 @@
  * envelope with that config which this orderer signs.
  */
 import { randomBytes } from 'node:crypto';
+import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
 import { proposeUpdate, wrapConfig } from '../../ledger/channel/fabric/update.ts';
+import type { Consenter } from '../../ledger/channel/fabric/values.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
-import type { Channel, LocalIdentity, OrderResult } from './channel.ts';
+import {
+  type Channel,
+  isLeaderless,
+  isRaft,
+  type LocalIdentity,
+  type OrderResult,
+} from './channel.ts';
 import {
   checkEnvelope,
   checkWriter,
@@ -40,6 +48,9 @@ export async function submitConfigUpdate(
   const lastUpdate = canonicalBytes(envelope, update);
   const proposal = proposeUpdate(options.crypto, config, lastUpdate);
   if (proposal.kind === 'rejected') return { status: proposal.status, info: proposal.why };
+  if (isLeaderless(channel)) return noLeader;
+  const quorumLoss = isRaft(channel) ? findQuorumLoss(channel, proposal.next) : undefined;
+  if (quorumLoss !== undefined) return { status: 400, info: quorumLoss };
   const configEnvelope = wrapConfig({
     channel: channel.name,
     config: proposal.config,
@@ -69,6 +80,31 @@ function applyFilters(
   );
 }
 
+/**
+ * Fabric's Raft orderers refuse a change of the consenters after which no majority of them runs.
+ * Only the orderer that receives the update checks that: each one has other connections.
+ */
+function findQuorumLoss(
+  { name, config, consenters }: Channel,
+  next: FabricConfig,
+): string | undefined {
+  const isIn = (other: FabricConfig) => (consenter: Consenter) =>
+    other.consenters.some((each) => each.clientTlsCertificate === consenter.clientTlsCertificate);
+  const hasAdded = !next.consenters.every(isIn(config));
+  // A channel of one or two consenters cannot grow without a pause.
+  if (hasAdded ? next.consenters.length <= 2 : config.consenters.every(isIn(next)))
+    return undefined;
+  const active = config.consenters.filter((_, position) => consenters.active[position]);
+  // Without a majority now, this orderer has just started, or nothing is ordered anyway.
+  if (2 * active.length <= config.consenters.length) return undefined;
+  if (2 * active.filter(isIn(next)).length > next.consenters.length) return undefined;
+  return [
+    `error applying config update to existing channel '${name}'`,
+    'consensus metadata update for channel config update is invalid',
+    `${active.length} out of ${config.consenters.length} nodes are alive, configuration will result in quorum loss`,
+  ].join(': ');
+}
+
 /** The config was valid, so a failure now is temporary, such as another update that came first. */
 function resultOfConfig(result: OrderResult): SubmissionResult {
   switch (result.kind) {
@@ -87,6 +123,8 @@ function resultOfConfig(result: OrderResult): SubmissionResult {
       return result satisfies never;
   }
 }
+
+export const noLeader: SubmissionResult = { status: 503, info: 'no Raft leader' };
 
 /** Fabric's Gateway takes the first of these for success, and compares it word for word. */
 export const requestExists = 'failed to submit request: request already exists';

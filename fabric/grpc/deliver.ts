@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { equalBytes, getUint } from '../../ledger/protobuf.ts';
 import type { Log } from '../../orderer/observability/log.ts';
+import { isLeaderless } from '../channels/channel.ts';
 import {
   type Envelope,
   type EnvelopeHeaders,
@@ -152,5 +153,9 @@ async function deliver(
 
 /** True if the client should request the blocks from another orderer. */
 function isUnavailable({ channel, isClosed }: BlockFeed, { isBestEffort }: SeekInfo): boolean {
-  return isClosed || !isServed(channel) || (!isBestEffort && hasFailed(channel));
+  return (
+    isClosed ||
+    !isServed(channel) ||
+    (!isBestEffort && (hasFailed(channel) || isLeaderless(channel)))
+  );
 }

@@ -6,8 +6,20 @@
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import type { Log } from '../../orderer/observability/log.ts';
-import type { Channel, LocalIdentity, OrderResult, Registrar } from '../channels/channel.ts';
-import { requestExists, requestProcessed, submitConfigUpdate } from '../channels/config-update.ts';
+import {
+  type Channel,
+  isLeaderless,
+  isRaft,
+  type LocalIdentity,
+  type OrderResult,
+  type Registrar,
+} from '../channels/channel.ts';
+import {
+  noLeader,
+  requestExists,
+  requestProcessed,
+  submitConfigUpdate,
+} from '../channels/config-update.ts';
 import {
   checkEnvelope,
   checkWriter,
@@ -130,10 +142,14 @@ function order(
   // Blocks contain no unsigned envelopes, even if the policy needs no signature.
   if (envelope.signature.length === 0)
     return checkWriter(config, envelope, creator) ?? badRequest('the envelope has no signature');
-  const isNew = recent.add(headers.nonce);
+  if (isLeaderless(channel)) return checkWriter(config, envelope, creator) ?? noLeader;
+  // In Raft channels, a Gateway takes no other status than 200 for success.
+  const acceptsDuplicates = isRaft(channel);
+  const isNew = !acceptsDuplicates && recent.add(headers.nonce);
   return channel.order(canonicalBytes(envelope, bytes)).then((result) => {
-    // Another orderer was faster: for the client, this one has accepted it, too.
-    if (isNew && (result.kind === 'pending' || result.kind === 'ordered')) return accepted;
+    const isDuplicate = result.kind === 'pending' || result.kind === 'ordered';
+    // If it is new here, another orderer was faster: for the client, this one has accepted it, too.
+    if (isDuplicate && (isNew || acceptsDuplicates)) return accepted;
     if (isNew && result.kind !== 'accepted') recent.remove(headers.nonce);
     return toSubmissionResult(result, channel, envelope, creator);
   });

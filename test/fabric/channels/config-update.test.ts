@@ -1,5 +1,6 @@
 import t from 'tap';
 import { submitConfigUpdate } from '../../../fabric/channels/config-update.ts';
+import { metaPolicy } from '../../../fabric/network/config-group.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { validateWrappedConfig } from '../../../ledger/channel/fabric/update.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
@@ -9,10 +10,13 @@ import {
   consenters,
   ordererOrg,
   org1,
+  policy,
   read,
+  type TestConsenter,
   testChannelGroup,
   value,
 } from '../../ledger/fabric/test-channel.ts';
+import { raft, raftMetadata, withType } from '../../ledger/fabric/test-consensus.ts';
 import { computeUpdate, updateEnvelope } from '../../ledger/fabric/test-update.ts';
 import { genesisConfig, updateVectors } from '../../ledger/fabric/vectors.ts';
 import { MemoryChannel } from '../support/memory-channels.ts';
@@ -75,6 +79,33 @@ t.test('config update: names the reason for a refusal', async (t) => {
     info: `config update for existing channel did not pass final checks: ${unsatisfied}`,
   });
   t.equal(channel.height, 1);
+});
+
+t.test('config update: a Raft channel refuses to lose its quorum', async (t) => {
+  const [a, b, c, d] = consenters as [TestConsenter, TestConsenter, TestConsenter, TestConsenter];
+  const rule = policy(metaPolicy('ANY', 'Writers'));
+  const root = changed(raft, 'Orderer/policies/BlockValidation', rule);
+  const groupOf = (list: readonly TestConsenter[]) =>
+    withType(root, 'etcdraft', raftMetadata(list));
+  const submit = (before: TestConsenter[], active: boolean[], after: TestConsenter[]) => {
+    const channel = new MemoryChannel({ config: read(groupOf(before)) });
+    channel.consenters = { ...channel.consenters, active, hasLostLeader: !active.includes(true) };
+    const update = updateEnvelope(computeUpdate(groupOf(before), groupOf(after)), [admin]);
+    return submitConfigUpdate(channel, update, orderer, options);
+  };
+  const twoOfThree = [false, true, true];
+  const loss = {
+    status: 400,
+    info: /invalid: 2 out of 3 nodes are alive, configuration will result in quorum loss$/,
+  };
+  t.match(await submit([a, b, c], twoOfThree, [a, c]), loss, 'removes a running one');
+  t.match(await submit([a, b, c], twoOfThree, [a, b, c, d]), loss, 'adds one');
+  t.match(await submit([a, b, c], twoOfThree, [a, b, d]), loss, 'replaces a running one');
+  t.match(await submit([a, b, c], twoOfThree, [b, c]), { status: 200 });
+  t.match(await submit([a, b, c], twoOfThree, [d, b, c]), { status: 200 });
+  t.match(await submit([a, b, c], [true, true, true], [a, b, c, d]), { status: 200 });
+  t.match(await submit([a], [true], [a, b]), { status: 200 });
+  t.same(await submit([a, b], [false, false], [a]), { status: 503, info: 'no Raft leader' });
 });
 
 t.test('config update: refuses what Fabric refused, with its answers', async (t) => {

@@ -74,6 +74,33 @@ t.test('Broadcast: answers duplicates as the Gateway expects', async (t) => {
   ]);
 });
 
+const raftConfig = memoryConfig([ordererOrganisation, peerOrganisation], {
+  consensus: { type: 'etcdraft', state: 'normal', metadata: new Uint8Array(0) },
+});
+
+t.test('Broadcast: a Raft channel accepts duplicates, and orders them once', async (t) => {
+  const fixture = await startServer(t, {
+    channel: { config: raftConfig, cutsAutomatically: false },
+  });
+  const transaction = signedEnvelope();
+  t.same(await send(t, fixture, transaction, transaction), Array(2).fill([200, '']));
+  fixture.channel.cut();
+  t.same(await send(t, fixture, transaction), [[200, '']]);
+  fixture.channel.cut();
+  t.equal(fixture.channel.height, 2);
+});
+
+t.test('Broadcast: only a Raft channel refuses transactions without a leader', async (t) => {
+  const [raft, bft] = [
+    await startServer(t, { channel: { config: raftConfig } }),
+    await startServer(t),
+  ];
+  for (const { channel } of [raft, bft])
+    channel.consenters = { ...channel.consenters, leader: 0, hasLostLeader: true };
+  t.same(await send(t, raft, signedEnvelope()), [[503, 'no Raft leader']]);
+  t.same(await send(t, bft, signedEnvelope()), [[200, '']]);
+});
+
 t.test('Broadcast: accepts a transaction that another orderer has ordered already', async (t) => {
   const fixture = await startServer(t, { channel: { cutsAutomatically: false } });
   const [ordered, pending] = [signedEnvelope(), signedEnvelope()];

@@ -238,6 +238,21 @@ t.test('Deliver: sends clients away when the channel fails or is removed', async
   t.equal(fixture.channel.listenerCount, 0);
 });
 
+t.test('Deliver: a Raft channel without a leader sends peers to other orderers', async (t) => {
+  const consensus = { type: 'etcdraft', state: 'normal', metadata: new Uint8Array(0) } as const;
+  const config = memoryConfig([ordererOrganisation, peerOrganisation], { consensus });
+  const fixture = await startChain(t, { channel: { config } });
+  const call = connect(t, fixture.address).deliver();
+  const responses = new Responses(call);
+  call.write(request(seek(4, Number.MAX_SAFE_INTEGER)));
+  await responses.atLeast(1);
+  fixture.channel.consenters = { ...fixture.channel.consenters, leader: 0, hasLostLeader: true };
+  fixture.registrar.change('mychannel', {});
+  await responses.ended;
+  t.same(summary(responses.messages), ['#4', 503]);
+  t.same(await deliver(t, fixture, request(seek(0, 0, { isBestEffort: true }))), ['#0', 200]);
+});
+
 t.test('Deliver: ends streams that are not read when memory is short', async (t) => {
   const fixture = await startServer(t, { limits: { unreadBytesMax: 2_000_000 } });
   for (let number = 1; number <= 30; number++)
