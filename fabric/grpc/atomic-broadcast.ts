@@ -1,4 +1,6 @@
 /** The service orderer.AtomicBroadcast, with what its calls share. */
+import { requestExists, requestProcessed } from '../channels/config-update.ts';
+import type { SubmissionResult } from '../channels/envelope-filters.ts';
 import { BlockFeeds } from './block-feeds.ts';
 import { BroadcastCall } from './broadcast.ts';
 import { BroadcastMetrics } from './broadcast-metrics.ts';
@@ -12,6 +14,9 @@ import type { GrpcLimits, GrpcServerOptions } from './options.ts';
 import { RecentEnvelopes } from './recent-envelopes.ts';
 import { type SubmissionDependencies, submit } from './submission.ts';
 import { UnreadBlocks } from './unread-blocks.ts';
+
+/** A reason may quote a part of the request. */
+const loggedCharactersMax = 1_000;
 
 export class AtomicBroadcast {
   readonly #feeds: BlockFeeds;
@@ -52,7 +57,25 @@ export class AtomicBroadcast {
   serveBroadcast(call: Call): CallHandler {
     const certificate = this.#rates && clientCertificate(call.port.socket);
     const limitRate = certificate && this.#rates?.limit(certificate);
-    return new BroadcastCall(call, (envelope) => submit(this.#submission, envelope), limitRate);
+    return new BroadcastCall(
+      call,
+      (envelope) => submit(this.#submission, envelope),
+      (result) => this.#logRefusal(call, result),
+      limitRate,
+    );
+  }
+
+  #logRefusal(call: Call, { status, info }: SubmissionResult): void {
+    // Gateways send duplicates all the time.
+    if (info === requestExists || info === requestProcessed) return;
+    const [client, why] = [call.port.socket.remoteAddress, info.slice(0, loggedCharactersMax)];
+    this.#submission.log({
+      level: 'warn',
+      message: 'Broadcast request refused',
+      client,
+      status,
+      why,
+    });
   }
 
   serveDeliver(call: Call): CallHandler {

@@ -23,6 +23,7 @@ export type Submit = (message: Buffer) => SubmissionResult | Promise<SubmissionR
 export class BroadcastCall implements CallHandler {
   readonly #call: Call;
   readonly #submit: Submit;
+  readonly #onRefused: (result: SubmissionResult) => void;
   readonly #limitRate: LimitRate | undefined;
   readonly #pending: Pending[] = [];
   #pendingBytes = 0;
@@ -30,7 +31,14 @@ export class BroadcastCall implements CallHandler {
   #isComplete = false;
   #isLimited = false;
 
-  constructor(call: Call, submit: Submit, limitRate?: LimitRate) {
+  /** `onRefused` gets the response that ends the call. */
+  constructor(
+    call: Call,
+    submit: Submit,
+    onRefused: (result: SubmissionResult) => void,
+    limitRate?: LimitRate,
+  ) {
+    this.#onRefused = onRefused;
     this.#call = call;
     this.#submit = submit;
     this.#limitRate = limitRate;
@@ -92,6 +100,9 @@ export class BroadcastCall implements CallHandler {
       if (result === 'malformed') this.#call.end(malformedMessage);
       else this.#call.write(encodeBroadcastResponse(result));
       if (result !== 'malformed' && result.status === 200) continue;
+      this.#onRefused(
+        result === 'malformed' ? { status: 400, info: malformedMessage.details } : result,
+      );
       this.#pending.length = 0;
       this.#isComplete = true;
     }

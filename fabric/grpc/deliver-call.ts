@@ -20,6 +20,11 @@ export class DeliverCall implements CallHandler {
     this.#unread = unread;
   }
 
+  /** The client's IP address. */
+  get client(): string | undefined {
+    return this.#call.port.socket.remoteAddress;
+  }
+
   onMessage(request: Buffer): void {
     // A copy: requests are evaluated again when the config changes.
     this.#requests.push(Buffer.from(request));

@@ -76,7 +76,7 @@ async function serveRequests(
     }
     status =
       request.length > requestBytesMax
-        ? 400
+        ? refuse(dependencies, call, 400, `the request has more than ${requestBytesMax} bytes`)
         : await serveRequest(dependencies, call, certificateHash, envelope);
     call.sendStatus(encodeDeliverStatus(status));
   }
@@ -91,16 +91,37 @@ async function serveRequest(
 ): Promise<Status> {
   const { findFeed, metrics, timeWindowMs, now } = dependencies;
   const headers = readHeaders(envelope.payload);
-  if (typeof headers === 'string' || headers.creator === undefined) return 400;
-  if (!(Math.abs(now() - timestampMs(headers)) <= timeWindowMs)) return 400;
+  if (typeof headers === 'string' || headers.creator === undefined)
+    return refuse(dependencies, call, 400, 'the headers are malformed');
+  if (!(Math.abs(now() - timestampMs(headers)) <= timeWindowMs))
+    return refuse(dependencies, call, 400, 'the timestamp is outside of Authentication.TimeWindow');
   if (certificateHash !== undefined && !equalBytes(headers.tlsCertificateHash, certificateHash))
-    return 400;
+    return refuse(dependencies, call, 400, 'the request does not name the TLS certificate');
   const feed = findFeed(headers.channel);
   if (feed === undefined) return 404;
   const { name } = feed.channel;
   metrics.onRequest(name);
   const status = await deliver(dependencies, call, feed, envelope, headers);
   metrics.onRequestCompleted(name, status === 200);
+  return status;
+}
+
+/** Logs why a request is refused, which its response does not tell. */
+function refuse(
+  { log }: DeliverDependencies,
+  { client }: DeliverCall,
+  status: Status,
+  why: string,
+  channel?: string,
+): Status {
+  log({
+    level: 'warn',
+    message: 'Deliver request refused',
+    client,
+    status,
+    why,
+    ...(channel && { channel }),
+  });
   return status;
 }
 
@@ -111,22 +132,22 @@ function timestampMs({ timestamp }: EnvelopeHeaders): number {
 }
 
 async function deliver(
-  { hasExpirationChecks, metrics, log, now }: DeliverDependencies,
+  dependencies: DeliverDependencies,
   call: DeliverCall,
   feed: BlockFeed,
   { payload, signature }: Envelope,
   { data, creator: identity = new Uint8Array(0) }: EnvelopeHeaders,
 ): Promise<Status> {
+  const { hasExpirationChecks, metrics, now } = dependencies;
   const { channel } = feed;
   const info = readSeekInfo(data);
-  if (info === undefined) return 400;
+  if (info === undefined) return refuse(dependencies, call, 400, 'SeekInfo is malformed');
   if (isUnavailable(feed, info)) return 503;
   const request = { data: payload, identity, signature };
   const access = new ReaderAccess(channel.config, request, hasExpirationChecks);
   const isDenied = (): boolean => {
     const why = access.check(channel.config, now());
-    if (why !== undefined)
-      log.debug?.('Deliver request denied', { reason: why, channel: channel.name });
+    if (why !== undefined) refuse(dependencies, call, 403, why, channel.name);
     return why !== undefined;
   };
   if (isDenied()) return 403;

@@ -304,3 +304,15 @@ t.test('Broadcast: keeps the order of 600 transactions on one stream', async (t)
     envelopes.map((envelope) => envelope.serializeBinary().length),
   );
 });
+
+t.test('Broadcast: a refused client leaves one log line, a duplicate none', async (t) => {
+  const fixture = await startServer(t);
+  const expired = peerOrganisation.identity('old', { notAfterMs: Date.now() - 1000 });
+  const transaction = signedEnvelope();
+  await send(t, fixture, transaction, transaction);
+  await send(t, fixture, signedEnvelope({}, expired), signedEnvelope({}, expired));
+  const why = 'broadcast client identity expired';
+  t.strictSame(fixture.logged, [
+    { level: 'warn', message: 'Broadcast request refused', client: '127.0.0.1', status: 400, why },
+  ]);
+});

@@ -281,3 +281,17 @@ t.test('Deliver: ends streams that are not read when memory is short', async (t)
   t.match(await responses.ended, { code: 0 });
   t.equal(responses.messages.length, 31);
 });
+
+t.test('Deliver: a refused client leaves one log line', async (t) => {
+  const fixture = await startChain(t);
+  const expired = peerOrganisation.identity('old', { notAfterMs: Date.now() - 1000 });
+  const headers = { type: headerTypes.deliverSeekInfo, data: seek(0, 0) };
+  t.same(await deliver(t, fixture, signedEnvelope(headers, expired)), [403]);
+  t.same(await deliver(t, fixture, request(seek(0, 0), { timestampMs: 1_000 })), [400]);
+  t.same(await deliver(t, fixture, request(seek(0, 0))), ['#0', 200]);
+  t.match(fixture.logged, {
+    length: 2,
+    0: { level: 'warn', client: '127.0.0.1', why: 'deliver client identity expired' },
+    1: { level: 'warn', status: 400, why: /TimeWindow/ },
+  });
+});
