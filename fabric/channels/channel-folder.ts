@@ -34,8 +34,8 @@ const deleted = '.deleted';
 
 /**
  * Creates the folder of a channel that this orderer joins with this config block. If it is a later
- * one, the blocks before it come from other orderers. The orderer may have voted in the channel
- * before then, so it gets no journal, and begins with a restart like after the loss of one.
+ * one, the blocks before it come from other orderers. They show whether this orderer may have voted
+ * under that config, so the journal is created afterwards (`onboarding.ts`).
  */
 export async function createChannelFolder(
   ledgerFolder: string,

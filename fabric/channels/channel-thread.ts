@@ -173,7 +173,7 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
     signal.addEventListener('abort', () => {
       for (const source of sources) source.close();
     });
-    await copyChain({ folder, joinBlock, sources, log, signal, onHeight, onFatal });
+    await copyChain({ folder, joinBlock, isSelf, sources, log, signal, onHeight, onFatal });
     for (const source of sources) source.close();
     if (signal.aborted) return undefined;
   }

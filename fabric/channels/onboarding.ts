@@ -38,6 +38,7 @@ export type OnboardingOptions = CopyContext & {
   /** The channel's folder. */
   readonly folder: string;
   readonly joinBlock: Uint8Array;
+  readonly isSelf: (consenter: { readonly identity: string }) => boolean;
   readonly onHeight: (height: number) => void;
   readonly onFatal: (error: Error) => void;
 };
@@ -70,9 +71,13 @@ export async function copyChain(options: OnboardingOptions): Promise<void> {
       if (signal.aborted) return;
       const joined = await store.block(header.number);
       const journal = home.folder('journal');
-      // Other orderers ordered it, so this one has lost no votes under this config. An interrupted
-      // call may have created the journal before.
-      if (joined.kind === 'block' && !isOwnBlock(joined.bytes) && !existsSync(journal.path))
+      const wasOrderedByOthers = joined.kind === 'block' && !isOwnBlock(joined.bytes);
+      const isNew = [header.number, header.number + 1].some(
+        (number) => !configs.at(number).consenters.some(options.isSelf),
+      );
+      // A consenter that is new in this config, or none, starts like one of block 0. Any other has
+      // lost its journal, and must not vote in this epoch. An interrupted call may have created it.
+      if ((wasOrderedByOthers || isNew) && !existsSync(journal.path))
         await createJournal({ folder: journal, orderer: journalOwner, genesis });
     } finally {
       await hashes.close();

@@ -71,6 +71,7 @@ t.test('onboarding: continues after a crash before its last step', async (t) => 
       ],
       signal: new AbortController().signal,
       log: () => {},
+      isSelf: () => true,
       onHeight: () => {},
       onFatal: (error) => t.fail(error.message),
     });

@@ -9,24 +9,13 @@ import {
   joinFile,
 } from '../../../fabric/channels/channel-folder.ts';
 import { copyChain } from '../../../fabric/channels/onboarding.ts';
-import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { diskFolder } from '../../../ledger/disk.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
 import { fabricChain, fabricGenesis } from '../../ledger/vectors.ts';
 import { raftChain } from '../../support/raft-chain.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
-
-/** An orderer with this chain, which sends at most `countMax` blocks or headers at once. */
-function source(name: string, chain: readonly Uint8Array[], countMax = 100): ChainSource {
-  return {
-    name,
-    blocks: async (from, count) =>
-      chain.slice(from, from + Math.min(count, countMax)).map((block) => Uint8Array.from(block)),
-    headers: async (from, to) =>
-      chain.slice(from, Math.min(to, from + countMax)).map((block) => parseBlock(block)!.header),
-  };
-}
+import { source } from '../support/chain-source.ts';
 
 async function joinAt8(
   t: Test,
@@ -40,6 +29,7 @@ async function joinAt8(
   await copyChain({
     folder,
     joinBlock: raftChain[8]!,
+    isSelf: () => true,
     sources,
     signal,
     log: (entry) => logged.push(entry),

@@ -1,9 +1,13 @@
 /** Four orderers with a channel under Fabric's rules, each channel in a thread of its own. */
+
+import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import type { Channel } from '../../../fabric/channels/channel.ts';
+import type { Channel, LocalIdentity } from '../../../fabric/channels/channel.ts';
+import { createChannelFolder } from '../../../fabric/channels/channel-folder.ts';
 import { submitConfigUpdate } from '../../../fabric/channels/config-update.ts';
+import { copyChain } from '../../../fabric/channels/onboarding.ts';
 import { openRegistrar } from '../../../fabric/channels/registrar.ts';
 import { replaceConsenter } from '../../../fabric/network/change-consenters.ts';
 import { createConsenterUpdate, signConfigUpdate } from '../../../fabric/network/config-update.ts';
@@ -12,6 +16,8 @@ import { verifyBlockSignatures } from '../../../ledger/channel/fabric/block-sign
 import { fabricConfigOfBlock } from '../../../ledger/channel/fabric/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { isConfigEnvelope } from '../../../ledger/envelope.ts';
+import { makeTempFolder } from '../../support/temp-folder.ts';
+import { source } from '../support/chain-source.ts';
 import { type ChannelKind, FabricOrderers } from '../support/registrars.ts';
 
 function untilHeight(channel: Channel, height: number): Promise<void> {
@@ -84,6 +90,27 @@ t.test('registrar: an orderer takes part with a renewed identity', async (t) => 
   await network.stop(network.orderers[3]!);
   await orderFrom(channels[1]!, network.envelope('after'));
   await untilHeight(channels[0]!, 4);
+
+  const chain = await channels[1]!.blocks(0, 3, 1 << 20);
+  /** Joins with the config block, and tells whether this orderer may vote in its epoch. */
+  const hasJournal = async ({ certificate }: LocalIdentity): Promise<boolean> => {
+    const joinBlock = chain[2]!;
+    const folder = await createChannelFolder(await makeTempFolder(t), 'mychannel', joinBlock);
+    await copyChain({
+      folder,
+      joinBlock,
+      isSelf: ({ identity }) => identity === certificate,
+      sources: [source('other', chain)],
+      signal: new AbortController().signal,
+      log: () => {},
+      onHeight: () => {},
+      onFatal: (error) => t.fail(error.message),
+    });
+    return existsSync(join(folder, 'journal'));
+  };
+  t.ok(await hasJournal(renewed), 'the config adds it');
+  t.ok(await hasJournal(network.identity(1)), 'the config does not list it');
+  t.notOk(await hasJournal(network.identity(2)), 'it was a consenter before, and lost its disk');
 });
 
 t.test('registrar: an orderer that the config does not list follows the channel', async (t) => {
