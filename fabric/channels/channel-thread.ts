@@ -28,7 +28,7 @@ import type { ChannelRest } from '../rest/channel-rest.ts';
 import type { LocalIdentity } from './channel.ts';
 import { genesisFile, journalOwner } from './channel-folder.ts';
 import { copyChain, readJoinBlock } from './onboarding.ts';
-import { orderResult } from './order-result.ts';
+import { OrderQueue } from './order-queue.ts';
 import { addressOf, OtherOrderers } from './other-orderers.ts';
 import { copyForPeers } from './peer-signature.ts';
 import { raftIds } from './raft-ids.ts';
@@ -132,15 +132,6 @@ const connectionsWith = (others: OtherOrderers): ChannelConnections => ({
   },
 });
 
-async function order(channel: ChannelPort, id: number, list: Uint8Array): Promise<void> {
-  const response = await channel.submit(list, { wait: 'admitted', timeoutMs: 10_000 });
-  assert(response !== undefined, 'the main thread encodes lists');
-  const results = Array.from({ length: response.count }, (_, index) =>
-    orderResult(response.item(index)),
-  );
-  send({ kind: 'ordered', id, results });
-}
-
 async function read(
   channel: ChannelPort | undefined,
   { id, from, countMax, bytesMax }: Extract<Command, { kind: 'read' }>,
@@ -156,6 +147,7 @@ async function read(
 
 type Opened = {
   readonly channel: ChannelPort;
+  readonly queue: OrderQueue;
   readonly dependencies: ApiDependencies;
   close(): Promise<void>;
 };
@@ -219,7 +211,7 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
     const seconds = storageTimes.onDurable(height, performance.now());
     if (seconds.length > 0) send({ kind: 'stored', seconds });
   });
-  return { channel, dependencies, close: () => opened.close() };
+  return { channel, queue: new OrderQueue(channel), dependencies, close: () => opened.close() };
 }
 
 /** Undefined if the interface cannot be opened. */
@@ -247,7 +239,7 @@ async function main(): Promise<void> {
     switch (command.kind) {
       case 'order':
         assert(opened !== undefined, 'the channel is active');
-        await order(opened.channel, command.id, command.list);
+        send({ kind: 'ordered', id: command.id, results: await opened.queue.order(command.list) });
         break;
       case 'read':
         await read(opened?.channel, command);

@@ -1,0 +1,83 @@
+/**
+ * Submits envelopes to a channel, and lets them wait while its pool is full. Fabric's orderers slow a
+ * client down, and its clients take a refusal for a failure. The main thread limits the bytes that
+ * wait here.
+ */
+import { strict as assert } from 'node:assert';
+import type { ChannelPort, ItemResult } from '../../api/port.ts';
+import { encodeList, splitList } from '../../ledger/envelope.ts';
+import type { OrderResult } from './channel.ts';
+import { orderResult } from './order-result.ts';
+
+/** After this time an envelope is refused. A Gateway gives up after 30 s. */
+const waitMsMax = 10_000;
+/** The pool may get room without a new block: its envelopes may all be duplicates. */
+const retryMs = 20;
+
+type Pool = Pick<ChannelPort, 'submit' | 'isPoolFull' | 'onHeight'>;
+
+export class OrderQueue {
+  readonly #channel: Pool;
+  readonly #waitMsMax: number;
+  /** Resolves when the last list that waits has its results. */
+  #last: Promise<unknown> | undefined;
+
+  constructor(channel: Pool, waitMs = waitMsMax) {
+    this.#channel = channel;
+    this.#waitMsMax = waitMs;
+  }
+
+  /** One result for each envelope of the list; undefined if it was accepted. */
+  async order(list: Uint8Array): Promise<(OrderResult | undefined)[]> {
+    const deadline = performance.now() + this.#waitMsMax;
+    // A list does not overtake those that wait.
+    const items = this.#last === undefined ? await this.#submit(list) : undefined;
+    if (items !== undefined && !items.some(lacksRoom)) return items.map(orderResult);
+    const waiting = Promise.resolve(this.#last).then(() => this.#retry(list, items, deadline));
+    this.#last = waiting;
+    const results = await waiting;
+    if (this.#last === waiting) this.#last = undefined;
+    return results.map(orderResult);
+  }
+
+  async #submit(list: Uint8Array): Promise<ItemResult[]> {
+    const response = await this.#channel.submit(list, { wait: 'admitted', timeoutMs: waitMsMax });
+    assert(response !== undefined, 'the main thread encodes lists');
+    return Array.from({ length: response.count }, (_, index) => response.item(index));
+  }
+
+  /** Submits the envelopes again for which there was no room. `tried`: the results so far. */
+  async #retry(
+    list: Uint8Array,
+    tried: ItemResult[] | undefined,
+    deadline: number,
+  ): Promise<ItemResult[]> {
+    const items = tried ?? (await this.#submit(list));
+    const envelopes = splitList(list) ?? [];
+    let rows = [...items.keys()].filter((row) => lacksRoom(items[row]));
+    while (rows.length > 0 && performance.now() < deadline) {
+      await this.#nextBlock();
+      if (this.#channel.isPoolFull) continue;
+      const next = await this.#submit(encodeList(rows.map((row) => envelopes[row] as Uint8Array)));
+      for (const [index, row] of rows.entries()) items[row] = next[index] as ItemResult;
+      rows = rows.filter((row) => lacksRoom(items[row]));
+    }
+    return items;
+  }
+
+  #nextBlock(): Promise<void> {
+    return new Promise((resolve) => {
+      const finish = (): void => {
+        clearTimeout(timer);
+        unsubscribe();
+        resolve();
+      };
+      const timer = setTimeout(finish, retryMs);
+      const unsubscribe = this.#channel.onHeight(finish);
+    });
+  }
+}
+
+function lacksRoom(item: ItemResult | undefined): boolean {
+  return item?.kind === 'rejected' && item.code === 'pool-full';
+}
