@@ -27,6 +27,8 @@ export class ClusterWatch {
   #lastConnectedMs = new Map<number, number>();
   /** Undefined until the first report under this config. */
   #view: number | undefined;
+  /** True from a new config until it has a leader. */
+  #isConnecting = false;
   #lastLeader = 0;
   #leaderTimer: NodeJS.Timeout | undefined;
   #reportTimer: NodeJS.Timeout | undefined;
@@ -53,6 +55,7 @@ export class ClusterWatch {
     this.#lastConnectedMs = new Map([...this.#lastConnectedMs].filter(([id]) => ids.includes(id)));
     this.#ids = ids;
     this.#view = undefined;
+    this.#isConnecting = true;
     if (self === 0) this.stop();
     else this.#reportTimer ??= setInterval(() => this.#report(), reportIntervalMs).unref();
     this.self = self;
@@ -63,17 +66,19 @@ export class ClusterWatch {
     if (this.self === 0) return;
     const before = { leader: this.leader, connected: String(this.#connected) };
     const leader = this.#ids[primary ?? -1] ?? 0;
+    const designated = this.#ids[view % this.#ids.length] ?? 0;
     this.#setConnected(this.#ids.filter((_, position) => connected[position]));
-    this.#setLeader(leader);
+    // A leader that stays under a new config is not lost while the consenters connect again.
+    this.#isConnecting &&= leader === 0 && designated === this.leader;
+    if (!this.#isConnecting) this.#setLeader(leader);
     if (view !== this.#view) {
-      const designated = this.#ids[view % this.#ids.length] ?? 0;
       this.#events.onView(view, designated, this.self, this.#view !== undefined);
       this.#view = view;
     }
     const hasChanged = leader !== before.leader || String(this.#connected) !== before.connected;
     if (leader !== 0 && hasChanged) this.#events.onConnections(this.#connected);
-    if (leader === 0)
-      this.#leaderTimer ??= setTimeout(() => this.#onLeaderLost(), leaderTimeoutMs).unref();
+    if (leader !== 0) this.#cancelLeaderTimer();
+    else this.#leaderTimer ??= setTimeout(() => this.#onLeaderLost(), leaderTimeoutMs).unref();
   }
 
   /** The channel no longer runs as a consenter. */
@@ -95,9 +100,7 @@ export class ClusterWatch {
     if (leader === this.leader) return;
     this.#events.onLeader(this.leader, leader, this.self);
     this.leader = leader;
-    if (leader === 0) return;
-    this.#lastLeader = leader;
-    this.#cancelLeaderTimer();
+    if (leader !== 0) this.#lastLeader = leader;
   }
 
   #cancelLeaderTimer(): void {
@@ -109,6 +112,7 @@ export class ClusterWatch {
   }
 
   #onLeaderLost(): void {
+    this.#setLeader(0);
     this.hasLostLeader = true;
     this.#events.onLeaderLost(this.self, this.#lastLeader, this.#ids.length);
     this.#onChange();

@@ -58,6 +58,23 @@ t.test('cluster watch: consenters stay active while a new config connects them',
   t.strictSame(watch.active, [true, true, false, false]);
 });
 
+t.test('cluster watch: a new config alone is no change of the leader', async (t) => {
+  const { watch, take } = createWatch(t, 'etcdraft');
+  const changes = () => take().filter((line) => line.startsWith('Raft leader changed'));
+  const connecting = { view: 0, primary: undefined, connected: [false, true, false] };
+  for (let configs = 0; configs < 2; configs++) {
+    watch.onConfig([1, 2, 3], 2);
+    watch.onClusterView(connecting);
+    watch.onClusterView({ view: 0, primary: 0, connected: all });
+    mock.timers.tick(10_000);
+  }
+  t.strictSame(changes(), ['Raft leader changed: 0 -> 1']);
+  watch.onConfig([1, 2, 3], 2);
+  watch.onClusterView(connecting);
+  mock.timers.tick(5_000);
+  t.strictSame(changes(), ['Raft leader changed: 1 -> 0'], 'the others do not return');
+});
+
 t.test('cluster watch: a removed consenter has no leader, and misses none', async (t) => {
   const { watch, take } = createWatch(t, 'etcdraft', true);
   watch.onConfig([1, 2, 3], 3);
