@@ -11,8 +11,8 @@ export type VerifiedBlocks = {
   /** The previous hash in the first block. The caller must compare it with its own chain. */
   readonly previousHash: Uint8Array;
   readonly blocks: readonly NewBlock[];
-  /** The newest config block among `blocks`. */
-  readonly config: Uint8Array | undefined;
+  /** The config blocks among `blocks`. */
+  readonly configBlocks: readonly Uint8Array[];
   /** Why the block after `blocks` is invalid; undefined if all given blocks are valid. */
   readonly error: string | undefined;
 };
@@ -34,17 +34,16 @@ export function verifyBlocks(
 ): VerifiedBlocks {
   const previousHash = parseRawDataBlock(encodedBlocks[0] ?? empty)?.header.previousHash ?? empty;
   const blocks: NewBlock[] = [];
-  let configBlock: Uint8Array | undefined;
+  const configBlocks: Uint8Array[] = [];
   let head: ChainHead = { height: from, tip: previousHash, config };
   for (const bytes of encodedBlocks) {
     const result = auditNextBlock(crypto, head, bytes);
-    if (typeof result === 'string')
-      return { previousHash, blocks, config: configBlock, error: result };
+    if (typeof result === 'string') return { previousHash, blocks, configBlocks, error: result };
     const { height: number } = head;
     const { head: newHead, envelopeIds } = result;
     blocks.push({ number, headerHash: newHead.tip, parts: [bytes], envelopeIds });
-    if (newHead.config.block !== head.config.block) configBlock = bytes;
+    if (newHead.config.block !== head.config.block) configBlocks.push(bytes);
     head = newHead;
   }
-  return { previousHash, blocks, config: configBlock, error: undefined };
+  return { previousHash, blocks, configBlocks, error: undefined };
 }

@@ -89,7 +89,7 @@ export class ChainHashes {
     const hashes = concat(run.blocks.map(({ headerHash }) => headerHash));
     if (await this.has(first.number, hashes)) return run;
     const error = `blocks from ${first.number} on are not those of the joined chain`;
-    return { ...run, blocks: [], config: undefined, error };
+    return { ...run, blocks: [], configBlocks: [], error };
   }
 
   async close(): Promise<void> {

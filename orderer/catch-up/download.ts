@@ -154,7 +154,7 @@ export class Download<S extends BlockSource> {
         if (response?.run === undefined || port.store.waitingBytes >= waitingBytesMax) return;
         const why = port.append(response.run);
         // Blocks after a config block were verified under the previous config: request them again.
-        if (response.run.config !== undefined) this.#discardResponses(() => true);
+        if (response.run.configBlocks.length > 0) this.#discardResponses(() => true);
         if (why !== undefined) {
           this.#onInvalidBlocks(response.holder, why);
           return;

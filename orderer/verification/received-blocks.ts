@@ -22,13 +22,13 @@ export type VerificationContext = {
 };
 
 /**
- * Appends the new blocks of a verified run and puts a config among them in force. Returns why the
+ * Appends the new blocks of a verified run and puts the configs among them in force. Returns why the
  * run does not fit the chain or why the block after it is invalid; undefined if there is no such
  * error. `onConflict`: a quorum has signed this block, and it follows another one than the newest of
  * the ledger.
  */
 export function appendRun(
-  { previousHash, blocks, config, error }: VerifiedBlocks,
+  { previousHash, blocks, configBlocks, error }: VerifiedBlocks,
   { crypto, configs }: Pick<VerificationContext, 'crypto' | 'configs'>,
   store: Pick<Store, 'height' | 'tip'>,
   append: (block: NewBlock) => void,
@@ -45,7 +45,7 @@ export function appendRun(
     }
     tip = block.headerHash;
   }
-  if (config !== undefined) configs.add(channelConfig(crypto, config));
+  for (const block of configBlocks) configs.add(channelConfig(crypto, block));
   return error;
 }
 

@@ -54,7 +54,7 @@ function startDownload(responders: readonly Respond[], height: number) {
         envelopeIds: none,
       }));
       const error = firstInvalid < 0 ? undefined : `block ${from + firstInvalid} is wrong`;
-      return { previousHash: none, blocks, config: undefined, error };
+      return { previousHash: none, blocks, configBlocks: [], error };
     },
     append({ blocks, error }) {
       const last = blocks.at(-1)?.number ?? store.height - 1;

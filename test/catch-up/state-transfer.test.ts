@@ -35,7 +35,7 @@ function startTransfer() {
         parts: [bytes],
         envelopeIds: state,
       })),
-      config: undefined,
+      configBlocks: [],
       error: undefined,
     }),
     append: ({ blocks }) => {

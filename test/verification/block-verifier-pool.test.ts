@@ -1,7 +1,10 @@
 import t from 'tap';
 import { readGenesis } from '../../ledger/audit.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { verifyBlocks } from '../../ledger/verify-blocks.ts';
+import { ConfigHistory } from '../../orderer/reconfiguration/config-history.ts';
 import { BlockVerifierPool } from '../../orderer/verification/block-verifier-pool.ts';
+import { appendRun } from '../../orderer/verification/received-blocks.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 
 t.test('block verifier: stops at the first invalid block, and applies configs', async (t) => {
@@ -24,7 +27,7 @@ t.test('block verifier: stops at the first invalid block, and applies configs', 
   const verified = await blockVerifier.verify(config, 1, copyBlocks(one, two, three));
   t.match(verified, { error: undefined, blocks: [{ number: 1 }, { number: 2 }, { number: 3 }] });
   t.strictSame(Buffer.from(verified.previousHash), Buffer.from(hash));
-  t.strictSame(Buffer.from(verified.config ?? []), Buffer.from(two));
+  t.strictSame(Buffer.concat(verified.configBlocks), Buffer.from(two));
   t.strictSame(Buffer.from(verified.blocks[0]?.parts[0] ?? []), Buffer.from(one));
   const corrupted = new Uint8Array(three);
   corrupted[corrupted.length - 20]! ^= 1;
@@ -33,4 +36,19 @@ t.test('block verifier: stops at the first invalid block, and applies configs', 
     blockVerifier.verify(chain.config, 3, copyBlocks(three)),
   ]);
   t.match(results, [{ blocks: { length: 2 }, error: /^block 3 / }, { blocks: { length: 1 } }]);
+});
+
+t.test('received blocks: each config of a run is put in force at its block', async (t) => {
+  const chain = new SignedChain(4);
+  chain.reconfigure(4);
+  chain.extend('a');
+  chain.reconfigure(4);
+  const { config, hash } = readGenesis(nodeCrypto, chain.blocks[0]!);
+  const run = verifyBlocks({ crypto: nodeCrypto, config }, 1, chain.blocks.slice(1));
+  const configs = new ConfigHistory(config);
+  appendRun(run, { crypto: nodeCrypto, configs }, { height: 1, tip: hash }, () => {});
+  t.strictSame(
+    [1, 2, 3, 4].map((number) => configs.at(number).block),
+    [0, 1, 1, 3],
+  );
 });
