@@ -162,7 +162,12 @@ async function open(
     registrar,
     crypto,
     updateConfig: async (channel, envelope) => {
-      const filters = { crypto, hasExpirationChecks, nowMs: Date.now() };
+      const filters = {
+        crypto,
+        hasExpirationChecks,
+        log: logs('orderer.admin'),
+        nowMs: Date.now(),
+      };
       const { status, info } = await submitConfigUpdate(channel, envelope, identity, filters);
       return status === 200 ? undefined : info;
     },

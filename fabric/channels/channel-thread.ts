@@ -90,6 +90,8 @@ const isSelf = (consenter: { readonly identity: string }): boolean =>
 /** Takes over connections of other orderers; set while the transport runs. */
 let takeConnection: ((descriptor: number, received: Uint8Array) => void) | undefined;
 
+/** Tells the main thread how many blocks clients may read; set once the channel is open. */
+let reportHeight: (() => void) | undefined;
 /** Held back until the main thread knows the height, which it logs with them. */
 let earlyViews: ClusterView[] | undefined = [];
 
@@ -125,6 +127,7 @@ const connectionsWith = (others: OtherOrderers): ChannelConnections => ({
     const isRaft = fabricConfigOfBlock(fastestCrypto, configBlock).consensus.type === 'etcdraft';
     const ids = isRaft ? raftIds(configs) : config.consenters.map(({ id }) => id);
     send({ kind: 'config', block: configBlock, cluster: toHex(id), ids, self: ids[position] ?? 0 });
+    reportHeight?.();
   },
   onClusterView(view) {
     if (earlyViews === undefined) send({ kind: 'cluster-view', view });
@@ -199,9 +202,17 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
   const channel = api.channel(api.defaultChannel) as ChannelPort;
   const { store } = opened;
   const storageTimes = new StorageTimes(store.durableHeight);
+  // Clients that see a config block expect its config to be in force.
+  reportHeight = () => {
+    const { state, config } = opened.epochs.channel;
+    const { lastConfigBlock } = state.chain;
+    onHeight(
+      lastConfigBlock > config.block ? Math.min(store.height, lastConfigBlock) : store.height,
+    );
+  };
   const onCertified = (height: number): void => {
     storageTimes.onCertified(height, performance.now());
-    onHeight(height);
+    reportHeight?.();
   };
   channel.onHeight(onCertified);
   onCertified(channel.height);

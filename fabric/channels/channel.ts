@@ -17,7 +17,9 @@ export type OrderResult =
   | { readonly kind: 'ordered' }
   /** The signature is invalid, or its identity may not write. */
   | { readonly kind: 'unauthorised' }
-  /** The envelope is malformed, too large, or a config that does not follow the one in force. */
+  /** The envelope is a config that does not follow the one in force. */
+  | { readonly kind: 'outdated'; readonly why: string }
+  /** The envelope is malformed or too large. */
   | { readonly kind: 'invalid'; readonly why: string }
   /** The orderer cannot take it now. */
   | { readonly kind: 'unavailable'; readonly why: string };
@@ -29,6 +31,8 @@ export type ConsenterStatus = {
   readonly leader: number;
   /** True if there has been no primary for seconds. */
   readonly hasLostLeader: boolean;
+  /** True if a config has removed this orderer since its start. */
+  readonly isEvicted: boolean;
   /** By position in the config: true for this orderer, and for those that it reaches. */
   readonly active: readonly boolean[];
 };
@@ -38,11 +42,13 @@ export interface Channel {
   /** Followers copy blocks and order nothing. */
   readonly relation: 'consenter' | 'follower';
   readonly status: 'active' | 'onboarding' | 'inactive' | 'failed';
-  /** Number of certified blocks here, numbered 0 … height−1. */
+  /** Number of certified blocks here. A config block counts once its config is in force. */
   readonly height: number;
   readonly consenters: ConsenterStatus;
   /** The config in force after the newest block. */
   readonly config: FabricConfig;
+  /** The envelope of type CONFIG_UPDATE that made it. */
+  readonly lastUpdate: Uint8Array | undefined;
   /**
    * Takes over an envelope, which must be canonical. Calls within one turn of the event loop travel
    * to the channel together.

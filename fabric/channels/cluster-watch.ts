@@ -17,6 +17,7 @@ export class ClusterWatch {
   leader = 0;
   /** True if there has been no leader for seconds. */
   hasLostLeader = false;
+  isEvicted = false;
   readonly #events: ClusterEvents;
   readonly #onChange: () => void;
   readonly #now: () => number;
@@ -59,6 +60,7 @@ export class ClusterWatch {
     if (self === 0) this.stop();
     else this.#reportTimer ??= setInterval(() => this.#report(), reportIntervalMs).unref();
     this.self = self;
+    this.isEvicted = isEvicted || (this.isEvicted && self === 0);
     if (isEvicted) this.#events.onEviction();
   }
 

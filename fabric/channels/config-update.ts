@@ -3,11 +3,11 @@
  * envelope with that config which this orderer signs.
  */
 import { randomBytes } from 'node:crypto';
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
 import { proposeUpdate, wrapConfig } from '../../ledger/channel/fabric/update.ts';
-import type { Consenter } from '../../ledger/channel/fabric/values.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { Log } from '../../orderer/observability/log.ts';
 import {
   type Channel,
   isLeaderless,
@@ -28,24 +28,114 @@ import {
   readEnvelope,
   readHeaders,
 } from './envelope-headers.ts';
+import { findQuorumLoss } from './quorum-loss.ts';
 
 const nonceBytes = 24;
 const prefix = 'config update for existing channel did not pass';
 
-/** `update`: an envelope of type CONFIG_UPDATE for this channel. The result has Fabric's texts. */
+/** Configs that may overtake an update before it is given up. */
+const overtakersMax = 10;
+/** Time to wait for the next config: while the client waits, and after its answer. */
+const configTimeoutMs = { unanswered: 5_000, answered: 60_000 };
+/** Accepted updates of a channel that are watched at a time. */
+const watchedMax = 16;
+const watchedCounts = new WeakMap<Channel, number>();
+
+export type UpdateOptions = FilterOptions & { readonly crypto: Crypto; readonly log?: Log };
+
+/** One update on its way. */
+type Update = UpdateOptions & {
+  readonly channel: Channel;
+  readonly envelope: Envelope;
+  /** The envelope in its canonical form. */
+  readonly bytes: Uint8Array;
+  readonly identity: LocalIdentity;
+};
+
+/** `bytes`: an envelope of type CONFIG_UPDATE for this channel. The result has Fabric's texts. */
 export async function submitConfigUpdate(
   channel: Channel,
-  update: Uint8Array,
+  bytes: Uint8Array,
   identity: LocalIdentity,
-  options: FilterOptions & { readonly crypto: Crypto },
+  options: UpdateOptions,
 ): Promise<SubmissionResult> {
-  const { config } = channel;
-  const envelope = readEnvelope(update);
+  const envelope = readEnvelope(bytes);
   if (envelope === undefined) return { status: 400, info: 'the envelope is malformed' };
+  // A copy: the update is needed after the answer.
+  const own = Uint8Array.from(canonicalBytes(envelope, bytes));
+  const update = {
+    ...options,
+    channel,
+    identity,
+    bytes: own,
+    envelope: readEnvelope(own) ?? envelope,
+  };
+  for (let overtakers = 0; ; overtakers++) {
+    const { sequence } = channel.config;
+    const result = await orderUpdate(update);
+    if (result.status === 200) void watchUpdate(update, sequence);
+    const isRepeated =
+      result.isOutdated &&
+      overtakers < overtakersMax &&
+      (await waitForConfig(channel, sequence, configTimeoutMs.unanswered));
+    if (!isRepeated) return { status: result.status, info: result.info };
+    if (isInForce(update)) return { status: 200, info: '' };
+  }
+}
+
+/**
+ * An accepted update is lost if another one comes first, because its config was computed from the
+ * previous one. As in Fabric, it is then applied to the new config, and dropped if it no longer fits.
+ */
+async function watchUpdate(update: Update, acceptedSequence: number): Promise<void> {
+  const { channel, log } = update;
+  const watched = watchedCounts.get(channel) ?? 0;
+  if (watched >= watchedMax) return;
+  watchedCounts.set(channel, watched + 1);
+  for (let overtakers = 0, sequence = acceptedSequence; overtakers < overtakersMax; overtakers++) {
+    const isChanged = await waitForConfig(channel, sequence, configTimeoutMs.answered);
+    if (!isChanged || isInForce(update)) break;
+    sequence = channel.config.sequence;
+    const { status, info: why, isOutdated } = await orderUpdate(update);
+    if (status === 200 || isOutdated) continue;
+    const message = 'config update dropped after another one';
+    log?.({ level: 'warn', message, channel: channel.name, why });
+    break;
+  }
+  watchedCounts.set(channel, (watchedCounts.get(channel) ?? 1) - 1);
+}
+
+/** True if this update made the config in force, perhaps through another orderer. */
+function isInForce({ channel: { lastUpdate }, bytes }: Update): boolean {
+  return lastUpdate !== undefined && equalBytes(lastUpdate, bytes);
+}
+
+/** Resolves to true when a config after this one is in force, to false after the timeout. */
+function waitForConfig(channel: Channel, sequence: number, timeoutMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const finish = (): void => {
+      clearTimeout(timer);
+      unsubscribe();
+      resolve(channel.config.sequence > sequence);
+    };
+    const check = (): void => {
+      if (channel.config.sequence > sequence) finish();
+    };
+    const timer = setTimeout(finish, timeoutMs).unref();
+    const unsubscribe = channel.onHeight(check);
+    check();
+  });
+}
+
+/** `isOutdated`: another config has followed the one to which the update was applied. */
+type Attempt = SubmissionResult & { readonly isOutdated?: boolean };
+
+async function orderUpdate(options: Update): Promise<Attempt> {
+  const { channel, envelope, bytes: lastUpdate, identity } = options;
+  const { config } = channel;
   const initial = applyFilters(channel, envelope, options);
   if (initial !== undefined)
     return { ...initial, info: `${prefix} initial checks: ${initial.info}` };
-  const lastUpdate = canonicalBytes(envelope, update);
   const proposal = proposeUpdate(options.crypto, config, lastUpdate);
   if (proposal.kind === 'rejected') return { status: proposal.status, info: proposal.why };
   if (isLeaderless(channel)) return noLeader;
@@ -80,33 +170,8 @@ function applyFilters(
   );
 }
 
-/**
- * Fabric's Raft orderers refuse a change of the consenters after which no majority of them runs.
- * Only the orderer that receives the update checks that: each one has other connections.
- */
-function findQuorumLoss(
-  { name, config, consenters }: Channel,
-  next: FabricConfig,
-): string | undefined {
-  const isIn = (other: FabricConfig) => (consenter: Consenter) =>
-    other.consenters.some((each) => each.clientTlsCertificate === consenter.clientTlsCertificate);
-  const hasAdded = !next.consenters.every(isIn(config));
-  // A channel of one or two consenters cannot grow without a pause.
-  if (hasAdded ? next.consenters.length <= 2 : config.consenters.every(isIn(next)))
-    return undefined;
-  const active = config.consenters.filter((_, position) => consenters.active[position]);
-  // Without a majority now, this orderer has just started, or nothing is ordered anyway.
-  if (2 * active.length <= config.consenters.length) return undefined;
-  if (2 * active.filter(isIn(next)).length > next.consenters.length) return undefined;
-  return [
-    `error applying config update to existing channel '${name}'`,
-    'consensus metadata update for channel config update is invalid',
-    `${active.length} out of ${config.consenters.length} nodes are alive, configuration will result in quorum loss`,
-  ].join(': ');
-}
-
 /** The config was valid, so a failure now is temporary, such as another update that came first. */
-function resultOfConfig(result: OrderResult): SubmissionResult {
+function resultOfConfig(result: OrderResult): Attempt {
   switch (result.kind) {
     case 'accepted':
       return { status: 200, info: '' };
@@ -116,6 +181,8 @@ function resultOfConfig(result: OrderResult): SubmissionResult {
       return { status: 503, info: requestProcessed };
     case 'unauthorised':
       return { status: 503, info: 'the config of the channel changed meanwhile' };
+    case 'outdated':
+      return { status: 503, info: result.why, isOutdated: true };
     case 'invalid':
     case 'unavailable':
       return { status: 503, info: result.why };

@@ -14,11 +14,12 @@ export function orderResult(item: ItemResult): OrderResult | undefined {
       return { kind: 'unauthorised' };
     case 'identity-conflict':
       return { kind: item.place === undefined ? 'pending' : 'ordered' };
+    case 'config-outdated':
+      return { kind: 'outdated', why: item.detail };
     case 'bad-envelope':
     case 'wrong-type':
     case 'no-such-channel':
     case 'too-large':
-    case 'config-outdated':
     case 'config-unauthorised':
     case 'config-invalid':
       return { kind: 'invalid', why: item.detail };

@@ -1,7 +1,7 @@
 /** A channel that runs in a thread of its own (`channel-thread.ts`), as the main thread sees it. */
 import { Worker } from 'node:worker_threads';
 import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
-import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
+import { fabricConfigOfBlock, lastUpdateOfBlock } from '../../ledger/channel/fabric/config.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../../orderer/observability/log.ts';
@@ -58,6 +58,7 @@ export function isListed(
 export class ThreadChannel implements Channel {
   readonly name: string;
   config: FabricConfig;
+  lastUpdate: Uint8Array | undefined;
   relation: Channel['relation'];
   status: Channel['status'] = 'inactive';
   height = 0;
@@ -236,9 +237,11 @@ export class ThreadChannel implements Channel {
   }
 
   /** Ignores the configs before the one with which this orderer joined. */
-  #setConfig(config: FabricConfig, isConsenter: boolean): void {
+  #setConfig(block: Uint8Array, isConsenter: boolean): void {
+    const config = fabricConfigOfBlock(fastestCrypto, block);
     if (config.sequence < this.config.sequence) return;
     this.config = config;
+    this.lastUpdate = lastUpdateOfBlock(block);
     this.relation = isConsenter ? 'consenter' : 'follower';
     this.#options.onChange();
   }
@@ -246,6 +249,7 @@ export class ThreadChannel implements Channel {
   #onEvent(event: ChannelEvent): void {
     switch (event.kind) {
       case 'height':
+        if (event.height === this.height) break;
         if (this.consenters.leader !== 0) this.#clusterLog.onBlock(event.height - 1);
         this.height = event.height;
         for (const listener of [...this.#listeners]) listener(event.height);
@@ -255,7 +259,7 @@ export class ThreadChannel implements Channel {
         break;
       case 'config':
         this.cluster = event.cluster;
-        this.#setConfig(fabricConfigOfBlock(fastestCrypto, event.block), event.self > 0);
+        this.#setConfig(event.block, event.self > 0);
         this.consenters.onConfig(event.ids, event.self);
         break;
       case 'cluster-view':

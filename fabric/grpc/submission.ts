@@ -122,8 +122,8 @@ function submitToChannel(
   if (type === headerTypes.ordererTransaction)
     return badRequest('message is of type that is no longer supported');
   if (type !== headerTypes.configUpdate) return order(dependencies, channel, submission);
-  const { identity, crypto, hasExpirationChecks, now } = dependencies;
-  const options = { crypto, hasExpirationChecks, nowMs: now() };
+  const { identity, crypto, hasExpirationChecks, log, now } = dependencies;
+  const options = { crypto, hasExpirationChecks, log, nowMs: now() };
   return submitConfigUpdate(channel, submission.bytes, identity, options);
 }
 
@@ -171,6 +171,7 @@ function toSubmissionResult(
     case 'unauthorised':
       // The policy is evaluated again for the reason. A new config may have another result.
       return checkWriter(config, envelope, creator) ?? { status: 403, info: 'permission denied' };
+    case 'outdated':
     case 'invalid':
       return badRequest(result.why);
     case 'unavailable':

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { channelNameError } from '../../ledger/channel/fabric/config-map.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
-import { type Channel, ParticipationError, type Registrar } from '../channels/channel.ts';
+import { type Channel, isRaft, ParticipationError, type Registrar } from '../channels/channel.ts';
 import { readBody } from '../operations/request-body.ts';
 import { ApiError } from './api-error.ts';
 import { checkBlockId, findBlock } from './block-lookup.ts';
@@ -92,7 +92,10 @@ export async function fetchBlock(
   checkName(name);
   checkBlockId(id);
   const channel = findChannel(context, name);
-  if (channel.relation === 'follower') throw new ApiError(404, followerText);
+  // Fabric's BFT orderers become followers only when they start again.
+  const isServed =
+    channel.relation === 'consenter' || (channel.consenters.isEvicted && !isRaft(channel));
+  if (!isServed) throw new ApiError(404, followerText);
   return { status: 200, headers: notStored, body: await findBlock(channel, id) };
 }
 

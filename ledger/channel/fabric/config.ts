@@ -197,13 +197,23 @@ export function fabricConfigInUse(
 
 /** From the only envelope of a config block. Throws like `readFabricConfig`. */
 export function fabricConfigOfBlock(crypto: Crypto, configBlock: Uint8Array): FabricConfig {
+  const { channel, config } = openConfigBlock(configBlock);
+  return readFabricConfig(crypto, channel, config);
+}
+
+/** The envelope of type CONFIG_UPDATE that made the config of this block; block 0 has none. */
+export function lastUpdateOfBlock(configBlock: Uint8Array): Uint8Array | undefined {
+  return openConfigBlock(configBlock).lastUpdate;
+}
+
+function openConfigBlock(configBlock: Uint8Array) {
   const block = parseBlock(configBlock);
   const [envelope, another] = block?.data ?? [];
   if (envelope === undefined || another !== undefined) {
     throw new ConfigError('block is not a config block');
   }
   const { channel, data } = openEnvelope(envelope, headerTypes.config);
-  return readFabricConfig(crypto, channel, parseConfigEnvelope(data).config);
+  return { channel, ...parseConfigEnvelope(data) };
 }
 
 /** The config with what updates need, also if another module implements the interface. */

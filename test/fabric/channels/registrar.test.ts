@@ -14,8 +14,12 @@ import { createConsenterUpdate, signConfigUpdate } from '../../../fabric/network
 import { parseBlock } from '../../../ledger/block.ts';
 import { verifyBlockSignatures } from '../../../ledger/channel/fabric/block-signatures.ts';
 import { fabricConfigOfBlock } from '../../../ledger/channel/fabric/config.ts';
+import { encodeGroup, parseConfig } from '../../../ledger/channel/fabric/config-tree.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { isConfigEnvelope } from '../../../ledger/envelope.ts';
+import { concat, messageField, textField } from '../../../ledger/protobuf.ts';
+import { batchSize, changed, value } from '../../ledger/fabric/test-channel.ts';
+import { computeUpdate } from '../../ledger/fabric/test-update.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { source } from '../support/chain-source.ts';
 import { type ChannelKind, FabricOrderers } from '../support/registrars.ts';
@@ -112,6 +116,44 @@ t.test('registrar: an orderer takes part with a renewed identity', async (t) => 
   t.ok(await hasJournal(network.identity(1)), 'the config does not list it');
   t.notOk(await hasJournal(network.identity(2)), 'it was a consenter before, and lost its disk');
 });
+
+t.test(
+  'registrar: of two updates sent to all orderers at once, each makes one block',
+  async (t) => {
+    const { network, channels } = await orderFirstBlock(t, '3');
+    const { channelGroup } = parseConfig(channels[0]!.config.bytes);
+    const changes = [
+      ['Orderer/values/BatchSize', batchSize(77)],
+      ['Orderer/values/BatchTimeout', textField(1, '7s')],
+    ] as const;
+    const updates = changes.map(([path, bytes]) => {
+      const sets = computeUpdate(channelGroup, changed(channelGroup, path, value(bytes)));
+      const update = concat([
+        textField(1, 'mychannel'),
+        messageField(2, encodeGroup(sets.readSet)),
+        messageField(3, encodeGroup(sets.writeSet)),
+      ]);
+      return signConfigUpdate('mychannel', update, [network.administrator()]);
+    });
+    const dropped: unknown[] = [];
+    const log = (entry: unknown): number => dropped.push(entry);
+    const options = { crypto: nodeCrypto, nowMs: Date.now(), hasExpirationChecks: true, log };
+    const submit = (update: Uint8Array, channel: Channel, index: number) =>
+      submitConfigUpdate(channel, update, network.identity(index + 1), options);
+    const answers = updates.flatMap((update) =>
+      channels.map((each, index) => submit(update, each, index)),
+    );
+    t.strictSame(await Promise.all(answers), Array(8).fill({ status: 200, info: '' }));
+    for (const channel of channels) {
+      await untilHeight(channel, 4);
+      const expected = { sequence: 2, batchTimeoutMs: 7_000, batchSize: { maxMessageCount: 77 } };
+      t.match(channel.config, expected, 'a visible config block is in force');
+    }
+    await orderFrom(channels[0]!, network.envelope('after'));
+    await untilHeight(channels[0]!, 5);
+    t.match([channels[0]!.config.sequence, dropped.length], [2, 0]);
+  },
+);
 
 t.test('registrar: an orderer that the config does not list follows the channel', async (t) => {
   const network = await FabricOrderers.start(t);

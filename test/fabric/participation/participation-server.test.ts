@@ -329,6 +329,13 @@ t.test('participation: blocks are fetched by number and by name', async (t) => {
   t.match(await ask('GET', `${channelsPath}/other/blocks/0`), [404]);
   registrar.change('mychannel', { relation: 'follower' });
   t.match(await ask('GET', `${blocks}/0`), [404, { error: /he is a follower$/ }]);
+  const evicted = registrar.find('mychannel')!;
+  evicted.consenters = { ...evicted.consenters, isEvicted: true };
+  t.match(
+    await ask('GET', `${blocks}/99`),
+    [404, { error: /^no such block/ }],
+    'a removed BFT consenter, as in Fabric',
+  );
 });
 
 t.test('participation: the newest block names the last config', async (t) => {

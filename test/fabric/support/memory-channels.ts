@@ -34,6 +34,7 @@ export type MemoryChannelOptions = {
 
 export class MemoryChannel implements Channel {
   config: FabricConfig;
+  lastUpdate: Uint8Array | undefined;
   /** Use `MemoryRegistrar.change` to change them while a server runs. */
   relation: Channel['relation'];
   status: Channel['status'];
@@ -41,6 +42,7 @@ export class MemoryChannel implements Channel {
     self: 1,
     leader: 1,
     hasLostLeader: false,
+    isEvicted: false,
     active: [true, true, true, true],
   };
   /** If set, `order` returns it. */
