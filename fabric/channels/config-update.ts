@@ -36,7 +36,7 @@ const prefix = 'config update for existing channel did not pass';
 /** Configs that may overtake an update before it is given up. */
 const overtakersMax = 10;
 /** Time to wait for the next config: while the client waits, and after its answer. */
-const configTimeoutMs = { unanswered: 5_000, answered: 60_000 };
+const configTimeoutMs = { unanswered: 2_000, answered: 60_000 };
 /** Accepted updates of a channel that are watched at a time. */
 const watchedMax = 16;
 const watchedCounts = new WeakMap<Channel, number>();
@@ -74,6 +74,10 @@ export async function submitConfigUpdate(
     const { sequence } = channel.config;
     const result = await orderUpdate(update);
     if (result.status === 200) void watchUpdate(update, sequence);
+    // Fabric's Raft orderers apply an update within milliseconds, and scripts rely on that. Its BFT
+    // orderers take longer: there, clients send an update to one orderer after the other.
+    if (result.status === 200 && isRaft(channel))
+      await waitForConfig(channel, sequence, configTimeoutMs.unanswered);
     const isRepeated =
       result.isOutdated &&
       overtakers < overtakersMax &&

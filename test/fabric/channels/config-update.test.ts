@@ -87,11 +87,21 @@ t.test('config update: a Raft channel refuses to lose its quorum', async (t) => 
   const root = changed(raft, 'Orderer/policies/BlockValidation', rule);
   const groupOf = (list: readonly TestConsenter[]) =>
     withType(root, 'etcdraft', raftMetadata(list));
-  const submit = (before: TestConsenter[], active: boolean[], after: TestConsenter[]) => {
+  const submit = async (before: TestConsenter[], active: boolean[], after: TestConsenter[]) => {
     const channel = new MemoryChannel({ config: read(groupOf(before)) });
     channel.consenters = { ...channel.consenters, active, hasLostLeader: !active.includes(true) };
     const update = updateEnvelope(computeUpdate(groupOf(before), groupOf(after)), [admin]);
-    return submitConfigUpdate(channel, update, orderer, options);
+    const next = read(groupOf(after), 1);
+    channel.order = async () => {
+      setImmediate(() => {
+        channel.config = next;
+        channel.append(update);
+      });
+      return { kind: 'accepted' };
+    };
+    const { status, info } = await submitConfigUpdate(channel, update, orderer, options);
+    t.equal(channel.config === next, status === 200, 'the answer follows the new config');
+    return { status, info };
   };
   const twoOfThree = [false, true, true];
   const loss = {
