@@ -29,6 +29,8 @@ export type ConsenterStatus = {
   /** The numbers of this orderer and of the primary; 0 if there is none. */
   readonly self: number;
   readonly leader: number;
+  /** How often `leader` has changed since the start. */
+  readonly leaderChanges: number;
   /** True if there has been no primary for seconds. */
   readonly hasLostLeader: boolean;
   /** True if a config has removed this orderer since its start. */

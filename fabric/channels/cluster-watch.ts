@@ -15,6 +15,7 @@ export class ClusterWatch {
   /** The numbers of this orderer and of the leader; 0 if there is none. */
   self = 0;
   leader = 0;
+  leaderChanges = 0;
   /** True if there has been no leader for seconds. */
   hasLostLeader = false;
   isEvicted = false;
@@ -102,6 +103,7 @@ export class ClusterWatch {
     if (leader === this.leader) return;
     this.#events.onLeader(this.leader, leader, this.self);
     this.leader = leader;
+    this.leaderChanges++;
     if (leader !== 0) this.#lastLeader = leader;
   }
 

@@ -9,17 +9,20 @@ const envelopesMax = 50_000;
 const nonceBytesMax = 64;
 
 export class RecentEnvelopes {
-  #newer = new Set<string>();
-  #older = new Set<string>();
+  #newer = new Map<string, number>();
+  #older = new Map<string, number>();
 
-  /** Adds an envelope by the nonce of its client. True if it is new. */
-  add(nonce: Uint8Array): boolean {
+  /**
+   * Adds an envelope by the nonce of its client. True if it is new, or if the leader has changed
+   * since: the Gateway may have reported a failure then, although the envelope was ordered later.
+   */
+  add(nonce: Uint8Array, leaderChanges: number): boolean {
     const key = keyOf(nonce);
-    if (this.#newer.has(key) || this.#older.has(key)) return false;
-    this.#newer.add(key);
+    if ((this.#newer.get(key) ?? this.#older.get(key)) === leaderChanges) return false;
+    this.#newer.set(key, leaderChanges);
     if (this.#newer.size >= envelopesMax) {
       this.#older = this.#newer;
-      this.#newer = new Set();
+      this.#newer = new Map();
     }
     return true;
   }

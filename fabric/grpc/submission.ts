@@ -145,7 +145,7 @@ function order(
   if (isLeaderless(channel)) return checkWriter(config, envelope, creator) ?? noLeader;
   // In Raft channels, a Gateway takes no other status than 200 for success.
   const acceptsDuplicates = isRaft(channel);
-  const isNew = !acceptsDuplicates && recent.add(headers.nonce);
+  const isNew = !acceptsDuplicates && recent.add(headers.nonce, channel.consenters.leaderChanges);
   return channel.order(canonicalBytes(envelope, bytes)).then((result) => {
     const isDuplicate = result.kind === 'pending' || result.kind === 'ordered';
     // If it is new here, another orderer was faster: for the client, this one has accepted it, too.

@@ -72,6 +72,8 @@ t.test('Broadcast: answers duplicates as the Gateway expects', async (t) => {
   t.same(await send(t, fixture, transaction), [
     [503, 'failed to submit request: request already processed'],
   ]);
+  fixture.channel.consenters = { ...fixture.channel.consenters, leaderChanges: 3 };
+  t.same(await send(t, fixture, transaction), [[200, '']], 'a retry after the loss of a quorum');
 });
 
 const raftConfig = memoryConfig([ordererOrganisation, peerOrganisation], {

@@ -41,6 +41,7 @@ export class MemoryChannel implements Channel {
   consenters: ConsenterStatus = {
     self: 1,
     leader: 1,
+    leaderChanges: 1,
     hasLostLeader: false,
     isEvicted: false,
     active: [true, true, true, true],
