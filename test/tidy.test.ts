@@ -13,6 +13,7 @@ type Paths = readonly string[];
 /** The part of the ledger that has no I/O. It also runs in a browser. */
 const pureLedger: Paths = [
   'ledger/',
+  '!ledger/crc32.ts',
   '!ledger/disk.ts',
   '!ledger/store/',
   '!ledger/crypto/node.ts',
@@ -292,8 +293,10 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/transport/': {
     imports: [...pureLedger, 'orderer/encoding/', 'rdma-binding/', 'node:assert', 'node:crypto'],
   },
-  'orderer/journal/': { imports: ['ledger/disk.ts', 'node:zlib'] },
-  'ledger/store/': { imports: [...pureLedger, 'ledger/disk.ts', 'level', 'node:zlib'] },
+  'orderer/journal/': { imports: ['ledger/bulk/native.ts', 'ledger/crc32.ts', 'ledger/disk.ts'] },
+  'ledger/store/': {
+    imports: [...pureLedger, 'ledger/bulk/native.ts', 'ledger/crc32.ts', 'ledger/disk.ts', 'level'],
+  },
   'rdma-binding/': { imports: ['node:'] },
 
   // Base
@@ -307,6 +310,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/encoding/': { imports: [], types: ['orderer/consensus/'] },
   'orderer/consensus/': { imports: [], types: ['ledger/types.ts'] },
   'ledger/': { imports: pureLedger },
+  'ledger/crc32.ts': { imports: ['ledger/bulk/native.ts', 'node:zlib'] },
   'ledger/disk.ts': { imports: ['node:fs'] },
   'ledger/bulk/native.ts': { imports: [...pureLedger, 'node:module'] },
   'ledger/crypto/node.ts': {

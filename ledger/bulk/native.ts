@@ -30,7 +30,37 @@ type NativeTable = EnvelopeIdTable & {
   ): { readonly count: number; readonly bytes: number };
 };
 
+/**
+ * Loops of the store and the journal. Their callers have a reference implementation of each:
+ * `store/index-operations.ts`, `crc32.ts` and `orderer/journal/group.ts`.
+ */
+export type NativeStorage = {
+  writeEntries(
+    envelopeIds: Uint8Array,
+    stride: number,
+    blockOffset: number,
+    entries: Uint32Array,
+  ): void;
+  sortEntries(entries: Uint32Array): void;
+  addToFilter(filter: Uint32Array, entries: Uint32Array): void;
+  searchFilters(
+    envelopeIds: Uint8Array,
+    maybe: Uint8Array,
+    ...filters: readonly Uint32Array[]
+  ): void;
+  copyIntoSectors(
+    bytes: Uint8Array,
+    sectors: Uint8Array,
+    offset: number,
+    sectorBytes: number,
+    stampBytes: number,
+  ): number;
+  /** Missing if the processor lacks the instructions. */
+  readonly crc32?: (bytes: Uint8Array, crc: number) => number;
+};
+
 type Addon = {
+  readonly storage: NativeStorage;
   readonly Scanner: new (
     channel: Uint8Array,
     envelopeBytesMax: number,
@@ -110,6 +140,15 @@ export function nativeBulk(): BulkOperations | string {
       return addon.envelopeIds(data, envelopeIds) ? envelopeIds : undefined;
     },
   };
+}
+
+/** Undefined if the addon cannot be loaded. */
+export function nativeStorage(): NativeStorage | undefined {
+  try {
+    return loadAddon().storage;
+  } catch {
+    return undefined;
+  }
 }
 
 /**

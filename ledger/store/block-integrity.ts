@@ -2,8 +2,9 @@
  * Checks blocks against their hashes and checksums. LevelDB can return corrupted values without an
  * error.
  */
-import { crc32 } from 'node:zlib';
+
 import { headerHash, parseRawDataBlock } from '../block.ts';
+import { crc32 } from '../crc32.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { empty, equalBytes, FieldReader } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';

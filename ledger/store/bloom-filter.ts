@@ -19,10 +19,10 @@ export class BloomFilter {
   /**
    * Number of words for a filter with `count` keys. There are many small runs, and each false
    * positive costs a search in one, so small filters have more bits per key. The false positive
-   * rate is 0.02 % with 24 bits, 0.1 % with 16, and 0.5 % with 12.
+   * rate is 0.004 % with 32 bits, 0.02 % with 24, and 0.1 % with 16.
    */
   static wordsFor(count: number): number {
-    const bitsPerKey = count < 2 ** 17 ? 24 : count < 2 ** 22 ? 16 : 12;
+    const bitsPerKey = count < 2 ** 19 ? 32 : count < 2 ** 22 ? 24 : 16;
     return wordsPerBlock * Math.max(1, Math.ceil((count * bitsPerKey) / (32 * wordsPerBlock)));
   }
 

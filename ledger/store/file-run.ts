@@ -9,7 +9,7 @@
  *
  * Everything except the pages is kept in memory, so a look-up reads one page, rarely two.
  */
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../crc32.ts';
 import { type DiskFile, type Folder, isDamageError } from '../disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { BloomFilter } from './bloom-filter.ts';
@@ -69,7 +69,9 @@ export class FileRun implements Run {
     const first = Math.max(0, lowerBound(this.#fences, key.high) - 1);
     const end = lowerBound(this.#fences, key.high + 1);
     if (end <= first) return [];
-    return findBlockOffsets(await this.read(first, end - first), key).map((i) => this.from + i);
+    return findBlockOffsets(await this.read(first, end - first), key, true).map(
+      (i) => this.from + i,
+    );
   }
 
   async read(page: number, pages: number): Promise<Uint32Array> {

@@ -7,7 +7,8 @@
 import { type Folder, readUnlessDamaged } from '../disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { FileRun } from './file-run.ts';
-import { entryKey, type HashKind, hashKinds, keyHigh, keyLow } from './index-entry.ts';
+import { entryKey, type HashKind, hashKinds } from './index-entry.ts';
+import { indexOperations } from './index-operations.ts';
 import { mergeRuns, selectRunsToMerge } from './merge-runs.ts';
 import {
   memoryRunBlocksMax,
@@ -152,19 +153,11 @@ export class HashIndex {
 
   /** See `Store.mayHave`. */
   mayHave(envelopeIds: Uint8Array, count: number, maybe: Uint8Array): number {
-    const filters = [...this.#runs, ...this.#repairedRuns].map(({ filter }) => filter);
+    const filters = [...this.#runs, ...this.#repairedRuns].map(({ filter }) => filter.words);
+    const marks = maybe.subarray(0, count).fill(0);
+    indexOperations.searchFilters(envelopeIds, marks, ...filters);
     let found = 0;
-    for (let i = 0; i < count; i += 1) {
-      const high = keyHigh(envelopeIds, 32 * i);
-      const low = keyLow(envelopeIds, hashKinds.transaction, 32 * i);
-      maybe[i] = 0;
-      for (const filter of filters) {
-        if (!filter.has(high, low)) continue;
-        maybe[i] = 1;
-        found += 1;
-        break;
-      }
-    }
+    for (let at = marks.indexOf(1); at >= 0; at = marks.indexOf(1, at + 1)) found += 1;
     return found;
   }
 

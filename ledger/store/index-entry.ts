@@ -38,12 +38,27 @@ export function lowerWord(low: number, offset: number): number {
 }
 
 /** The offsets, within the run, of the blocks whose entries match the key. */
-export function findBlockOffsets(words: Uint32Array, key: EntryKey): number[] {
+export function findBlockOffsets(words: Uint32Array, key: EntryKey, isSorted: boolean): number[] {
   const offsets: number[] = [];
-  for (let at = 1; at < words.length; at += 2) {
+  const [from, to] = isSorted
+    ? [firstEntryFrom(words, key.high), firstEntryFrom(words, key.high + 1)]
+    : [0, words.length / 2];
+  for (let at = 2 * from + 1; at < 2 * to; at += 2) {
     if (words[at] === key.high && words[at - 1]! >>> 23 === key.low) {
       offsets.push(words[at - 1]! & (runBlocksMax - 1));
     }
   }
   return offsets;
+}
+
+/** The index of the first of sorted entries whose upper word is at least `high`. */
+function firstEntryFrom(words: Uint32Array, high: number): number {
+  let from = 0;
+  let to = words.length / 2;
+  while (from < to) {
+    const middle = (from + to) >>> 1;
+    if (words[2 * middle + 1]! < high) from = middle + 1;
+    else to = middle;
+  }
+  return from;
 }

@@ -6,6 +6,7 @@
 import type { Folder } from '../disk.ts';
 import type { FileRun } from './file-run.ts';
 import { runBlocksMax } from './index-entry.ts';
+import { indexOperations } from './index-operations.ts';
 import { entriesPerPage, type Run } from './run.ts';
 import { RunWriter } from './run-writer.ts';
 
@@ -60,8 +61,7 @@ async function appendMerged(
 ): Promise<boolean> {
   const { from } = runs[0]!;
   const windows = runs.map((run) => new Window(run, from));
-  const slice = new BigUint64Array(runs.length * windowPages * entriesPerPage);
-  const words = new Uint32Array(slice.buffer);
+  const words = new Uint32Array(2 * runs.length * windowPages * entriesPerPage);
   while (!signal.aborted) {
     await Promise.all(windows.map((window) => window.fill()));
     // Entries that are not in memory yet are greater than the last entry of their window. Up to the
@@ -71,8 +71,8 @@ async function appendMerged(
     let length = 0;
     for (const window of windows) length += window.takeUpTo(limit, words.subarray(length));
     if (length === 0) return true;
-    // A native sort is as fast as an eight-way merge in JavaScript.
-    slice.subarray(0, length / 2).sort();
+    // A native sort is faster than an eight-way merge in JavaScript.
+    indexOperations.sortEntries(words.subarray(0, length));
     await writer.append(words.subarray(0, length));
     await new Promise((resolve) => setImmediate(resolve));
   }

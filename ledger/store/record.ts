@@ -8,7 +8,7 @@
  * signatures. The second one is seeded with the block number, so that the record of another block
  * is invalid. Both are little-endian.
  */
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../crc32.ts';
 import type { BlockNumber } from '../types.ts';
 
 const envelopeIdsOffset = 36;
@@ -26,8 +26,11 @@ export function encodeRecord(
   record.set(headerHash);
   const view = new DataView(record.buffer);
   view.setUint32(32, crc32(block), true);
+  const source = new DataView(envelopeIds.buffer, envelopeIds.byteOffset, envelopeIds.length);
   for (let from = 0, to = envelopeIdsOffset; from < envelopeIds.length; from += 32) {
-    for (let i = from; i < from + shortEnvelopeIdBytes; i += 1) record[to++] = envelopeIds[i]!;
+    view.setInt32(to, source.getInt32(from, true), true);
+    view.setInt32(to + 4, source.getInt32(from + 4, true), true);
+    to += shortEnvelopeIdBytes;
   }
   view.setUint32(record.length - checksumBytes, recordChecksum(record, number), true);
   return record;

@@ -2,12 +2,12 @@
  * Writes a run to a file in the format of `file-run.ts`. The file has a temporary name until it is
  * complete and durable, so a crash cannot leave a partial run.
  */
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../crc32.ts';
 import type { DiskFile, Folder } from '../disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { BloomFilter } from './bloom-filter.ts';
 import { FileRun, footerWords, magic, pageBytes } from './file-run.ts';
-import { hashKinds } from './index-entry.ts';
+import { indexOperations } from './index-operations.ts';
 import { entriesPerPage } from './run.ts';
 
 /** Number of pages in one write. */
@@ -68,10 +68,7 @@ export class RunWriter {
 
   /** Appends entries, which must be sorted. */
   async append(words: Uint32Array): Promise<void> {
-    for (let at = 0; at < words.length; at += 2) {
-      const low = words[at]! >>> 23;
-      if ((low & 1) === hashKinds.transaction) this.#filter.add(words[at + 1]!, low);
-    }
+    indexOperations.addToFilter(this.#filter.words, words);
     for (let from = 0; from < words.length; ) {
       const to = Math.min(words.length, from + this.#words.length - this.#bufferedWords);
       this.#words.set(words.subarray(from, to), this.#bufferedWords);

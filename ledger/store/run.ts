@@ -12,6 +12,7 @@ import {
   keyLow,
   lowerWord,
 } from './index-entry.ts';
+import { indexOperations } from './index-operations.ts';
 
 export const entriesPerPage = 512;
 
@@ -54,6 +55,7 @@ export class MemoryRun implements Run {
   readonly #words: Uint32Array;
   to: BlockNumber;
   entries = 0;
+  #isSorted = false;
 
   constructor(from: BlockNumber, entriesMax: number) {
     this.from = from;
@@ -72,33 +74,25 @@ export class MemoryRun implements Run {
    * bytes.
    */
   addBlock(headerHash: Uint8Array, envelopeIds: Uint8Array, stride: number): void {
-    this.#add(keyHigh(headerHash, 0), keyLow(headerHash, hashKinds.block, 0));
-    for (let at = 0; at < envelopeIds.length; at += stride) {
-      const [high, low] = [
-        keyHigh(envelopeIds, at),
-        keyLow(envelopeIds, hashKinds.transaction, at),
-      ];
-      this.#add(high, low);
-      this.filter.add(high, low);
-    }
+    const [offset, at] = [this.to - this.from, 2 * this.entries];
+    this.#words[at] = lowerWord(keyLow(headerHash, hashKinds.block, 0), offset);
+    this.#words[at + 1] = keyHigh(headerHash, 0);
+    this.entries += 1 + envelopeIds.length / stride;
+    const added = this.#words.subarray(at + 2, 2 * this.entries);
+    indexOperations.writeEntries(envelopeIds, stride, offset, added);
+    indexOperations.addToFilter(this.filter.words, added);
     this.to += 1;
-  }
-
-  #add(high: number, low: number): void {
-    this.#words[2 * this.entries] = lowerWord(low, this.to - this.from);
-    this.#words[2 * this.entries + 1] = high;
-    this.entries += 1;
   }
 
   /** Sorts the entries. No block may be added afterwards. */
   sort(): void {
-    new BigUint64Array(this.#words.buffer, 0, this.entries).sort();
+    indexOperations.sortEntries(this.#words.subarray(0, 2 * this.entries));
+    this.#isSorted = true;
   }
 
   async find(key: EntryKey): Promise<BlockNumber[]> {
-    return findBlockOffsets(this.#words.subarray(0, 2 * this.entries), key).map(
-      (i) => this.from + i,
-    );
+    const words = this.#words.subarray(0, 2 * this.entries);
+    return findBlockOffsets(words, key, this.#isSorted).map((i) => this.from + i);
   }
 
   async read(page: number, pages: number): Promise<Uint32Array> {

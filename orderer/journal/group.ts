@@ -12,7 +12,8 @@
  * never used twice at the same place, so it shows which sectors of a group were written. All
  * numbers are little-endian.
  */
-import { crc32 } from 'node:zlib';
+import { type NativeStorage, nativeStorage } from '../../ledger/bulk/native.ts';
+import { crc32 } from '../../ledger/crc32.ts';
 import { type Arena, chunkBytes } from './arena.ts';
 
 export const pageBytes = 4096;
@@ -170,19 +171,40 @@ export class Group {
   }
 
   #write(bytes: Uint8Array): void {
-    let from = 0;
-    while (from < bytes.length) {
-      if (this.#offset % sectorBytes === 0) this.#offset += stampBytes;
+    for (let rest = bytes; rest.length > 0; ) {
       const index = Math.floor(this.#offset / chunkBytes);
       if (index === this.#chunks.length) this.#chunks.push(this.#arena.acquire());
-      const to = Math.min(bytes.length, from + sectorBytes - (this.#offset % sectorBytes));
-      const isWhole = from === 0 && to === bytes.length;
-      this.#chunks[index]!.set(
-        isWhole ? bytes : bytes.subarray(from, to),
-        this.#offset % chunkBytes,
-      );
-      this.#offset += to - from;
-      from = to;
+      const at = this.#offset % chunkBytes;
+      const copied = copyIntoSectors(rest, this.#chunks[index]!, at, sectorBytes, stampBytes);
+      // Each sector that these bytes begin has a stamp before them.
+      const room = (sectorBytes - (at % sectorBytes)) % sectorBytes;
+      this.#offset += copied + stampBytes * Math.ceil(Math.max(0, copied - room) / sectorCapacity);
+      if (copied === rest.length) return;
+      rest = rest.subarray(copied);
     }
   }
 }
+
+/**
+ * Copies bytes into whole sectors from `offset` on, and leaves out the stamp at the beginning of each.
+ * Returns how many bytes fitted.
+ */
+export const referenceCopyIntoSectors: NativeStorage['copyIntoSectors'] = (
+  bytes,
+  sectors,
+  offset,
+  sectorSize,
+  stampSize,
+) => {
+  let copied = 0;
+  for (let at = offset; copied < bytes.length && at < sectors.length; ) {
+    if (at % sectorSize === 0) at += stampSize;
+    const count = Math.min(bytes.length - copied, sectorSize - (at % sectorSize));
+    sectors.set(bytes.subarray(copied, copied + count), at);
+    copied += count;
+    at += count;
+  }
+  return copied;
+};
+
+const copyIntoSectors = nativeStorage()?.copyIntoSectors ?? referenceCopyIntoSectors;

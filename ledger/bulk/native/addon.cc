@@ -1,4 +1,4 @@
-// The Node addon: three classes and four functions, which only native.ts calls. All calls are
+// The Node addon: classes and functions that only native.ts calls. All calls are
 // synchronous. Each worker thread can load the addon: the only global state is that of the allocator
 // and a signal handler.
 #include <optional>
@@ -13,6 +13,7 @@
 #include "p256_tables_wrap.h"
 #include "scanner.h"
 #include "sha256.h"
+#include "storage_wrap.h"
 #include "unreadable_pages.h"
 
 namespace bulk {
@@ -266,6 +267,7 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
   exports.Set("Scanner", ScannerWrap::define(env));
   exports.Set("EnvelopeIdTable", TableWrap::define(env));
   if (openssl::available()) exports.Set("P256Tables", P256TablesWrap::define(env));
+  exports.Set("storage", storage::define(env));
   exports.Set("sha256", Napi::Function::New<sha256>(env, "sha256"));
   exports.Set("dataHash", Napi::Function::New<dataHash>(env, "dataHash"));
   exports.Set("envelopeCount", Napi::Function::New<envelopeCount>(env, "envelopeCount"));

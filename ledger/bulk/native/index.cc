@@ -1,0 +1,96 @@
+#include "index.h"
+
+#include <algorithm>
+#include <bit>
+#include <numeric>
+#include <vector>
+
+namespace bulk {
+namespace {
+
+constexpr int offsetBits = 23;
+constexpr uint32_t factors[filterBlockWords] = {0x9e3779b1, 0x7feb352d, 0x846ca68b, 0xc2b2ae35,
+                                                0x27d4eb2f, 0x165667b1, 0xd3a2646d, 0xfd7046c5};
+/// Filters are larger than the processor's caches: their blocks are requested so many keys ahead.
+constexpr size_t keysAhead = 16;
+
+/// The entry of a transaction in the first block of a run.
+uint64_t entryOf(const uint8_t* envelopeId) {
+  return uint64_t{__builtin_bswap32(wordAt(envelopeId))} << 32 | uint64_t{envelopeId[4]} << 24;
+}
+
+/// The first word of the entry's block. In floating point, which rounds as JavaScript does.
+size_t blockOf(uint64_t entry, size_t words) {
+  const size_t blocks = words / filterBlockWords;
+  const double block = static_cast<double>(entry >> 32) * static_cast<double>(blocks) / 0x1p32;
+  return filterBlockWords * std::min(static_cast<size_t>(block), blocks - 1);
+}
+
+uint32_t mix(uint64_t entry) {
+  const uint32_t low = static_cast<uint32_t>(entry) >> offsetBits;
+  const uint32_t key = (static_cast<uint32_t>(entry >> 32) ^ low * 0x2c1b3c6d) * 0x297a2d39;
+  return key ^ key >> 15;
+}
+
+uint32_t bitOf(uint32_t key, size_t word) { return 1u << (key * factors[word] >> 27); }
+
+}  // namespace
+
+void writeEntries(Bytes envelopeIds, size_t stride, uint32_t blockOffset,
+                  std::span<uint64_t> into) {
+  for (size_t i = 0; i < into.size(); i++) into[i] = entryOf(&envelopeIds[i * stride]) | blockOffset;
+}
+
+// Hashes are spread evenly, so one pass into as many buckets as entries nearly sorts them. Clients can
+// choose IDs that share a bucket; these take the usual time.
+void sortEntries(std::span<uint64_t> entries) {
+  if (entries.size() < 2) return;
+  const auto extremes = std::minmax_element(entries.begin(), entries.end());
+  const uint64_t least = *extremes.first, greatest = *extremes.second;
+  const int bits = static_cast<int>(std::bit_width(entries.size()));
+  const int shift = std::max(0, static_cast<int>(std::bit_width(greatest - least)) - bits);
+  std::vector<uint32_t> ends((size_t{1} << bits) + 1);
+  for (const uint64_t entry : entries) ends[((entry - least) >> shift) + 1]++;
+  const uint32_t largestBucket = *std::max_element(ends.begin(), ends.end());
+  if (largestBucket > 64) return std::sort(entries.begin(), entries.end());
+  std::partial_sum(ends.begin(), ends.end(), ends.begin());
+  const std::vector<uint64_t> unsorted(entries.begin(), entries.end());
+  for (const uint64_t entry : unsorted) entries[ends[(entry - least) >> shift]++] = entry;
+  for (size_t i = 1; i < entries.size(); i++) {
+    const uint64_t entry = entries[i];
+    size_t at = i;
+    for (; at > 0 && entries[at - 1] > entry; at--) entries[at] = entries[at - 1];
+    entries[at] = entry;
+  }
+}
+
+void addToFilter(std::span<uint32_t> filter, std::span<const uint64_t> entries) {
+  for (size_t i = 0; i < entries.size(); i++) {
+    if (i + keysAhead < entries.size()) {
+      __builtin_prefetch(&filter[blockOf(entries[i + keysAhead], filter.size())]);
+    }
+    const bool isHeaderHash = entries[i] >> offsetBits & 1;
+    if (isHeaderHash) continue;
+    uint32_t* const block = &filter[blockOf(entries[i], filter.size())];
+    const uint32_t key = mix(entries[i]);
+    for (size_t word = 0; word < filterBlockWords; word++) block[word] |= bitOf(key, word);
+  }
+}
+
+void searchFilter(std::span<const uint32_t> filter, Bytes envelopeIds, uint8_t* maybe) {
+  const size_t count = envelopeIds.size() / envelopeIdBytes;
+  const auto entryAt = [&](size_t i) { return entryOf(&envelopeIds[i * envelopeIdBytes]); };
+  for (size_t i = 0; i < count; i++) {
+    if (i + keysAhead < count) {
+      __builtin_prefetch(&filter[blockOf(entryAt(i + keysAhead), filter.size())]);
+    }
+    const uint64_t entry = entryAt(i);
+    const uint32_t* const block = &filter[blockOf(entry, filter.size())];
+    const uint32_t key = mix(entry);
+    uint32_t missing = 0;
+    for (size_t word = 0; word < filterBlockWords; word++) missing |= ~block[word] & bitOf(key, word);
+    maybe[i] |= missing == 0;
+  }
+}
+
+}  // namespace bulk

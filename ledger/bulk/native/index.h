@@ -1,0 +1,21 @@
+// The loops of the ledger's index. `ledger/store/index-operations.ts` specifies them.
+#pragma once
+
+#include "bytes.h"
+
+namespace bulk {
+
+constexpr size_t filterBlockWords = 8;
+
+/// Writes one entry for each `stride` bytes of `envelopeIds`.
+void writeEntries(Bytes envelopeIds, size_t stride, uint32_t blockOffset, std::span<uint64_t> into);
+
+void sortEntries(std::span<uint64_t> entries);
+
+/// `filter` has a multiple of `filterBlockWords` words, and at least one block.
+void addToFilter(std::span<uint32_t> filter, std::span<const uint64_t> entries);
+
+/// Sets `maybe[i]` to 1 if the filter may contain envelope ID i, and leaves the others as they are.
+void searchFilter(std::span<const uint32_t> filter, Bytes envelopeIds, uint8_t* maybe);
+
+}  // namespace bulk

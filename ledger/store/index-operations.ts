@@ -1,0 +1,48 @@
+/**
+ * The loops of the index over all envelopes of a block or a run. Entries are pairs of words
+ * (`index-entry.ts`), filters the words of a `BloomFilter`. The addon does the same in a fifth of the
+ * time.
+ */
+import { type NativeStorage, nativeStorage } from '../bulk/native.ts';
+import { BloomFilter } from './bloom-filter.ts';
+import { hashKinds, keyHigh, keyLow, lowerWord } from './index-entry.ts';
+
+export type IndexOperations = Pick<
+  NativeStorage,
+  'writeEntries' | 'sortEntries' | 'addToFilter' | 'searchFilters'
+>;
+
+export const referenceIndexOperations: IndexOperations = {
+  /** `envelopeIds` has an envelope ID, or its first bytes, every `stride` bytes. */
+  writeEntries(envelopeIds, stride, blockOffset, entries) {
+    for (let at = 0, to = 0; at < envelopeIds.length; at += stride, to += 2) {
+      entries[to] = lowerWord(keyLow(envelopeIds, hashKinds.transaction, at), blockOffset);
+      entries[to + 1] = keyHigh(envelopeIds, at);
+    }
+  },
+
+  sortEntries({ buffer, byteOffset, length }) {
+    new BigUint64Array(buffer, byteOffset, length / 2).sort();
+  },
+
+  /** Leaves out the entries of header hashes. */
+  addToFilter(words, entries) {
+    const filter = new BloomFilter(words);
+    for (let at = 0; at < entries.length; at += 2) {
+      const low = entries[at]! >>> 23;
+      if ((low & 1) === hashKinds.transaction) filter.add(entries[at + 1]!, low);
+    }
+  },
+
+  /** Sets `maybe[i]` to 1 if a filter may contain envelope ID i. */
+  searchFilters(envelopeIds, maybe, ...filters) {
+    for (const filter of filters.map((words) => new BloomFilter(words))) {
+      for (let i = 0; i < maybe.length; i += 1) {
+        const low = keyLow(envelopeIds, hashKinds.transaction, 32 * i);
+        if (filter.has(keyHigh(envelopeIds, 32 * i), low)) maybe[i] = 1;
+      }
+    }
+  },
+};
+
+export const indexOperations: IndexOperations = nativeStorage() ?? referenceIndexOperations;
