@@ -24,6 +24,7 @@ import {
   parseFooter,
   recordEnd,
 } from './segment-entry.ts';
+import { SegmentWriter } from './segment-writer.ts';
 
 /** What the name of a segment states. */
 export type SegmentName = {
@@ -57,14 +58,24 @@ export class BlockSegment {
   /** The offset of each entry, and the end of the last one. */
   readonly #places: number[];
 
+  /** Set while this process appends. */
+  #writer: SegmentWriter | undefined;
+
   private constructor(name: SegmentName, file: DiskFile, places: number[]) {
     this.name = name;
     this.#file = file;
     this.#places = places;
   }
 
-  static async create(folder: Folder, name: SegmentName): Promise<BlockSegment> {
-    return new BlockSegment(name, await folder.open(name.file, 'wx+'), [0]);
+  /** `buffer`: aligned memory that the segment uses until `finish` is called. */
+  static async create(
+    folder: Folder,
+    name: SegmentName,
+    buffer: Uint8Array,
+  ): Promise<BlockSegment> {
+    const segment = new BlockSegment(name, await folder.open(name.file, 'wx+'), [0]);
+    segment.#writer = new SegmentWriter(await folder.openDurable(name.file), buffer);
+    return segment;
   }
 
   /**
@@ -84,8 +95,7 @@ export class BlockSegment {
       const { places, lastWriteStart } = await searchEntries(folder, file, name, end);
       const entriesMax = Math.max(durableHeight, lastWriteStart) - name.first;
       const segment = new BlockSegment(name, file, places.slice(0, entriesMax + 1));
-      // Saves the next search. It is not needed, so the disk may be full.
-      await segment.writeFooter(await file.size()).catch(() => {});
+      await segment.#writeFooter(await file.size());
       return segment;
     } catch (error) {
       await file.close();
@@ -118,14 +128,25 @@ export class BlockSegment {
       end += entryHeaderBytes + record.length + bytes.length;
       ends.push(end);
     }
-    await this.#file.write(this.bytes, ...pieces);
-    await this.#file.sync();
+    await this.#writer!.append(pieces);
     for (const each of ends) this.#places.push(each);
   }
 
-  /** Lists the durable entries at the end of the file, so that opening it needs no search. */
-  writeFooter(at = this.bytes): Promise<void> {
-    return this.#file.write(at, encodeFooter(this.name.marker, this.#places));
+  /** Ends the writes of this process. The segment can still be read. */
+  async finish(): Promise<void> {
+    const writer = this.#writer;
+    if (writer === undefined) return;
+    this.#writer = undefined;
+    await writer.close();
+    await this.#writeFooter(writer.fileBytes);
+  }
+
+  /**
+   * Lists the durable entries at the end of the file, so that opening it needs no search. The footer
+   * is not necessary, so the disk may be full.
+   */
+  #writeFooter(at: number): Promise<void> {
+    return this.#file.write(at, encodeFooter(this.name.marker, this.#places)).catch(() => {});
   }
 
   close(): Promise<void> {

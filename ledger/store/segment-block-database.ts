@@ -23,6 +23,7 @@ import {
   missingRow,
   recordEnd,
 } from './segment-entry.ts';
+import { writeBufferBytes } from './segment-writer.ts';
 
 export type SegmentDatabaseOptions = {
   readonly folder: Folder;
@@ -49,6 +50,7 @@ export class SegmentBlockDatabase implements BlockDatabase {
   readonly #names: SegmentName[];
   /** The segment of this process. */
   #active: BlockSegment | undefined;
+  #writeBuffer: Uint8Array | undefined;
 
   private constructor(options: SegmentDatabaseOptions, names: SegmentName[]) {
     this.#options = options;
@@ -157,15 +159,15 @@ export class SegmentBlockDatabase implements BlockDatabase {
     const stale = this.#names.splice(this.#indexOf(first - 1) + 1);
     for (const { file } of stale) await folder.remove(file);
     const name = nameSegment(first, randomBytes(markerBytes));
-    this.#active = await BlockSegment.create(folder, name);
+    this.#writeBuffer ??= folder.allocateAligned(writeBufferBytes);
+    this.#active = await BlockSegment.create(folder, name, this.#writeBuffer);
     this.#open.add(this.#active);
     this.#names.push(name);
   }
 
   async #finishSegment(): Promise<void> {
     if (this.#active === undefined) return;
-    // Without a footer, the next start searches for the entries.
-    await this.#active.writeFooter().catch(() => {});
+    await this.#active.finish();
     await this.#open.release(this.#active);
   }
 

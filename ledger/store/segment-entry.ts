@@ -1,6 +1,6 @@
 /**
  * The format of the files that hold the blocks. A segment is a sequence of entries, one for each
- * block, followed by a footer once it is complete:
+ * block, followed by zeros up to a whole page, and by a footer once it is complete:
  *
  *     entry     header · record (`record.ts`) · common.Block
  *     header    marker 8 · block number u64 · position in its write · length of the record ·

@@ -60,14 +60,23 @@ async function sizeOf(folder: Folder, name: string): Promise<number | undefined>
   return size;
 }
 
+const zeroBytes = 1 << 16;
+/** Votes wait for the same disk meanwhile. */
+const zeroBytesPerWrite = 2 << 20;
+
 async function fillWithZeros(folder: Folder, name: string, bytes: number): Promise<void> {
-  const zeros = new Uint8Array(Math.min(bytes, 1 << 20));
-  const file = await folder.open(name, 'w+');
+  const zeros = folder.allocateAligned(zeroBytes).fill(0);
+  await (await folder.open(name, 'w+')).close();
+  // Not through the page cache, whose pages would take more CPU than all later writes of the file.
+  const file = await folder.openDurable(name);
   try {
-    for (let at = 0; at < bytes; at += zeros.length) {
-      await file.write(at, zeros.subarray(0, bytes - at));
+    for (let at = 0; at < bytes; at += zeroBytesPerWrite) {
+      const length = Math.min(zeroBytesPerWrite, bytes - at);
+      const pieces = Array.from({ length: Math.ceil(length / zeroBytes) }, (_, i) =>
+        zeros.subarray(0, length - i * zeroBytes),
+      );
+      await file.write(at, ...pieces);
     }
-    await file.sync();
   } finally {
     await file.close();
   }

@@ -116,6 +116,7 @@ for (const isClosed of [true, false]) {
 
 t.test('segments: an unreadable sector costs the blocks in it', async (t) => {
   const files = await writeFiles(false);
+  const counts: number[] = [];
   for (let run = 0; run < 20; run++) {
     const random = new SeededRandom(BigInt(run), 'disk');
     const disk = new VirtualDisk({ random, scheduleCompletion: queueMicrotask });
@@ -126,7 +127,11 @@ t.test('segments: an unreadable sector costs the blocks in it', async (t) => {
       await file.sync();
     }
     disk.corrupt('segment', 'unreadable');
-    const damaged = await countDamaged(await open(folder));
-    t.ok(damaged > 0 && damaged < 20, `${damaged} damaged blocks`);
+    counts.push(await countDamaged(await open(folder)));
   }
+  t.ok(Math.max(...counts) < 20, `damaged blocks: ${counts}`);
+  t.ok(
+    counts.filter((count) => count > 0).length > 15,
+    'few sectors have only the zeros at the end',
+  );
 });
