@@ -157,7 +157,11 @@ export class VirtualDisk {
    * `prefix`.
    */
   isDurable(prefix: string): boolean {
-    const unfinished = new Set([...this.#pendingWrites].map(({ content }) => content));
+    const unfinished = new Set(
+      [...this.#pendingWrites]
+        .filter((write) => !appendsZeros(write))
+        .map(({ content }) => content),
+    );
     for (const [path, content] of this.#files) {
       if (!path.startsWith(`/${prefix}`)) continue;
       if (unfinished.has(content) || !content.isDurable) return false;
@@ -288,6 +292,9 @@ export class VirtualDisk {
     await this.#afterDelay(mountId, () => {
       this.#pendingWrites.delete(write);
       const { content, buffers } = write;
+      const bytes = buffers.reduce((sum, { length }) => sum + length, 0);
+      if (write.offset + bytes > content.cached.length && this.#takeFault('full'))
+        throw createError('ENOSPC', 'a write');
       const otherPages = Math.max(0, content.cached.length / pageBytes - buffers.length);
       const isMisdirected = this.#takeFault('misdirecting');
       const offset = isMisdirected
@@ -301,6 +308,11 @@ export class VirtualDisk {
       this.#flushContent(content, offset, end);
     });
   }
+}
+
+/** True for a write that only reserves space: nothing is lost with it. */
+function appendsZeros({ content, offset, buffers }: PendingWrite): boolean {
+  return offset >= content.cached.length && buffers.every((bytes) => bytes.every((byte) => !byte));
 }
 
 function* pages(offset: number, buffers: readonly Uint8Array[]): Generator<[number, Uint8Array]> {
