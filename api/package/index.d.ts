@@ -255,6 +255,11 @@ type ChannelSettings = {
     readonly verify: 'weak-quorum' | 'all';
     /** Whether anyone may write, or only the identities that the config lists. */
     readonly writers: 'anyone' | 'listed';
+    /**
+     * Whether orderers may delete old blocks. Once it is allowed, it stays so, and `duplicateWindow`
+     * cannot grow: the blocks of a larger window may be gone.
+     */
+    readonly pruning: 'forbidden' | 'allowed';
 };
 
 /**

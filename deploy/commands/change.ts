@@ -271,7 +271,11 @@ function changeSettings(
   });
 }
 
-const enumValues = { verify: ['weak-quorum', 'all'], writers: ['anyone', 'listed'] } as const;
+const enumValues = {
+  verify: ['weak-quorum', 'all'],
+  writers: ['anyone', 'listed'],
+  pruning: ['forbidden', 'allowed'],
+} as const;
 
 /**
  * Parses assignments such as `window=512 verify=all`. Throws a Failure for an unknown setting or a

@@ -36,6 +36,11 @@ export type ChannelSettings = {
   readonly verify: 'weak-quorum' | 'all';
   /** Whether anyone may write, or only the identities that the config lists. */
   readonly writers: 'anyone' | 'listed';
+  /**
+   * Whether orderers may delete old blocks. Once it is allowed, it stays so, and `duplicateWindow`
+   * cannot grow: the blocks of a larger window may be gone.
+   */
+  readonly pruning: 'forbidden' | 'allowed';
 };
 
 const mebibyte = 1024 * 1024;
@@ -58,6 +63,7 @@ export const defaultSettings: ChannelSettings = {
   duplicateWindow: 131_072,
   verify: 'weak-quorum',
   writers: 'listed',
+  pruning: 'forbidden',
 };
 
 /**
@@ -83,6 +89,8 @@ const settingFields = [
 ] as const;
 const verifyField = 1010;
 const verifyAll = 1;
+const pruningField = 1011;
+const pruningAllowed = 1;
 
 /** orderer.BatchSize */
 export function encodeBatchSize(settings: ChannelSettings): Uint8Array {
@@ -101,6 +109,7 @@ export function encodeConsensusMetadata(settings: ChannelSettings): Uint8Array {
   return concat([
     ...settingFields.map(([name, number]) => uintField(number, settings[name])),
     uintField(verifyField, settings.verify === 'all' ? verifyAll : 0),
+    uintField(pruningField, settings.pruning === 'allowed' ? pruningAllowed : 0),
   ]);
 }
 
@@ -125,6 +134,7 @@ function readMetadata(metadata: Uint8Array): Partial<ChannelSettings> {
   return {
     ...Object.fromEntries(values.filter(([, value]) => value > 0)),
     verify: getUint(metadata, verifyField) === verifyAll ? 'all' : 'weak-quorum',
+    pruning: getUint(metadata, pruningField) === pruningAllowed ? 'allowed' : 'forbidden',
   };
 }
 

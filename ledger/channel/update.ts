@@ -166,6 +166,11 @@ function checkConfig(
   if (update.payload.length > settings.envelopeBytesMax / 2) {
     return rejection('config-invalid', 'envelopeBytesMax is too small for the next config update');
   }
+  const { pruning, duplicateWindow } = currentConfig.settings;
+  if (pruning === 'allowed' && settings.pruning !== 'allowed')
+    return rejection('config-invalid', 'pruning cannot be forbidden again: blocks may be gone');
+  if (pruning === 'allowed' && settings.duplicateWindow > duplicateWindow)
+    return rejection('config-invalid', 'duplicateWindow cannot grow once pruning is allowed');
   // New consenters have no blocks yet, and may never start. The present ones must form a quorum
   // without them.
   const staying = consenters.filter((consenter) =>

@@ -69,6 +69,7 @@ t.test('channel config: has every setting of the genesis options', async (t) => 
     uncertifiedBytesMax: 1_000_000,
     duplicateWindow: 1_000,
     verify: 'all',
+    pruning: 'allowed',
   } as const;
   const config = read(makeGenesis({ ...options, settings, writers: 'anyone' }));
   t.strictSame(config.settings, { ...settings, writers: 'anyone' });
