@@ -13,6 +13,7 @@ import { assertFollows, integrityError } from './block-integrity.ts';
 import type { DualSlotFile } from './dual-slot-file.ts';
 import type { HashIndex } from './hash-index.ts';
 import { hashKinds } from './index-entry.ts';
+import type { StoredRange } from './pruning-marks.ts';
 import type { ReadTrace } from './read-trace.ts';
 import { RecentBlocks } from './recent-blocks.ts';
 import {
@@ -23,7 +24,15 @@ import {
   shortEnvelopeIdBytes,
 } from './record.ts';
 import type { RepairableDatabase } from './repairable-database.ts';
-import type { BlockReadResult, NewBlock, OpenReport, Store } from './store.ts';
+import type { SegmentBlockDatabase } from './segment-block-database.ts';
+import type {
+  BlockReadResult,
+  ChainStart,
+  NewBlock,
+  OpenReport,
+  PruningPoint,
+  Store,
+} from './store.ts';
 
 /**
  * Delay between the first buffered block and the write. A write starts earlier if `writeBatchBytes`
@@ -41,6 +50,11 @@ const blocksPerRead = 64;
 /** Calls `action` after a delay. Returns a function that cancels it. */
 export type SetTimer = (action: () => void, delayMs: number) => () => void;
 
+export type PrunableSegments = Pick<
+  SegmentBlockDatabase,
+  'pruningPoints' | 'markPruned' | 'removeBelow'
+>;
+
 export type ChainStoreDependencies = {
   readonly crypto: Crypto;
   readonly database: RepairableDatabase;
@@ -51,6 +65,8 @@ export type ChainStoreDependencies = {
   readonly onFatal: (error: Error) => void;
   readonly setTimer: SetTimer;
   readonly opened: OpenReport;
+  readonly segments: PrunableSegments | undefined;
+  readonly range: StoredRange;
 };
 
 export class ChainStore implements Store {
@@ -65,6 +81,9 @@ export class ChainStore implements Store {
   #height: number;
   #durableHeight: number;
   #tip: Uint8Array;
+  #range: StoredRange;
+  /** Settles when the last call of `prune` has ended. */
+  #pruned: Promise<unknown> = Promise.resolve();
   /** Cancels the scheduled write. */
   #cancelWrite: (() => void) | undefined;
   #writing: Promise<void> | undefined;
@@ -77,6 +96,7 @@ export class ChainStore implements Store {
     this.#height = dependencies.opened.height;
     this.#durableHeight = this.#height;
     this.#tip = dependencies.opened.tip;
+    this.#range = dependencies.range;
     this.#recent = new RecentBlocks(dependencies.recentBytes);
     this.#recent.markDurable(this.#height);
     dependencies.index.onMissingBlock = (number) => {
@@ -109,6 +129,14 @@ export class ChainStore implements Store {
 
   get tip(): Uint8Array {
     return this.#tip;
+  }
+
+  get oldest(): BlockNumber {
+    return this.#range.oldest;
+  }
+
+  get kept(): ReadonlySet<BlockNumber> {
+    return this.#range.kept;
   }
 
   get durableHeight(): number {
@@ -150,7 +178,7 @@ export class ChainStore implements Store {
   }
 
   conflictsWith({ number, headerHash }: Pick<NewBlock, 'number' | 'headerHash'>): boolean {
-    if (number >= this.#height) return false;
+    if (number >= this.#height || this.#isPruned(number)) return false;
     const record =
       this.#waiting.get(number)?.record ?? this.#dependencies.database.recordSync(number);
     // Without a record there is nothing to compare. The damage is repaired when the block is read.
@@ -159,12 +187,18 @@ export class ChainStore implements Store {
 
   async block(number: BlockNumber): Promise<BlockReadResult> {
     if (number >= this.#height) return { kind: 'missing' };
+    if (this.#isPruned(number)) return { kind: 'pruned' };
     const recent = this.#fromMemory(number);
     if (recent !== undefined) return { kind: 'block', bytes: recent };
     const found = await this.#dependencies.database.block(number);
     if (typeof found !== 'string') return { kind: 'block', bytes: found };
+    if (this.#isPruned(number)) return { kind: 'pruned' };
     for (const callback of this.#onDamage) callback(number, found);
     return { kind: 'damaged', why: found };
+  }
+
+  #isPruned(number: BlockNumber): boolean {
+    return number < this.oldest && !this.kept.has(number);
   }
 
   async blocks(from: BlockNumber, countMax: number, bytes: number): Promise<Uint8Array[]> {
@@ -191,9 +225,10 @@ export class ChainStore implements Store {
   }
 
   async #readConsecutive(from: BlockNumber, to: BlockNumber): Promise<readonly Uint8Array[]> {
+    if (this.#isPruned(from)) return [];
     const recent = this.#fromMemory(from);
     if (recent !== undefined) return [recent];
-    const written = await this.#dependencies.database.blocks(from, to);
+    const written = from < this.oldest ? [] : await this.#dependencies.database.blocks(from, to);
     if (written.length > 0) return written;
     // Either the block is in the database of repaired blocks, or this call reports it as damaged.
     const found = await this.block(from);
@@ -224,29 +259,75 @@ export class ChainStore implements Store {
   }
 
   async repair(block: NewBlock): Promise<void> {
-    const { number, headerHash, envelopeIds, parts } = block;
+    const { number, headerHash, envelopeIds } = block;
     if (number >= this.#height) throw new Error(`block ${number} is not in the ledger yet`);
+    await this.#storeCopy(block);
+    this.#dependencies.index.addRepaired(number, headerHash, envelopeIds);
+  }
+
+  /** Stores a block outside the segments. */
+  async #storeCopy({ number, headerHash, envelopeIds, parts }: NewBlock): Promise<void> {
     const bytes = Buffer.concat(parts);
     const why = integrityError(this.#dependencies.crypto, bytes, number, headerHash);
     if (why !== undefined)
       throw new Error(`block ${number} cannot be repaired with the given bytes: ${why}`);
     const record = encodeRecord(number, headerHash, bytes, envelopeIds);
     await this.#dependencies.database.repair({ number, bytes, record });
-    this.#dependencies.index.addRepaired(number, headerHash, envelopeIds);
+  }
+
+  async envelopeCounts(from: BlockNumber, to: BlockNumber): Promise<number[]> {
+    const records = await this.#dependencies.database.records(from, to);
+    return records.map((record) =>
+      record === undefined ? 0 : recordedEnvelopeIds(record).length / shortEnvelopeIdBytes,
+    );
+  }
+
+  async pruningPoints(): Promise<PruningPoint[]> {
+    const points = (await this.#dependencies.segments?.pruningPoints()) ?? [];
+    return points.filter(({ number }) => number > this.oldest);
+  }
+
+  prune(start: ChainStart): Promise<void> {
+    const pruned = this.#pruned.then(() => this.#prune(start));
+    this.#pruned = pruned.catch(() => {});
+    return pruned;
+  }
+
+  async #prune({ oldest, previousHash, kept }: ChainStart): Promise<void> {
+    const { segments, index } = this.#dependencies;
+    if (segments === undefined) throw new Error('this ledger has no segments to prune');
+    if (oldest <= this.oldest || this.#closed !== undefined) return;
+    for (const block of kept) await this.#storeCopy(block);
+    const numbers = [...this.kept, ...kept.map(({ number }) => number)];
+    const range = { oldest, previousHash, kept: new Set(numbers) };
+    await segments.markPruned(range);
+    // A write has consecutive blocks only.
+    while (oldest > this.#height && this.#waiting.size > 0 && !this.#failed) await this.#write();
+    this.#range = range;
+    if (oldest > this.#height) {
+      this.#height = oldest;
+      this.#durableHeight = oldest;
+      this.#tip = previousHash;
+      this.#recent.markDurable(oldest);
+    }
+    await Promise.all([index.prune(oldest), segments.removeBelow(oldest)]);
   }
 
   async scrub(
     progress: (number: BlockNumber, damage: string | undefined) => void,
   ): Promise<{ blocks: number; damaged: number }> {
     let damaged = 0;
-    let number = 0;
-    for (; number < this.#height; number += 1) {
+    let blocks = 0;
+    const check = async (number: BlockNumber): Promise<void> => {
       const found = await this.block(number);
       const damage = found.kind === 'damaged' ? found.why : undefined;
       if (damage !== undefined) damaged += 1;
+      blocks += 1;
       progress(number, damage);
-    }
-    return { blocks: number, damaged };
+    };
+    for (const number of [...this.kept].sort((a, b) => a - b)) await check(number);
+    for (let number = this.oldest; number < this.#height; number += 1) await check(number);
+    return { blocks, damaged };
   }
 
   close(): Promise<void> {
@@ -257,6 +338,7 @@ export class ChainStore implements Store {
   async #flushAndClose(): Promise<void> {
     while (this.#waiting.size > 0 && !this.#failed) await this.#write();
     await this.#dependencies.index.close();
+    await this.#pruned;
     await this.#dependencies.tip.close();
     await this.#dependencies.database.close();
     await this.#dependencies.reads.close();

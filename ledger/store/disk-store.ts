@@ -8,6 +8,7 @@ import type { SetTimer } from './chain-store.ts';
 import { DualSlotFile } from './dual-slot-file.ts';
 import { createBlockDatabase, openBlockDatabase } from './level-block-database.ts';
 import { emptyTip, fileNames, openChain, openTip } from './open-chain.ts';
+import { readPruningMarks } from './pruning-marks.ts';
 import { ReadTrace } from './read-trace.ts';
 import { RepairableDatabase } from './repairable-database.ts';
 import { SegmentBlockDatabase } from './segment-block-database.ts';
@@ -26,6 +27,8 @@ export type StoreOptions = {
   readonly onFatal?: (error: Error) => void;
   /** Called for each problem that was found and handled while the store is open. */
   readonly onNote?: (note: string) => void;
+  /** Size of the files in which blocks are stored and pruned. Default: 64 MiB. */
+  readonly segmentBytes?: number;
 };
 
 /**
@@ -55,19 +58,26 @@ export async function openStore(options: StoreOptions): Promise<Store> {
   // Its lock keeps other processes out of the whole folder.
   const repaired = await openBlockDatabase(folder, 'repaired', reads, notes);
   const hasEarlier = await upgradeFolder(folder, notes);
-  const earlier = hasEarlier
-    ? await openBlockDatabase(folder, earlierFolder, reads, notes)
-    : undefined;
+  const range = await readPruningMarks(folder.folder(blocksFolder));
+  const removeEarlier = (): Promise<void> => folder.remove(earlierFolder);
+  // The last process may have ended while it deleted these files.
+  if (range.oldest > 0) await removeEarlier();
+  const earlier =
+    hasEarlier && range.oldest === 0
+      ? await openBlockDatabase(folder, earlierFolder, reads, notes)
+      : undefined;
   const { tip, durableHeight } = await openTip(home, notes);
   const blocks = await SegmentBlockDatabase.open({
     folder: folder.folder(blocksFolder),
     durableHeight,
-    segmentBytes,
+    segmentBytes: options.segmentBytes ?? segmentBytes,
     randomBytes,
     earlier,
+    removeEarlier,
   });
+  const pruning = { segments: blocks, range };
   const store = await openChain(
-    { home, crypto, onFatal, setTimer, recentBytes, ...(onNote && { onNote }) },
+    { home, crypto, onFatal, setTimer, recentBytes, pruning, ...(onNote && { onNote }) },
     tip,
     new RepairableDatabase(crypto, blocks, repaired),
     reads,

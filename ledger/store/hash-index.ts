@@ -37,6 +37,8 @@ export class HashIndex {
   #firstSkipped: BlockNumber | undefined;
   /** The IDs of blocks that were repaired since then. */
   readonly #repairedRuns: MemoryRun[] = [];
+  /** Entries of the blocks below this one are ignored, until their runs can be deleted. */
+  #oldest: BlockNumber;
   #merge: Promise<void> | undefined;
   readonly #closing = new AbortController();
 
@@ -45,17 +47,19 @@ export class HashIndex {
     runs: FileRun[],
     readRecords: ReadRecords,
     onFatal: (error: Error) => void,
+    oldest: BlockNumber,
   ) {
+    this.#oldest = oldest;
     this.#folder = folder;
     this.#readRecords = readRecords;
     this.#onFatal = onFatal;
-    this.#durableHeight = runs.at(-1)?.to ?? 0;
+    this.#durableHeight = runs.at(-1)?.to ?? oldest;
     this.#memoryRun = new MemoryRun(this.#durableHeight, memoryRunEntriesMax);
     this.#runs = [...runs, this.#memoryRun];
   }
 
   /**
-   * Opens the files that cover blocks below `height`. The caller adds the blocks from
+   * Opens the files that cover blocks from `oldest` to `height`. The caller adds the blocks from
    * `index.height` on.
    */
   static async open(
@@ -63,6 +67,7 @@ export class HashIndex {
     height: BlockNumber,
     readRecords: ReadRecords,
     onFatal: (error: Error) => void,
+    oldest: BlockNumber = 0,
   ): Promise<HashIndex> {
     await folder.make();
     const files = (await folder.list()).map((name) => {
@@ -71,15 +76,16 @@ export class HashIndex {
     });
     const runs: FileRun[] = [];
     for (const { name, from, to } of files.sort((a, b) => a.from - b.from || b.to - a.to)) {
-      const isCurrent = from === (runs.at(-1)?.to ?? 0) && to <= height;
+      const isNext = runs.length > 0 ? from === runs.at(-1)!.to : from <= oldest && to > oldest;
+      const isCurrent = isNext && to <= height;
       const run = isCurrent
         ? await readUnlessDamaged(folder, () => FileRun.open(folder, name))
         : undefined;
       if (run !== undefined) runs.push(run);
-      // The file was merged into a larger one, or is unfinished or damaged.
+      // The file was merged into a larger one, or is unfinished, damaged or pruned.
       else await folder.remove(name);
     }
-    return new HashIndex(folder, runs, readRecords, onFatal);
+    return new HashIndex(folder, runs, readRecords, onFatal, oldest);
   }
 
   /** Number of blocks in the index. */
@@ -129,6 +135,24 @@ export class HashIndex {
     this.#mergeNext();
   }
 
+  /**
+   * Forgets the blocks below `oldest`. If the index ends before that block, it continues there.
+   * Resolves when the runs that have no later blocks are deleted.
+   */
+  async prune(oldest: BlockNumber): Promise<void> {
+    this.#oldest = oldest;
+    if (oldest > this.height) {
+      this.#memoryRun = new MemoryRun(oldest, memoryRunEntriesMax);
+      this.#runs.push(this.#memoryRun);
+      this.#firstSkipped = undefined;
+      this.#repairedRuns.length = 0;
+    }
+    while (this.#merge !== undefined) await this.#merge;
+    if (this.#closing.signal.aborted) return;
+    const firstNeeded = this.#runs.findIndex((run) => run === this.#memoryRun || run.to > oldest);
+    for (const run of this.#runs.splice(0, firstNeeded)) await run.remove();
+  }
+
   /** The blocks that may contain the hash, ascending: nearly always one or none. */
   async find(hash: Uint8Array, kind: HashKind): Promise<BlockNumber[]> {
     try {
@@ -148,7 +172,10 @@ export class HashIndex {
     // All searches start before any result is awaited: a run that is merged in the meantime
     // finishes its reads before it closes.
     const found = await Promise.all(runs.map((run) => run.find(key)));
-    return found.flat().sort((a, b) => a - b);
+    return found
+      .flat()
+      .filter((number) => number >= this.#oldest)
+      .sort((a, b) => a - b);
   }
 
   /** See `Store.mayHave`. */
@@ -172,7 +199,7 @@ export class HashIndex {
   #mergeNext(): void {
     if (this.#merge !== undefined || this.#closing.signal.aborted) return;
     const durableRuns = this.#runs.filter(
-      (run) => run !== this.#memoryRun && run.to <= this.#durableHeight,
+      (run) => run !== this.#memoryRun && run.to > this.#oldest && run.to <= this.#durableHeight,
     );
     const due = selectRunsToMerge(durableRuns);
     if (due.length === 0) return;
@@ -216,7 +243,9 @@ export class HashIndex {
       this.#folder,
       run,
       this.#readRecords,
-      (number) => missing.push(number),
+      (number) => {
+        if (number >= this.#oldest) missing.push(number);
+      },
       this.#closing.signal,
     );
     if (rebuilt === undefined) return;

@@ -7,9 +7,10 @@ import type { Crypto } from '../crypto/crypto.ts';
 import type { Folder } from '../disk.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
-import { ChainStore, type SetTimer } from './chain-store.ts';
+import { ChainStore, type PrunableSegments, type SetTimer } from './chain-store.ts';
 import { DualSlotFile, type SlotValue } from './dual-slot-file.ts';
 import { HashIndex } from './hash-index.ts';
+import { type StoredRange, wholeChain } from './pruning-marks.ts';
 import type { ReadTrace } from './read-trace.ts';
 import { recordedHeaderHash } from './record.ts';
 import type { RepairableDatabase } from './repairable-database.ts';
@@ -31,17 +32,21 @@ export type OpenChainOptions = {
   readonly onNote?: (note: string) => void;
   /** Memory for the newest blocks, in bytes. */
   readonly recentBytes: number;
+  /** Absent if the primary database has no segments: then nothing can be pruned. */
+  readonly pruning?: { readonly segments: PrunableSegments; readonly range: StoredRange };
 };
 
 /** Opens the store. `notes` already contains what was found when the files were opened. */
 export async function openChain(
-  { home, crypto, onFatal, onNote, setTimer, recentBytes }: OpenChainOptions,
+  { home, crypto, onFatal, onNote, setTimer, recentBytes, pruning }: OpenChainOptions,
   tip: DualSlotFile,
   database: RepairableDatabase,
   reads: ReadTrace,
   notes: string[],
 ): Promise<Store> {
-  const { height, hash } = await findNewestBlock(database, tip.value);
+  const { segments, range = wholeChain } = pruning ?? {};
+  await segments?.removeBelow(range.oldest);
+  const { height, hash } = await findNewestBlock(database, tip.value, range);
   if (height < tip.value.height) {
     notes.push(`blocks ${height} to ${tip.value.height - 1} are lost: other orderers have them`);
   }
@@ -52,6 +57,7 @@ export async function openChain(
     height,
     (from, to) => database.recordsForIndex(from, to),
     onFatal,
+    range.oldest,
   );
   index.onDamage = (why) => onNote?.(`${why}: rebuilding this part of the index`);
   const opened = { height, tip: hash, notes };
@@ -65,6 +71,8 @@ export async function openChain(
     onFatal,
     setTimer,
     opened,
+    segments,
+    range,
   });
 }
 
@@ -92,9 +100,13 @@ export async function openTip(
  * Determines the height, and the header hash of the newest block. Throws if tip file and ledger
  * belong to different chains.
  */
-async function findNewestBlock(database: RepairableDatabase, tip: SlotValue): Promise<SlotValue> {
+async function findNewestBlock(
+  database: RepairableDatabase,
+  tip: SlotValue,
+  { oldest, previousHash }: StoredRange,
+): Promise<SlotValue> {
   const headerHashAt = async (height: number): Promise<Uint8Array | undefined> => {
-    if (height === 0) return new Uint8Array(0);
+    if (height === oldest) return previousHash;
     const record = await database.record(height - 1);
     return record && recordedHeaderHash(record);
   };
@@ -102,7 +114,7 @@ async function findNewestBlock(database: RepairableDatabase, tip: SlotValue): Pr
   if (tip.height > 0 && hashAtTip !== undefined && !equalBytes(hashAtTip, tip.hash)) {
     throw new Error(`block ${tip.height - 1} in the ledger does not match the tip file`);
   }
-  for (let height = await database.count(); ; height -= 1) {
+  for (let height = Math.max(oldest, await database.count()); ; height -= 1) {
     // The newest block itself may be damaged. Its header hash is enough to repair it and to append
     // further blocks.
     const hash = (await headerHashAt(height)) ?? (height === tip.height ? tip.hash : undefined);

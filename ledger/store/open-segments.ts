@@ -5,6 +5,8 @@ type OpenSegment = {
   readonly opening: Promise<BlockSegment>;
   segment?: BlockSegment;
   users: number;
+  /** True if its file was deleted: only closing it frees the space. */
+  isRemoved?: boolean;
 };
 
 export class OpenSegments {
@@ -46,6 +48,13 @@ export class OpenSegments {
     }
   }
 
+  /** Closes a segment whose file was deleted, as soon as it is not in use. */
+  remove(name: SegmentName): Promise<void> {
+    const entry = this.#segments.get(name);
+    if (entry !== undefined) entry.isRemoved = true;
+    return this.#closeUnused();
+  }
+
   /** The segment, if it is open. */
   get(name: SegmentName): BlockSegment | undefined {
     return this.#segments.get(name)?.segment;
@@ -58,9 +67,8 @@ export class OpenSegments {
   }
 
   async #closeUnused(): Promise<void> {
-    for (const [name, { segment, users }] of this.#segments) {
-      if (this.#segments.size <= this.#unusedMax) return;
-      if (users > 0) continue;
+    for (const [name, { segment, users, isRemoved }] of this.#segments) {
+      if (users > 0 || (!isRemoved && this.#segments.size <= this.#unusedMax)) continue;
       this.#segments.delete(name);
       await segment?.close();
     }

@@ -14,6 +14,7 @@ import {
   type SegmentName,
 } from './block-segment.ts';
 import { OpenSegments } from './open-segments.ts';
+import { type StoredRange, writePruningMarks } from './pruning-marks.ts';
 import { validRecord } from './record.ts';
 import {
   entryHeaderBytes,
@@ -24,6 +25,7 @@ import {
   recordEnd,
 } from './segment-entry.ts';
 import { writeBufferBytes } from './segment-writer.ts';
+import type { PruningPoint } from './store.ts';
 
 export type SegmentDatabaseOptions = {
   readonly folder: Folder;
@@ -34,6 +36,8 @@ export type SegmentDatabaseOptions = {
   readonly randomBytes: (count: number) => Uint8Array;
   /** The blocks before the first segment. */
   readonly earlier?: BlockDatabase | undefined;
+  /** Deletes the files of `earlier`, which is closed. */
+  readonly removeEarlier?: () => Promise<void>;
 };
 
 /** Reads from one of the files, or from the earlier database. */
@@ -51,10 +55,14 @@ export class SegmentBlockDatabase implements BlockDatabase {
   /** The segment of this process. */
   #active: BlockSegment | undefined;
   #writeBuffer: Uint8Array | undefined;
+  #earlier: BlockDatabase | undefined;
+  /** Of the files that do not grow any more. */
+  readonly #sizes = new WeakMap<SegmentName, number>();
 
   private constructor(options: SegmentDatabaseOptions, names: SegmentName[]) {
     this.#options = options;
     this.#names = names;
+    this.#earlier = options.earlier;
     const { folder, durableHeight } = options;
     this.#open = new OpenSegments((name) => {
       const next = this.#names[this.#names.indexOf(name) + 1];
@@ -74,7 +82,7 @@ export class SegmentBlockDatabase implements BlockDatabase {
 
   async lastNumber(): Promise<BlockNumber | undefined> {
     const newest = this.#names.at(-1);
-    if (newest === undefined) return this.#options.earlier?.lastNumber();
+    if (newest === undefined) return this.#earlier?.lastNumber();
     const end = await this.#open
       .use(newest, async (segment) => segment.end)
       .catch(ignoreUnreadable);
@@ -103,7 +111,7 @@ export class SegmentBlockDatabase implements BlockDatabase {
       const end = Math.min(to, this.#names[index + 1]?.first ?? to);
       const part =
         index < 0
-          ? await (this.#options.earlier && read(this.#options.earlier, start, end))
+          ? await (this.#earlier && read(this.#earlier, start, end))
           : await this.#open
               .use(this.#names[index]!, async (segment) =>
                 segment.end <= start ? [] : read(segment, start, Math.min(end, segment.end)),
@@ -128,9 +136,9 @@ export class SegmentBlockDatabase implements BlockDatabase {
   }
 
   recordSync(number: BlockNumber): Uint8Array | undefined {
-    const { folder, earlier } = this.#options;
+    const { folder } = this.#options;
     const name = this.#names[this.#indexOf(number)];
-    if (name === undefined) return earlier?.recordSync(number);
+    if (name === undefined) return this.#earlier?.recordSync(number);
     try {
       const [start, length] = readPlaceSync(folder, name, number, this.#open.get(name));
       const read = (bytes: number) => folder.readSync(name.file, start, new Uint8Array(bytes));
@@ -171,10 +179,49 @@ export class SegmentBlockDatabase implements BlockDatabase {
     await this.#open.release(this.#active);
   }
 
+  /** The first block of each segment. */
+  async pruningPoints(): Promise<PruningPoint[]> {
+    const points: PruningPoint[] = [];
+    let bytes = 0;
+    for (const name of this.#names.toReversed()) {
+      bytes += name === this.#active?.name ? this.#active.bytes : await this.#sizeOf(name);
+      points.push({ number: name.first, bytes });
+    }
+    return points.reverse();
+  }
+
+  async #sizeOf(name: SegmentName): Promise<number> {
+    if (!this.#sizes.has(name)) {
+      const file = await this.#options.folder.open(name.file, 'r').catch(ignoreUnreadable);
+      this.#sizes.set(name, (await file?.size().finally(() => file.close())) ?? 0);
+    }
+    return this.#sizes.get(name)!;
+  }
+
+  /** Records durably that the blocks outside `range` are not needed any more. */
+  markPruned(range: StoredRange): Promise<void> {
+    return writePruningMarks(this.#options.folder, range);
+  }
+
+  /** Deletes the files that have only blocks below `oldest`, except the newest segment. */
+  async removeBelow(oldest: BlockNumber): Promise<void> {
+    const { folder, removeEarlier } = this.#options;
+    const earlier = this.#earlier;
+    if (earlier !== undefined && oldest >= (this.#names[0]?.first ?? Number.POSITIVE_INFINITY)) {
+      this.#earlier = undefined;
+      await earlier.close();
+      await removeEarlier?.();
+    }
+    for (const name of this.#names.splice(0, Math.max(0, this.#indexOf(oldest)))) {
+      await folder.remove(name.file);
+      await this.#open.remove(name);
+    }
+  }
+
   async close(): Promise<void> {
     await this.#finishSegment();
     await this.#open.close();
-    await this.#options.earlier?.close();
+    await this.#earlier?.close();
   }
 }
 

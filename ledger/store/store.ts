@@ -20,8 +20,26 @@ export type BlockReadResult =
   | { readonly kind: 'block'; readonly bytes: Uint8Array }
   /** The block was not appended yet. */
   | { readonly kind: 'missing' }
+  /** The block was deleted by `prune`. */
+  | { readonly kind: 'pruned' }
   /** The block is missing or damaged; `why` is the first error. */
   | { readonly kind: 'damaged'; readonly why: string };
+
+/** The block with which the stored part of a chain begins, and the older ones that are needed. */
+export type ChainStart = {
+  readonly oldest: BlockNumber;
+  /** Header hash of the block before `oldest`. */
+  readonly previousHash: Uint8Array;
+  /** Blocks below `oldest` to keep, besides those that are already kept. */
+  readonly kept: readonly NewBlock[];
+};
+
+/** A block before which all blocks can be deleted. */
+export type PruningPoint = {
+  readonly number: BlockNumber;
+  /** Bytes on disk of this block and all later ones. */
+  readonly bytes: number;
+};
 
 /** The state of the store when it was opened. */
 export type OpenReport = {
@@ -38,6 +56,10 @@ export interface Store {
   readonly height: number;
   /** Header hash of the newest appended block; empty if there is none. */
   readonly tip: Uint8Array;
+  /** All blocks from this one on are stored. 0 unless blocks were pruned. */
+  readonly oldest: BlockNumber;
+  /** The stored blocks below `oldest`. */
+  readonly kept: ReadonlySet<BlockNumber>;
   /** All blocks below this height are durable, and so is the tip file. */
   readonly durableHeight: number;
   /**
@@ -81,8 +103,18 @@ export interface Store {
   mayHave(envelopeIds: Uint8Array, count: number, maybe: Uint8Array): number;
   /** Replaces a damaged block by an intact copy. The caller has verified its certificate. */
   repair(block: NewBlock): Promise<void>;
+  /** The number of envelopes in each of the durable blocks [from, to); 0 for a damaged one. */
+  envelopeCounts(from: BlockNumber, to: BlockNumber): Promise<readonly number[]>;
+  /** Where `prune` frees disk space, ascending. */
+  pruningPoints(): Promise<readonly PruningPoint[]>;
   /**
-   * Reads and verifies all blocks in ascending order. Calls `progress` for each, with the error if
+   * Deletes the blocks below `start.oldest`, except those to keep; their transactions are not found
+   * any more. If the ledger ends before that block, it continues there. The caller has verified
+   * `start`.
+   */
+  prune(start: ChainStart): Promise<void>;
+  /**
+   * Reads and verifies all stored blocks in ascending order. Calls `progress` for each, with the error if
    * it is damaged.
    */
   scrub(

@@ -151,7 +151,7 @@ class ChannelApi implements ChannelPort {
 
   async block(number: number): Promise<BlockResult> {
     const found = await this.#dependencies.store.block(number);
-    if (found.kind === 'missing') return { missing: true };
+    if (found.kind === 'missing' || found.kind === 'pruned') return { missing: true };
     if (found.kind === 'damaged') return { damaged: found.why };
     const block = parseBlock(found.bytes);
     if (block === undefined) return { damaged: 'not a canonically encoded block' };
@@ -184,7 +184,7 @@ class ChannelApi implements ChannelPort {
       tip: toHex(store.tip),
       genesis: toHex(channel.genesis),
       lastConfigBlock: channel.config.block,
-      oldest: 0,
+      oldest: store.oldest,
       time: channel.state.timeMs,
     };
   }

@@ -7,7 +7,7 @@ import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
 
 export type MetricsSources = {
   readonly epochs: EpochManager;
-  readonly store: Pick<Store, 'height'>;
+  readonly store: Pick<Store, 'height' | 'oldest'>;
   readonly metrics: Metrics;
   readonly journal: Pick<Journal, 'waitMs' | 'statistics'>;
   readonly evidence: { readonly list: readonly unknown[] };
@@ -55,6 +55,7 @@ function consensusMetrics({
     counter(name, about, [{ value: metrics.get(counterName) }]);
   return [
     gauge('height', 'Number of certified blocks in the ledger.', store.height),
+    gauge('oldest_block', 'First block that was not pruned.', store.oldest),
     gauge('view', 'Current view.', view),
     gauge('is_primary', '1 if this orderer is the primary of its view.', isPrimary),
     gauge(

@@ -61,19 +61,21 @@ export class DuplicateWindow {
 
 /**
  * Reads from the ledger the newest blocks in [from, to) that have at most `max` envelopes together.
- * Returns them in ascending order. Waits for the repair of damaged blocks.
+ * Returns them in ascending order. Waits for the repair of damaged blocks. Undefined if some
+ * were pruned.
  */
 export async function readNewestEnvelopeIds(
   { from, to, max }: { readonly from: number; readonly to: number; readonly max: number },
   store: Store,
   reader: BlockDataReader,
   waitForRepair: (number: number) => Promise<void>,
-): Promise<BlockEnvelopeIds[]> {
+): Promise<BlockEnvelopeIds[] | undefined> {
   const newest: BlockEnvelopeIds[] = [];
   let count = 0;
   for (let number = to - 1; number >= Math.max(1, from); number--) {
     let found = await store.block(number);
     while (found.kind !== 'block') {
+      if (found.kind === 'pruned') return undefined;
       await waitForRepair(number);
       found = await store.block(number);
     }

@@ -83,6 +83,11 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
     get tip() {
       return chain.at(-1)?.headerHash ?? new Uint8Array(0);
     },
+    oldest: 0,
+    kept: new Set(),
+    envelopeCounts: async (from, to) => chain.slice(from, to).map(({ names }) => names.length),
+    pruningPoints: async () => [],
+    prune: () => Promise.reject(new Error('a store in memory is not pruned')),
     get durableHeight() {
       return durableHeight;
     },

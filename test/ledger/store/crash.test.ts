@@ -1,12 +1,13 @@
 /**
  * Interrupts a store at every sync of a simulated disk: by killing its process, by a power failure,
- * and by disk errors (D1 D3 D5 D22 P1).
+ * and by disk errors (D1 D3 D5 D22 P1). Some of the stores prune meanwhile.
  */
 import t from 'tap';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { Folder } from '../../../ledger/disk.ts';
 import { DualSlotFile } from '../../../ledger/store/dual-slot-file.ts';
 import { emptyTip, fileNames, openChain, openTip } from '../../../ledger/store/open-chain.ts';
+import { readPruningMarks } from '../../../ledger/store/pruning-marks.ts';
 import { ReadTrace } from '../../../ledger/store/read-trace.ts';
 import { RepairableDatabase } from '../../../ledger/store/repairable-database.ts';
 import { SegmentBlockDatabase } from '../../../ledger/store/segment-block-database.ts';
@@ -16,7 +17,7 @@ import { SimulatedTable } from '../../simulation/simulated-table.ts';
 import { VirtualDisk } from '../../simulation/virtual-disk.ts';
 import { makeChain } from '../../support/unsigned-chain.ts';
 
-const chain = makeChain(40);
+const chain = makeChain(50);
 const unlimited = Number.POSITIVE_INFINITY;
 const crashKinds = ['killed process', 'power failure', 'disk error', 'full disk'] as const;
 type CrashKind = (typeof crashKinds)[number];
@@ -29,8 +30,12 @@ class Machine {
   #onInterrupt: (end: () => void) => void = () => {};
   /** Blocks that were reported durable. */
   #durableHeight = 0;
+  /** The highest block that `prune` was called for. */
+  #oldestMax = 0;
+  readonly #prunes: boolean;
 
   constructor(seed: number) {
+    this.#prunes = seed >= 6;
     this.#random = new SeededRandom(BigInt(seed), 'disk');
     this.#disk = new VirtualDisk({
       random: this.#random,
@@ -63,6 +68,10 @@ class Machine {
           return () => {};
         },
         recentBytes: 2_000,
+        pruning: {
+          segments: blocks,
+          range: await readPruningMarks(folder.folder('ledger/blocks')),
+        },
       },
       (await openTip(folder, [])).tip,
       new RepairableDatabase(nodeCrypto, blocks, new SimulatedTable().openRows(noDelay)),
@@ -102,7 +111,8 @@ class Machine {
     const store = await this.#open(this.#disk.mount());
     if (store.height < this.#durableHeight)
       throw new Error(`lost blocks ${store.height} to ${this.#durableHeight - 1}`);
-    for (const { number, parts } of chain.slice(0, store.height)) {
+    if (store.oldest > this.#oldestMax) throw new Error(`pruned block ${store.oldest - 1}`);
+    for (const { number, parts } of chain.slice(store.oldest, store.height)) {
       const found = await store.block(number);
       if (found.kind !== 'block') throw new Error(`block ${number}: ${JSON.stringify(found)}`);
       if (!Buffer.concat(parts).equals(found.bytes)) throw new Error(`block ${number} is wrong`);
@@ -120,8 +130,17 @@ class Machine {
       for (const block of chain.slice(store.height, store.height + 1 + (write % 4)))
         store.append(block);
       await isWritten;
+      if (this.#prunes) await this.#prune(store, write);
     }
     await store.close();
+  }
+
+  /** Deletes all segments but the newest; once, skips blocks. */
+  async #prune(store: Store, write: number): Promise<void> {
+    const oldest = write === 5 ? store.height + 2 : (await store.pruningPoints()).at(-1)?.number;
+    if (oldest === undefined) return;
+    this.#oldestMax = oldest;
+    await store.prune({ oldest, previousHash: chain[oldest - 1]!.headerHash, kept: [] });
   }
 }
 
