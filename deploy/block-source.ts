@@ -4,16 +4,21 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Client } from '../api/client/client.ts';
+import type { Auditor } from '../ledger/audit.ts';
 import { parseBlock } from '../ledger/block.ts';
+import { verifyChainStart } from '../ledger/chain-start.ts';
+import { nodeCrypto } from '../ledger/crypto/node.ts';
 import { readStoredFile } from '../orderer/runtime/stored-file.ts';
 import { createClient, parseUrl } from './connection.ts';
 import { Failure } from './failure.ts';
 
 /**
  * `source`: a folder with one block per file, or an orderer's address. Default: the local network.
+ * If the orderers have pruned the first blocks, `auditor` is moved to the oldest one.
  */
-export function readChain(source: string | undefined): AsyncIterable<Uint8Array> {
-  if (source === undefined) return readOrderers();
+export function readChain(source: string | undefined, auditor: Auditor): AsyncIterable<Uint8Array> {
+  if (source === undefined) return readOrderers(createClient(), auditor);
   const stats = statSync(source, { throwIfNoEntry: false });
   if (stats?.isDirectory()) return readFolder(source);
   if (stats)
@@ -21,7 +26,7 @@ export function readChain(source: string | undefined): AsyncIterable<Uint8Array>
       'usage',
       `${source} is a file, not a folder. Use \`verbatim verify block\` for a single block.`,
     );
-  return readOrderers([parseUrl(source)]);
+  return readOrderers(createClient([parseUrl(source)]), auditor);
 }
 
 async function* readFolder(folder: string): AsyncGenerator<Uint8Array> {
@@ -36,12 +41,27 @@ async function* readFolder(folder: string): AsyncGenerator<Uint8Array> {
   for (const { name } of files) yield readStoredFile(join(folder, name));
 }
 
-async function* readOrderers(urls?: string[]): AsyncGenerator<Uint8Array> {
-  const client = createClient(urls);
-  const height = Number((await client.chain()).height);
-  for (let number = 0; number < height; ) {
+async function* readOrderers(client: Client, auditor: Auditor): AsyncGenerator<Uint8Array> {
+  const chain = await client.chain();
+  const [oldest, height] = [Number(chain.oldest), Number(chain.height)];
+  if (oldest > 0) await skipPruned(client, auditor, oldest);
+  for (let number = oldest; number < height; ) {
     const blocks = await client.storedBlocks(number);
     yield* blocks.slice(0, height - number);
     number += blocks.length;
   }
+}
+
+async function skipPruned(client: Client, auditor: Auditor, oldest: number): Promise<void> {
+  const { config } = auditor;
+  const verification = verifyChainStart({ crypto: nodeCrypto, config }, 1, oldest);
+  let step = verification.next();
+  while (!step.done) step = verification.next(await client.blockBytes(step.value));
+  const start = step.value;
+  if (typeof start === 'string') throw new Failure('unverified', `Verification failed: ${start}.`);
+  auditor.skipTo({
+    height: oldest,
+    tip: start.previousHash,
+    config: start.configs.at(-1) ?? config,
+  });
 }

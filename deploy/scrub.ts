@@ -46,11 +46,12 @@ export async function scrubRunning(
   onMessage: (message: string) => void,
 ): Promise<ScrubResult> {
   const url = apiUrl(network, id);
-  const blocks = Number((await new Client({ orderers: [url] }).chain()).height);
+  const chain = await new Client({ orderers: [url] }).chain();
+  const [oldest, height] = [Number(chain.oldest), Number(chain.height)];
   let damaged = 0;
-  for (let first = 0; first < blocks; first += concurrentReads) {
+  for (let first = oldest; first < height; first += concurrentReads) {
     const numbers = Array.from(
-      { length: Math.min(concurrentReads, blocks - first) },
+      { length: Math.min(concurrentReads, height - first) },
       (_, i) => first + i,
     );
     const results = await Promise.all(
@@ -58,7 +59,7 @@ export async function scrubRunning(
     );
     damaged += results.filter((isGood) => !isGood).length;
   }
-  return { blocks, damaged };
+  return { blocks: height - oldest, damaged };
 }
 
 /** Reads a block, and retries while it is damaged. Returns false if it is not repaired in time. */
@@ -74,6 +75,7 @@ async function readRepaired(
       if (attempts > 0) onMessage(`block ${number} was repaired`);
       return true;
     } catch (error) {
+      if (error instanceof ProblemError && error.code === 'pruned') return true;
       if (!(error instanceof ProblemError) || error.code !== 'damaged-block') throw error;
       if (attempts === 0) onMessage(error.message);
       await sleep(50);

@@ -48,6 +48,7 @@ export class Auditor {
   /** Header hash of block 0, which identifies the chain. */
   readonly genesisHash: Uint8Array;
   #head: ChainHead;
+  #oldest = 0;
 
   /** The caller must trust this genesis block. Throws an Error if it is not a valid one. */
   constructor(crypto: Crypto, genesisBlockBytes: Uint8Array) {
@@ -61,12 +62,23 @@ export class Auditor {
     return this.#head.height;
   }
 
+  /** The blocks below this one were skipped. */
+  get oldest(): number {
+    return this.#oldest;
+  }
+
   get tip(): Uint8Array {
     return this.#head.tip;
   }
 
   get config(): ChannelConfig {
     return this.#head.config;
+  }
+
+  /** Continues at the oldest block of a pruned chain, which `verifyChainStart` has verified. */
+  skipTo(head: ChainHead): void {
+    this.#head = head;
+    this.#oldest = head.height;
   }
 
   /**

@@ -28,8 +28,8 @@ type Failure = { readonly error: unknown; readonly count: number; readonly retry
  * repeated for `retryMs`.
  *
  * Throws the ProblemError when more than f orderers reject the request (status 4xx), because then
- * at least one of them is correct. A 404 is final only when all orderers were tried: others may be
- * further ahead. Throws an AggregateError when all orderers fail in another way.
+ * at least one of them is correct. A 404 or 410 is final only when all orderers were tried: others
+ * may be further ahead, or keep older blocks. Throws an AggregateError when all orderers fail in another way.
  */
 export async function hedgedRequest<T>(
   ranking: OrdererRanking,
@@ -86,7 +86,7 @@ export async function hedgedRequest<T>(
       const isRejected = error instanceof ProblemError && error.problem.status < 500;
       if (isRejected) {
         if (++rejectionCount > faultsTolerated(ranking.orderers.length)) rejection = error;
-        if (rejection !== undefined && error.problem.status !== 404) throw rejection;
+        if (rejection !== undefined && ![404, 410].includes(error.problem.status)) throw rejection;
       } else ranking.onFailure(orderer);
       const failedAt = performance.now();
       const retryAt =

@@ -15,9 +15,13 @@ const chainBytesMax = 1 << 12;
 /** Responses to a long poll that ran out, of this and of earlier versions. */
 const noNewBlockCodes: ReadonlySet<string> = new Set(['no-such-block', 'catching-up']);
 
+const isNumber = (value: unknown): boolean => /^\d{1,15}$/.test(String(value));
+
 export class RemoteChain {
   /** The orderer's address, such as `http://127.0.0.1:8001`. */
   readonly name: string;
+  /** The first block that the orderer has not pruned, as it last reported. */
+  oldest = 0;
   readonly #base: string;
   readonly #closed = new AbortController();
 
@@ -37,8 +41,9 @@ export class RemoteChain {
         await request(url, { signal: this.#createSignal() }),
         chainBytesMax,
       );
-      const { height } = JSON.parse(fromUtf8(body)) as Partial<ChainJson>;
-      if (!/^\d{1,15}$/.test(String(height))) throw new Error('the response has no valid height');
+      const { height, oldest } = JSON.parse(fromUtf8(body)) as Partial<ChainJson>;
+      if (!isNumber(height)) throw new Error('the response has no valid height');
+      this.oldest = isNumber(oldest) ? Number(oldest) : 0;
       return Number(height);
     } catch (error) {
       if (error instanceof ProblemError && noNewBlockCodes.has(error.code)) return known;
@@ -46,12 +51,15 @@ export class RemoteChain {
     }
   }
 
-  /** Stored blocks from a number on, as many as fit into one response. */
+  /** Stored blocks from a number on, as many as fit into one response; none if it was pruned. */
   blocks(from: number, countMax: number, bytesMax: number): Promise<Uint8Array[]> {
     return fetchStoredBlocks(this.#base, from, {
       countMax,
       bytesMax,
       signal: this.#createSignal(),
+    }).catch((error) => {
+      if (error instanceof ProblemError && error.code === 'pruned') return [];
+      throw error;
     });
   }
 

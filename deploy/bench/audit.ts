@@ -75,7 +75,7 @@ async function auditChain(
 ): Promise<string> {
   const auditor = new Auditor(nodeCrypto, genesis);
   let isGenesis = true;
-  for await (const block of readChain(url)) {
+  for await (const block of readChain(url, auditor)) {
     const problem = isGenesis ? undefined : auditor.check(block);
     if (problem !== undefined) throw new Failure('unverified', `${url}: ${problem}.`);
     if (!isGenesis && transactionIds !== undefined) addTransactionIds(transactionIds, block);

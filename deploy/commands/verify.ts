@@ -107,13 +107,20 @@ const chain = verifyCommand('chain')
     const trusted = readTrustedGenesis(genesis);
     const auditor = new Auditor(nodeCrypto, trusted);
     let count = 0;
-    for await (const bytes of readChain(from)) {
+    for await (const bytes of readChain(from, auditor)) {
       const isFirst = count++ === 0;
       const error = isFirst && equalBytes(bytes, trusted) ? undefined : auditor.check(bytes);
       if (error !== undefined) throw new Failure('unverified', `Verification failed: ${error}.`);
       if (process.stderr.isTTY && count % 1_000 === 0) process.stderr.write(`\r${count} blocks `);
     }
-    console.log(`${auditor.height} blocks valid; hash of the newest: ${toHex(auditor.tip)}`);
+    const { height, oldest, tip, config } = auditor;
+    if (oldest > 0 && config.settings.pruning !== 'allowed') {
+      const why = `the blocks below ${oldest} are missing, and the channel forbids pruning`;
+      throw new Failure('unverified', `Verification failed: ${why}.`);
+    }
+    console.log(`${height - oldest} blocks valid; hash of the newest: ${toHex(tip)}`);
+    if (oldest > 0)
+      console.log(`The blocks below ${oldest} were pruned. Only their configs were verified.`);
   });
 
 export const commands = [

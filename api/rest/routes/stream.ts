@@ -35,7 +35,7 @@ export const blockStreamRoute = channelRoute({
   statusDescriptions: {
     204: 'The client already has the block `until`. An EventSource stops reconnecting',
   },
-  handler({ channel, limits, query, headers, getSignal }) {
+  async handler({ channel, limits, query, headers, getSignal }) {
     // Some clients send an empty one at first.
     const lastEventId = headers['last-event-id'] || undefined;
     const position = typeof lastEventId === 'string' ? parsePosition(lastEventId) : undefined;
@@ -49,6 +49,10 @@ export const blockStreamRoute = channelRoute({
     const from = position === undefined ? query.from : position + 1;
     if (typeof from === 'number' && !Number.isSafeInteger(from)) {
       return schemaProblem('from', `must be at most ${Number.MAX_SAFE_INTEGER}`);
+    }
+    if (typeof from === 'number' && from < channel.port.chain().oldest) {
+      const block = await channel.blockCache.read(from);
+      if (isProblem(block)) return block;
     }
     const chunks = streamBlocks(channel, from, until, transactions, limits, getSignal());
     return { kind: 'stream', chunks };

@@ -92,7 +92,9 @@ export const receiptRoute = channelRoute({
   async handler({ channel, crypto, path }) {
     const transaction = await findCertified(channel, path['id'] ?? '');
     if (isProblem(transaction)) return transaction;
-    const configBlocks = await readConfigBlocksBelow(channel, transaction.block.number);
+    // Not from the previous block, which may be pruned unless this is a config block.
+    const { number, lastConfig } = transaction.block;
+    const configBlocks = await readConfigBlocksBelow(channel, Math.min(number, lastConfig + 1));
     if (isProblem(configBlocks)) return configBlocks;
     const { channel: name, genesis } = channel.port.chain();
     const source = { channel: name, genesisHash: genesis, blockBytes: transaction.block.bytes };
