@@ -123,6 +123,14 @@ export function loadConfig(sources: ConfigSources) {
     sealMs: settings.read('sealMs', integer(0, 10_000), 5),
     /** Memory for envelopes of own clients. When it is full, clients must try again later. */
     poolBytes: settings.read('poolBytes', integer(4 << 20, 2 ** 32), 64 << 20),
+    /**
+     * Pruning: old blocks beyond either limit are deleted, if the channel allows it. 0 is no limit.
+     */
+    ledger: Object.freeze({
+      keepDays: settings.read('ledger.keepDays', decimal(100_000), 0),
+      /** Of 10⁹ bytes. */
+      keepGigabytes: settings.read('ledger.keepGigabytes', decimal(1e6), 0),
+    }),
     logLevel: settings.read('logLevel', oneOf('error', 'warn', 'info', 'debug'), 'info'),
   });
   settings.rejectUnknown();
@@ -250,6 +258,14 @@ function integer(min: number, max: number): Parser<number> {
       return number;
     }
     throw new Error(`must be a whole number from ${min} to ${max}`);
+  };
+}
+
+function decimal(max: number): Parser<number> {
+  return (value) => {
+    const number = typeof value === 'string' && /^\d+(\.\d+)?$/.test(value) ? Number(value) : value;
+    if (typeof number === 'number' && number >= 0 && number <= max) return number;
+    throw new Error(`must be a number from 0 to ${max}`);
   };
 }
 

@@ -16,6 +16,7 @@ import { diskFolder } from '../ledger/disk.ts';
 import { makeEvidence } from '../ledger/evidence.ts';
 import { openStore } from '../ledger/store/disk-store.ts';
 import type { Store } from '../ledger/store/store.ts';
+import { Pruner, type Retention } from './blocks/pruner.ts';
 import type { OrdererConfig } from './config.ts';
 import { EvidenceFile } from './evidence/evidence-file.ts';
 import { openJournal } from './journal/disk-journal.ts';
@@ -52,6 +53,8 @@ export type ChannelSettings = Pick<
 > & {
   /** After this time a disconnected primary is replaced, even if no transaction waits. */
   readonly idleTimeoutMs?: number;
+  /** By default, all blocks are kept. */
+  readonly ledger?: OrdererConfig['ledger'];
 };
 
 /** How the channel reaches other orderers, and the keys with which it signs. */
@@ -78,6 +81,8 @@ const envelopesMax = 10_000;
 const mebibyte = 2 ** 20;
 /** How often an orderer checks that no other process has started in its folder. */
 const folderCheckMs = 2_000;
+/** Pause between two searches for blocks to prune: at least, and as a multiple of the last one. */
+const pruningPause = { msMin: 1_000, factor: 20 };
 /** A block of the administrators that begins a new epoch at the next start. */
 const restartFile = 'restart.block';
 const copyCause =
@@ -140,11 +145,13 @@ export async function openChannel(
   const ticker = new Ticker(settings.tickMs);
   let verifierPool: SignatureVerifierPool | undefined;
   const blockVerifier = new BlockVerifierPool(onFatal);
+  const retention = retentionOf(settings);
   const epochs = new EpochManager(
     {
       ...connections,
       isSelf: connections.isSelf ?? (({ id }) => id === settings.id),
       mayBeSnapshot,
+      mayPrune: retention !== undefined,
       options: {
         incarnation,
         viewTimeoutTicks: toTicks(settings.viewTimeoutMs),
@@ -194,6 +201,9 @@ export async function openChannel(
   await epochs.start(journalReplay, state, restartBlock);
   await home.remove(restartFile);
   ticker.start(epochs);
+  const closing = new AbortController();
+  const sources = { crypto: fastestCrypto, store, configs: epochs.configs, clock: Date.now, log };
+  const pruning = retention && keepPruning(new Pruner(retention, sources), closing.signal, log);
 
   return {
     epochs,
@@ -204,6 +214,8 @@ export async function openChannel(
     incarnation,
     async close() {
       clearInterval(folderCheck);
+      closing.abort();
+      await pruning;
       ticker.stop();
       await epochs.close();
       await verifierPool?.close();
@@ -213,6 +225,25 @@ export async function openChannel(
       await store.close();
     },
   };
+}
+
+function retentionOf({ ledger }: ChannelSettings): Retention | undefined {
+  if (!ledger?.keepDays && !ledger?.keepGigabytes) return undefined;
+  return {
+    ageMs: ledger.keepDays * 86_400_000 || Number.POSITIVE_INFINITY,
+    bytes: ledger.keepGigabytes * 1e9 || Number.POSITIVE_INFINITY,
+  };
+}
+
+async function keepPruning(pruner: Pruner, signal: AbortSignal, log: Log): Promise<void> {
+  while (!signal.aborted) {
+    const beginMs = performance.now();
+    await pruner.prune().catch(({ message: why }: Error) => {
+      log({ level: 'error', message: 'pruning failed', why });
+    });
+    const pauseMs = pruningPause.factor * (performance.now() - beginMs);
+    await sleep(Math.max(pruningPause.msMin, pauseMs), undefined, { signal }).catch(() => {});
+  }
 }
 
 function selectBulk(log: Log): BulkOperations {

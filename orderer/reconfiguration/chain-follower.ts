@@ -6,33 +6,31 @@
  */
 import type { ChannelConfig } from '../../ledger/channel/config.ts';
 import { empty } from '../../ledger/protobuf.ts';
-import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { VerifiedBlocks } from '../../ledger/verify-blocks.ts';
-import { type BlockSource, Download } from '../catch-up/download.ts';
-import type { Log } from '../observability/log.ts';
+import { Download } from '../catch-up/download.ts';
 import type { BlockVerifier } from '../verification/block-verifier-pool.ts';
 import {
   appendRun,
   type VerificationContext,
   verifyBlock,
 } from '../verification/received-blocks.ts';
+import { PrunedGap, type PrunedGapDependencies, type PrunedSource } from './pruned-gap.ts';
 
 /** The chain as another orderer serves it. */
-export interface RemoteChain extends BlockSource {
-  readonly name: string;
+export interface RemoteChain extends PrunedSource {
   /** Resolves with the claimed height once it exceeds `knownHeight`, or after a timeout. */
   height(knownHeight: number): Promise<number>;
   /** Aborts pending requests. */
   close(): void;
 }
 
-export type ChainFollowerDependencies = VerificationContext & {
-  readonly store: Store;
-  readonly blockVerifier: BlockVerifier;
-  readonly log: Log;
-  readonly port: ChainFollowerPort;
-};
+export type ChainFollowerDependencies = VerificationContext &
+  PrunedGapDependencies & {
+    readonly blockVerifier: BlockVerifier;
+    readonly port: ChainFollowerPort;
+  };
 
 export interface ChainFollowerPort {
   /** API addresses from this config and from the settings. */
@@ -55,19 +53,28 @@ type PolledChain = {
   failures: number;
   /** True after the first poll. */
   isKnown: boolean;
+  /** As claimed in the last poll. */
+  height: number;
 };
 
 export class ChainFollower {
   readonly #dependencies: ChainFollowerDependencies;
-  readonly #download: Download<RemoteChain>;
+  #download: Download<RemoteChain>;
+  readonly #prunedGap: PrunedGap;
   readonly #polledChains = new Map<string, PolledChain>();
   #isClosed = false;
 
   /** Starts at the ledger's height. */
   constructor(dependencies: ChainFollowerDependencies) {
-    const { configs, store, blockVerifier, log } = dependencies;
     this.#dependencies = dependencies;
-    this.#download = new Download({
+    this.#download = this.#createDownload();
+    this.#prunedGap = new PrunedGap(dependencies, () => this.#onSkipped());
+    this.#addChains();
+  }
+
+  #createDownload(): Download<RemoteChain> {
+    const { configs, store, blockVerifier, log } = this.#dependencies;
+    return new Download({
       store,
       blockBytesMax: () => this.config.settings.blockBytesMax,
       verify: (from, blocks) => blockVerifier.verify(configs.at(from), from, blocks),
@@ -77,6 +84,14 @@ export class ChainFollower {
       onUnusedResponse: ({ name }, reason, block) =>
         log.debug?.('blocks not used', { reason, from: name, block }),
     });
+  }
+
+  /** Begins the download again, at the new height of the ledger. */
+  #onSkipped(): void {
+    this.#download.close();
+    this.#download = this.#createDownload();
+    for (const { chain, height } of this.#polledChains.values())
+      this.#download.updateHeight(chain, height);
     this.#addChains();
   }
 
@@ -88,14 +103,12 @@ export class ChainFollower {
 
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
-    return this.#download.isBusy;
+    return this.#download.isBusy || this.#prunedGap.isBusy;
   }
 
   /** True while known blocks are missing, and until the first answers or failures of all polls. */
   get isBehind(): boolean {
-    return (
-      this.#download.isBusy || [...this.#polledChains.values()].some((polled) => !polled.isKnown)
-    );
+    return this.isBusy || [...this.#polledChains.values()].some((polled) => !polled.isKnown);
   }
 
   tick(): void {
@@ -104,10 +117,12 @@ export class ChainFollower {
       void this.#poll(polled);
     }
     this.#download.tick();
+    this.#prunedGap.tick([...this.#polledChains.values()].map(({ chain }) => chain));
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#prunedGap.close();
     this.#download.close();
     for (const { chain } of this.#polledChains.values()) chain.close();
     this.#polledChains.clear();
@@ -124,6 +139,7 @@ export class ChainFollower {
         waitTicks: 0,
         failures: 0,
         isKnown: false,
+        height: 0,
       };
       this.#polledChains.set(address, polled);
       void this.#poll(polled);
@@ -141,6 +157,7 @@ export class ChainFollower {
       // The first answer comes at once, the later ones with a new block.
       const height = await chain.height(polled.isKnown ? knownHeight : -1);
       polled.failures = 0;
+      polled.height = height;
       if (!this.#isClosed) this.#download.updateHeight(chain, height);
     } catch {
       polled.failures = Math.min(polled.failures + 1, backoffDoublingsMax);

@@ -3,11 +3,13 @@
  * contains the number of the last config block, so that the configs can be found from the newest
  * block backwards.
  */
-import { parseBlock } from '../../ledger/block.ts';
+import { headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
+import { readEnvelopeIds } from '../../ledger/bulk/block-envelope-ids.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
+import { keptBlocks } from '../../ledger/chain-start.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/channel/config.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 
 export class ConfigHistory {
@@ -58,7 +60,11 @@ export class ConfigHistory {
   /** Reads all configs from the ledger. Returns the newest intact config block, except block 0. */
   async load(crypto: Crypto, store: Store): Promise<Uint8Array | undefined> {
     let newestBlock: Uint8Array | undefined;
-    for (let number = store.height - 1; number > 0; number--) {
+    for (
+      let number = storedBelow(store, store.height);
+      number > 0;
+      number = storedBelow(store, number)
+    ) {
       const configBlock = await lastConfigBlockAt(store, number);
       if (configBlock === undefined) {
         this.#unreadableBlocks.unshift(number);
@@ -74,6 +80,36 @@ export class ConfigHistory {
     }
     return newestBlock;
   }
+
+  /**
+   * The blocks of the ledger that become kept blocks if it is pruned below `oldest`. Undefined if one
+   * is damaged. `later`: config blocks that the ledger does not have yet.
+   */
+  async readBlocksToKeep(
+    crypto: Crypto,
+    store: Store,
+    oldest: BlockNumber,
+    later: readonly BlockNumber[] = [],
+  ): Promise<NewBlock[] | undefined> {
+    const blocks: NewBlock[] = [];
+    const configBlocks = [...this.#configs.map(({ block }) => block), ...later];
+    for (const number of keptBlocks(configBlocks, oldest)) {
+      if (number < store.oldest) continue;
+      const found = await store.block(number);
+      if (found.kind !== 'block') return undefined;
+      const { header } = parseRawDataBlock(found.bytes)!;
+      const envelopeIds = readEnvelopeIds(crypto, found.bytes);
+      const hash = headerHash(crypto.sha256, header);
+      blocks.push({ number, headerHash: hash, parts: [found.bytes], envelopeIds });
+    }
+    return blocks;
+  }
+}
+
+/** The newest block below `number` that was not pruned; 0 if there is none. */
+function storedBelow({ oldest, kept }: Store, number: BlockNumber): BlockNumber {
+  if (number > oldest) return number - 1;
+  return [...kept].reduce((newest, each) => (each < number ? Math.max(newest, each) : newest), 0);
 }
 
 async function lastConfigBlockAt(

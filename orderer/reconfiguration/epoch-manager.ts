@@ -50,6 +50,8 @@ export type Environment = Omit<
    * this orderer.
    */
   readonly mayBeSnapshot?: boolean;
+  /** True if this orderer need not keep the whole chain. */
+  readonly mayPrune?: boolean;
   /** The private key for this orderer's entry in a config; undefined if there is none. */
   signer(own: Consenter): Signer | undefined;
   /** Signs configs in channels that list the TLS certificates of the consenters only. */
@@ -309,6 +311,10 @@ export class EpochManager {
 
   get transport(): Transport {
     return this.#current.transport;
+  }
+
+  get configs(): ConfigHistory {
+    return this.#configs;
   }
 
   /** The config in force at this block. */

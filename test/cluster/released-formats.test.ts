@@ -23,8 +23,10 @@ for (const format of releasedFormats) {
     t.teardown(() => verbatim(['network', 'down'], environment));
 
     t.match(await run('network up'), /^Ready: 1, 2, 3, 4, 5$/m);
-    for (const [number, expected] of contents.blocks.entries())
+    for (const [number, expected] of contents.blocks.entries()) {
+      if (expected === null) continue;
       t.match(JSON.parse(await run(`get block ${number}`)), expected, `block ${number}`);
+    }
     for (const { id, block, index } of contents.transactions)
       t.match(JSON.parse(await run(`get tx ${id}`)), { block: { number: block, index } });
 

@@ -81,6 +81,11 @@ t.test('settings: contradicting values are rejected', async (t) => {
   expectRejected(t, /has no address for this orderer, 3/, { ...minimal, id: 3 });
   expectRejected(t, /three times tickMs/, { ...minimal, tickMs: 100 });
   expectRejected(t, /twice paceMs and sealMs/, { ...minimal, paceMs: 80 });
+  expectRejected(t, /keepDays .* must be a number from 0/, {
+    ...minimal,
+    ledger: { keepDays: -1 },
+  });
+  t.equal(load({ ...minimal, ledger: { keepGigabytes: '0.5' } }).ledger.keepGigabytes, 0.5);
   const tcp = (address: string) => ({ provider: 'tcp', addresses: { 1: 'a:1', 2: address } });
   t.equal(load({ id: 1, transport: tcp('[::1]:7000') }).transport.addresses[2], '[::1]:7000');
   for (const address of ['/run/v/2', 'b', 'b:0', 'b:70000', '::1:7000']) {

@@ -7,7 +7,8 @@ import { brotliDecompressSync } from 'node:zlib';
 import { root } from './sources.ts';
 
 export type ReleasedContents = {
-  readonly blocks: readonly { readonly hash: string; readonly count: number }[];
+  /** Null for a block that is not checked, such as a pruned one. */
+  readonly blocks: readonly ({ readonly hash: string; readonly count: number } | null)[];
   readonly transactions: readonly {
     readonly id: string;
     readonly block: string;

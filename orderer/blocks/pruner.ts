@@ -1,0 +1,110 @@
+/**
+ * Deletes the oldest blocks of the ledger by age or size. Whatever the limits are, it keeps:
+ *
+ * - block 0, the config blocks, and the block before each (`ledger/chain-start.ts`)
+ * - the blocks from the stable checkpoint on, and the duplicate window before that checkpoint. An
+ *   orderer needs them to continue after a start, and so does one that catches up from this one.
+ */
+import { parseRawDataBlock, type RawDataBlock } from '../../ledger/block.ts';
+import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
+import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import type { BlockNumber } from '../../ledger/types.ts';
+import type { Log } from '../observability/log.ts';
+import type { ConfigHistory } from '../reconfiguration/config-history.ts';
+
+/** Blocks beyond either limit are deleted. Infinity is no limit. */
+export type Retention = { readonly ageMs: number; readonly bytes: number };
+
+export type PrunerDependencies = {
+  readonly crypto: Crypto;
+  readonly store: Store;
+  readonly configs: ConfigHistory;
+  /** Wall clock, ms. */
+  readonly clock: () => number;
+  readonly log: Log;
+};
+
+const recordsPerRead = 256;
+
+export class Pruner {
+  readonly #retention: Retention;
+  readonly #dependencies: PrunerDependencies;
+  #hasWarned = false;
+
+  constructor(retention: Retention, dependencies: PrunerDependencies) {
+    this.#retention = retention;
+    this.#dependencies = dependencies;
+  }
+
+  /** Deletes what is due. While a block that it needs is damaged, it deletes nothing. */
+  async prune(): Promise<void> {
+    const { crypto, store, configs, log } = this.#dependencies;
+    if (!this.#isAllowed() || configs.unreadableBlocks.length > 0) return;
+    const due = await this.#findDuePoints();
+    if (due.length === 0) return;
+    const firstNeeded = await this.#findFirstNeeded();
+    const oldest = due.findLast((number) => number <= firstNeeded);
+    const first = oldest === undefined ? undefined : await this.#read(oldest);
+    if (oldest === undefined || first === undefined) return;
+    const kept = await configs.readBlocksToKeep(crypto, store, oldest);
+    if (kept === undefined) return;
+    await store.prune({ oldest, previousHash: first.header.previousHash, kept });
+    log({ level: 'info', message: 'old blocks pruned', oldest });
+  }
+
+  #isAllowed(): boolean {
+    const { store, configs, log } = this.#dependencies;
+    if (configs.at(store.durableHeight).settings.pruning === 'allowed') return true;
+    if (!this.#hasWarned) {
+      const why = 'the channel forbids it: run `verbatim network settings pruning=allowed`';
+      log({ level: 'warn', message: 'old blocks are not pruned', why });
+    }
+    this.#hasWarned = true;
+    return false;
+  }
+
+  /** The pruning points before which all blocks are beyond a limit, ascending. */
+  async #findDuePoints(): Promise<BlockNumber[]> {
+    const due: BlockNumber[] = [];
+    for (const { number, bytes } of await this.#dependencies.store.pruningPoints()) {
+      if (bytes < this.#retention.bytes && !(await this.#isExpired(number - 1))) break;
+      due.push(number);
+    }
+    return due;
+  }
+
+  async #isExpired(number: BlockNumber): Promise<boolean> {
+    const { ageMs } = this.#retention;
+    const block = Number.isFinite(ageMs) ? await this.#read(number) : undefined;
+    const certificate = block && parseCertificate(block.metadata);
+    if (certificate === undefined) return false;
+    // Block 0 has no agreed time.
+    const timeMs = parseConsenterMetadata(certificate.consenterMetadata)?.timeMs ?? 0;
+    return timeMs < this.#dependencies.clock() - ageMs;
+  }
+
+  /**
+   * A sequence has at most one block, and is decided at most one window above a stable checkpoint.
+   * A second window allows for orderers whose newest checkpoint is not on disk yet.
+   */
+  async #findFirstNeeded(): Promise<BlockNumber> {
+    const { store, configs } = this.#dependencies;
+    const { window, duplicateWindow } = configs.at(store.durableHeight).settings;
+    let envelopes = 0;
+    for (let to = store.durableHeight - 2 * window; to > store.oldest; to -= recordsPerRead) {
+      const from = Math.max(store.oldest, to - recordsPerRead);
+      const counts = await store.envelopeCounts(from, to);
+      for (let number = to - 1; number >= from; number--) {
+        envelopes += counts[number - from] as number;
+        if (envelopes > duplicateWindow) return number;
+      }
+    }
+    return store.oldest;
+  }
+
+  async #read(number: BlockNumber): Promise<RawDataBlock | undefined> {
+    const found = await this.#dependencies.store.block(number);
+    return found.kind === 'block' ? parseRawDataBlock(found.bytes) : undefined;
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Continues the ledger at the oldest block of other orderers, if they have pruned the next one that
+ * this orderer needs (protocol.md §9). The chain follower then fetches all blocks from there on.
+ */
+import { faultsTolerated } from '../../ledger/certificate.ts';
+import { verifyChainStart } from '../../ledger/chain-start.ts';
+import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import type { BlockNumber } from '../../ledger/types.ts';
+import type { BlockSource } from '../catch-up/download.ts';
+import type { Log } from '../observability/log.ts';
+import type { ConfigHistory } from './config-history.ts';
+
+export interface PrunedSource extends BlockSource {
+  readonly name: string;
+  /** The first block from which on the source claimed to have all, when it last told its height. */
+  readonly oldest?: BlockNumber;
+}
+
+export type PrunedGapDependencies = {
+  readonly crypto: Crypto;
+  readonly configs: ConfigHistory;
+  readonly store: Store;
+  readonly log: Log;
+  /** False for an orderer that keeps the whole chain: it waits for a source that has it. */
+  readonly mayPrune?: boolean | undefined;
+};
+
+/** Ticks from the end of one attempt to the next one, and until a slow one is abandoned. */
+const pauseTicks = 4;
+const timeoutTicks = 3_000;
+/** For one block, under a config that is not known yet. */
+const responseBytesMax = 64 << 20;
+
+export class PrunedGap {
+  readonly #dependencies: PrunedGapDependencies;
+  readonly #onSkipped: () => void;
+  /** The running attempt. */
+  #attempt: { isAbandoned: boolean } | undefined;
+  #attempts = 0;
+  #waitTicks = 0;
+  #hasWarned = false;
+
+  /** `onSkipped` is called when the ledger has its new height. */
+  constructor(dependencies: PrunedGapDependencies, onSkipped: () => void) {
+    this.#dependencies = dependencies;
+    this.#onSkipped = onSkipped;
+  }
+
+  get isBusy(): boolean {
+    return this.#attempt !== undefined;
+  }
+
+  tick(sources: readonly PrunedSource[]): void {
+    if (--this.#waitTicks > 0) return;
+    this.close();
+    const source = this.#selectSource(sources);
+    if (source === undefined) return;
+    const attempt = { isAbandoned: false };
+    this.#attempt = attempt;
+    this.#waitTicks = timeoutTicks;
+    void this.#skip(source, attempt)
+      .catch((error: Error) => error.message)
+      .then((why) => {
+        if (attempt.isAbandoned) return;
+        this.#attempt = undefined;
+        this.#waitTicks = pauseTicks;
+        const message = 'chain follower: pruned blocks not skipped';
+        if (why !== undefined)
+          this.#dependencies.log({ level: 'warn', message, from: source.name, why });
+      });
+  }
+
+  close(): void {
+    if (this.#attempt !== undefined) this.#attempt.isAbandoned = true;
+    this.#attempt = undefined;
+  }
+
+  /**
+   * The sources take turns, except the f that claim to have pruned most: if these lie, the ledger
+   * would lack blocks of the duplicate window.
+   */
+  #selectSource(sources: readonly PrunedSource[]): PrunedSource | undefined {
+    const { store, configs, log, mayPrune } = this.#dependencies;
+    const pruned = sources
+      .filter(({ oldest = 0 }) => oldest > store.height)
+      .sort((a, b) => a.oldest! - b.oldest!);
+    const count = pruned.length - faultsTolerated(configs.at(store.height).consenters.length);
+    if (count <= 0) return undefined;
+    if (mayPrune) return pruned[this.#attempts++ % count];
+    if (!this.#hasWarned) {
+      const why = `they have pruned block ${store.height}. Unless one has the whole chain, set ledger.keepDays or ledger.keepGigabytes here, too`;
+      log({ level: 'warn', message: 'chain follower: other orderers lack the next block', why });
+    }
+    this.#hasWarned = true;
+    return undefined;
+  }
+
+  /** Returns why the ledger was not changed. */
+  async #skip(
+    source: PrunedSource,
+    attempt: { readonly isAbandoned: boolean },
+  ): Promise<string | undefined> {
+    const { crypto, configs, store, log } = this.#dependencies;
+    if (configs.unreadableBlocks.length > 0) return 'a config block in the ledger is damaged';
+    const [from, oldest] = [store.height, source.oldest!];
+    const verification = verifyChainStart({ crypto, config: configs.at(from) }, from, oldest);
+    let step = verification.next();
+    while (!step.done) {
+      const [block] = await source.blocks(step.value, 1, responseBytesMax);
+      if (attempt.isAbandoned) return undefined;
+      step = verification.next(block);
+    }
+    const start = step.value;
+    if (typeof start === 'string') return start;
+    const own = await configs.readBlocksToKeep(crypto, store, from, start.configBlocks);
+    if (own === undefined) return 'a block to keep is damaged in the ledger';
+    if (attempt.isAbandoned || store.height >= oldest) return undefined;
+    await store.prune({ ...start, kept: [...own, ...start.kept] });
+    for (const config of start.configs) configs.add(config);
+    log({ level: 'info', message: 'chain follower: skipped pruned blocks', from, oldest });
+    if (!attempt.isAbandoned) this.#onSkipped();
+    return undefined;
+  }
+}

@@ -1,0 +1,74 @@
+import t, { type Test } from 'tap';
+import { readGenesis } from '../../ledger/audit.ts';
+import type { ChannelSettings } from '../../ledger/channel/settings.ts';
+import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
+import type { ChainStart } from '../../ledger/store/store.ts';
+import { Pruner, type Retention } from '../../orderer/blocks/pruner.ts';
+import { ConfigHistory } from '../../orderer/reconfiguration/config-history.ts';
+import { memoryStore } from '../support/memory-store.ts';
+import { SignedChain } from '../support/signed-chain.ts';
+import { toNewBlock } from '../support/unsigned-chain.ts';
+
+/** Each block has its number as its time, and two envelopes. Block 15 is a config. */
+const chain = new SignedChain(1);
+while (chain.height < 100) {
+  if (chain.height === 15) chain.reconfigure(1);
+  else chain.extend('a', 'b');
+}
+
+type Case = Partial<Retention> & {
+  readonly settings?: Partial<ChannelSettings>;
+  readonly damaged?: number;
+};
+
+/** Prunes a ledger in which each tenth block begins a segment, and a block has one byte. */
+async function prune(t: Test, { ageMs = Infinity, bytes = Infinity, settings, damaged }: Case) {
+  const store = memoryStore(crypto);
+  for (const block of chain.blocks) store.append(toNewBlock(block));
+  await store.close();
+  if (damaged !== undefined) store.damage(damaged);
+  let start: ChainStart | undefined;
+  store.pruningPoints = async () =>
+    Array.from({ length: 9 }, (_, i) => ({ number: 10 * (i + 1), bytes: 90 - 10 * i }));
+  store.prune = async (given) => {
+    start = given;
+  };
+  const configs = new ConfigHistory(readGenesis(crypto, chain.blocks[0]!).config);
+  const base = { window: 2, duplicateWindow: 2, pruning: 'allowed' } as const;
+  configs.add({ ...chain.config, settings: { ...chain.config.settings, ...base, ...settings } });
+  const messages: string[] = [];
+  const log = ({ message }: { message: string }) => messages.push(message);
+  const pruner = new Pruner({ ageMs, bytes }, { crypto, store, configs, clock: () => 100, log });
+  await pruner.prune();
+  if (start === undefined) await pruner.prune();
+  else t.same(start.previousHash, toNewBlock(chain.blocks[start.oldest - 1]!).headerHash);
+  return { oldest: start?.oldest ?? 0, kept: start?.kept.map(({ number }) => number), messages };
+}
+
+t.test('pruner: deletes whole segments beyond either limit, and keeps the configs', async (t) => {
+  t.match(await prune(t, { bytes: 45 }), { oldest: 50, kept: { ...[0, 14, 15], length: 3 } });
+  t.match(await prune(t, { bytes: 91 }), { oldest: 0 });
+  t.match(await prune(t, { ageMs: 70 }), { oldest: 30 });
+  t.match(await prune(t, { ageMs: 71 }), { oldest: 20 });
+  t.match(await prune(t, { ageMs: 70, bytes: 45 }), { oldest: 50 });
+  t.match(await prune(t, { ageMs: 30, bytes: 45 }), { oldest: 70 });
+});
+
+t.test('pruner: keeps two windows of blocks, and the duplicate window before them', async (t) => {
+  const oldestWith = async (window: number, duplicateWindow: number): Promise<number> =>
+    (await prune(t, { bytes: 1, settings: { window, duplicateWindow } })).oldest;
+  // Blocks 60 to 67 have 16 envelopes. The rebuild of a window of 16 reads block 59, too.
+  t.equal(await oldestWith(16, 15), 60);
+  t.equal(await oldestWith(16, 16), 50);
+  t.equal(await oldestWith(64, 2), 0);
+  t.equal(await oldestWith(2, 1_000), 0);
+});
+
+t.test('pruner: deletes nothing if the channel forbids it, and warns once', async (t) => {
+  const { oldest, messages } = await prune(t, { bytes: 1, settings: { pruning: 'forbidden' } });
+  t.strictSame([oldest, messages], [0, ['old blocks are not pruned']]);
+});
+
+t.test('pruner: deletes nothing while a block to keep is damaged', async (t) => {
+  t.match(await prune(t, { bytes: 45, damaged: 14 }), { oldest: 0 });
+});

@@ -1,0 +1,110 @@
+/** All four orderers prune. Clients, an orderer that was down and a new one go on without the blocks. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import t from 'tap';
+import { Client } from '../../api/client/client.ts';
+import { request } from '../../api/client/request.ts';
+import { createBenchNetwork } from '../../deploy/bench/bench-network.ts';
+import { startStoppedOrderers, stopOrderer, waitUntilReady } from '../../deploy/cluster.ts';
+import { createEnvelopeSigner } from '../../deploy/envelopes.ts';
+import { apiUrl, clientMsp, genesisFile, keyFile, ordererHome } from '../../deploy/home.ts';
+import { readSettingsFile, settingsFile } from '../../deploy/network.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { verbatim } from '../support/command-line.ts';
+
+const own = await createBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
+t.teardown(() => own.close());
+const { network } = own;
+const { home, channel, orderers } = network;
+for (const id of orderers) {
+  const file = settingsFile(ordererHome(home, id));
+  const settings = { ...readSettingsFile(file), ledger: { keepGigabytes: 1e-9 }, tickMs: 5 };
+  writeFileSync(file, JSON.stringify(settings));
+}
+const trust = { crypto: nodeCrypto, genesis: readFileSync(genesisFile(home)) };
+const clientOf = (...ids: readonly number[]) =>
+  new Client({ orderers: ids.map((id) => apiUrl(network, id)), trust });
+const client = clientOf(1, 2, 3);
+const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: home });
+const sign = createEnvelopeSigner({ key: keyFile(home, 'client'), msp: clientMsp, channel });
+const oldestAt = async (id: number) => Number((await clientOf(id).chain()).oldest);
+
+async function start(...ids: readonly number[]): Promise<void> {
+  await startStoppedOrderers({ ...network, orderers: ids }, { detached: false });
+  await waitUntilReady(network, ids);
+}
+
+/** Orders one block for each envelope. */
+async function submit(count: number): Promise<Uint8Array[]> {
+  const envelopes = Array.from({ length: count }, () => sign(Buffer.from('data')));
+  for (const envelope of envelopes) await client.submit(envelope);
+  return envelopes;
+}
+
+await start(...orderers);
+const first = await client.submit(sign(Buffer.from('first')));
+const small = ['window=8', 'checkpointInterval=4', 'depth=4', 'duplicateWindow=20'];
+await run(
+  'network',
+  'settings',
+  'pruning=allowed',
+  ...small,
+  'blockEnvelopesMax=20',
+  'batchEnvelopesMax=10',
+);
+await submit(3);
+await stopOrderer(network, 4);
+await submit(30);
+// Each start begins a segment.
+await Promise.all([1, 2, 3].map((id) => stopOrderer(network, id)));
+await start(1, 2, 3);
+const recent = await submit(50);
+for (const id of [1, 2, 3]) while ((await oldestAt(id)) === 0) await sleep(20);
+const oldest = await oldestAt(1);
+
+t.test('pruning: clients are told which blocks are gone, and verify the others', async (t) => {
+  const pruned = { problem: { status: 410, code: 'pruned', oldest: String(oldest) } };
+  for (const path of [
+    'blocks/10',
+    'blocks/stream?from=10',
+    'blocks/stored?from=10',
+    'blocks?from=10',
+  ])
+    t.match(
+      await request(`${apiUrl(network, 1)}/v1/${path}`, { accept: '*/*' }).catch((e) => e),
+      pruned,
+      path,
+    );
+  await t.rejects(client.blocks({ from: 10 }).next(), /no orderer delivered the next block/);
+  t.match(await client.transaction(first.id).catch((e) => e), { problem: { status: 404 } });
+  const { transactions = [] } = await clientOf(1).block('oldest');
+  t.match(await clientOf(1).receipt(transactions[0] as string), {
+    header: { number: `${oldest}` },
+  });
+  const verified = await run('verify', 'chain', '--from', apiUrl(network, 1));
+  t.match(verified, { code: 0, stdout: `The blocks below ${oldest} were pruned` });
+});
+
+t.test('pruning: the channel cannot come to need the blocks again', async (t) => {
+  const refusals = await Promise.all(
+    ['pruning=forbidden', 'duplicateWindow=21'].map((change) => run('network', 'settings', change)),
+  );
+  t.match(refusals, [{ stderr: /cannot be forbidden again/ }, { stderr: /cannot grow/ }]);
+});
+
+t.test('pruning: an orderer that was down skips the blocks, and votes', async (t) => {
+  await start(4);
+  t.ok((await oldestAt(4)) > 30);
+  await stopOrderer(network, 3);
+  t.match(await clientOf(4).submit(sign(Buffer.from('with 4'))), { status: 'certified' });
+  t.match(await clientOf(4).submit(recent.at(-1)!), { duplicate: true });
+});
+
+t.test('pruning: a new orderer begins at the oldest block of the others', async (t) => {
+  t.match(await run('network', 'replace', '3'), { code: 0 });
+  t.ok((await oldestAt(3)) > 30);
+  await stopOrderer(network, 1);
+  const { id } = await clientOf(3).submit(sign(Buffer.from('with 3')));
+  t.match(await clientOf(3).receipt(id), { members: { blocks: { length: 2 } } });
+  t.match(await run('scrub'), { code: 0 });
+});
