@@ -81,8 +81,7 @@ const envelopesMax = 10_000;
 const mebibyte = 2 ** 20;
 /** How often an orderer checks that no other process has started in its folder. */
 const folderCheckMs = 2_000;
-/** Pause between two searches for blocks to prune: at least, and as a multiple of the last one. */
-const pruningPause = { msMin: 1_000, factor: 20 };
+const pruningIntervalMs = 1_000;
 /** A block of the administrators that begins a new epoch at the next start. */
 const restartFile = 'restart.block';
 const copyCause =
@@ -237,12 +236,10 @@ function retentionOf({ ledger }: ChannelSettings): Retention | undefined {
 
 async function keepPruning(pruner: Pruner, signal: AbortSignal, log: Log): Promise<void> {
   while (!signal.aborted) {
-    const beginMs = performance.now();
     await pruner.prune().catch(({ message: why }: Error) => {
       log({ level: 'error', message: 'pruning failed', why });
     });
-    const pauseMs = pruningPause.factor * (performance.now() - beginMs);
-    await sleep(Math.max(pruningPause.msMin, pauseMs), undefined, { signal }).catch(() => {});
+    await sleep(pruningIntervalMs, undefined, { signal }).catch(() => {});
   }
 }
 

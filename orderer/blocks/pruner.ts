@@ -26,10 +26,12 @@ export type PrunerDependencies = {
 };
 
 const recordsPerRead = 256;
+const searchesPerRange = 8;
 
 export class Pruner {
   readonly #retention: Retention;
   readonly #dependencies: PrunerDependencies;
+  #nextSearchHeight = 0;
   #hasWarned = false;
 
   constructor(retention: Retention, dependencies: PrunerDependencies) {
@@ -43,7 +45,11 @@ export class Pruner {
     if (!this.#isAllowed() || configs.unreadableBlocks.length > 0) return;
     const due = await this.#findDuePoints();
     if (due.length === 0) return;
+    if (store.durableHeight < this.#nextSearchHeight) return;
     const firstNeeded = await this.#findFirstNeeded();
+    // A search reads the record of every needed block. These must be partly new for the next one.
+    this.#nextSearchHeight =
+      store.durableHeight + Math.floor((store.durableHeight - firstNeeded) / searchesPerRange);
     const oldest = due.findLast((number) => number <= firstNeeded);
     const first = oldest === undefined ? undefined : await this.#read(oldest);
     if (oldest === undefined || first === undefined) return;
