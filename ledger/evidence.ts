@@ -12,7 +12,7 @@ import { auditBlock, readGenesis } from './audit.ts';
 import { headerDer, parseRawDataBlock } from './block.ts';
 import { metadataValue, signedBytes, signerHeader } from './certificate.ts';
 import type { Crypto } from './crypto/crypto.ts';
-import { empty, equalBytes, FieldReader, fromUtf8, toUtf8, wireTypes } from './protobuf.ts';
+import { empty, equalBytes, FieldReader, toUtf8, wireTypes } from './protobuf.ts';
 import { fromBase64, toBase64, toHex } from './text.ts';
 import type { BlockNumber } from './types.ts';
 
@@ -50,21 +50,25 @@ export type ParsedStatement = {
 const hashBytes = 32;
 /** First byte of every statement except blocks, which are by far the most frequent kind. */
 const [prefixByte] = toUtf8('verbatim');
+const prefixes = (Object.keys(subjectBytes) as (keyof typeof subjectBytes)[]).map((kind) => ({
+  kind,
+  prefix: toUtf8(`verbatim/${kind}/1`),
+}));
 
 /** Parses signed bytes; undefined if they are not a statement of an orderer. */
 export function parseStatement(signed: Uint8Array): ParsedStatement | undefined {
   if (signed[0] !== prefixByte) return parseBlockStatement(signed);
-  const [, name, version] = fromUtf8(signed.subarray(0, 24)).split('/');
-  const kind = Object.keys(subjectBytes).find((known) => known === name && version?.[0] === '1');
-  if (kind === undefined) return undefined;
-  const chainAt = toUtf8(`verbatim/${kind}/1`).length;
+  const found = prefixes.find(({ prefix }) => prefix.every((byte, at) => signed[at] === byte));
+  if (found === undefined) return undefined;
+  const { kind, prefix } = found;
+  const chainAt = prefix.length;
   const subjectAt = chainAt + hashBytes;
-  const contentAt = subjectAt + subjectBytes[kind as keyof typeof subjectBytes];
-  const { [kind as keyof typeof subjectBytes]: maxBytes = signed.length } = contentBytesMax;
+  const contentAt = subjectAt + subjectBytes[kind];
+  const maxBytes = contentBytesMax[kind] ?? signed.length;
   if (signed.length <= contentAt || signed.length > contentAt + maxBytes) return undefined;
   const text = (from: number, to?: number): string => toHex(signed.subarray(from, to));
   return {
-    kind: kind as StatementKind,
+    kind,
     chain: text(chainAt, subjectAt),
     subject: `${kind} ${text(chainAt, contentAt)}`,
     content: text(contentAt),

@@ -9,9 +9,14 @@ function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
+/** V8 keeps arrays of this size in its heap, and moves one out when its `buffer` is used. */
+const shortBytes = Buffer.alloc(64);
+
 /** Lowercase hex. */
 export function toHex(bytes: Uint8Array): string {
-  return asBuffer(bytes).toString('hex');
+  if (bytes.length > shortBytes.length) return asBuffer(bytes).toString('hex');
+  shortBytes.set(bytes);
+  return shortBytes.toString('hex', 0, bytes.length);
 }
 
 /** Decodes valid hex. Use `parseDigest` for text from clients or peers. */
@@ -31,7 +36,8 @@ export class ByteWriter {
   #offset = 0;
 
   constructor(capacity = 256) {
-    this.#bytes = Buffer.alloc(capacity);
+    // From Node's pool, in a third of the time of a new allocation.
+    this.#bytes = Buffer.allocUnsafe(capacity).fill(0);
   }
 
   #reserve(count: number): void {
