@@ -141,7 +141,8 @@ export interface Device {
   writeRegister(connection: ConnectionId, registerIndex: number, bytes: Uint8Array): void;
   /**
    * Appends one record, the concatenation of `parts`, to a ring at each of at most 32 peers. Bit i
-   * of the result is set if the ring of the i-th peer had room.
+   * of the result is set if the ring of the i-th peer had room. `hash2`: SHA-256 of the bytes after
+   * `split`, if the caller has it. With a wrong one, the peers end their connections.
    */
   pushRecord(
     connections: readonly ConnectionId[],
@@ -150,6 +151,7 @@ export interface Device {
     split: number,
     word1: number,
     word2: number,
+    hash2?: Uint8Array,
   ): number;
   /** Wakes every sleeping peer that was written to since the last flush. */
   flush(): void;

@@ -87,7 +87,7 @@ export class PayloadStage {
   /** Journals an own batch, sends it to all orderers and reports it as ready. */
   publish(batch: Batch): void {
     const stored = this.#storeBatch(batch);
-    this.#dependencies.transport.broadcastPayload([batch.bytes], batch.split);
+    this.#dependencies.transport.broadcastPayload([batch.bytes], batch.split, batch.envelopesHash);
     this.#validator.markValid(stored);
   }
 
@@ -290,7 +290,11 @@ export class PayloadStage {
     for (const stored of this.#store.waiting) {
       const { batch } = stored;
       if (batch.reference.origin === this.#options.self) {
-        this.#dependencies.transport.broadcastPayload([batch.bytes], batch.split);
+        this.#dependencies.transport.broadcastPayload(
+          [batch.bytes],
+          batch.split,
+          batch.envelopesHash,
+        );
         this.#validator.markValid(stored);
       } else this.#validator.updateValidity(stored);
     }

@@ -138,9 +138,9 @@ export class FallbackTransport implements Transport {
   }
 
   /** A peer that is connected by both transports receives the record twice, which is harmless. */
-  broadcastPayload(parts: readonly Uint8Array[], split: number): void {
-    this.#preferred.broadcastPayload(parts, split);
-    this.#fallback.broadcastPayload(parts, split);
+  broadcastPayload(parts: readonly Uint8Array[], split: number, hash2?: Uint8Array): void {
+    this.#preferred.broadcastPayload(parts, split, hash2);
+    this.#fallback.broadcastPayload(parts, split, hash2);
   }
 
   sendProposal(peer: PeerId, bytes: Uint8Array): boolean {

@@ -214,12 +214,20 @@ class RdmaTransport implements Transport {
     );
   }
 
-  broadcastPayload(parts: readonly Uint8Array[], split: number): void {
+  broadcastPayload(parts: readonly Uint8Array[], split: number, hash2?: Uint8Array): void {
     const connectionIds = this.#peerStates
       .map((_, peer) => this.#connectionIdOf(peer))
       .filter((n) => n !== 0);
     if (connectionIds.length === 0) return;
-    const acceptedMask = this.#device!.pushRecord(connectionIds, rings.payload, parts, split, 0, 0);
+    const acceptedMask = this.#device!.pushRecord(
+      connectionIds,
+      rings.payload,
+      parts,
+      split,
+      0,
+      0,
+      hash2,
+    );
     for (const [i, connectionId] of connectionIds.entries()) {
       if ((acceptedMask & (1 << i)) !== 0) continue;
       this.#count('payloadPassedOver');

@@ -67,9 +67,9 @@ export interface Transport {
   /**
    * Payload lane: sends one record, the concatenation of `parts`, to every connected peer. Its
    * first `split` bytes are part 1. A peer without free space is skipped; it requests the batch
-   * later.
+   * later. `hash2`: SHA-256 of part 2, which saves computing it again.
    */
-  broadcastPayload(parts: readonly Uint8Array[], split: number): void;
+  broadcastPayload(parts: readonly Uint8Array[], split: number, hash2?: Uint8Array): void;
   /** Order lane: false if the peer is not connected or has no free space. */
   sendProposal(peer: PeerId, bytes: Uint8Array): boolean;
   /**

@@ -1,6 +1,7 @@
 #include "ring.h"
 
 #include <algorithm>
+#include <cstring>
 
 namespace rdma {
 
@@ -28,17 +29,22 @@ Bytes bytesOf(const MacInput& content) noexcept {
 
 }  // namespace
 
-void hash(RecordContent& content) noexcept {
+void hash(RecordContent& content, Bytes knownHash2) noexcept {
+  const bool isKnown = knownHash2.size() == sizeof content.hash2;
   Sha256 first, second;
   size_t ahead = content.split;  // remaining bytes of part 1
   for (const Bytes& part : content.parts) {
     const size_t count = std::min(ahead, part.size());
     first.update(part.first(count));
-    second.update(part.subspan(count));
+    if (!isKnown) second.update(part.subspan(count));
     ahead -= count;
   }
   content.hash1 = first.digest();
-  content.hash2 = second.digest();
+  if (isKnown) {
+    std::memcpy(&content.hash2, knownHash2.data(), sizeof content.hash2);
+  } else {
+    content.hash2 = second.digest();
+  }
 }
 
 void RingWriter::writeWrapped(uint64_t position, Bytes bytes) noexcept {

@@ -20,8 +20,8 @@ struct RecordContent {
   Digest hash2;
 };
 
-/** Computes `hash1` and `hash2`. */
-void hash(RecordContent& content) noexcept;
+/** Computes `hash1`, and `hash2` unless `knownHash2` is a digest. */
+void hash(RecordContent& content, Bytes knownHash2 = {}) noexcept;
 
 class RingWriter {
  public:

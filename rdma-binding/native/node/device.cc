@@ -176,7 +176,8 @@ Napi::Value Device::writeRegister(const Napi::CallbackInfo& info) {
 }
 
 Napi::Value Device::pushRecord(const Napi::CallbackInfo& info) {
-  // (ids, ring, parts, split, word1, word2) → bit i is set if the ring of the i-th peer had room
+  // (ids, ring, parts, split, word1, word2, hash2?)
+  // → bit i is set if the ring of the i-th peer had room
   const Napi::Env env = info.Env();
   const auto ids = info[0].As<Napi::Array>();
   const auto ringId = static_cast<uint32_t>(integerOf(info[1]));
@@ -199,7 +200,7 @@ Napi::Value Device::pushRecord(const Napi::CallbackInfo& info) {
       {static_cast<uint32_t>(integerOf(info[4])), static_cast<uint32_t>(integerOf(info[5]))},
       {},
       {}};
-  hash(content);
+  hash(content, info[6].IsUndefined() ? Bytes{} : Bytes{bytesOf(info[6])});
   for (uint32_t i = 0; i < ids.Length() && i < 32; ++i) {
     Connection* connection = connectionOf(ids.Get(i).UnwrapOr(env.Undefined()));
     if (connection != nullptr && connection->link && connection->link->pushRecord(ringId, content))
