@@ -42,9 +42,9 @@ export class Pruner {
   /** Deletes what is due. While a block that it needs is damaged, it deletes nothing. */
   async prune(): Promise<void> {
     const { crypto, store, configs, log } = this.#dependencies;
-    if (!this.#isAllowed() || configs.unreadableBlocks.length > 0) return;
+    if (configs.unreadableBlocks.length > 0) return;
     const due = await this.#findDuePoints();
-    if (due.length === 0) return;
+    if (due.length === 0 || !this.#isAllowed()) return;
     if (store.durableHeight < this.#nextSearchHeight) return;
     const firstNeeded = await this.#findFirstNeeded();
     // A search reads the record of every needed block. These must be partly new for the next one.
