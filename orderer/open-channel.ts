@@ -214,7 +214,6 @@ export async function openChannel(
     async close() {
       clearInterval(folderCheck);
       closing.abort();
-      await pruning;
       ticker.stop();
       await epochs.close();
       await verifierPool?.close();
@@ -222,6 +221,7 @@ export async function openChannel(
       await journal.close();
       await evidence.close();
       await store.close();
+      await pruning;
     },
   };
 }
@@ -237,7 +237,7 @@ function retentionOf({ ledger }: ChannelSettings): Retention | undefined {
 async function keepPruning(pruner: Pruner, signal: AbortSignal, log: Log): Promise<void> {
   while (!signal.aborted) {
     await pruner.prune().catch(({ message: why }: Error) => {
-      log({ level: 'error', message: 'pruning failed', why });
+      if (!signal.aborted) log({ level: 'error', message: 'pruning failed', why });
     });
     await sleep(pruningIntervalMs, undefined, { signal }).catch(() => {});
   }
