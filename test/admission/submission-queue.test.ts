@@ -97,15 +97,13 @@ t.test('submission queue: a client waits for the batches with its envelopes only
     return result;
   });
   const ended = queue.submit(encodeList([envelope('4')]), { ...certified, timeoutMs: 0 });
-  await nextTurn();
-  await nextTurn();
-  t.equal(admission.waiters, 4);
+  t.match(await ended, { isComplete: false });
+  t.equal(admission.waiters, 3);
   seal();
   const [first, second] = pool.sealedBatches;
   first?.advanceTo('certified');
   await Promise.all(results.slice(0, 2));
   t.strictSame(answered, [0, 1]);
-  t.match(await ended, { isComplete: false });
   second?.advanceTo('certified');
   t.match(await Promise.all(results), [{ isComplete: true }, { isComplete: true }, {}]);
   t.equal(admission.waiters, 0);
