@@ -11,7 +11,6 @@ import {
   readFileSync,
   renameSync,
   rmSync,
-  statSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
@@ -177,7 +176,8 @@ t.test('scrub: reports a damaged block, and the running orderer repairs it', asy
 t.test('ledger: a truncated and a missing segment', async (t) => {
   const truncated = await damageAndRestart(t, () => {
     const newest = segments().at(-1)!;
-    truncateSync(newest, statSync(newest).size / 2);
+    // Zeros fill the last sector.
+    truncateSync(newest, readFileSync(newest).findLastIndex((byte) => byte !== 0) >> 1);
   });
   t.match(truncated, /blocks \d+ to \d+ are lost/);
   const missing = await damageAndRestart(t, () => rmSync(segments()[0]!), 'damaged block repaired');
