@@ -1,7 +1,7 @@
 /**
  * The test runner of `npm test`. Runs each test file in its own process, several at a time, and
  * then the cluster tests one by one. Arguments select files by parts of their path: `npm test --
- * consensus`.
+ * consensus`. Without arguments, the longest files are left out; `--all` runs them, too.
  *
  * Test files are run by `node`, which takes half the time of the `tap` command.
  */
@@ -18,8 +18,22 @@ const jobsPerCore = 1.5;
 /** Tests that need the native addons. `npm run test:portable` skips them. */
 const nativeTests = /^(rdma-binding|cluster|ledger\/bulk)\/|transport-(shm|tcp)|p256-verifier/;
 
+/** These take five minutes together. */
+const longTests = [
+  'cluster/bench',
+  'cluster/disk-damage',
+  'cluster/four-hosts',
+  'cluster/interrupted-changes',
+  'cluster/power-cuts',
+  'cluster/reconfiguration',
+  'cluster/released-formats',
+  'cluster/restored-copies',
+  'deploy/bench-fabric',
+].map((name) => `${name}.test.js`);
+
 const here = import.meta.dirname;
-const filters = process.argv.slice(2);
+const filters = process.argv.slice(2).filter((word) => word !== '--all');
+const skipsLongTests = process.argv.length === 2;
 const isPortable = process.env['VERBATIM_PORTABLE'] === '1';
 /** True in the virtual machine with an RDMA device: only the tests in `vm/` are run. */
 const isInVm = process.env['VERBATIM_GUEST'] === '1';
@@ -43,6 +57,7 @@ function testFiles(): string[] {
   return readdirSync(here, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.test.js'))
     .filter((file) => !(isPortable && nativeTests.test(file)))
+    .filter((file) => !(skipsLongTests && longTests.includes(file)))
     .filter((file) => file.startsWith('vm/') === isInVm)
     .filter((file) => filters.length === 0 || filters.some((word) => file.includes(word)))
     .sort();
@@ -139,5 +154,9 @@ for (const outcome of outcomes.values()) {
 const failedFiles = [...outcomes].filter(([, outcome]) => outcome.failed > 0).map(([file]) => file);
 if (failedFiles.length > 0) console.log(`\nFailed: ${failedFiles.sort().join(', ')}`);
 if (files.length === 0) console.log(`No test file matches ${filters.join(' ')}.`);
+if (skipsLongTests && !isInVm)
+  console.log(
+    `${longTests.length} long test files were left out: \`npm test -- --all\` runs them.`,
+  );
 console.log(`${passed} passed, ${failed} failed`);
 finish(failed > 0 || passed === 0 ? 1 : 0);
