@@ -176,8 +176,8 @@ t.test('scrub: reports a damaged block, and the running orderer repairs it', asy
 t.test('ledger: a truncated and a missing segment', async (t) => {
   const truncated = await damageAndRestart(t, () => {
     const newest = segments().at(-1)!;
-    // Zeros fill the last sector.
-    truncateSync(newest, readFileSync(newest).findLastIndex((byte) => byte !== 0) >> 1);
+    // Half of the file may be zeros that fill the last sector, before the footer.
+    truncateSync(newest, Math.max(0, readFileSync(newest).indexOf('transaction ')));
   });
   t.match(truncated, /blocks \d+ to \d+ are lost/);
   const missing = await damageAndRestart(t, () => rmSync(segments()[0]!), 'damaged block repaired');
