@@ -31,6 +31,8 @@ const searchesPerRange = 8;
 export class Pruner {
   readonly #retention: Retention;
   readonly #dependencies: PrunerDependencies;
+  /** The result of the last search. The blocks below it are never needed again. */
+  #firstNeeded = 0;
   #nextSearchHeight = 0;
   #hasWarned = false;
 
@@ -45,12 +47,13 @@ export class Pruner {
     if (configs.unreadableBlocks.length > 0) return;
     const due = await this.#findDuePoints();
     if (due.length === 0 || !this.#isAllowed()) return;
-    if (store.durableHeight < this.#nextSearchHeight) return;
-    const firstNeeded = await this.#findFirstNeeded();
-    // A search reads the record of every needed block. These must be partly new for the next one.
-    this.#nextSearchHeight =
-      store.durableHeight + Math.floor((store.durableHeight - firstNeeded) / searchesPerRange);
-    const oldest = due.findLast((number) => number <= firstNeeded);
+    if (store.durableHeight >= this.#nextSearchHeight) {
+      this.#firstNeeded = await this.#findFirstNeeded();
+      // A search reads the record of every needed block. These must be partly new for the next one.
+      const needed = store.durableHeight - this.#firstNeeded;
+      this.#nextSearchHeight = store.durableHeight + Math.floor(needed / searchesPerRange);
+    }
+    const oldest = due.findLast((number) => number <= this.#firstNeeded);
     const first = oldest === undefined ? undefined : await this.#read(oldest);
     if (oldest === undefined || first === undefined) return;
     const kept = await configs.readBlocksToKeep(crypto, store, oldest);

@@ -19,10 +19,15 @@ while (chain.height < 100) {
 type Case = Partial<Retention> & {
   readonly settings?: Partial<ChannelSettings>;
   readonly damaged?: number;
+  /** The time of a second call. */
+  readonly laterMs?: number;
 };
 
 /** Prunes a ledger in which each tenth block begins a segment, and a block has one byte. */
-async function prune(t: Test, { ageMs = Infinity, bytes = Infinity, settings, damaged }: Case) {
+async function prune(
+  t: Test,
+  { ageMs = Infinity, bytes = Infinity, settings, damaged, laterMs }: Case,
+) {
   const store = memoryStore(crypto);
   for (const block of chain.blocks) store.append(toNewBlock(block));
   await store.close();
@@ -38,10 +43,13 @@ async function prune(t: Test, { ageMs = Infinity, bytes = Infinity, settings, da
   configs.add({ ...chain.config, settings: { ...chain.config.settings, ...base, ...settings } });
   const messages: string[] = [];
   const log = ({ message }: { message: string }) => messages.push(message);
-  const pruner = new Pruner({ ageMs, bytes }, { crypto, store, configs, clock: () => 100, log });
+  let nowMs = 100;
+  const pruner = new Pruner({ ageMs, bytes }, { crypto, store, configs, clock: () => nowMs, log });
   await pruner.prune();
-  if (start === undefined) await pruner.prune();
-  else t.same(start.previousHash, toNewBlock(chain.blocks[start.oldest - 1]!).headerHash);
+  nowMs = laterMs ?? nowMs;
+  await pruner.prune();
+  if (start !== undefined)
+    t.same(start.previousHash, toNewBlock(chain.blocks[start.oldest - 1]!).headerHash);
   return { oldest: start?.oldest ?? 0, kept: start?.kept.map(({ number }) => number), messages };
 }
 
@@ -52,6 +60,11 @@ t.test('pruner: deletes whole segments beyond either limit, and keeps the config
   t.match(await prune(t, { ageMs: 71 }), { oldest: 20 });
   t.match(await prune(t, { ageMs: 70, bytes: 45 }), { oldest: 50 });
   t.match(await prune(t, { ageMs: 30, bytes: 45 }), { oldest: 70 });
+});
+
+t.test('pruner: blocks expire while the chain does not grow', async (t) => {
+  const settings = { window: 16 };
+  t.match(await prune(t, { ageMs: 70, laterMs: 120, settings }), { oldest: 50 });
 });
 
 t.test('pruner: keeps two windows of blocks, and the duplicate window before them', async (t) => {
