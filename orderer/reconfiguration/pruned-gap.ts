@@ -26,8 +26,9 @@ export type PrunedGapDependencies = {
   readonly mayPrune?: boolean | undefined;
 };
 
-/** Ticks from the end of one attempt to the next one, and until a slow one is abandoned. */
-const pauseTicks = 4;
+/** Pause after an attempt. Each consecutive failure doubles it. */
+const pauseTicks = { first: 2, max: 128 };
+/** After this time a slow attempt is abandoned. */
 const timeoutTicks = 3_000;
 /** For one block, under a config that is not known yet. */
 const responseBytesMax = 64 << 20;
@@ -38,6 +39,7 @@ export class PrunedGap {
   /** The running attempt. */
   #attempt: { isAbandoned: boolean } | undefined;
   #attempts = 0;
+  #failures = 0;
   #waitTicks = 0;
   #hasWarned = false;
 
@@ -64,7 +66,8 @@ export class PrunedGap {
       .then((why) => {
         if (attempt.isAbandoned) return;
         this.#attempt = undefined;
-        this.#waitTicks = pauseTicks;
+        this.#failures = why === undefined ? 0 : this.#failures + 1;
+        this.#waitTicks = Math.min(pauseTicks.first * 2 ** this.#failures, pauseTicks.max);
         const message = 'chain follower: pruned blocks not skipped';
         if (why !== undefined)
           this.#dependencies.log({ level: 'warn', message, from: source.name, why });
