@@ -88,6 +88,7 @@ export class ChainFollower {
 
   /** Begins the download again, at the new height of the ledger. */
   #onSkipped(): void {
+    if (this.#isClosed) return;
     this.#download.close();
     this.#download = this.#createDownload();
     for (const { chain, height } of this.#polledChains.values())

@@ -4,6 +4,7 @@
  */
 import { faultsTolerated } from '../../ledger/certificate.ts';
 import { verifyChainStart } from '../../ledger/chain-start.ts';
+import type { Consenter } from '../../ledger/channel/membership.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
@@ -13,7 +14,7 @@ import type { ConfigHistory } from './config-history.ts';
 
 export interface PrunedSource extends BlockSource {
   readonly name: string;
-  /** The first block from which on the source claimed to have all, when it last told its height. */
+  /** First block that the source has not pruned, as claimed in the last poll. */
   readonly oldest?: BlockNumber;
 }
 
@@ -22,6 +23,7 @@ export type PrunedGapDependencies = {
   readonly configs: ConfigHistory;
   readonly store: Store;
   readonly log: Log;
+  readonly port: { addressesOf(consenter: Consenter): readonly string[] };
   /** False for an orderer that keeps the whole chain: it waits for a source that has it. */
   readonly mayPrune?: boolean | undefined;
 };
@@ -80,17 +82,23 @@ export class PrunedGap {
   }
 
   /**
-   * The sources take turns, except the f that claim to have pruned most: if these lie, the ledger
-   * would lack blocks of the duplicate window.
+   * Selects the sources in turn, up to the (f+1)-th highest claim. Higher claims may be false, and
+   * the ledger would then lack blocks of the duplicate window.
    */
   #selectSource(sources: readonly PrunedSource[]): PrunedSource | undefined {
-    const { store, configs, log, mayPrune } = this.#dependencies;
+    const { store, configs, log, mayPrune, port } = this.#dependencies;
+    const { consenters } = configs.at(store.height);
     const pruned = sources
       .filter(({ oldest = 0 }) => oldest > store.height)
       .sort((a, b) => a.oldest! - b.oldest!);
-    const count = pruned.length - faultsTolerated(configs.at(store.height).consenters.length);
-    if (count <= 0) return undefined;
-    if (mayPrune) return pruned[this.#attempts++ % count];
+    // An orderer may have several addresses. Its highest claim counts.
+    const ordererAt = (address: string) =>
+      consenters.find((consenter) => port.addressesOf(consenter).includes(address)) ?? address;
+    const claims = new Map(pruned.map(({ name, oldest }) => [ordererAt(name), oldest!]));
+    const limit = [...claims.values()].sort((a, b) => b - a)[faultsTolerated(consenters.length)];
+    if (limit === undefined) return undefined;
+    const candidates = pruned.filter(({ oldest }) => oldest! <= limit);
+    if (mayPrune) return candidates[this.#attempts++ % candidates.length];
     if (!this.#hasWarned) {
       const why = `they have pruned block ${store.height}. Unless one has the whole chain, set ledger.keepDays or ledger.keepGigabytes here, too`;
       log({ level: 'warn', message: 'chain follower: other orderers lack the next block', why });
@@ -122,7 +130,7 @@ export class PrunedGap {
     await store.prune({ ...start, kept: [...own, ...start.kept] });
     for (const config of start.configs) configs.add(config);
     log({ level: 'info', message: 'chain follower: skipped pruned blocks', from, oldest });
-    if (!attempt.isAbandoned) this.#onSkipped();
+    this.#onSkipped();
     return undefined;
   }
 }

@@ -42,6 +42,7 @@ async function startFollower(genesis: Uint8Array, chains: Chains, store = memory
     log: ({ from }) => rejectedChains.push(from),
     port: {
       addresses: ({ sequence }) => Object.keys(chains).filter((name) => name <= String(sequence)),
+      addressesOf: () => [],
       open: (name) => chains[name] as RemoteChain,
       onConflict: () => undefined,
       append: (block) => store.append(block),

@@ -14,8 +14,9 @@ for (let number = 1; number < 20; number++) {
   else chain.extend(`${number}`);
 }
 
+let addresses = 0;
 const source = (oldest: number, blocks = chain.blocks): PrunedSource => ({
-  name: `from ${oldest}`,
+  name: `address ${++addresses}`,
   oldest,
   blocks: async (from) => blocks.slice(from, from + 1),
 });
@@ -30,8 +31,9 @@ async function closeGap(t: Test, sources: readonly PrunedSource[], mayPrune = tr
   const configs = new ConfigHistory(config);
   const reasons: unknown[] = [];
   let hasSkipped = false;
+  const port = { addressesOf: ({ id }: { id: number }) => [`orderer ${id}`, `proxy of ${id}`] };
   const gap = new PrunedGap(
-    { crypto, configs, store, mayPrune, log: ({ why }) => why && reasons.push(why) },
+    { crypto, configs, store, mayPrune, port, log: ({ why }) => why && reasons.push(why) },
     () => {
       hasSkipped = true;
     },
@@ -67,6 +69,12 @@ t.test('pruned gap: the claim of one orderer changes nothing', async (t) => {
     height: 3,
     kept: { length: 0 },
   });
+});
+
+t.test('pruned gap: an orderer with two addresses has one claim', async (t) => {
+  const [first, second] = [source(18), source(19)];
+  const sources = [source(0), { ...first, name: 'orderer 2' }, { ...second, name: 'proxy of 2' }];
+  t.match(await closeGap(t, sources), { height: 3, kept: { length: 0 } });
 });
 
 t.test('pruned gap: an orderer that keeps the whole chain skips nothing', async (t) => {
