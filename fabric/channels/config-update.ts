@@ -33,8 +33,8 @@ import { findQuorumLoss } from './quorum-loss.ts';
 const nonceBytes = 24;
 const prefix = 'config update for existing channel did not pass';
 
-/** Configs that may overtake an update before it is given up. */
-const overtakersMax = 10;
+/** How often an update is applied again because another config came first. */
+const retriesMax = 10;
 /** Time to wait for the next config: while the client waits, and after its answer. */
 const configTimeoutMs = { unanswered: 2_000, answered: 60_000 };
 /** Accepted updates of a channel that are watched at a time. */
@@ -70,7 +70,7 @@ export async function submitConfigUpdate(
     bytes: own,
     envelope: readEnvelope(own) ?? envelope,
   };
-  for (let overtakers = 0; ; overtakers++) {
+  for (let retries = 0; ; retries++) {
     const { sequence } = channel.config;
     const result = await orderUpdate(update);
     if (result.status === 200) void watchUpdate(update, sequence);
@@ -80,7 +80,7 @@ export async function submitConfigUpdate(
       await waitForConfig(channel, sequence, configTimeoutMs.unanswered);
     const isRepeated =
       result.isOutdated &&
-      overtakers < overtakersMax &&
+      retries < retriesMax &&
       (await waitForConfig(channel, sequence, configTimeoutMs.unanswered));
     if (!isRepeated) return { status: result.status, info: result.info };
     if (isInForce(update)) return { status: 200, info: '' };
@@ -96,17 +96,26 @@ async function watchUpdate(update: Update, acceptedSequence: number): Promise<vo
   const watched = watchedCounts.get(channel) ?? 0;
   if (watched >= watchedMax) return;
   watchedCounts.set(channel, watched + 1);
-  for (let overtakers = 0, sequence = acceptedSequence; overtakers < overtakersMax; overtakers++) {
-    const isChanged = await waitForConfig(channel, sequence, configTimeoutMs.answered);
-    if (!isChanged || isInForce(update)) break;
-    sequence = channel.config.sequence;
-    const { status, info: why, isOutdated } = await orderUpdate(update);
-    if (status === 200 || isOutdated) continue;
-    const message = 'config update dropped after another one';
-    log?.({ level: 'warn', message, channel: channel.name, why });
-    break;
-  }
+  const why = await reapplyUpdate(update, acceptedSequence).catch((error: Error) => error.message);
   watchedCounts.set(channel, (watchedCounts.get(channel) ?? 1) - 1);
+  const message = 'config update dropped after another one';
+  if (why !== undefined) log?.({ level: 'warn', message, channel: channel.name, why });
+}
+
+/** Applies the update to each new config until it is in force. Returns why it was dropped. */
+async function reapplyUpdate(
+  update: Update,
+  acceptedSequence: number,
+): Promise<string | undefined> {
+  const { channel } = update;
+  for (let retries = 0, sequence = acceptedSequence; ; retries++) {
+    const isChanged = await waitForConfig(channel, sequence, configTimeoutMs.answered);
+    if (!isChanged || isInForce(update)) return undefined;
+    if (retries === retriesMax) return `${retriesMax} retries were outdated by other updates`;
+    sequence = channel.config.sequence;
+    const { status, info, isOutdated } = await orderUpdate(update);
+    if (status !== 200 && !isOutdated) return info;
+  }
 }
 
 /** True if this update made the config in force, perhaps through another orderer. */
