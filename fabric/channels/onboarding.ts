@@ -75,8 +75,8 @@ export async function copyChain(options: OnboardingOptions): Promise<void> {
       const isNew = [header.number, header.number + 1].some(
         (number) => !configs.at(number).consenters.some(options.isSelf),
       );
-      // A consenter that is new in this config, or none, starts like one of block 0. Any other has
-      // lost its journal, and must not vote in this epoch. An interrupted call may have created it.
+      // Followers, and consenters that this config adds, get an empty journal. Earlier consenters
+      // have lost theirs, and must not vote in this epoch. An interrupted call may have created it.
       if ((wasOrderedByOthers || isNew) && !existsSync(journal.path))
         await createJournal({ folder: journal, orderer: journalOwner, genesis });
     } finally {

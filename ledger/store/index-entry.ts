@@ -51,7 +51,7 @@ export function findBlockOffsets(words: Uint32Array, key: EntryKey, isSorted: bo
   return offsets;
 }
 
-/** The index of the first of sorted entries whose upper word is at least `high`. */
+/** Binary search: the index of the first entry with an upper word of at least `high`. */
 function firstEntryFrom(words: Uint32Array, high: number): number {
   let from = 0;
   let to = words.length / 2;

@@ -48,7 +48,7 @@ export class OpenSegments {
     }
   }
 
-  /** Closes a segment whose file was deleted, as soon as it is not in use. */
+  /** Closes a deleted segment as soon as it is not in use. */
   remove(name: SegmentName): Promise<void> {
     const entry = this.#segments.get(name);
     if (entry !== undefined) entry.isRemoved = true;

@@ -160,7 +160,7 @@ export class BlocksStage {
     );
     // State transfer may have installed a newer state meanwhile, which has a rebuild of its own.
     if (state !== this.#state) return;
-    // The others are far ahead of a state whose blocks were pruned: state transfer replaces it.
+    // The duplicate window of this state was pruned. State transfer installs a newer state.
     if (newest === undefined) return;
     const isContinuous = (newest[0]?.number ?? range.to) === knownHeight;
     if (!isContinuous) this.#duplicates.clear();

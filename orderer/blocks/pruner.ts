@@ -49,7 +49,7 @@ export class Pruner {
     if (due.length === 0 || !this.#isAllowed()) return;
     if (store.durableHeight >= this.#nextSearchHeight) {
       this.#firstNeeded = await this.#findFirstNeeded();
-      // A search reads the record of every needed block. These must be partly new for the next one.
+      // A search reads the record of every needed block, so the next one waits for new blocks.
       const needed = store.durableHeight - this.#firstNeeded;
       this.#nextSearchHeight = store.durableHeight + Math.floor(needed / searchesPerRange);
     }
@@ -95,7 +95,7 @@ export class Pruner {
 
   /**
    * A sequence has at most one block, and is decided at most one window above a stable checkpoint.
-   * A second window allows for orderers whose newest checkpoint is not on disk yet.
+   * The second window is a margin: the newest stable checkpoint may not be on disk yet.
    */
   async #findFirstNeeded(): Promise<BlockNumber> {
     const { store, configs } = this.#dependencies;

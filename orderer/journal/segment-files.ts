@@ -67,7 +67,7 @@ const zeroBytesPerWrite = 2 << 20;
 async function fillWithZeros(folder: Folder, name: string, bytes: number): Promise<void> {
   const zeros = folder.allocateAligned(zeroBytes).fill(0);
   await (await folder.open(name, 'w+')).close();
-  // Not through the page cache, whose pages would take more CPU than all later writes of the file.
+  // Direct writes: filling the page cache would take more CPU than all later writes of the file.
   const file = await folder.openDurable(name);
   try {
     for (let at = 0; at < bytes; at += zeroBytesPerWrite) {

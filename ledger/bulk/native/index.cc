@@ -11,7 +11,7 @@ namespace {
 constexpr int offsetBits = 23;
 constexpr uint32_t factors[filterBlockWords] = {0x9e3779b1, 0x7feb352d, 0x846ca68b, 0xc2b2ae35,
                                                 0x27d4eb2f, 0x165667b1, 0xd3a2646d, 0xfd7046c5};
-/// Filters are larger than the processor's caches: their blocks are requested so many keys ahead.
+/// Prefetch distance, in keys. Filters are larger than the processor's caches.
 constexpr size_t keysAhead = 16;
 
 /// The entry of a transaction in the first block of a run.
