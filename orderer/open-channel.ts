@@ -61,7 +61,7 @@ export type ChannelSettings = Pick<
 export type ChannelConnections = Pick<Environment, 'remoteChains' | 'signer' | 'transport'> &
   /** By default, the consenter with the id of the settings. */
   Partial<
-    Pick<Environment, 'isSelf' | 'onEpoch' | 'onClusterView' | 'writer' | 'findStandbyCause'>
+    Pick<Environment, 'isSelf' | 'onEpoch' | 'onClusterReport' | 'writer' | 'findStandbyCause'>
   >;
 
 export type OpenChannel = {

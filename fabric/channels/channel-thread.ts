@@ -18,7 +18,7 @@ import { toHex } from '../../ledger/text.ts';
 import { type ApiDependencies, createApiPort } from '../../orderer/api-adapter/api-adapter.ts';
 import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
 import { versionOf } from '../../orderer/encoding/protocol-versions.ts';
-import type { ClusterView } from '../../orderer/observability/consensus-reporter.ts';
+import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { Log, LogEntry } from '../../orderer/observability/log.ts';
 import { type ChannelConnections, openChannel } from '../../orderer/open-channel.ts';
 import { describeError } from '../../orderer/runtime/log-output.ts';
@@ -93,7 +93,7 @@ let takeConnection: ((descriptor: number, received: Uint8Array) => void) | undef
 /** Tells the main thread how many blocks clients may read; set once the channel is open. */
 let reportHeight: (() => void) | undefined;
 /** Held back until the main thread knows the height, which it logs with them. */
-let earlyViews: ClusterView[] | undefined = [];
+let earlyReports: ClusterReport[] | undefined = [];
 
 const connectionsWith = (others: OtherOrderers): ChannelConnections => ({
   isSelf,
@@ -129,9 +129,9 @@ const connectionsWith = (others: OtherOrderers): ChannelConnections => ({
     send({ kind: 'config', block: configBlock, cluster: toHex(id), ids, self: ids[position] ?? 0 });
     reportHeight?.();
   },
-  onClusterView(view) {
-    if (earlyViews === undefined) send({ kind: 'cluster-view', view });
-    else earlyViews.push(view);
+  onClusterReport(report) {
+    if (earlyReports === undefined) send({ kind: 'cluster-report', report });
+    else earlyReports.push(report);
   },
 });
 
@@ -216,8 +216,8 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
   };
   channel.onHeight(onCertified);
   onCertified(channel.height);
-  for (const view of earlyViews ?? []) send({ kind: 'cluster-view', view });
-  earlyViews = undefined;
+  for (const report of earlyReports ?? []) send({ kind: 'cluster-report', report });
+  earlyReports = undefined;
   store.onDurable((height) => {
     const seconds = storageTimes.onDurable(height, performance.now());
     if (seconds.length > 0) send({ kind: 'stored', seconds });

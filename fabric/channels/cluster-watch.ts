@@ -2,7 +2,7 @@
  * Keeps what the thread of a channel reports of the consenters: the leader, which is Fabric's word
  * for the primary, and the connections. Consenters appear by the numbers that Fabric gives them.
  */
-import type { ClusterView } from '../../orderer/observability/consensus-reporter.ts';
+import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { ClusterEvents } from './cluster-log.ts';
 
 /** Fabric's usual election timeout. View changes and new configs take far less. */
@@ -65,7 +65,7 @@ export class ClusterWatch {
     if (isEvicted) this.#events.onEviction();
   }
 
-  onClusterView({ view, primary, connected }: ClusterView): void {
+  onClusterReport({ view, primary, connected }: ClusterReport): void {
     if (this.self === 0) return;
     const before = { leader: this.leader, connected: String(this.#connected) };
     const leader = this.#ids[primary ?? -1] ?? 0;

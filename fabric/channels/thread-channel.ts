@@ -262,8 +262,8 @@ export class ThreadChannel implements Channel {
         this.#setConfig(event.block, event.self > 0);
         this.consenters.onConfig(event.ids, event.self);
         break;
-      case 'cluster-view':
-        this.consenters.onClusterView(event.view);
+      case 'cluster-report':
+        this.consenters.onClusterReport(event.report);
         break;
       case 'onboarding':
         this.#setStatus('onboarding');

@@ -1,7 +1,7 @@
 /** The messages between the main thread and the thread of a channel. */
 import type { KeyObject } from 'node:crypto';
 import type { BrowserAccessOptions } from '../../api/rest/browser-access.ts';
-import type { ClusterView } from '../../orderer/observability/consensus-reporter.ts';
+import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { LogEntry, LogLevel } from '../../orderer/observability/log.ts';
 import type { OrderResult } from './channel.ts';
 
@@ -74,7 +74,7 @@ export type ChannelEvent =
       readonly self: number;
     }
   /** The view, the primary or the connections have changed. */
-  | { readonly kind: 'cluster-view'; readonly view: ClusterView }
+  | { readonly kind: 'cluster-report'; readonly report: ClusterReport }
   /** Blocks before the one with which this orderer joined are missing. */
   | { readonly kind: 'onboarding' }
   /** All blocks up to that one are here. */

@@ -19,7 +19,7 @@ type ViewState = Pick<
 };
 
 /** The consenters as this replica sees them, by their position in the config. */
-export type ClusterView = {
+export type ClusterReport = {
   readonly view: View;
   /** Undefined: there is none, because it or a quorum is not connected, or the view is changing. */
   readonly primary: ReplicaId | undefined;
@@ -31,15 +31,15 @@ export type ReporterDependencies = {
   readonly log: Log;
   readonly metrics: Metrics;
   /** Called at the first turn of an epoch, and after each change. */
-  readonly onClusterView?: ((cluster: ClusterView) => void) | undefined;
+  readonly onClusterReport?: ((cluster: ClusterReport) => void) | undefined;
 };
 
 export class ConsensusReporter {
   readonly #ids: readonly number[];
   readonly #log: Log;
   readonly #metrics: Metrics;
-  readonly #onClusterView: ReporterDependencies['onClusterView'];
-  #cluster: ClusterView | undefined;
+  readonly #onClusterReport: ReporterDependencies['onClusterReport'];
+  #cluster: ClusterReport | undefined;
   /** The values of the last report. */
   #view: View;
   #requestedView: View;
@@ -50,12 +50,12 @@ export class ConsensusReporter {
   constructor(
     consenters: readonly Pick<Consenter, 'id'>[],
     { view, requestedView, suspectedView }: ViewState,
-    { log, metrics, onClusterView }: ReporterDependencies,
+    { log, metrics, onClusterReport }: ReporterDependencies,
   ) {
     this.#ids = consenters.map(({ id }) => id);
     this.#log = log;
     this.#metrics = metrics;
-    this.#onClusterView = onClusterView;
+    this.#onClusterReport = onClusterReport;
     this.#view = view;
     this.#requestedView = requestedView;
     this.#suspectedView = suspectedView;
@@ -93,7 +93,7 @@ export class ConsensusReporter {
     this.#view = view;
     this.#requestedView = requestedView;
     this.#suspectedView = suspectedView;
-    if (this.#onClusterView !== undefined) this.#reportCluster(state);
+    if (this.#onClusterReport !== undefined) this.#reportCluster(state);
   }
 
   #reportCluster(state: ViewState): void {
@@ -109,7 +109,7 @@ export class ConsensusReporter {
       peers.every(({ connected }, replica) => connected === last.connected[replica]);
     if (isSame) return;
     this.#cluster = { view, primary, connected: peers.map(({ connected }) => connected) };
-    this.#onClusterView?.(this.#cluster);
+    this.#onClusterReport?.(this.#cluster);
   }
 
   #logView(level: LogLevel, message: string, view: View, details?: object): void {

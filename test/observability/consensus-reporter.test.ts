@@ -1,7 +1,7 @@
 import t from 'tap';
 import { slowTicksMax } from '../../orderer/consensus/suspicion.ts';
 import {
-  type ClusterView,
+  type ClusterReport,
   ConsensusReporter,
 } from '../../orderer/observability/consensus-reporter.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
@@ -23,9 +23,9 @@ function createReports() {
   const metrics = new Metrics();
   const consenters = [1, 2, 3, 4].map((id) => ({ id }));
   const log = (line: LogEntry): number => lines.push(line);
-  const clusters: ClusterView[] = [];
-  const onClusterView = (cluster: ClusterView): number => clusters.push(cluster);
-  const reports = new ConsensusReporter(consenters, normal, { log, metrics, onClusterView });
+  const clusters: ClusterReport[] = [];
+  const onClusterReport = (cluster: ClusterReport): number => clusters.push(cluster);
+  const reports = new ConsensusReporter(consenters, normal, { log, metrics, onClusterReport });
   return { lines, metrics, clusters, reports };
 }
 
