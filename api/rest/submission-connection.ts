@@ -1,7 +1,7 @@
 /**
  * Serves the submissions of one connection without Node's HTTP server, which takes twice the CPU for
- * each. Only requests in their simplest form (`simple-head.ts`) that arrive at once, or nearly, are
- * served here; with the first other one, the connection goes to Node's server for good.
+ * each. Only requests in their simplest form (`simple-head.ts`) that arrive quickly are served here;
+ * with the first other one, the connection goes to Node's server for good.
  */
 import type { Socket } from 'node:net';
 import { ClientSignal } from './client-signal.ts';
@@ -20,6 +20,8 @@ export type ConnectionOptions = {
   readonly responseBuffers: ResponseBufferLimit;
   /** Undefined if Node's server has to serve requests with this head. */
   readonly findSubmission: (head: string) => Submission | undefined;
+  /** Shared by all connections: bytes that their incomplete bodies may still take. */
+  readonly bodyBudget: { bytes: number };
   /** Gives the connection to Node's server. */
   readonly handOver: (socket: Socket) => void;
   /** Responds to a request that its client has not sent to the end. */
@@ -27,11 +29,17 @@ export type ConnectionOptions = {
 };
 
 const headBytesMax = 2_048;
-/** A larger body must arrive together with its head. */
-const partialBodyBytesMax = 1 << 14;
 /** Time that the whole body has to follow its head. */
 const partialTimeoutMs = 1_000;
 const noBytes = Buffer.alloc(0);
+
+/** A request that has arrived in part. `bytes` has room for all of it. */
+type PartialRequest = {
+  readonly submission: Submission;
+  readonly bytes: Buffer;
+  readonly startedAtMs: number;
+  filled: number;
+};
 
 export class SubmissionConnection {
   readonly #socket: Socket;
@@ -40,8 +48,7 @@ export class SubmissionConnection {
   #received: Buffer = noBytes;
   /** Of the request being served. */
   #signal: ClientSignal | undefined;
-  /** When the head of an incomplete request arrived; 0 if there is none. */
-  #incompleteSinceMs = 0;
+  #partial: PartialRequest | undefined;
   #isEnding = false;
   readonly #listeners: readonly (readonly [event: string, listener: (chunk: Buffer) => void])[];
 
@@ -52,7 +59,7 @@ export class SubmissionConnection {
       ['data', (chunk) => this.#onData(chunk)],
       ['end', () => this.#onEnd()],
       ['timeout', () => this.#onTimeout()],
-      ['close', () => this.#signal?.abort()],
+      ['close', () => this.#onClose()],
       ['error', () => {}], // `close` follows.
     ];
     for (const [event, listener] of this.#listeners) socket.on(event, listener);
@@ -71,13 +78,23 @@ export class SubmissionConnection {
 
   /** The client has disconnected, or sends nothing more: it waits for no later stage. */
   #onEnd(): void {
+    this.#dropPartial();
     if (this.#signal === undefined && this.#received.length > 0)
       this.#options.rejectIncomplete(this.#socket);
     this.#signal?.abort();
     this.end();
   }
 
+  #onClose(): void {
+    this.#dropPartial();
+    this.#signal?.abort();
+  }
+
   #onData(chunk: Buffer): void {
+    if (this.#partial !== undefined) {
+      this.#continuePartial(this.#partial, chunk);
+      return;
+    }
     this.#received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
     // One request at a time: the next one stays in the socket.
     if (this.#signal !== undefined) this.#socket.pause();
@@ -103,17 +120,45 @@ export class SubmissionConnection {
       void this.#serve(submission, received.subarray(start, end));
       return;
     }
-    // A client that sends a byte now and then must not keep the connection.
-    this.#incompleteSinceMs ||= performance.now();
-    const isLate = performance.now() - this.#incompleteSinceMs >= partialTimeoutMs;
-    if (isLate || submission.contentLength > partialBodyBytesMax) this.#handOver();
-    else this.#socket.setTimeout(partialTimeoutMs);
+    const { bodyBudget } = this.#options;
+    if (end > bodyBudget.bytes) {
+      this.#handOver();
+      return;
+    }
+    bodyBudget.bytes -= end;
+    const bytes = Buffer.allocUnsafe(end);
+    const filled = received.copy(bytes);
+    this.#partial = { submission, bytes, filled, startedAtMs: performance.now() };
+    this.#received = noBytes;
+    this.#socket.setTimeout(partialTimeoutMs);
+  }
+
+  #continuePartial(partial: PartialRequest, chunk: Buffer): void {
+    const { submission, bytes, startedAtMs } = partial;
+    const copied = chunk.copy(bytes, partial.filled);
+    partial.filled += copied;
+    if (partial.filled < bytes.length) {
+      // A client that sends a byte now and then must not keep the memory.
+      if (performance.now() - startedAtMs >= partialTimeoutMs) this.#handOver();
+      return;
+    }
+    this.#dropPartial();
+    this.#received = copied === chunk.length ? noBytes : chunk.subarray(copied);
+    if (!this.#isEnding) void this.#serve(submission, bytes.subarray(-submission.contentLength));
+  }
+
+  /** Returns the memory of a partial request to the budget, and its bytes to `#received`. */
+  #dropPartial(): void {
+    const partial = this.#partial;
+    if (partial === undefined) return;
+    this.#partial = undefined;
+    this.#options.bodyBudget.bytes += partial.bytes.length;
+    this.#received = partial.bytes.subarray(0, partial.filled);
   }
 
   async #serve({ respond }: Submission, body: Uint8Array): Promise<void> {
     const signal = new ClientSignal();
     this.#signal = signal;
-    this.#incompleteSinceMs = 0;
     const response = await respond(body, signal);
     const socket = this.#socket;
     if (socket.destroyed) return;
@@ -144,7 +189,8 @@ export class SubmissionConnection {
   #onTimeout(): void {
     if (this.#signal !== undefined) return;
     const isIdle = this.#socket.timeout === this.#options.limits.keepAliveTimeoutMs;
-    if (isIdle && this.#received.length === 0) this.#socket.destroy();
+    if (isIdle && this.#received.length === 0 && this.#partial === undefined)
+      this.#socket.destroy();
     else this.#handOver();
   }
 
@@ -153,7 +199,9 @@ export class SubmissionConnection {
     for (const [event, listener] of this.#listeners) socket.off(event, listener);
     socket.setTimeout(0);
     socket.pause();
-    if (this.#received.length > 0) socket.unshift(this.#received);
+    this.#dropPartial();
+    // Copied: the memory of a partial request is larger than what has arrived.
+    if (this.#received.length > 0) socket.unshift(Buffer.from(this.#received));
     this.#received = noBytes;
     this.#options.handOver(socket);
     socket.resume();

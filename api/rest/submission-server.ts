@@ -12,6 +12,8 @@ import { type Submission, SubmissionConnection } from './submission-connection.t
 
 /** A client repeats its head, but for the length of the body. */
 const cachedHeadsMax = 1_000;
+/** Incomplete bodies may take this share of `unfinishedBodyBytesMax` here, for a second at most. */
+const bodyBudgetShare = 1 / 8;
 
 export class SubmissionServer {
   readonly #route: PreparedRoute;
@@ -20,6 +22,7 @@ export class SubmissionServer {
   readonly #limits: Limits;
   readonly #submissions = new Map<string, Submission>();
   readonly #connections = new Set<SubmissionConnection>();
+  readonly #bodyBudget: { bytes: number };
   #isClosing = false;
 
   constructor(route: PreparedRoute, dispatcher: Dispatcher, limits: Limits, nextId: () => string) {
@@ -27,6 +30,7 @@ export class SubmissionServer {
     this.#dispatcher = dispatcher;
     this.#limits = limits;
     this.#nextId = nextId;
+    this.#bodyBudget = { bytes: bodyBudgetShare * limits.unfinishedBodyBytesMax };
   }
 
   /** `serveByNode` gets the connection when a request has another form. */
@@ -35,6 +39,7 @@ export class SubmissionServer {
     const connection = new SubmissionConnection(socket, {
       limits: this.#limits,
       responseBuffers: this.#dispatcher.responseBuffers,
+      bodyBudget: this.#bodyBudget,
       findSubmission: (head) => this.#findSubmission(head),
       handOver: () => {
         socket.off('close', forget);
@@ -63,6 +68,7 @@ export class SubmissionServer {
     const head = parseSimpleHead(text);
     const [path] = head?.url.split('?', 1) ?? [];
     if (head === undefined || path !== `/v1${this.#route.route.path}`) return undefined;
+    if (head.contentLength > this.#limits.bodyBytesMax) return undefined;
     const respond = this.#dispatcher.prepareBodies(this.#route, head);
     if (respond === undefined) return undefined;
     const submission: Submission = {

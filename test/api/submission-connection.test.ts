@@ -92,6 +92,39 @@ t.test('submission connection: other requests follow on the same connection', as
   client.socket.destroy();
 });
 
+t.test('submission connection: large bodies arrive in parts, within a budget', async (t) => {
+  // The budget holds one of these requests: Node's server reads the others.
+  const { tcpPort } = await startTestApi(t, {}, { unfinishedBodyBytesMax: 8 * 300_000 });
+  const type = 'application/vnd.verbatim.envelopes';
+  const listOf = (name: string) =>
+    encodeList(
+      Array.from({ length: 10 }, (_, i) => writer.envelope(`${name} ${i}`.padEnd(20_000))),
+    );
+  for (const round of [1, 2]) {
+    const clients = ['a', 'b', 'c'].map((name) => {
+      const text = requestText({ type, body: latin1(listOf(`${name}${round}`)) });
+      return { client: new RawHttpConnection(tcpPort).send(text.slice(0, 70_000)), text };
+    });
+    for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
+    for (const { client, text } of clients) {
+      await client.send(`${text.slice(70_000)}${text}`).waitFor(/"index":9.*"index":9/s);
+      t.equal(client.received.match(/"duplicate":false/g)?.length, 10);
+      t.equal(client.received.match(/"duplicate":true/g)?.length, 10);
+      client.socket.destroy();
+    }
+  }
+});
+
+t.test('submission connection: a body above the limit, or cut short, is rejected', async (t) => {
+  const { tcpPort } = await startTestApi(t, {}, { bodyBytesMax: 100_000 });
+  const large = new RawHttpConnection(tcpPort).send(requestText({ body: 'x'.repeat(100_001) }));
+  await large.waitFor(/^HTTP\/1\.1 413 .*the limit is 100000/s);
+  large.socket.destroy();
+  const cut = new RawHttpConnection(tcpPort);
+  cut.send(requestText({ body: 'x'.repeat(90_000) }).slice(0, -1)).socket.end();
+  t.match(await cut.waitForClose(), /^HTTP\/1\.1 400 /);
+});
+
 t.test('submission connection: a body that arrives byte by byte gets 408', async (t) => {
   const timeouts = { headersTimeoutMs: 50, requestTimeoutMs: 50, timeoutCheckIntervalMs: 5 };
   const { tcpPort } = await startTestApi(t, {}, timeouts);
