@@ -1,5 +1,7 @@
 #include "device.h"
 
+#include <cstring>
+
 #include "conversions.h"
 #include "nic.h"
 
@@ -233,7 +235,8 @@ Napi::Value Device::writeLocal(const Napi::CallbackInfo& info) {
   const std::span<const std::byte> bytes = bytesOf(info[2]);
   const bool fits = region != nullptr && region->token.rights == Rights::read &&
                     bytes.size() <= region->token.bytes;
-  if (fits) std::ranges::copy(bytes, region->memory);
+  // Not std::ranges::copy, which GCC 12 compiles to a loop over single bytes.
+  if (fits && !bytes.empty()) std::memcpy(region->memory, bytes.data(), bytes.size());
   return Napi::Boolean::New(info.Env(), fits);
 }
 

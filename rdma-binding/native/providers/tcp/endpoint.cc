@@ -118,7 +118,7 @@ bool TcpEndpoint::addRemoteRegion(const Frame& frame, Rights rights) noexcept {
 
 bool TcpEndpoint::appendReadData(Bytes part) noexcept {
   if (part.empty() || part.size() > readBuffer_.size() - readBytes_) return false;
-  std::ranges::copy(part, readBuffer_.begin() + static_cast<ptrdiff_t>(readBytes_));
+  std::memcpy(&readBuffer_[readBytes_], part.data(), part.size());
   readBytes_ += part.size();
   return true;
 }
