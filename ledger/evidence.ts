@@ -55,33 +55,58 @@ const prefixes = (Object.keys(subjectBytes) as (keyof typeof subjectBytes)[]).ma
   prefix: toUtf8(`verbatim/${kind}/1`),
 }));
 
+/** Where subject and content of a statement are in its bytes. */
+export type StatementLayout = {
+  readonly kind: StatementKind;
+  readonly subjectAt: number;
+  readonly subjectEnd: number;
+  /** The content ends with the statement. */
+  readonly contentAt: number;
+};
+
+/**
+ * The layout that the bytes have if they are a statement. Much faster than `parseStatement`, which
+ * also checks that they are one.
+ */
+export function locateStatement(signed: Uint8Array): StatementLayout | undefined {
+  const { length } = signed;
+  if (signed[0] !== prefixByte) {
+    // The header is last, and ends with two hashes. Two bytes precede each.
+    const subjectAt = length - 2 * hashBytes - 2;
+    if (subjectAt < 0 || length > blockStatementBytesMax) return undefined;
+    const subjectEnd = subjectAt + hashBytes;
+    return { kind: 'block', subjectAt, subjectEnd, contentAt: length - hashBytes };
+  }
+  for (const { kind, prefix } of prefixes) {
+    if (!equalBytes(prefix, signed.subarray(0, prefix.length))) continue;
+    const contentAt = prefix.length + hashBytes + subjectBytes[kind];
+    if (length <= contentAt || length > contentAt + (contentBytesMax[kind] ?? length)) break;
+    return { kind, subjectAt: prefix.length, subjectEnd: contentAt, contentAt };
+  }
+  return undefined;
+}
+
 /** Parses signed bytes; undefined if they are not a statement of an orderer. */
 export function parseStatement(signed: Uint8Array): ParsedStatement | undefined {
-  if (signed[0] !== prefixByte) return parseBlockStatement(signed);
-  const found = prefixes.find(({ prefix }) => prefix.every((byte, at) => signed[at] === byte));
-  if (found === undefined) return undefined;
-  const { kind, prefix } = found;
-  const chainAt = prefix.length;
-  const subjectAt = chainAt + hashBytes;
-  const contentAt = subjectAt + subjectBytes[kind];
-  const maxBytes = contentBytesMax[kind] ?? signed.length;
-  if (signed.length <= contentAt || signed.length > contentAt + maxBytes) return undefined;
+  const layout = locateStatement(signed);
+  if (layout === undefined) return undefined;
+  const { kind, subjectAt, subjectEnd, contentAt } = layout;
+  if (kind === 'block' && !isBlockStatement(signed)) return undefined;
   const text = (from: number, to?: number): string => toHex(signed.subarray(from, to));
   return {
     kind,
-    chain: text(chainAt, subjectAt),
-    subject: `${kind} ${text(chainAt, contentAt)}`,
+    chain: text(subjectAt, subjectAt + hashBytes),
+    subject: `${kind} ${text(subjectAt, subjectEnd)}`,
     content: text(contentAt),
   };
 }
 
 /**
- * Parses the concatenation of metadata value, identifier header and block header. The result must
+ * True for a concatenation of metadata value, identifier header and block header. Its parts must
  * re-encode to the same bytes: otherwise a client could have an orderer sign an envelope that reads
  * like a block.
  */
-function parseBlockStatement(signed: Uint8Array): ParsedStatement | undefined {
-  if (signed.length > blockStatementBytesMax) return undefined;
+function isBlockStatement(signed: Uint8Array): boolean {
   const fields = new FieldReader(signed);
   const lastConfig = new FieldReader(fields.message(1) ?? empty).uint(1);
   const metadata = fields.bytes(2);
@@ -95,11 +120,9 @@ function parseBlockStatement(signed: Uint8Array): ParsedStatement | undefined {
   const number = der.subarray(4, 4 + (der[3] ?? 0)).reduce((sum, byte) => 256 * sum + byte, 0);
   const previousHash = der.slice(-2 * hashBytes - 2, -hashBytes - 2);
   const dataHash = der.slice(-hashBytes);
-  if (!Number.isSafeInteger(number) || dataHash.length < hashBytes) return undefined;
+  if (!Number.isSafeInteger(number) || previousHash.length < hashBytes) return false;
   const header = headerDer({ number, previousHash, dataHash });
-  if (!equalBytes(signedBytes(value, identifier, header), signed)) return undefined;
-  const chain = toHex(previousHash);
-  return { kind: 'block', chain, subject: `block ${chain}`, content: toHex(dataHash) };
+  return equalBytes(signedBytes(value, identifier, header), signed);
 }
 
 /** Evidence as JSON. Bytes are in base64. */

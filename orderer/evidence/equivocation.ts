@@ -7,7 +7,7 @@
  */
 import type { PublicKey } from '../../ledger/crypto/crypto.ts';
 import {
-  type ParsedStatement,
+  locateStatement,
   parseStatement,
   type SignedStatement,
   type StatementKind,
@@ -26,7 +26,20 @@ const signatureChecksPerTickMax = 32;
 const statementBytesMax = 2 ** 20;
 const signatureBytesMax = 128;
 
-type KnownStatement = SignedStatement & Pick<ParsedStatement, 'content'>;
+/** Bytes as Latin-1 text, which is cheaper to copy, keep and compare than an array. */
+type KnownStatement = {
+  readonly signed: string;
+  readonly signature: string;
+  readonly content: string;
+};
+
+const toText = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+
+function toSignedStatement({ signed, signature }: KnownStatement): SignedStatement {
+  const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
+  return { signed: toBytes(signed), signature: toBytes(signature) };
+}
 
 export type Equivocation = {
   readonly orderer: ReplicaId;
@@ -45,8 +58,9 @@ export class EquivocationDetector {
   readonly #keys: readonly PublicKey[];
   readonly #port: EquivocationPort;
   /** By orderer and kind: subject → statement, oldest first. */
-  readonly #known = new Map<string, Map<string, KnownStatement>>();
-  readonly #reported = new Set<string>();
+  readonly #known: Record<StatementKind, Map<string, KnownStatement>>[];
+  /** The members of `#known` from which evidence was made. */
+  readonly #reported = new Set<Map<string, KnownStatement>>();
   /** Orderers of which a contested statement was broadcast since the last tick. */
   readonly #contested = new Set<ReplicaId>();
   /** Statement frames by sender, since the last tick. */
@@ -56,6 +70,13 @@ export class EquivocationDetector {
   constructor(keys: readonly PublicKey[], port: EquivocationPort) {
     this.#keys = keys;
     this.#port = port;
+    this.#known = keys.map(() => ({
+      checkpoint: new Map(),
+      'view-change': new Map(),
+      'new-view': new Map(),
+      batch: new Map(),
+      block: new Map(),
+    }));
     this.#framesReceived = keys.map(() => 0);
   }
 
@@ -66,35 +87,37 @@ export class EquivocationDetector {
   }
 
   /**
-   * Compares a statement of `signer` with its earlier ones. The signatures are verified only if two
-   * statements conflict.
+   * Compares a statement of `signer` with its earlier ones. Form and signatures are verified only if
+   * two statements conflict.
    */
   observe(signer: ReplicaId, signed: Uint8Array, signature: Uint8Array): void {
-    const parsed = parseStatement(signed);
-    if (parsed === undefined) return;
-    const { kind, subject, content } = parsed;
-    const signerAndKind = `${signer} ${kind}`;
-    const known = this.#known.get(signerAndKind) ?? new Map<string, KnownStatement>();
-    this.#known.set(signerAndKind, known);
+    const layout = locateStatement(signed);
+    if (layout === undefined) return;
+    const { kind } = layout;
+    const known = this.#known[signer]?.[kind];
+    if (known === undefined) return;
+    const text = toText(signed);
+    const subject = text.slice(layout.subjectAt, layout.subjectEnd);
+    const content = text.slice(layout.contentAt);
     const previous = known.get(subject);
-    if (previous?.content === content || this.#reported.has(signerAndKind)) return;
-    const statement = { signed: signed.slice(), signature: signature.slice(), content };
+    if (previous?.content === content || this.#reported.has(known)) return;
+    const statement = { signed: text, signature: toText(signature), content };
     if (previous === undefined) {
-      const [oldest] = known.keys();
-      if (oldest !== undefined && known.size >= statementsMax[kind]) known.delete(oldest);
+      if (known.size >= statementsMax[kind]) known.delete(known.keys().next().value as string);
       known.set(subject, statement);
       if (kind === 'block' || kind === 'checkpoint')
         this.#compare(kind, subject, signer, statement);
       return;
     }
-    if (!this.#hasValidSignature(signer, statement)) return;
+    if (!this.#isAuthentic(signer, statement)) return;
     // The previous statement may be a forgery: its signature has not been verified yet.
     known.set(subject, statement);
-    if (!this.#hasValidSignature(signer, previous)) return;
-    this.#reported.add(signerAndKind);
+    if (!this.#isAuthentic(signer, previous)) return;
+    this.#reported.add(known);
     this.#broadcast(signer, previous);
     this.#broadcast(signer, statement);
-    this.#port.onEquivocation({ orderer: signer, kind, statements: [previous, statement] });
+    const statements = [toSignedStatement(previous), toSignedStatement(statement)] as const;
+    this.#port.onEquivocation({ orderer: signer, kind, statements });
   }
 
   /**
@@ -109,7 +132,7 @@ export class EquivocationDetector {
     statement: KnownStatement,
   ): void {
     for (const other of this.#keys.keys()) {
-      const conflicting = this.#known.get(`${other} ${kind}`)?.get(subject);
+      const conflicting = this.#known[other]?.[kind].get(subject);
       if (conflicting === undefined || conflicting.content === statement.content) continue;
       // Do not broadcast the others' statements because of a forged one.
       if (!this.#broadcastContested(signer, statement)) return;
@@ -117,22 +140,25 @@ export class EquivocationDetector {
     }
   }
 
-  /** Broadcasts a statement, at most one per signer and tick. False if its signature is invalid. */
-  #broadcastContested(signer: ReplicaId, statement: SignedStatement): boolean {
+  /** Broadcasts a statement, at most one per signer and tick. False if it is not authentic. */
+  #broadcastContested(signer: ReplicaId, statement: KnownStatement): boolean {
     if (this.#contested.has(signer)) return true;
-    if (!this.#hasValidSignature(signer, statement)) return false;
+    if (!this.#isAuthentic(signer, statement)) return false;
     this.#contested.add(signer);
     this.#broadcast(signer, statement);
     return true;
   }
 
-  #hasValidSignature(signer: ReplicaId, { signed, signature }: SignedStatement): boolean {
+  #isAuthentic(signer: ReplicaId, statement: KnownStatement): boolean {
     if (this.#signatureChecks >= signatureChecksPerTickMax) return false;
     this.#signatureChecks++;
+    const { signed, signature } = toSignedStatement(statement);
+    if (parseStatement(signed) === undefined) return false;
     return this.#keys[signer]?.verify(signed, signature) === true;
   }
 
-  #broadcast(signer: ReplicaId, { signed, signature }: SignedStatement): void {
+  #broadcast(signer: ReplicaId, statement: KnownStatement): void {
+    const { signed, signature } = toSignedStatement(statement);
     // Receivers reject longer frames as a violation of the protocol.
     if (signed.length > statementBytesMax) return;
     const frame = new ByteWriter(signed.length + 256)
