@@ -2,7 +2,6 @@
  * Opens one channel in a folder: its ledger and journal, and the components that order
  * transactions. `reconfiguration/epoch-manager.ts` creates the `Channel` of each epoch.
  */
-import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -33,6 +32,7 @@ import {
   readIncarnation,
   readMachineStart,
 } from './runtime/incarnation.ts';
+import { randomNonce } from './runtime/nonces.ts';
 import { readStoredFile } from './runtime/stored-file.ts';
 import { Ticker } from './runtime/ticker.ts';
 import { BlockVerifierPool } from './verification/block-verifier-pool.ts';
@@ -180,7 +180,7 @@ export async function openChannel(
         );
         return verifierPool;
       },
-      random: (bytes) => new Uint8Array(randomBytes(bytes)),
+      random: randomNonce,
       onFatal,
       clock: Date.now,
       onTurnEnd: () => ticker.onTurnEnd(),

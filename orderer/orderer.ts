@@ -2,7 +2,6 @@
  * The composition root: opens the channel (`open-channel.ts`) with the connections that the settings
  * name, and serves the REST API and the metrics.
  */
-import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -27,6 +26,7 @@ import type { Epoch } from './reconfiguration/epoch.ts';
 import { makeDurable } from './runtime/durable-folder.ts';
 import { loadIdentity } from './runtime/identity.ts';
 import { hasForeignFiles } from './runtime/incarnation.ts';
+import { randomNonce } from './runtime/nonces.ts';
 import { readStoredFile } from './runtime/stored-file.ts';
 import { version } from './runtime/version.ts';
 import { FallbackTransport, type ShouldConnect } from './transport/fallback-transport.ts';
@@ -81,7 +81,7 @@ export async function openOrderer(
     log,
     durability: config.durability,
     signForClients: config.api.signForClients,
-    random: (bytes) => new Uint8Array(randomBytes(bytes)),
+    random: randomNonce,
     clock: Date.now,
     endpoints: () => settings.get().api.endpoints,
   });

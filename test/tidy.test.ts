@@ -273,6 +273,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'ledger/disk.ts',
       'ledger/store/dual-slot-file.ts',
       'node:assert',
+      'node:crypto',
       'node:fs',
       'node:module',
       'node:path',
