@@ -83,6 +83,12 @@ export function allocateColumns(rowsMax: number): Columns {
   };
 }
 
+/** True if the first `count` rows are valid. */
+export function areAllValid({ code }: Columns, count: number): boolean {
+  for (let row = 0; row < count; row++) if (code[row] !== validationCodes.valid) return false;
+  return true;
+}
+
 /** Validates lists and batches by one rule. Created once per channel config. */
 export interface Scanner {
   /**
@@ -208,6 +214,11 @@ export interface BulkOperations extends BlockDataReader {
   readonly createP256Tables?: ((slots: number) => P256Tables) | undefined;
   scanner(rule: EnvelopeRule): Scanner;
   envelopeIdTable(capacity: number): EnvelopeIdTable;
+  /**
+   * Copies parts of `bytes` into `into`, back to back, and returns their total length. Throws a
+   * RangeError if a part is outside of `bytes`, or if `into` is too short.
+   */
+  gather(bytes: Uint8Array, offsets: Uint32Array, lengths: Uint32Array, into: Uint8Array): number;
   /**
    * Joins the envelopes of the batches in the given order, without those whose ID is in `seen` or
    * occurred earlier in these batches. Adds the remaining IDs to `seen` with the places (block, 0),

@@ -71,6 +71,7 @@ type Addon = {
   readonly P256Tables?: new (
     slots: number,
   ) => P256Tables;
+  readonly gather: BulkOperations['gather'];
   sha256(digest: Uint8Array, ...parts: readonly Uint8Array[]): void;
   dataHash(data: Uint8Array, digest: Uint8Array): boolean;
   /** −1 if the data is not common.BlockData. */
@@ -95,6 +96,7 @@ export function nativeBulk(): BulkOperations | string {
     createP256Tables: P256Tables && ((slots) => new P256Tables(slots)),
     scanner: (rule) => scanner(addon, rule),
     envelopeIdTable: (capacity) => new addon.EnvelopeIdTable(capacity),
+    gather: addon.gather,
 
     assemble(batches, seen, block, allocate) {
       if (!(seen instanceof addon.EnvelopeIdTable)) {
@@ -104,18 +106,10 @@ export function nativeBulk(): BulkOperations | string {
       const rowsMax = batches.reduce((sum, batch) => sum + batch.lengths.length / 4, 0);
       const envelopeIds = new Uint8Array(32 * rowsMax);
       const dataHash = new Uint8Array(32);
-      const { count, bytes } = seen.assemble(
-        block >>> 0,
-        memory,
-        envelopeIds,
-        dataHash,
-        ...batches.flatMap((batch) => [
-          batch.lengths,
-          batch.envelopes,
-          batch.envelopeIds,
-          batch.envelopesHash,
-        ]),
-      );
+      const parts: Uint8Array[] = [];
+      for (const batch of batches)
+        parts.push(batch.lengths, batch.envelopes, batch.envelopeIds, batch.envelopesHash);
+      const { count, bytes } = seen.assemble(block >>> 0, memory, envelopeIds, dataHash, ...parts);
       return {
         count,
         data: memory.subarray(0, bytes),

@@ -35,6 +35,7 @@ export function makeReferenceBulk(sha256: Sha256): BulkOperations {
     name: 'reference',
     scanner: (rule) => scanner(sha256, rule),
     envelopeIdTable: (capacity) => new ReferenceEnvelopeIdTable(capacity),
+    gather,
     sha256,
     ...createBlockDataReader(sha256),
     assemble: (...args) => assemble(sha256, ...args),
@@ -42,6 +43,19 @@ export function makeReferenceBulk(sha256: Sha256): BulkOperations {
 }
 
 export const referenceBulk = makeReferenceBulk(portableCrypto.sha256);
+
+function gather(...[bytes, offsets, lengths, into]: Parameters<BulkOperations['gather']>): number {
+  if (offsets.length !== lengths.length)
+    throw new RangeError('one length for each offset expected');
+  let at = 0;
+  for (const [row, offset] of offsets.entries()) {
+    const end = offset + lengths[row]!;
+    if (end > bytes.length) throw new RangeError('a part is outside of the bytes');
+    into.set(bytes.subarray(offset, end), at);
+    at += end - offset;
+  }
+  return at;
+}
 
 function assemble(
   sha256: Sha256,

@@ -8,6 +8,7 @@
  * the config changes meanwhile. Next step: `own-batches.ts` seals the open batch.
  */
 import {
+  areAllValid,
   type Columns,
   type Scanner,
   type ValidationCode,
@@ -243,6 +244,7 @@ export class Admission {
     const { scanner, rows, sha256, trace } = this.#dependencies;
     const count = scanner.scanList(list, rows);
     if (count < 0) trace?.('list rejected', { reason: 'malformed', bytes: list.length });
+    if (areAllValid(rows, count)) return count;
     for (let row = 0; row < count; row++) {
       if (rows.code[row] !== validationCodes.wrongType) continue;
       rows.envelopeId.set(computeEnvelopeId(sha256, envelopeAt(list, rows, row)), 32 * row);
@@ -266,6 +268,10 @@ export class Admission {
     const suspectCount =
       chain.mayHave(rows.envelopeId, count, mayBeInLedger) +
       chain.recentEnvelopeIds.has(rows.envelopeId, 0, count, inWindow);
+    if (suspectCount === 0 && verdicts === undefined && areAllValid(rows, count)) {
+      this.#admitRun(list, 0, count, result);
+      return;
+    }
     let [from, configCount] = [0, 0];
     for (let row = 0; row < count; row++) {
       const code = rows.code[row] as ValidationCode;

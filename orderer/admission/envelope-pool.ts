@@ -57,7 +57,9 @@ export class PendingBatch {
   }
 }
 
-/** Full batches that may always wait. The limit grows while batches are certified in time. */
+/** From this size on, a batch is *large*: its envelopes cost about as much as the batch itself. */
+export const largeBatchEnvelopes = 500;
+/** Large batches that may always wait. The limit grows while batches are certified in time. */
 const queuedBatchesMin = 16;
 /** A batch that takes longer from sealing to its certificate lowers the limit. */
 const queueDelayMsMax = 500;
@@ -71,6 +73,7 @@ export type PoolLimits = {
 };
 
 export class EnvelopePool {
+  readonly #bulk: BulkOperations;
   readonly #limits: PoolLimits;
   readonly #clock: () => number;
   readonly #envelopes: Uint8Array;
@@ -84,12 +87,13 @@ export class EnvelopePool {
   readonly #sealedByNumber = new Map<number, PendingBatch>();
   #nextId = 0;
   openBatch: PendingBatch;
-  /** Full batches that may wait now. */
+  /** Large batches that may wait now. */
   #queuedBatchesMax = queuedBatchesMin;
   /** Bytes of envelopes that are sealed and not certified. */
   #bytes = 0;
 
   constructor(bulk: BulkOperations, limits: PoolLimits, clock: () => number) {
+    this.#bulk = bulk;
     this.#limits = limits;
     this.#clock = clock;
     this.#envelopes = new Uint8Array(limits.batchBytesMax);
@@ -148,15 +152,18 @@ export class EnvelopePool {
    */
   isFull(incomingEnvelopes = 0, incomingBytes = 0): boolean {
     return (
-      this.#countFullBatches(this.envelopes + incomingEnvelopes, this.bytes + incomingBytes) >=
+      this.#sizeInBatches(this.envelopes + incomingEnvelopes, this.bytes + incomingBytes) >=
       this.#queuedBatchesMax
     );
   }
 
-  /** Size in full batches, as a fraction. */
-  #countFullBatches(envelopes: number, bytes: number): number {
+  /** Size in large batches, or full ones if these are smaller, as a fraction. */
+  #sizeInBatches(envelopes: number, bytes: number): number {
     const { batchEnvelopesMax, batchBytesMax } = this.#limits;
-    return Math.max(envelopes / batchEnvelopesMax, bytes / batchBytesMax);
+    return Math.max(
+      envelopes / Math.min(batchEnvelopesMax, largeBatchEnvelopes),
+      bytes / batchBytesMax,
+    );
   }
 
   /** True if the pool's fixed limits allow these envelopes. */
@@ -173,6 +180,9 @@ export class EnvelopePool {
     if (this.openBatch.hasConfig) return 0;
     const end = Math.min(to, from + batchEnvelopesMax - this.openBatch.count);
     let room = batchBytesMax - this.openBatch.bytes;
+    // The rows of a list follow each other, so that they take no more than this span.
+    const span = (rows.offset[end - 1] ?? 0) + (rows.length[end - 1] ?? 0) - rows.offset[from]!;
+    if (end > from && span <= room) return end - from;
     let row = from;
     while (row < end && (rows.length[row] as number) <= room) room -= rows.length[row++] as number;
     return row - from;
@@ -198,14 +208,12 @@ export class EnvelopePool {
         this.#removeAdded(rows, from, count, openBatch.id, openBatch.count);
       return false;
     }
-    for (let row = from; row < from + count; row++) {
-      const offset = rows.offset[row] as number;
-      const length = rows.length[row] as number;
-      this.#envelopes.set(bytes.subarray(offset, offset + length), openBatch.bytes);
-      this.#lengths[openBatch.count] = length;
-      openBatch.count++;
-      openBatch.bytes += length;
-    }
+    const offsets = rows.offset.subarray(from, from + count);
+    const lengths = rows.length.subarray(from, from + count);
+    const room = this.#envelopes.subarray(openBatch.bytes);
+    this.#lengths.set(lengths, openBatch.count);
+    openBatch.bytes += this.#bulk.gather(bytes, offsets, lengths, room);
+    openBatch.count += count;
     const envelopeIds = rows.envelopeId.subarray(32 * from, 32 * (from + count));
     this.#envelopeIds.set(envelopeIds, 32 * (openBatch.count - count));
     return true;
@@ -284,10 +292,10 @@ export class EnvelopePool {
    * lowers it if it took too long.
    */
   #adaptQueueLimit({ sealedAtMs, count, bytes }: PendingBatch): void {
-    const batches = this.#countFullBatches(count, bytes);
+    const batches = this.#sizeInBatches(count, bytes);
     if (this.#clock() - sealedAtMs >= queueDelayMsMax)
       this.#queuedBatchesMax = Math.max(queuedBatchesMin, this.#queuedBatchesMax - batches);
-    else if (2 * this.#countFullBatches(this.envelopes, this.bytes) >= this.#queuedBatchesMax)
+    else if (2 * this.#sizeInBatches(this.envelopes, this.bytes) >= this.#queuedBatchesMax)
       this.#queuedBatchesMax += batches;
   }
 }

@@ -207,6 +207,26 @@ class TableWrap : public Napi::ObjectWrap<TableWrap> {
   std::unique_ptr<EnvelopeIdTable> table_;
 };
 
+/// (bytes, offsets, lengths, into) → the number of bytes that were copied
+Napi::Value gather(const Napi::CallbackInfo& info) {
+  Arguments arguments(info);
+  const Bytes bytes = arguments.bytes();
+  const std::span<uint32_t> offsets = arguments.words();
+  const std::span<uint32_t> lengths = arguments.words();
+  const std::span<uint8_t> into = arguments.bytes();
+  arguments.require(offsets.size() == lengths.size(), "one length for each offset expected");
+  size_t at = 0;
+  for (size_t row = 0; arguments.good() && row < offsets.size(); row++) {
+    const size_t offset = offsets[row];
+    const size_t length = lengths[row];
+    arguments.require(offset + length <= bytes.size(), "a part is outside of the bytes");
+    arguments.require(length <= into.size() - at, "no room for the parts");
+    if (arguments.good() && length > 0) std::memmove(&into[at], &bytes[offset], length);
+    at += length;
+  }
+  return arguments.good() ? number(info, static_cast<int64_t>(at)) : Napi::Value();
+}
+
 /// (digest, ...parts): writes 32 bytes into `digest`.
 void sha256(const Napi::CallbackInfo& info) {
   Arguments arguments(info);
@@ -268,6 +288,7 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
   exports.Set("EnvelopeIdTable", TableWrap::define(env));
   if (openssl::available()) exports.Set("P256Tables", P256TablesWrap::define(env));
   exports.Set("storage", storage::define(env));
+  exports.Set("gather", Napi::Function::New<gather>(env, "gather"));
   exports.Set("sha256", Napi::Function::New<sha256>(env, "sha256"));
   exports.Set("dataHash", Napi::Function::New<dataHash>(env, "dataHash"));
   exports.Set("envelopeCount", Napi::Function::New<envelopeCount>(env, "envelopeCount"));

@@ -142,3 +142,18 @@ t.test(
     }
   },
 );
+
+for (const bulk of [reference, native]) {
+  t.test(`${bulk.name}: gather joins parts, and rejects those that do not fit`, async (t) => {
+    const source = bytes(1, 2, 3, 4, 5);
+    const gather = (offsets: number[], lengths: number[], into: Uint8Array) =>
+      bulk.gather(source, Uint32Array.from(offsets), Uint32Array.from(lengths), into);
+    const into = new Uint8Array(4);
+    t.equal(gather([3, 5, 0], [2, 0, 1], into), 3);
+    t.strictSame(into, bytes(4, 5, 1, 0));
+    t.throws(() => gather([4], [2], into), RangeError);
+    t.throws(() => gather([2 ** 32 - 1], [2], into), RangeError);
+    t.throws(() => gather([0, 0], [3, 2], into), RangeError);
+    t.throws(() => gather([0, 1], [1], into), RangeError);
+  });
+}
