@@ -52,6 +52,12 @@ export const orderersMax = 16;
 export const idsUpTo = (count: number): number[] =>
   Array.from({ length: count }, (_, index) => index + 1);
 
+/**
+ * Larger batches save a tenth of the CPU under full load. Not where signatures are verified: that
+ * would take longer for one batch than the timeouts allow.
+ */
+export const unverifiedSettings = { batchEnvelopesMax: 2_500 };
+
 /** Creates the network. `home` is complete, or does not exist. */
 export async function initNetwork(home: string, options: NetworkOptions): Promise<Network> {
   await createHome(home, findNetwork, (folder) => createFiles(folder, home, options));
@@ -74,6 +80,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
     consenters,
     writers: writers === 'anyone' ? 'anyone' : listedWriters(client, consenters),
     administrators: [serializedIdentity(clientMsp, administrator)],
+    settings: writers === 'anyone' ? unverifiedSettings : {},
     timestampMs: Date.now(),
     nonce: randomBytes(24),
   });

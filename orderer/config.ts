@@ -118,7 +118,7 @@ export function loadConfig(sources: ConfigSources) {
     paceMs: settings.read('paceMs', integer(0, 10_000), 30),
     /**
      * Age at which a batch is sealed. It is sealed earlier if it is full or no own batch is
-     * pending.
+     * pending. One of 500 envelopes or more waits for `paceMs` instead, if that is longer.
      */
     sealMs: settings.read('sealMs', integer(0, 10_000), 5),
     /** Memory for envelopes of own clients. When it is full, clients must try again later. */

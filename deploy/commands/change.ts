@@ -21,7 +21,7 @@ import {
   openNetwork,
 } from '../home.ts';
 import { addOrderer, rekeyOrderer, removeOrderer, replaceOrderer } from '../members.ts';
-import { listedWriters } from '../network.ts';
+import { listedWriters, unverifiedSettings } from '../network.ts';
 import { exampleHelp, integerParser, parseOrdererId, printTable } from '../output.ts';
 import { withLock } from '../processes.ts';
 import type { RemoteAddresses } from '../remote-folder.ts';
@@ -254,12 +254,29 @@ function readPublicKey(file: string): string {
     : createPublicKey(text).export({ format: 'pem', type: 'spki' }).toString();
 }
 
+/** Adds a lower `batchEnvelopesMax` if blocks become too small, or signatures will be verified. */
+export function withFittingBatches(
+  requested: Partial<ChannelSettings>,
+  { batchEnvelopesMax, writers }: ChannelSettings,
+): Partial<ChannelSettings> {
+  const isRaised =
+    writers === 'anyone' && batchEnvelopesMax === unverifiedSettings.batchEnvelopesMax;
+  const fitting = Math.min(
+    isRaised && requested.writers === 'listed'
+      ? defaultSettings.batchEnvelopesMax
+      : batchEnvelopesMax,
+    requested.blockEnvelopesMax ?? batchEnvelopesMax,
+  );
+  return fitting < batchEnvelopesMax ? { batchEnvelopesMax: fitting, ...requested } : requested;
+}
+
 function changeSettings(
   access: ChannelAccess,
-  settings: ReturnType<typeof parseSettings>,
+  requested: ReturnType<typeof parseSettings>,
 ): Promise<void> {
   return changeConfig(access, (config) => {
     // Clients that were allowed stay on the list.
+    const settings = withFittingBatches(requested, config.settings);
     if (settings.writers === undefined || settings.writers === config.settings.writers) {
       const current: Readonly<Record<string, unknown>> = config.settings;
       const isInForce = Object.entries(settings).every(([name, value]) => current[name] === value);

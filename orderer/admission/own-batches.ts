@@ -6,7 +6,7 @@
 import type { Reference, ReplicaId } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { Batch, UnsealedBatch } from '../types.ts';
-import type { EnvelopePool, PendingBatch } from './envelope-pool.ts';
+import { type EnvelopePool, largeBatchEnvelopes, type PendingBatch } from './envelope-pool.ts';
 import type { RejectionCode } from './types.ts';
 
 export type OwnBatchesOptions = {
@@ -14,6 +14,7 @@ export type OwnBatchesOptions = {
   readonly incarnation: number;
   readonly batchEnvelopesMax: number;
   readonly sealTicks: number;
+  readonly paceTicks: number;
   /** Own batches that may be sealed and not decided. */
   readonly undecidedBatchesMax: number;
 };
@@ -23,16 +24,18 @@ export type SealReason = 'full' | 'idle' | 'age' | 'wait';
 /**
  * Why the open batch is sealed now, or 'wait'. A sequence costs far more than an envelope, so
  * batches should be full under load; a single envelope leaves at once if no own batch is undecided.
+ * Large batches are sealed once in a pace interval, since the primary proposes them no more often.
  */
 export function sealReason(
   open: { readonly count: number; readonly ageTicks: number },
   undecidedCount: number,
-  limits: { readonly batchEnvelopesMax: number; readonly sealTicks: number },
+  limits: Pick<OwnBatchesOptions, 'batchEnvelopesMax' | 'sealTicks' | 'paceTicks'>,
 ): SealReason {
   if (open.count === 0) return 'wait';
   if (open.count >= limits.batchEnvelopesMax) return 'full';
   if (undecidedCount === 0) return 'idle';
-  return open.ageTicks >= limits.sealTicks ? 'age' : 'wait';
+  const paceTicks = open.count >= largeBatchEnvelopes ? limits.paceTicks : 0;
+  return open.ageTicks >= Math.max(limits.sealTicks, paceTicks) ? 'age' : 'wait';
 }
 
 export class OwnBatches {

@@ -1,5 +1,6 @@
 import t from 'tap';
-import { parseSettings } from '../../deploy/commands/change.ts';
+import { parseSettings, withFittingBatches } from '../../deploy/commands/change.ts';
+import { defaultSettings } from '../../ledger/channel/settings.ts';
 
 t.test('network settings: parses name=value, and lists valid names on error', async (t) => {
   t.strictSame(parseSettings(['window=64', 'verify=all']), { window: 64, verify: 'all' });
@@ -13,4 +14,14 @@ t.test('network settings: parses name=value, and lists valid names on error', as
   t.throws(() => parseSettings(['window']), /window must be a whole number/);
   t.throws(() => parseSettings(['verify=some']), /verify must be weak-quorum or all/);
   t.throws(() => parseSettings(['toString=1']), /Unknown setting/);
+});
+
+t.test('network settings: batches shrink for small blocks and for listed writers', async (t) => {
+  const current = { ...defaultSettings, writers: 'anyone', batchEnvelopesMax: 2_500 } as const;
+  const sizeAfter = (...assignments: string[]) =>
+    withFittingBatches(parseSettings(assignments), current).batchEnvelopesMax;
+  t.equal(sizeAfter('blockEnvelopesMax=1000'), 1_000);
+  t.equal(sizeAfter('writers=listed'), 500);
+  t.equal(sizeAfter('writers=listed', 'batchEnvelopesMax=900'), 900);
+  t.equal(sizeAfter('blockEnvelopesMax=3000'), undefined);
 });
