@@ -53,9 +53,9 @@ export const benchOptions: readonly Option[] = [
   new Option('--duration <seconds>', 'length of the measurement')
     .argParser(durationSeconds)
     .default(10),
-  new Option('--warmup <seconds>', 'length of the load before the measurement')
+  new Option('--warmup <seconds>', 'length of the load before the measurement, while V8 compiles')
     .argParser(durationSeconds)
-    .default(3),
+    .default(20),
   new Option('--writers <policy>', 'anyone: signatures are not verified; listed: they are')
     .choices(['anyone', 'listed'])
     .default('anyone'),

@@ -9,10 +9,10 @@ const channelCount = 4;
 
 /**
  * Time until an idle thread has compiled its code and collected the garbage of its start. Before, it
- * takes twice the CPU. A warm-up below the default is a trial, which needs no exact figures.
+ * takes twice the CPU. A warm-up below `warmupSecondsMin` is a trial, which needs no exact figures.
  */
 const settleSecondsMin = 45;
-const defaultWarmupSeconds = 3;
+const warmupSecondsMin = 3;
 
 export type IdleFigures = {
   /** CPU time in percent of a core. */
@@ -26,7 +26,7 @@ export async function measureIdleChannels(
   configBlock: Uint8Array,
   { warmupSeconds, seconds }: { readonly warmupSeconds: number; readonly seconds: number },
 ): Promise<IdleFigures> {
-  const isTrial = warmupSeconds < defaultWarmupSeconds;
+  const isTrial = warmupSeconds < warmupSecondsMin;
   const settleSeconds = isTrial ? warmupSeconds : Math.max(warmupSeconds, settleSecondsMin);
   const measure = async (): Promise<IdleFigures> => {
     await sleep(1000 * settleSeconds);
