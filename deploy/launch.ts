@@ -19,7 +19,7 @@ import { writePidFile } from './processes.ts';
 export const nodeOptions: readonly string[] = [
   '--enable-source-maps',
   // In MiB. The default of 16 takes more memory and saves no CPU.
-  '--max-semi-space-size=8',
+  '--max-semi-space-size=4',
   // Otherwise SIGUSR1 opens the debugger on a port until the orderer has its own handler. Node 20
   // does not have this option.
   ...['--disable-sigusr1'].filter((option) => process.allowedNodeEnvironmentFlags.has(option)),
