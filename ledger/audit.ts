@@ -203,8 +203,8 @@ function checkCertificate(
   { value, signatures }: Certificate,
 ): string | undefined {
   const named = signatures.map((signature) => ({
-    ...signature,
     signer: members.find((member) => isSignerHeader(member, signature.identifierHeader)),
+    ...signature,
   }));
   const signers = new Set(named.map(({ signer, consenter }) => signer ?? consenter));
   if (signers.size < signatures.length) return 'has two signatures of the same consenter';

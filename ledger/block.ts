@@ -68,7 +68,7 @@ export function hashData(sha256: Crypto['sha256'], data: readonly Uint8Array[]):
 export function parseBlock(bytes: Uint8Array): Block | undefined {
   const rawDataBlock = parseRawDataBlock(bytes);
   const data = rawDataBlock && splitBlockData(rawDataBlock.data);
-  return data && { ...rawDataBlock, data };
+  return data && { header: rawDataBlock.header, data, metadata: rawDataBlock.metadata };
 }
 
 /** Splits common.BlockData into views of its envelopes; undefined if it is malformed. */

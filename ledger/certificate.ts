@@ -112,14 +112,18 @@ export function signedBytes(
 
 /** Signs a block as a consenter. The signature also covers the identifier header. */
 export function signBlock(
-  { signer, ...name }: SignerName & { readonly signer: Signer },
+  consenter: SignerName & { readonly signer: Signer },
   nonce24: Uint8Array,
   value: Uint8Array,
   headerDer: Uint8Array,
 ): BlockSignature {
-  const header = signerHeader(name, nonce24);
-  const signature = signer.sign(signedBytes(value, header, headerDer));
-  return { consenter: namesIdentity(header) ? 0 : name.id, identifierHeader: header, signature };
+  const header = signerHeader(consenter, nonce24);
+  const signature = consenter.signer.sign(signedBytes(value, header, headerDer));
+  return {
+    consenter: namesIdentity(header) ? 0 : consenter.id,
+    identifierHeader: header,
+    signature,
+  };
 }
 
 /** The five metadata slots of a certified block. Block 0 has the same slots without signatures. */

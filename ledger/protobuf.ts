@@ -244,7 +244,14 @@ export function textField(number: number, value: string): Uint8Array {
 export function messageField(number: number, ...parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
-  return concat([varint(number * 8 + wireTypes.bytes), varint(length), ...parts]);
+  const tag = number * 8 + wireTypes.bytes;
+  const bytes = new Uint8Array(varintLength(tag) + varintLength(length) + length);
+  let at = writeVarint(bytes, writeVarint(bytes, 0, tag), length);
+  for (const part of parts) {
+    bytes.set(part, at);
+    at += part.length;
+  }
+  return bytes;
 }
 
 export function toUtf8(text: string): Uint8Array {

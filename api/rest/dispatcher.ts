@@ -186,19 +186,23 @@ export class Dispatcher {
       try {
         result = port.isPoolFull
           ? this.#poolFullProblem(contentLength)
-          : await route.handler({ ...template, body, getSignal: () => signal });
+          : await route.handler({ body, getSignal: () => signal, ...template });
       } catch (error) {
         result = this.#failureProblem(id, route, error);
       }
       this.#pendingWaits.delete(signal);
-      const common: CommonHeaders = { ...corsHeaders, 'x-request-id': id };
+      const common: CommonHeaders = { 'x-request-id': id };
       common['verbatim-height'] = String(port.height);
       common['connection'] = this.#isStopping ? 'close' : 'keep-alive';
       if (!this.#isStopping) common['keep-alive'] = `timeout=${timeoutSeconds}`;
-      if (result.kind === 'problem') return formatProblem(result, common);
+      if (result.kind === 'problem') return formatProblem(result, { ...corsHeaders, ...common });
       assert(result.kind === 'response' && typeof result.body === 'string', 'submissions get JSON');
       const { status, type, body: text } = result;
-      return formatResponse(status, [common, result.headers, { 'content-type': type }], text);
+      return formatResponse(
+        status,
+        [corsHeaders, common, result.headers, { 'content-type': type }],
+        text,
+      );
     };
   }
 

@@ -299,7 +299,7 @@ export class BlocksStage {
     for (let next = this.#certifier.takeCertified(); next; next = this.#certifier.takeCertified()) {
       const { block, signatures } = next;
       const metadata = certificateMetadata(block.metadataValue, signatures, block.lastConfigBlock);
-      store.append({ ...block, parts: [block.head, block.data, encodeBlockSuffix(metadata)] });
+      store.append({ parts: [block.head, block.data, encodeBlockSuffix(metadata)], ...block });
       if (block.buffer !== undefined) bufferPool.release(block.buffer);
     }
     while (this.#uncertified[0] !== undefined && this.#uncertified[0].height <= store.height) {

@@ -36,8 +36,9 @@ export class ByteWriter {
   #offset = 0;
 
   constructor(capacity = 256) {
-    // From Node's pool, in a third of the time of a new allocation.
-    this.#bytes = Buffer.allocUnsafe(capacity).fill(0);
+    // From Node's pool, in a third of the time of a new allocation. Not cleared: `finish` returns
+    // only bytes that were written.
+    this.#bytes = Buffer.allocUnsafe(capacity);
   }
 
   #reserve(count: number): void {
@@ -86,7 +87,8 @@ export class ByteWriter {
   /** Writes the 32 bytes of a digest in hex. */
   digest(hex: string): this {
     this.#reserve(32);
-    this.#bytes.write(hex, this.#offset, 32, 'hex');
+    const written = this.#bytes.write(hex, this.#offset, 32, 'hex');
+    if (written < 32) this.#bytes.fill(0, this.#offset + written, this.#offset + 32);
     this.#offset += 32;
     return this;
   }

@@ -161,7 +161,7 @@ export class Group {
       stampSectors(piece, header.serial, header.group);
       crc = crc32(i === 0 ? piece.subarray(recordsOffset) : piece, crc);
     });
-    encodeHeader({ ...header, bytes: this.bytes, marker: this.marker, crc }, pieces[0]!);
+    encodeHeader({ bytes: this.bytes, marker: this.marker, crc, ...header }, pieces[0]!);
     return pieces;
   }
 

@@ -156,7 +156,7 @@ export function readBatch(
     reference: { origin, incarnation, number, digest, count, bytes: envelopeBytes },
     configSequence,
     split,
-    envelopesHash: Uint8Array.from(hash),
+    envelopesHash: new Uint8Array(hash),
   };
 }
 

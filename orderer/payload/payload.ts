@@ -4,7 +4,7 @@
  * peers that lack it. Once it is also valid (`batch-validator.ts`), it is *ready*: the core can
  * order it and vote for it.
  */
-import { validationCodes } from '../../ledger/bulk/bulk.ts';
+import { areAllValid } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
@@ -138,7 +138,7 @@ export class PayloadStage {
     const { digest } = received.reference;
     const unsignedSenders = this.#fetcher.unsignedSenders(digest);
     const isAuthentic = this.#provenance.isAuthentic(
-      { ...received, bytes },
+      { reference: received.reference, split: received.split, bytes },
       sender,
       unsignedSenders,
     );
@@ -382,8 +382,7 @@ export class PayloadStage {
     const buffer = bufferPool.acquire(bytes.length);
     const batch = copyBatch(received, bytes, buffer, new Uint8Array(32 * count));
     const isAdmissible =
-      scanner.scanBatch(batch.lengths, batch.envelopes, rows) === count &&
-      !rows.code.subarray(0, count).some((code) => code !== validationCodes.valid);
+      scanner.scanBatch(batch.lengths, batch.envelopes, rows) === count && areAllValid(rows, count);
     if (isAdmissible) {
       batch.envelopeIds.set(rows.envelopeId.subarray(0, 32 * count));
       return batch;

@@ -87,7 +87,7 @@ async function singleResponse(
   const body: TransactionJson = { id, status, duplicate, ...(block && { block }) };
   const location = `${base}/transactions/${id}`;
   const receipt = status === 'certified' && { link: `<${location}/receipt>; rel="receipt"` };
-  const headers = { ...noStore, location, ...receipt };
+  const headers = { location, ...noStore, ...receipt };
   return httpResponse(jsonType, JSON.stringify(body), headers, httpStatus(result, wait));
 }
 
@@ -119,9 +119,9 @@ function listResponse(
     }
   }
   const headers = {
-    ...noStore,
     'verbatim-accepted': String(list.admittedCount),
     'verbatim-rejected': String(rejectedCount),
+    ...noStore,
   };
   return httpResponse(jsonType, JSON.stringify(items), headers, list.isComplete ? 200 : 202);
 }
