@@ -181,12 +181,16 @@ function httpDate(): string {
 export async function sendStream(
   request: IncomingMessage,
   response: ServerResponse,
-  { chunks }: StreamResponse,
+  { chunks, type }: StreamResponse,
   common: CommonHeaders,
   slowReaderTimeoutMs: number,
   buffers: ResponseBufferLimit,
 ): Promise<void> {
-  response.writeHead(200, { ...common, ...eventStreamHeaders });
+  response.writeHead(200, {
+    ...common,
+    ...eventStreamHeaders,
+    ...(type && { 'content-type': type }),
+  });
   response.flushHeaders();
   if (request.method !== 'HEAD') {
     let chunk = await chunks.next();

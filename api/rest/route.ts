@@ -77,6 +77,8 @@ export type PartsResponse = {
  */
 export type StreamResponse = {
   readonly kind: 'stream';
+  /** Default: server-sent events. */
+  readonly type?: string;
   readonly chunks: AsyncGenerator<string | Uint8Array, void, boolean>;
 };
 

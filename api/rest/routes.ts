@@ -7,7 +7,7 @@ import { chainRoute, clusterRoute } from './routes/chain.ts';
 import { evidenceRoute } from './routes/evidence.ts';
 import { indexRoute, problemRoute } from './routes/guide.ts';
 import { livenessRoute, readinessRoute } from './routes/health.ts';
-import { storedBlocksRoute } from './routes/stored-blocks.ts';
+import { storedBlocksRoute, storedStreamRoute } from './routes/stored-blocks.ts';
 import { blockStreamRoute } from './routes/stream.ts';
 import { submitRoute } from './routes/submit.ts';
 import { receiptRoute, transactionRoute } from './routes/transactions.ts';
@@ -18,6 +18,7 @@ const apiRoutes = [
   receiptRoute,
   blockRangeRoute,
   storedBlocksRoute,
+  storedStreamRoute,
   blockStreamRoute,
   blockRoute,
   headerRoute,

@@ -1,11 +1,11 @@
-/** Route that returns many blocks in stored form, for clients that copy and verify the chain. */
+/** Routes that return many blocks in stored form, for clients that copy and verify the chain. */
 import { encodeList } from '../../../ledger/envelope.ts';
 import type { BlockNumber } from '../../../ledger/types.ts';
-import type { ChannelPort } from '../../port.ts';
+import type { CancelSignal, ChannelPort } from '../../port.ts';
 import { isProblem } from '../errors.ts';
 import { blocksType } from '../media-types.ts';
 import { blockStartParameter, integerParameter } from '../parameters.ts';
-import { channelRoute, httpResponse, noStore } from '../route.ts';
+import { type ChannelContext, channelRoute, httpResponse, noStore } from '../route.ts';
 import { binary } from '../schemas.ts';
 import { resolveBlockNumber } from './blocks.ts';
 
@@ -68,4 +68,44 @@ async function* storedParts(
 async function* prepend<T>(first: T[], rest: AsyncGenerator<T, void, void>) {
   yield first.pop() as T;
   yield* rest;
+}
+
+export const storedStreamRoute = channelRoute({
+  method: 'GET',
+  path: '/blocks/stored/stream',
+  summary:
+    'Blocks in stored form, then new ones as they are certified; an empty item is a heartbeat',
+  parameters: {
+    from: blockStartParameter(
+      'First block. The stream waits for a block that does not exist yet',
+      'oldest',
+    ),
+  },
+  produces: { [blocksType]: binary },
+  readsNewest: ({ query }) => query.from === 'latest',
+  async handler({ channel, query, limits, getSignal }) {
+    const from = resolveBlockNumber(channel, query.from);
+    const first = from < channel.port.height ? await channel.blockCache.read(from) : undefined;
+    if (first !== undefined && isProblem(first)) return first;
+    const chunks = streamStored(channel, from, limits.heartbeatIntervalMs, getSignal());
+    return { kind: 'stream', type: blocksType, chunks };
+  },
+});
+
+const heartbeat = encodeList([new Uint8Array(0)]);
+
+/** Ends before a block that cannot be read, when the client is too slow, and at a shutdown. */
+async function* streamStored(
+  { port, heightWaiters }: ChannelContext,
+  from: BlockNumber,
+  heartbeatIntervalMs: number,
+  signal: CancelSignal,
+): AsyncGenerator<Uint8Array, void, boolean> {
+  for (let next = from; !signal.aborted; ) {
+    const hasBlock = await heightWaiters.waitFor(next + 1, heartbeatIntervalMs, signal);
+    const blocks = hasBlock ? await port.blocks(next, 1000, partBytes) : [];
+    if (hasBlock && blocks.length === 0) return;
+    next += blocks.length;
+    if (!(yield hasBlock ? encodeList(blocks) : heartbeat)) return;
+  }
 }

@@ -1,0 +1,159 @@
+/**
+ * A connection to one orderer, for programs in Node that submit a transaction and read a block every
+ * few milliseconds: `fetch` takes several times the CPU for each. It repeats and verifies nothing.
+ */
+import * as http from 'node:http';
+import * as https from 'node:https';
+import { readVarint } from '../../ledger/protobuf.ts';
+import { ProblemError, ResponseError } from './request.ts';
+import { fetchStoredBlocks } from './stored-blocks.ts';
+
+/** Above the largest block of any channel. */
+const blockBytesMax = 32 << 20;
+const responseBytesMax = 1 << 16;
+const submitTimeoutMs = 10_000;
+/** An orderer sends a heartbeat every 15 s. */
+const streamTimeoutMs = 40_000;
+
+export type BlockListener = {
+  /** common.Block. The bytes do not change later. */
+  onBlock(bytes: Uint8Array): void;
+  /** Called once, unless the stream was stopped. */
+  onEnd(error: Error): void;
+};
+
+export class NodeConnection {
+  /** Such as `http://127.0.0.1:8001`. */
+  readonly url: string;
+  readonly #base: string;
+  readonly #protocol: typeof http | typeof https;
+  readonly #agent: http.Agent;
+  readonly #submitUrl: URL;
+
+  constructor(url: string, channel: string) {
+    this.url = url;
+    this.#base = `${url.replace(/\/$/, '')}/v1`;
+    this.#submitUrl = new URL(`${this.#base}/transactions`);
+    this.#base += `/channels/${encodeURIComponent(channel)}`;
+    this.#protocol = this.#submitUrl.protocol === 'https:' ? https : http;
+    this.#agent = new this.#protocol.Agent({ keepAlive: true, timeout: submitTimeoutMs });
+  }
+
+  /** Resolves when the orderer says that it has admitted the envelope. */
+  submit(envelope: Uint8Array): Promise<void> {
+    const headers = {
+      'content-type': 'application/octet-stream',
+      'content-length': envelope.length,
+    };
+    return new Promise((resolve, reject) => {
+      const options = { method: 'POST', headers, agent: this.#agent };
+      const request = this.#protocol.request(this.#submitUrl, options, (response) => {
+        if (response.statusCode === 200 || response.statusCode === 202) {
+          response.on('error', () => {}).resume();
+          resolve();
+        } else readFailure(response).then(reject, reject);
+      });
+      // Not the socket's timeout, which an orderer could put off with a byte now and then.
+      const timer = setTimeout(() => request.destroy(new Error('timeout')), submitTimeoutMs);
+      request.on('close', () => clearTimeout(timer));
+      request.on('error', reject).end(envelope);
+    });
+  }
+
+  /** Reads blocks from a number on, without end. Returns a function that stops it. */
+  follow(from: number, listener: BlockListener): () => void {
+    let isStopped = false;
+    const stop = (): void => {
+      isStopped = true;
+      request.destroy();
+    };
+    const fail = (error: Error): void => {
+      if (isStopped) return;
+      stop();
+      listener.onEnd(error);
+    };
+    const splitter = new ItemSplitter();
+    const onData = (chunk: Buffer): void => {
+      const items = splitter.push(chunk);
+      if (items === undefined) fail(new ResponseError('the stream is not a list of blocks'));
+      for (const item of items ?? []) if (!isStopped && item.length > 0) listener.onBlock(item);
+    };
+    const url = `${this.#base}/blocks/stored/stream?from=${from}`;
+    const request = this.#protocol.get(
+      url,
+      { agent: false, timeout: streamTimeoutMs },
+      (response) => {
+        if (response.statusCode !== 200) readFailure(response).then(fail, fail);
+        else
+          response
+            .on('data', onData)
+            .on('error', fail)
+            .on('end', () => fail(streamEnd()));
+      },
+    );
+    request.on('error', fail).on('timeout', () => fail(new Error('timeout')));
+    return stop;
+  }
+
+  /** One range of blocks. */
+  blocks(from: number, countMax: number, signal: AbortSignal): Promise<Uint8Array[]> {
+    return fetchStoredBlocks(this.#base, from, { countMax, signal });
+  }
+
+  close(): void {
+    this.#agent.destroy();
+  }
+}
+
+const streamEnd = (): Error => new ResponseError('the orderer ended the stream', true);
+
+async function readFailure(response: http.IncomingMessage): Promise<Error> {
+  let text = '';
+  for await (const chunk of response.setEncoding('utf8')) {
+    text += chunk;
+    if (text.length > responseBytesMax) break;
+  }
+  try {
+    const problem = JSON.parse(text);
+    if (typeof problem.code === 'string' && typeof problem.detail === 'string')
+      return new ProblemError(problem);
+  } catch {
+    // Not a problem document.
+  }
+  return new ResponseError(`the response has status ${response.statusCode}`);
+}
+
+/** Splits a stream into items, each of which follows its length as a varint. */
+class ItemSplitter {
+  /** Bytes of a length that is incomplete. */
+  #head: Uint8Array = Buffer.alloc(0);
+  #item: Buffer | undefined;
+  #filled = 0;
+
+  /** The items that this chunk completes; undefined if a length is invalid or too large. */
+  push(chunk: Buffer): Uint8Array[] | undefined {
+    const items: Uint8Array[] = [];
+    const bytes = this.#head.length === 0 ? chunk : Buffer.concat([this.#head, chunk]);
+    this.#head = bytes.subarray(0, 0);
+    for (const cursor = { at: 0 }; cursor.at < bytes.length; ) {
+      if (this.#item === undefined) {
+        const start = cursor.at;
+        const length = readVarint(bytes, cursor);
+        if (length < 0 && cursor.at > bytes.length) {
+          this.#head = bytes.subarray(start);
+          break;
+        }
+        if (length < 0 || length > blockBytesMax) return undefined;
+        this.#item = Buffer.allocUnsafe(length);
+        this.#filled = 0;
+      }
+      const copied = bytes.copy(this.#item, this.#filled, cursor.at);
+      cursor.at += copied;
+      this.#filled += copied;
+      if (this.#filled < this.#item.length) break;
+      items.push(this.#item);
+      this.#item = undefined;
+    }
+    return items;
+  }
+}
