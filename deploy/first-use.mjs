@@ -60,7 +60,15 @@ export function compileJavaScript() {
   try {
     const unfinished = mkdtempSync(`${out}-`);
     try {
-      for (const folder of ['api', 'deploy', 'fabric', 'ledger', 'orderer', 'rdma-binding']) {
+      for (const folder of [
+        'api',
+        'coordination',
+        'deploy',
+        'fabric',
+        'ledger',
+        'orderer',
+        'rdma-binding',
+      ]) {
         for (const file of readdirSync(join(root, folder), { recursive: true })) {
           if (file.endsWith('.ts') && !file.endsWith('.d.ts'))
             removeTypes(join(root, folder, file), join(unfinished, folder, file));

@@ -29,7 +29,16 @@ import { joinDeclarations } from './declarations.mjs';
 
 const modules = join(root, 'node_modules');
 const stampFolder = join(modules, '.verbatim');
-const sourceFolders = ['orderer', 'ledger', 'rdma-binding', 'api', 'deploy', 'fabric', 'test'];
+const sourceFolders = [
+  'orderer',
+  'ledger',
+  'rdma-binding',
+  'api',
+  'coordination',
+  'deploy',
+  'fabric',
+  'test',
+];
 
 async function hashFiles(files, ...settings) {
   const hash = createHash('sha256').update(JSON.stringify(settings));

@@ -1,0 +1,148 @@
+/**
+ * What gateways write into the chain. A *bundle* is the data of one envelope:
+ *
+ *     "VZK1" · gateway long · number long · height long · clock long · operations
+ *     operation: length int · kind byte · session long · fields of its kind
+ */
+import { JuteReader, type JuteWriter } from '../wire/jute.ts';
+import { type Identity, readIdentity, writeIdentity } from '../wire/protocol.ts';
+import { type Node, readNode, writeNode } from './tree.ts';
+
+const magic = 0x565a4b31;
+export const bundleHeaderBytes = 36;
+
+export type BundleHeader = {
+  /** A random number that the gateway draws at its start. */
+  readonly gateway: number;
+  /** Ascending for each gateway. */
+  readonly number: number;
+  /** Number of blocks that the gateway had applied. */
+  readonly height: number;
+  /** The gateway's wall clock, ms. */
+  readonly clockMs: number;
+};
+
+export type Bundle = BundleHeader & { readonly operations: readonly Uint8Array[] };
+
+export function writeBundleHeader(writer: JuteWriter, header: BundleHeader): JuteWriter {
+  writer.int(magic).long(header.gateway).long(header.number);
+  return writer.long(header.height).long(header.clockMs);
+}
+
+/** Undefined for other data. */
+export function parseBundle(data: Uint8Array): Bundle | undefined {
+  const reader = new JuteReader(data);
+  if (reader.int() !== magic) return undefined;
+  const numbers = [reader.long(), reader.long(), reader.long(), reader.long()] as const;
+  const operations: Uint8Array[] = [];
+  while (reader.isValid && reader.remaining > 0) operations.push(reader.buffer());
+  if (!reader.isValid || !numbers.every(Number.isSafeInteger)) return undefined;
+  const [gateway, number, height, clockMs] = numbers;
+  return { gateway, number, height, clockMs, operations };
+}
+
+export type Operation = { readonly session: number } & (
+  | {
+      /** A client has connected. Session 0 opens a new one. */
+      readonly kind: 'connect';
+      readonly passwordHash: string;
+      readonly timeoutMs: number;
+      readonly identities: readonly Identity[];
+    }
+  /** A client's request as it was received: opcode and body. */
+  | { readonly kind: 'request'; readonly bytes: Uint8Array }
+  /** A client has proved an identity to its gateway. */
+  | { readonly kind: 'authenticate'; readonly identity: Identity }
+  | {
+      /**
+       * The client or its gateway was silent for the timeout. No effect if the session has had
+       * another connection since, or that gateway another bundle.
+       */
+      readonly kind: 'expire';
+      readonly connections: number;
+      readonly lastBundle: number;
+    }
+  /** Deletes a container or a node with a TTL, if it is due. */
+  | { readonly kind: 'reap'; readonly path: string }
+  /** A node of a ZooKeeper that had reached this zxid. */
+  | { readonly kind: 'import'; readonly zxid: number; readonly node: Node }
+  /** Consecutive pieces of an operation that is too large for one bundle. */
+  | { readonly kind: 'piece' | 'lastPiece'; readonly bytes: Uint8Array }
+);
+
+/** The index is the byte. */
+const kinds = [
+  undefined,
+  'connect',
+  'request',
+  'authenticate',
+  'expire',
+  'reap',
+  'import',
+  'piece',
+  'lastPiece',
+] as const;
+
+/** Length, kind and session. */
+export const operationHeaderBytes = 13;
+
+/** With its length. */
+export function writeOperation(writer: JuteWriter, operation: Operation): JuteWriter {
+  const begin = writer.beginSized();
+  writer.byte(kinds.indexOf(operation.kind)).long(operation.session);
+  switch (operation.kind) {
+    case 'connect':
+      writer.blob(operation.passwordHash).int(operation.timeoutMs);
+      writer.list(operation.identities, writeIdentity);
+      break;
+    case 'authenticate':
+      writeIdentity(writer, operation.identity);
+      break;
+    case 'expire':
+      writer.long(operation.connections).long(operation.lastBundle);
+      break;
+    case 'reap':
+      writer.text(operation.path);
+      break;
+    case 'import':
+      writeNode(writer.long(operation.zxid), operation.node);
+      break;
+    default:
+      writer.raw(operation.bytes);
+  }
+  return writer.endSized(begin);
+}
+
+/** `bytes`: without their length. Undefined if they are malformed. */
+export function parseOperation(bytes: Uint8Array): Operation | undefined {
+  const reader = new JuteReader(bytes);
+  const operation = readOperation(reader);
+  return reader.isValid && reader.remaining === 0 ? operation : undefined;
+}
+
+function readOperation(reader: JuteReader): Operation | undefined {
+  const kind = kinds[reader.byte()];
+  const session = reader.long();
+  switch (kind) {
+    case undefined:
+      return undefined;
+    case 'connect':
+      return {
+        kind,
+        session,
+        passwordHash: reader.blob() ?? '',
+        timeoutMs: reader.int(),
+        identities: reader.list(readIdentity),
+      };
+    case 'authenticate':
+      return { kind, session, identity: readIdentity(reader) };
+    case 'expire':
+      return { kind, session, connections: reader.long(), lastBundle: reader.long() };
+    case 'reap':
+      return { kind, session, path: reader.text() };
+    case 'import':
+      return { kind, session, zxid: reader.long(), node: readNode(reader) };
+    default:
+      return { kind, session, bytes: reader.rest() };
+  }
+}

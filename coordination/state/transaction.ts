@@ -1,0 +1,80 @@
+/** The changes of the tree that have one zxid. They are undone if a part of a `multi` fails. */
+import { parentOf } from '../wire/paths.ts';
+import { type EventType, eventTypes } from '../wire/protocol.ts';
+import { quotaStatistics } from './quota.ts';
+import { copyNode, dataLength, type Node, type Tree } from './tree.ts';
+
+/** What watches report. */
+export type Change = {
+  readonly type: Exclude<EventType, typeof eventTypes.children>;
+  readonly path: string;
+  readonly before: Node | undefined;
+  readonly after: Node | undefined;
+};
+
+export class Transaction {
+  readonly tree: Tree;
+  readonly zxid: number;
+  readonly timeMs: number;
+  readonly changes: Change[] = [];
+  readonly #replaced: (readonly [before: Node | undefined, after: Node | undefined])[] = [];
+
+  constructor(tree: Tree, zxid: number, timeMs: number) {
+    this.tree = tree;
+    this.zxid = zxid;
+    this.timeMs = timeMs;
+  }
+
+  create(node: Node): void {
+    this.#touchParent(node.path, 1);
+    this.change(undefined, node);
+  }
+
+  delete(node: Node): void {
+    this.#touchParent(node.path, 0);
+    this.change(node, undefined);
+  }
+
+  /** Returns the new node. */
+  setData(node: Node, data: Node['data']): Node {
+    const after = copyNode(node);
+    after.data = data;
+    after.version = (node.version + 1) | 0;
+    after.mzxid = this.zxid;
+    after.mtime = this.timeMs;
+    this.change(node, after);
+    return after;
+  }
+
+  /** Replaces a node, and reports it to watches and quotas. */
+  change(before: Node | undefined, after: Node | undefined): void {
+    const { path } = (after ?? before)!;
+    const count = Number(after !== undefined) - Number(before !== undefined);
+    const type = count === 0 ? eventTypes.data : eventTypes[count > 0 ? 'created' : 'deleted'];
+    this.replace(before, after);
+    this.changes.push({ type, path, before, after });
+    const bytes = dataLength(after) - dataLength(before);
+    const statistics = quotaStatistics(this.tree, path, count, bytes);
+    if (statistics !== undefined) this.replace(this.tree.get(statistics.path), statistics);
+  }
+
+  /** Replaces a node without a report. */
+  replace(before: Node | undefined, after: Node | undefined): void {
+    this.tree.replace(before, after);
+    this.#replaced.push([before, after]);
+  }
+
+  #touchParent(path: string, creates: number): void {
+    const parent = this.tree.get(parentOf(path))!;
+    const after = copyNode(parent);
+    after.creates = (parent.creates + creates) | 0;
+    after.pzxid = this.zxid;
+    this.replace(parent, after);
+  }
+
+  undo(): void {
+    for (const [before, after] of this.#replaced.splice(0).reverse())
+      this.tree.replace(after, before);
+    this.changes.length = 0;
+  }
+}

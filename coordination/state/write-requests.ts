@@ -1,0 +1,67 @@
+/** Parses the requests of clients that change the tree. */
+import type { JuteReader } from '../wire/jute.ts';
+import { type AclEntry, opcodes, readAcl, readPartHeader } from '../wire/protocol.ts';
+
+type Target = { readonly path: string; readonly version: number };
+
+export type CreateRequest = {
+  readonly kind: 'create';
+  /** One of the four opcodes that create. */
+  readonly opcode: number;
+  readonly path: string;
+  readonly data: string | null;
+  readonly acl: readonly AclEntry[];
+  readonly flags: number;
+  /** −1 if the request has none. */
+  readonly ttlMs: number;
+};
+
+export type WriteRequest =
+  | CreateRequest
+  | (Target & { readonly kind: 'delete' | 'check' })
+  | (Target & { readonly kind: 'setData'; readonly data: string | null })
+  | (Target & { readonly kind: 'setAcl'; readonly acl: readonly AclEntry[] })
+  | { readonly kind: 'add'; readonly path: string; readonly amount: number };
+
+/** Undefined if the opcode is another one. The caller checks `reader.isValid`. */
+export function readWriteRequest(opcode: number, reader: JuteReader): WriteRequest | undefined {
+  const path = reader.text();
+  switch (opcode) {
+    case opcodes.create:
+    case opcodes.create2:
+    case opcodes.createContainer:
+    case opcodes.createTtl:
+      return {
+        kind: 'create',
+        opcode,
+        path,
+        data: reader.blob(),
+        acl: readAcl(reader),
+        flags: reader.int(),
+        ttlMs: opcode === opcodes.createTtl ? reader.long() : -1,
+      };
+    case opcodes.delete:
+      return { kind: 'delete', path, version: reader.int() };
+    case opcodes.check:
+      return { kind: 'check', path, version: reader.int() };
+    case opcodes.setData:
+      return { kind: 'setData', path, data: reader.blob(), version: reader.int() };
+    case opcodes.setAcl:
+      return { kind: 'setAcl', path, acl: readAcl(reader), version: reader.int() };
+    case opcodes.add:
+      return { kind: 'add', path, amount: reader.long() };
+    default:
+      return undefined;
+  }
+}
+
+/** The parts of a `multi`; undefined if they are malformed, or one is not allowed there. */
+export function readParts(reader: JuteReader): WriteRequest[] | undefined {
+  const parts: WriteRequest[] = [];
+  for (let opcode = readPartHeader(reader); opcode !== undefined; opcode = readPartHeader(reader)) {
+    const part = readWriteRequest(opcode, reader);
+    if (part === undefined || part.kind === 'setAcl' || part.kind === 'add') return undefined;
+    parts.push(part);
+  }
+  return reader.isValid ? parts : undefined;
+}
