@@ -1,0 +1,123 @@
+/**
+ * Keeps a replica at the end of the chain, and has operations ordered. The way of a write:
+ *
+ *   1. `Sequencer.submit`         sequencer.ts         puts it into the next bundle
+ *   2. `OrdererSelector.submit`   orderer-selector.ts  sends the signed bundle to an orderer
+ *   3. `Replica.append`           replica.ts           verifies the block that has it
+ *   4. `apply`                    state/apply.ts       executes it
+ *   5. `Sequencer.onEvent`        sequencer.ts         hands the result to the caller
+ */
+import { randomBytes } from 'node:crypto';
+import { encodeEnvelope, encodePayload, headerTypes } from '../../ledger/envelope.ts';
+import { type BundleVerdict, isOrdererIdentity } from '../state/apply.ts';
+import type { Result } from '../state/execute.ts';
+import { bundleHeaderBytes } from '../state/operations.ts';
+import { toBlob } from '../wire/jute.ts';
+import type { Log } from './log.ts';
+import { type OrdererConnection, OrdererSelector } from './orderer-selector.ts';
+import type { Replica } from './replica.ts';
+import { Sequencer } from './sequencer.ts';
+import type { Credentials } from './snapshot-file.ts';
+import { type SnapshotOptions, Snapshots } from './snapshots.ts';
+
+export type FollowerOptions = SnapshotOptions & {
+  readonly credentials: Credentials;
+  readonly orderers: readonly OrdererConnection[];
+  readonly log: Log;
+};
+
+export type FollowerListener = {
+  /** Called for the operations of all gateways, before the caller of an own one gets its result. */
+  onEvent(event: BundleVerdict | Result): void;
+  /** An own bundle has got its results, this long after it was sent. */
+  onConfirmed(latencyMs: number): void;
+  onBlockEnd(): void;
+};
+
+/** Headers, signature and framing of an envelope, without its creator and channel. */
+const envelopeOverheadBytes = 192;
+/** The sequencer would make no progress with less. */
+const operationBytesMin = 64;
+
+export class Follower {
+  readonly replica: Replica;
+  readonly snapshots: Snapshots;
+  readonly sequencer: Sequencer;
+  readonly selector: OrdererSelector;
+  readonly #credentials: Credentials;
+  readonly #creator: string;
+  #listener: FollowerListener | undefined;
+
+  private constructor(options: FollowerOptions, snapshots: Snapshots, replica: Replica) {
+    this.replica = replica;
+    this.snapshots = snapshots;
+    this.#credentials = options.credentials;
+    this.#creator = toBlob(options.credentials.creator);
+    const height = (): number => replica.head.height;
+    const append = (block: Uint8Array): string | undefined => this.#append(block);
+    this.selector = new OrdererSelector(options.orderers, { height, append }, options.log);
+    this.sequencer = new Sequencer({
+      height,
+      bytesMax: () => this.#operationBytesMax(),
+      submit: (bundle) => this.selector.submit(this.#sign(bundle)),
+      confirm: () => this.selector.confirm(),
+      onConfirmed: (latencyMs) => this.#listener?.onConfirmed(latencyMs),
+    });
+  }
+
+  /** Reads the newest snapshot. Throws an Error if the identity cannot be that of a gateway. */
+  static async open(options: FollowerOptions): Promise<Follower> {
+    const { credentials, log } = options;
+    const snapshots = new Snapshots(options, credentials, log);
+    await snapshots.open();
+    const replica = await snapshots.load();
+    if (isOrdererIdentity(replica.head.config, credentials.creator))
+      throw new Error('a gateway needs the identity of an organisation that runs no orderers');
+    return new Follower(options, snapshots, replica);
+  }
+
+  /** The first bundle is confirmed when the replica has reached the end of the chain. */
+  start(listener: FollowerListener): void {
+    this.#listener = listener;
+    this.selector.start();
+    this.sequencer.heartbeat();
+  }
+
+  #append(block: Uint8Array): string | undefined {
+    const why = this.replica.append(block, this.#onEvent);
+    if (why !== undefined) return why;
+    this.sequencer.onBlockEnd();
+    this.#listener?.onBlockEnd();
+    this.snapshots.onBlock(this.replica, block.length);
+    return undefined;
+  }
+
+  readonly #onEvent = (event: BundleVerdict | Result): void => {
+    this.#listener?.onEvent(event);
+    if (event.kind === 'result' || event.creator === this.#creator) this.sequencer.onEvent(event);
+  };
+
+  #operationBytesMax(): number {
+    const { settings, channel } = this.replica.head.config;
+    const overhead = envelopeOverheadBytes + this.#credentials.creator.length + channel.length;
+    return Math.max(operationBytesMin, settings.envelopeBytesMax - overhead - bundleHeaderBytes);
+  }
+
+  #sign(data: Uint8Array): Uint8Array {
+    const { signer, creator } = this.#credentials;
+    const payload = encodePayload({
+      type: headerTypes.message,
+      channel: this.replica.head.config.channel,
+      timestampMs: Date.now(),
+      creator,
+      nonce: randomBytes(24),
+      data,
+    });
+    return encodeEnvelope(payload, signer.sign(payload));
+  }
+
+  close(): Promise<void> {
+    this.selector.close();
+    return this.snapshots.close();
+  }
+}

@@ -1,0 +1,122 @@
+/**
+ * Follows the chain at one orderer, and submits envelopes to it. No orderer is trusted: one that fails,
+ * sends an invalid block, or lets an envelope wait is left for the next one.
+ */
+import type { NodeConnection } from '../../api/client/node-connection.ts';
+import { describeError, type Log } from './log.ts';
+
+export type OrdererConnection = Pick<
+  NodeConnection,
+  'url' | 'submit' | 'follow' | 'blocks' | 'close'
+>;
+
+export type ChainPort = {
+  /** Number of the next block. */
+  height(): number;
+  /** Returns why the block is invalid, if it is. */
+  append(block: Uint8Array): string | undefined;
+};
+
+/** Time for an envelope to appear in a block. It doubles: all orderers may be slow. */
+const patienceMs = { first: 300, max: 3_000 } as const;
+/** Pause before an orderer is tried again that has just failed. */
+const retryPauseMs = 100;
+
+export class OrdererSelector {
+  /** Why the last orderer was left. */
+  lastFailure = '';
+  /** Number of orderers that were left because of an invalid block. */
+  invalidBlocks = 0;
+  readonly #orderers: readonly OrdererConnection[];
+  readonly #port: ChainPort;
+  readonly #log: Log;
+  /** Counts the changes of the orderer. Events of an earlier turn are ignored. */
+  #turn = 0;
+  /** Changes since an envelope was last confirmed. */
+  #failures = 0;
+  #patienceMs: number = patienceMs.first;
+  #envelope: Uint8Array | undefined;
+  #stopFollowing: (() => void) | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #loggedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(orderers: readonly OrdererConnection[], port: ChainPort, log: Log) {
+    this.#orderers = orderers;
+    this.#port = port;
+    this.#log = log;
+  }
+
+  get orderer(): OrdererConnection {
+    return this.#orderers[this.#turn % this.#orderers.length]!;
+  }
+
+  start(): void {
+    const turn = this.#turn;
+    this.#stopFollowing = this.orderer.follow(this.#port.height(), {
+      onBlock: (block) => {
+        const why = this.#port.append(block);
+        if (why === undefined) return;
+        this.invalidBlocks++;
+        this.#leave(turn, `invalid block: ${why}`);
+      },
+      onEnd: (error) => this.#leave(turn, describeError(error)),
+    });
+    this.#send();
+  }
+
+  /** Submits the envelope, again and again, until `confirm` is called. */
+  submit(envelope: Uint8Array): void {
+    this.#envelope = envelope;
+    if (this.#stopFollowing !== undefined) this.#send();
+  }
+
+  /** A verified block has the envelope. */
+  confirm(): void {
+    this.#envelope = undefined;
+    this.#failures = 0;
+    this.#patienceMs = patienceMs.first;
+    clearTimeout(this.#timer);
+  }
+
+  #send(): void {
+    const [turn, envelope] = [this.#turn, this.#envelope];
+    if (envelope === undefined) return;
+    this.orderer.submit(envelope).catch((error) => {
+      if (envelope === this.#envelope) this.#leave(turn, describeError(error));
+    });
+    const height = this.#port.height();
+    this.#timer = setTimeout(() => {
+      const why = `a transaction is in no block after ${this.#patienceMs} ms`;
+      this.#patienceMs = Math.min(patienceMs.max, 2 * this.#patienceMs);
+      // Blocks that arrive are no excuse: a Byzantine orderer could send old ones slowly for ever.
+      this.#leave(turn, why, this.#port.height() > height);
+    }, this.#patienceMs);
+  }
+
+  /** `isRoutine`: the gateway is catching up, which is not worth a warning. */
+  #leave(turn: number, why: string, isRoutine = false): void {
+    if (turn !== this.#turn) return;
+    const { url } = this.orderer;
+    this.#stop();
+    this.lastFailure = `${url}: ${why}`;
+    const now = performance.now();
+    const hasTriedAll = ++this.#failures >= this.#orderers.length;
+    if (!isRoutine && (!hasTriedAll || now - this.#loggedAtMs > 10_000)) {
+      this.#loggedAtMs = now;
+      this.#log({ level: 'warn', message: 'orderer left for the next one', orderer: url, why });
+    }
+    this.#timer = setTimeout(() => this.start(), hasTriedAll ? retryPauseMs : 0);
+  }
+
+  #stop(): void {
+    this.#turn++;
+    clearTimeout(this.#timer);
+    this.#stopFollowing?.();
+    this.#stopFollowing = undefined;
+  }
+
+  close(): void {
+    this.#stop();
+    for (const orderer of this.#orderers) orderer.close();
+  }
+}

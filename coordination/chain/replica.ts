@@ -1,0 +1,41 @@
+/** The state of the service after a number of blocks, each of which was verified here. */
+import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/audit.ts';
+import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import { apply, type BundleVerdict, readBlockContent } from '../state/apply.ts';
+import type { Result } from '../state/execute.ts';
+import { createState, type State } from '../state/state.ts';
+
+export class Replica {
+  readonly state: State;
+  /** All config blocks after block 0. They prove the config in force. */
+  readonly configBlocks: Uint8Array[];
+  head: ChainHead;
+  readonly #crypto: Crypto;
+
+  constructor(crypto: Crypto, head: ChainHead, configBlocks: Uint8Array[], state: State) {
+    this.#crypto = crypto;
+    this.head = head;
+    this.configBlocks = configBlocks;
+    this.state = state;
+  }
+
+  /** Throws an Error if `genesis` is not a block 0. */
+  static initial(crypto: Crypto, genesis: Uint8Array): Replica {
+    const { config, hash } = readGenesis(crypto, genesis);
+    return new Replica(crypto, { height: 1, tip: hash, config }, [], createState());
+  }
+
+  /**
+   * Verifies and applies the next block. Returns why it is invalid, if it is. During a call of
+   * `onEvent`, the state is that after the event.
+   */
+  append(bytes: Uint8Array, onEvent: (event: BundleVerdict | Result) => void): string | undefined {
+    const { config } = this.head;
+    const audited = auditNextBlock(this.#crypto, this.head, bytes);
+    if (typeof audited === 'string') return audited;
+    for (const event of apply(this.state, readBlockContent(config, bytes))) onEvent(event);
+    this.head = audited.head;
+    if (this.head.config.block !== config.block) this.configBlocks.push(Uint8Array.from(bytes));
+    return undefined;
+  }
+}

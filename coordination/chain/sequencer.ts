@@ -1,0 +1,207 @@
+/**
+ * Collects the operations of a gateway in bundles, and hands each its result. One bundle is under way
+ * at a time: so operations take effect in their order, whichever orderers get the envelopes, and all
+ * that arrive meanwhile share the next signature and the next block.
+ */
+import { randomInt } from 'node:crypto';
+import type { BundleVerdict } from '../state/apply.ts';
+import type { Result } from '../state/execute.ts';
+import {
+  type Operation,
+  operationHeaderBytes,
+  writeBundleHeader,
+  writeOperation,
+} from '../state/operations.ts';
+import { JuteWriter } from '../wire/jute.ts';
+
+export type OnResult = (result: Result) => void;
+type Submitted = { readonly operation: Operation; readonly onResult: OnResult };
+
+/** Operations that keep their order, such as those of one client. Lanes are served in turn. */
+export type Lane = Submitted[];
+
+export type SequencerPort = {
+  /** Number of blocks that were applied. */
+  height(): number;
+  /** Size of the operations that fit into an envelope. */
+  bytesMax(): number;
+  /** Signs the bundle, and submits it until `confirm` is called. */
+  submit(bundle: Uint8Array): void;
+  confirm(): void;
+  /** The results of a bundle were delivered. `latencyMs`: since it was sent. */
+  onConfirmed(latencyMs: number): void;
+};
+
+type SentBundle = {
+  readonly operations: Uint8Array;
+  /** For each operation; undefined for a piece before the last. */
+  readonly callbacks: readonly (OnResult | undefined)[];
+  readonly sentAtMs: number;
+};
+
+/** Larger bundles would save little, and keep other clients waiting. */
+const bundleBytesPreferred = 1 << 18;
+/** How long the next bundle waits for the clients that the last one has answered. */
+const lingerMs = 2;
+
+export class Sequencer {
+  readonly gateway = randomInt(1, 2 ** 48);
+  /** When the last confirmed bundle was sent: the gateway was alive for all others after this time. */
+  confirmedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #port: SequencerPort;
+  /** Lanes with operations. */
+  readonly #lanes = new Set<Lane>();
+  /** What is left of an operation that is too large for one bundle. */
+  #large: { rest: Uint8Array; readonly onResult: OnResult } | undefined;
+  #number = 0;
+  #sent: SentBundle | undefined;
+  /** Number of results that the sent bundle has got; undefined before its block. */
+  #results: number | undefined;
+  #isHeartbeatDue = false;
+  #isScheduled = false;
+  /** Number of lanes in the last bundle, and of those that have had to wait for it. */
+  #expectedLanes = 0;
+  #lingerTimer: NodeJS.Timeout | undefined;
+
+  constructor(port: SequencerPort) {
+    this.#port = port;
+  }
+
+  /** How long the bundle under way has waited; 0 if there is none. */
+  get waitingMs(): number {
+    return this.#sent === undefined ? 0 : performance.now() - this.#sent.sentAtMs;
+  }
+
+  submit(lane: Lane, operation: Operation, onResult: OnResult): void {
+    lane.push({ operation, onResult });
+    this.#lanes.add(lane);
+    this.#schedule();
+  }
+
+  /** Drops the operations of the lane that were not sent yet. */
+  cancel(lane: Lane): void {
+    lane.length = 0;
+    this.#lanes.delete(lane);
+  }
+
+  /** Sends a bundle even without operations, unless one is under way. */
+  heartbeat(): void {
+    if (this.#sent !== undefined) return;
+    this.#isHeartbeatDue = true;
+    this.#schedule();
+  }
+
+  /** Sends at the end of this turn of the event loop, with all that other sockets bring in it. */
+  #schedule(): void {
+    if (this.#sent !== undefined || this.#isScheduled) return;
+    if (this.#lingerTimer !== undefined && this.#lanes.size < this.#expectedLanes) return;
+    this.#isScheduled = true;
+    setImmediate(() => {
+      this.#isScheduled = false;
+      this.#sendNext();
+    });
+  }
+
+  #sendNext(): void {
+    this.#stopLingering();
+    if (this.#lanes.size === 0 && this.#large === undefined && !this.#isHeartbeatDue) return;
+    this.#isHeartbeatDue = false;
+    this.#expectedLanes = this.#lanes.size;
+    const writer = new JuteWriter();
+    const callbacks: (OnResult | undefined)[] = [];
+    const bytesMax = this.#port.bytesMax();
+    if (this.#large === undefined) this.#takeOperations(writer, callbacks, bytesMax);
+    if (this.#large !== undefined) this.#takePiece(this.#large, writer, callbacks, bytesMax);
+    this.#send({ operations: writer.finish(), callbacks, sentAtMs: performance.now() });
+  }
+
+  #takeOperations(writer: JuteWriter, callbacks: unknown[], bytesMax: number): void {
+    // A lane that is added again is visited again, after all others.
+    for (const lane of this.#lanes) {
+      const { operation, onResult } = lane.shift()!;
+      this.#lanes.delete(lane);
+      if (lane.length > 0) this.#lanes.add(lane);
+      const start = writer.length;
+      if (writeOperation(writer, operation).length > bytesMax) {
+        this.#large = { rest: Buffer.from(writer.finish().subarray(start + 4)), onResult };
+        writer.length = start;
+        return;
+      }
+      callbacks.push(onResult);
+      if (writer.length >= bundleBytesPreferred) return;
+    }
+  }
+
+  #takePiece(
+    large: { rest: Uint8Array; readonly onResult: OnResult },
+    writer: JuteWriter,
+    callbacks: unknown[],
+    bytesMax: number,
+  ): void {
+    const room = bytesMax - writer.length - operationHeaderBytes;
+    if (room <= 0) return;
+    const isLast = large.rest.length <= room;
+    const bytes = large.rest.subarray(0, room);
+    writeOperation(writer, { kind: isLast ? 'lastPiece' : 'piece', session: 0, bytes });
+    callbacks.push(isLast ? large.onResult : undefined);
+    large.rest = large.rest.subarray(room);
+    if (isLast) this.#large = undefined;
+  }
+
+  #send(sent: SentBundle): void {
+    this.#sent = sent;
+    const header = {
+      gateway: this.gateway,
+      number: ++this.#number,
+      height: this.#port.height(),
+      clockMs: Date.now(),
+    };
+    const writer = writeBundleHeader(new JuteWriter(64 + sent.operations.length), header);
+    this.#port.submit(writer.raw(sent.operations).finish());
+  }
+
+  /** Call with each result, and with the verdict on each bundle that has the own creator. */
+  onEvent(event: BundleVerdict | Result): void {
+    const sent = this.#sent;
+    if (sent === undefined || event.gateway !== this.gateway) return;
+    if (event.kind === 'result') {
+      if (this.#results !== undefined) sent.callbacks[this.#results++]?.(event);
+    } else if (event.number === this.#number && this.#results === undefined) {
+      this.#port.confirm();
+      // The state machine may have forgotten this gateway, and then needs a newer height.
+      if (!event.isAccepted) this.#send(sent);
+      else this.#results = 0;
+    }
+  }
+
+  /** Call after each block. */
+  onBlockEnd(): void {
+    const sent = this.#sent;
+    if (sent === undefined || this.#results === undefined) return;
+    this.#sent = undefined;
+    this.#results = undefined;
+    this.confirmedAtMs = sent.sentAtMs;
+    this.#port.onConfirmed(performance.now() - sent.sentAtMs);
+    this.#linger();
+    this.#schedule();
+  }
+
+  /**
+   * Clients that wait for each reply would otherwise form two groups, each of which waits for the
+   * bundle of the other.
+   */
+  #linger(): void {
+    if (this.#lanes.size === 0 && this.#expectedLanes <= 1) return;
+    if (this.#large !== undefined || [...this.#lanes].some(({ length }) => length > 1)) return;
+    this.#expectedLanes += this.#lanes.size;
+    this.#lingerTimer = setTimeout(() => {
+      this.#stopLingering();
+      this.#schedule();
+    }, lingerMs);
+  }
+
+  #stopLingering(): void {
+    clearTimeout(this.#lingerTimer);
+    this.#lingerTimer = undefined;
+  }
+}

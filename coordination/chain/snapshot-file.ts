@@ -1,0 +1,159 @@
+/**
+ * A snapshot: the state after a block, with the signature of the gateway that wrote it.
+ *
+ *     "VZS1" · chunks, each after its length · length 0 · creator · signature
+ *
+ * The first chunk has the hash of block 0, the height, the hash of the newest block, and all config
+ * blocks. The others are those of `state/snapshot.ts`. The digest is SHA-256 of all chunks with their
+ * lengths; it is the same for all gateways.
+ */
+import { createHash, randomUUID } from 'node:crypto';
+import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { auditBlock, readGenesis } from '../../ledger/audit.ts';
+import { parseRawDataBlock } from '../../ledger/block.ts';
+import type { ChannelConfig } from '../../ledger/channel/config.ts';
+import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
+import { parseSerializedIdentity } from '../../ledger/envelope.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { isOrdererIdentity } from '../state/apply.ts';
+import { addNodes, decodeState, encodeState } from '../state/snapshot.ts';
+import { JuteReader, JuteWriter } from '../wire/jute.ts';
+import { Replica } from './replica.ts';
+
+/** What a gateway trusts, and how it signs. */
+export type Credentials = {
+  readonly crypto: Crypto;
+  /** Block 0. */
+  readonly genesis: Uint8Array;
+  readonly signer: Signer;
+  /** msp.SerializedIdentity of the signer. */
+  readonly creator: Uint8Array;
+};
+
+const magic = Buffer.from('VZS1');
+const signedBytes = (digest: Uint8Array): Uint8Array =>
+  Buffer.concat([Buffer.from('verbatim/coordination-snapshot/1'), digest]);
+
+/**
+ * Writes the state that the replica has at the time of this call. Resolves to the digest in hex. A
+ * crash leaves no file with this name, or a complete one.
+ */
+export async function writeSnapshot(
+  file: string,
+  { head, configBlocks, state }: Replica,
+  { crypto, genesis, signer, creator }: Credentials,
+): Promise<string> {
+  const position = new JuteWriter().buffer(readGenesis(crypto, genesis).hash);
+  position.long(head.height).buffer(head.tip);
+  position.list(configBlocks, (writer, block) => writer.buffer(block));
+  const chunks = [[position.finish()], encodeState(state)];
+  const unfinished = `${file}.${randomUUID()}.unfinished`;
+  const handle = await open(unfinished, 'wx', 0o600);
+  try {
+    const hash = createHash('sha256');
+    await handle.writeFile(magic);
+    for (const part of chunks) {
+      for (const chunk of part) {
+        const bytes = new JuteWriter(4 + chunk.length).buffer(chunk).finish();
+        hash.update(bytes);
+        await handle.writeFile(bytes);
+      }
+    }
+    const digest = hash.digest();
+    const trailer = new JuteWriter()
+      .int(0)
+      .buffer(creator)
+      .buffer(signer.sign(signedBytes(digest)));
+    await handle.writeFile(trailer.finish());
+    await handle.datasync();
+    await rename(unfinished, file);
+    return digest.toString('hex');
+  } finally {
+    await handle.close();
+    await rm(unfinished, { force: true });
+  }
+}
+
+/** Throws an Error with the reason unless the file is an intact snapshot of a trusted gateway. */
+export async function readSnapshot(
+  file: string,
+  credentials: Credentials,
+): Promise<{ readonly replica: Replica; readonly digest: string }> {
+  const handle = await open(file, 'r');
+  try {
+    const chunks = new ChunkReader(handle, (await handle.stat()).size);
+    if (!(await chunks.read(magic.length)).equals(magic))
+      throw new Error('the file is not a snapshot of a gateway, or one of a later version');
+    const { head, configBlocks } = readPosition(await chunks.nextHashed(), credentials);
+    const state = decodeState(await chunks.nextHashed());
+    if (state === undefined) throw new Error(damaged);
+    for (let chunk = await chunks.nextHashed(); chunk.length > 0; chunk = await chunks.nextHashed())
+      if (!addNodes(state, chunk)) throw new Error(damaged);
+    const digest = chunks.hash.digest();
+    const [creator, signature] = [await chunks.next(), await chunks.next()];
+    const key = credentials.crypto.publicKey(parseSerializedIdentity(creator)?.idBytes ?? '');
+    if (!key?.verify(signedBytes(digest), signature)) throw new Error(damaged);
+    if (!equalBytes(creator, credentials.creator) && !isListedGateway(head.config, creator))
+      throw new Error(
+        'the snapshot was signed with a key that the channel does not list as a client',
+      );
+    const replica = new Replica(credentials.crypto, head, configBlocks, state);
+    return { replica, digest: digest.toString('hex') };
+  } finally {
+    await handle.close();
+  }
+}
+
+const damaged = 'the snapshot is damaged';
+
+export const isListedGateway = (config: ChannelConfig, creator: Uint8Array): boolean =>
+  config.writers.some((writer) => equalBytes(writer, creator)) &&
+  !isOrdererIdentity(config, creator);
+
+/** Verifies each config block under the one before it. */
+function readPosition(chunk: Uint8Array, { crypto, genesis }: Credentials) {
+  const reader = new JuteReader(chunk);
+  const [genesisHash, height, tip] = [reader.buffer(), reader.long(), reader.buffer()];
+  const configBlocks: Uint8Array[] = reader.list(() => reader.buffer());
+  if (!reader.isValid) throw new Error(damaged);
+  let { config, hash } = readGenesis(crypto, genesis);
+  if (!equalBytes(hash, genesisHash)) throw new Error('the snapshot is of another chain');
+  for (const bytes of configBlocks) {
+    const block = parseRawDataBlock(bytes);
+    const audited = block && auditBlock(crypto, config, block);
+    if (typeof audited !== 'object') throw new Error(damaged);
+    config = audited.config;
+  }
+  return { head: { height, tip, config }, configBlocks };
+}
+
+class ChunkReader {
+  readonly hash = createHash('sha256');
+  readonly #handle: FileHandle;
+  #remaining: number;
+
+  constructor(handle: FileHandle, size: number) {
+    this.#handle = handle;
+    this.#remaining = size;
+  }
+
+  async read(length: number): Promise<Buffer> {
+    if (length < 0 || length > this.#remaining) throw new Error(damaged);
+    this.#remaining -= length;
+    const { buffer, bytesRead } = await this.#handle.read(Buffer.allocUnsafe(length), 0, length);
+    if (bytesRead < length) throw new Error(damaged);
+    return buffer;
+  }
+
+  async next(): Promise<Buffer> {
+    return this.read((await this.read(4)).readInt32BE());
+  }
+
+  /** The empty chunk at the end is not hashed. */
+  async nextHashed(): Promise<Buffer> {
+    const chunk = await this.next();
+    if (chunk.length > 0)
+      this.hash.update(new JuteWriter(4).int(chunk.length).finish()).update(chunk);
+    return chunk;
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Ends the sessions of silent clients and of silent gateways, and shows the other gateways that this
+ * one is alive. All times are of this machine's monotonic clock, and fractions of a session's
+ * timeout T:
+ *
+ * - Each bundle is a heartbeat for all sessions of its gateway. One is sent at least every T/8.
+ * - A gateway sends nothing to a client later than T/4 after it sent its last confirmed bundle, and
+ *   closes the connection after T/2. So a client notices that it is cut off before its session ends.
+ * - Any gateway ends a session T after it saw the last bundle of the session's gateway. The own
+ *   gateway ends it T after the client's last request.
+ * - These times begin again after a bundle has taken longer than T/8: the orderers may have paused.
+ */
+import type { Lane, Sequencer } from '../chain/sequencer.ts';
+import { isDue } from '../state/execute.ts';
+import type { Session, State } from '../state/state.ts';
+
+export const timeoutShares = { heartbeat: 1 / 8, lease: 1 / 4, cutOff: 1 / 2 } as const;
+
+export type KeptConnection = {
+  /** When the client last sent a request, or got a result that it had to wait for. */
+  readonly heardAtMs: number;
+  close(reason: string): void;
+};
+
+export const sweepIntervalMs = 100;
+/** Deletions of containers and nodes with a TTL that may wait for their result. */
+const reapsMax = 10_000;
+
+export class SessionKeeper {
+  readonly #state: State;
+  readonly #sequencer: Sequencer;
+  readonly #connections: ReadonlyMap<number, KeptConnection>;
+  readonly #lane: Lane = [];
+  /** A lane of its own, so that sessions end in time. */
+  readonly #reapLane: Lane = [];
+  /** By session: the time from which its timeout runs, as far as it is known at the last sweep. */
+  readonly #aliveAtMs = new Map<number, number>();
+  /** By gateway: the last bundle that a sweep has found, and when. */
+  #bundles = new Map<number, { readonly number: number; readonly seenAtMs: number }>();
+  readonly #expiring = new Set<number>();
+  #sweptAtMs = performance.now();
+
+  /** `connections`: by session. */
+  constructor(
+    state: State,
+    sequencer: Sequencer,
+    connections: ReadonlyMap<number, KeptConnection>,
+  ) {
+    this.#state = state;
+    this.#sequencer = sequencer;
+    this.#connections = connections;
+  }
+
+  /** The client of this session was heard at this time, or the session has got a connection. */
+  markAlive(session: number, atMs: number): void {
+    if (this.#state.sessions.has(session))
+      this.#aliveAtMs.set(session, Math.max(atMs, this.#aliveAtMs.get(session) ?? atMs));
+  }
+
+  onSessionEnd(session: number): void {
+    this.#aliveAtMs.delete(session);
+  }
+
+  /** The orderers, or this process, have paused for this long. */
+  onDelay(delayMs: number): void {
+    if (delayMs < sweepIntervalMs) return;
+    const now = performance.now();
+    for (const { id, timeoutMs } of this.#state.sessions.values())
+      if (delayMs > timeoutShares.heartbeat * timeoutMs) this.markAlive(id, now);
+  }
+
+  /** Call every `sweepIntervalMs`. */
+  sweep(): void {
+    const now = performance.now();
+    this.onDelay(now - this.#sweptAtMs - sweepIntervalMs);
+    this.#sweptAtMs = now;
+    const { waitingMs, confirmedAtMs } = this.#sequencer;
+    const bundles = this.#bundles;
+    this.#bundles = new Map();
+    let timeoutMsMin = Number.POSITIVE_INFINITY;
+    for (const session of this.#state.sessions.values()) {
+      const { id, gateway, timeoutMs } = session;
+      timeoutMsMin = Math.min(timeoutMsMin, timeoutMs);
+      if (!this.#bundles.has(gateway)) {
+        const number = this.#state.gateways.get(gateway)!.lastBundle;
+        const known = bundles.get(gateway);
+        this.#bundles.set(gateway, known?.number === number ? known : { number, seenAtMs: now });
+      }
+      const isOwn = gateway === this.#sequencer.gateway;
+      const heardAtMs = isOwn
+        ? this.#connections.get(id)?.heardAtMs
+        : this.#bundles.get(gateway)!.seenAtMs;
+      this.markAlive(id, heardAtMs ?? this.#aliveAtMs.get(id) ?? now);
+      const isSilent = now - this.#aliveAtMs.get(id)! >= timeoutMs;
+      if (isSilent && waitingMs <= timeoutShares.heartbeat * timeoutMs) this.#expire(session);
+    }
+    // At the last sweep before the heartbeat is due.
+    const heartbeatMs = timeoutShares.heartbeat * timeoutMsMin;
+    if (now + sweepIntervalMs - confirmedAtMs > heartbeatMs) this.#sequencer.heartbeat();
+  }
+
+  #expire({ id, gateway, connections }: Session): void {
+    if (this.#expiring.has(id)) return;
+    this.#expiring.add(id);
+    this.#connections.get(id)?.close('the client was silent for the timeout of its session');
+    const lastBundle = this.#bundles.get(gateway)!.number;
+    const operation = { kind: 'expire', session: id, connections, lastBundle } as const;
+    this.#sequencer.submit(this.#lane, operation, () => this.#expiring.delete(id));
+  }
+
+  /** Has the containers and the nodes with a TTL deleted that are due. */
+  reap(): void {
+    const { tree } = this.#state;
+    if (this.#reapLane.length > 0) return;
+    const now = Date.now();
+    for (const path of tree.expiring) {
+      if (!isDue(tree, tree.get(path)!, now)) continue;
+      const isLast = this.#reapLane.length === reapsMax - 1;
+      // If this gateway's clock is ahead, nothing is deleted, and the next ones wait for the interval.
+      this.#sequencer.submit(this.#reapLane, { kind: 'reap', session: 0, path }, ({ changes }) => {
+        if (isLast && changes.length > 0) this.reap();
+      });
+      if (isLast) return;
+    }
+  }
+}

@@ -1,0 +1,33 @@
+/** Counts of frames and times of replies, as ZooKeeper's monitors expect them. */
+export class Statistics {
+  received = 0;
+  sent = 0;
+  #replies = 0;
+  #totalMs = 0;
+  #minMs = Number.POSITIVE_INFINITY;
+  #maxMs = 0;
+
+  addReply(latencyMs: number): void {
+    this.sent++;
+    this.#replies++;
+    this.#totalMs += latencyMs;
+    this.#minMs = Math.min(this.#minMs, latencyMs);
+    this.#maxMs = Math.max(this.#maxMs, latencyMs);
+  }
+
+  /** In ms: the least and the greatest one as whole numbers. */
+  get latency(): { readonly min: number; readonly mean: string; readonly max: number } {
+    const min = this.#replies === 0 ? 0 : Math.floor(this.#minMs);
+    const mean = (this.#totalMs / Math.max(1, this.#replies)).toFixed(4);
+    return { min, mean, max: Math.floor(this.#maxMs) };
+  }
+
+  reset(): void {
+    this.received = 0;
+    this.sent = 0;
+    this.#replies = 0;
+    this.#totalMs = 0;
+    this.#minMs = Number.POSITIVE_INFINITY;
+    this.#maxMs = 0;
+  }
+}
