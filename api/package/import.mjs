@@ -4,6 +4,8 @@ import { compileJavaScript } from '../../deploy/first-use.mjs';
 compileJavaScript();
 export const {
   Client,
+  CoordinationClient,
+  CoordinationError,
   createEnvelope,
   defaultCrypto,
   generateSigner,

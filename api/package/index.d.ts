@@ -1,5 +1,243 @@
 // Generated from node.ts by `npm run build`. Do not edit.
 
+/**
+ * A session with the coordination service. Requests take effect in the order of the calls. While the
+ * client moves to another gateway they wait, and each write takes effect once. Methods reject with a
+ * CoordinationError.
+ */
+declare class CoordinationClient {
+    #private;
+    private constructor();
+    /** Opens a session. */
+    static connect(options: CoordinationOptions): Promise<CoordinationClient>;
+    get sessionId(): number;
+    /** As the gateway has granted it. */
+    get sessionTimeoutMs(): number;
+    /** The newest write that the client has seen. No later read is older. */
+    get lastZxid(): number;
+    /** Aborts when the session has expired or was closed. The client never opens another one. */
+    get ended(): AbortSignal;
+    /** With `parents`, missing ones are created without data. */
+    create(path: string, data?: NodeData, options?: CreateOptions & {
+        readonly parents?: boolean;
+    }): Promise<CreatedNode>;
+    get(path: string): Promise<ReadNode>;
+    /** Undefined if there is no such node. */
+    exists(path: string): Promise<Stat | undefined>;
+    /** With `version`, fails unless the node has that version. */
+    set(path: string, data: NodeData, options?: {
+        readonly version?: number;
+    }): Promise<Stat>;
+    /** With `recursive`, the nodes below it are deleted first, one by one. */
+    delete(path: string, options?: {
+        readonly version?: number;
+        readonly recursive?: boolean;
+    }): Promise<void>;
+    /** Their names, in ascending order. */
+    children(path: string): Promise<string[]>;
+    /** The same in pages. A child that exists all the time is in exactly one. */
+    childPages(path: string, options?: {
+        readonly pageSize?: number;
+    }): AsyncGenerator<string[], void, void>;
+    getAcl(path: string): Promise<AclEntry[]>;
+    /** `version`: the expected `aversion` of the node. */
+    setAcl(path: string, acl: readonly AclEntry[], options?: {
+        readonly version?: number;
+    }): Promise<void>;
+    /** All parts take effect, with one zxid, or none does. An error has the path of the failed part. */
+    transaction(parts: readonly TransactionPart[]): Promise<PartResult[]>;
+    /** Later reads see every write that any client had completed before this call. */
+    sync(): Promise<void>;
+    /** Yields each change once and in order, also those while the client had no connection. */
+    watch(path: string, options?: WatchOptions): AsyncGenerator<NodeChange, void, void>;
+    /** Waits for an exclusive lock. Clients get it in the order of their calls. */
+    lock(path: string, options?: WaitOptions): Promise<Lock>;
+    /** Waits until this client is the leader. `data` describes it, such as by its address. */
+    elect(path: string, data: NodeData, options?: WaitOptions): Promise<Lock>;
+    /** The winner of an election, or the holder of a lock; undefined if there is none. */
+    leader(path: string): Promise<Leader | undefined>;
+    /** Adds to a counter in one write, and returns its new value. A new counter begins at 0. */
+    add(path: string, amount?: number): Promise<number>;
+    enqueue(path: string, data: NodeData): Promise<void>;
+    /** Waits for the oldest item of a queue, and removes it. Each item goes to one client. */
+    dequeue(path: string, options?: WaitOptions): Promise<Uint8Array>;
+    /** Waits until `count` calls wait at this path. The barrier stays open until it is deleted. */
+    barrier(path: string, count: number, options?: WaitOptions): Promise<void>;
+    /** The sessions of all gateways. */
+    sessions(): Promise<SessionInfo[]>;
+    /**
+     * Ends the session, which deletes its ephemeral nodes and releases its locks. If no gateway
+     * responds, the session expires later.
+     */
+    close(): Promise<void>;
+}
+
+type CoordinationOptions = {
+    /** Addresses such as `127.0.0.1:2181`, tried in this order. */
+    readonly gateways: readonly string[];
+    /** Time without a connection after which the session ends. Default 10,000. */
+    readonly sessionTimeoutMs?: number;
+    /** Time for which the client tries to connect again before it gives up. Default 600,000. */
+    readonly retryMs?: number;
+    /** The same for the first connection. Default 10,000. With 0, each gateway is tried once. */
+    readonly firstRetryMs?: number;
+    /** `user:password`, for ACLs of the scheme `digest`. */
+    readonly credentials?: readonly string[];
+    /** Connects with TLS. All members are in PEM; `cert` and `key` are those of the client. */
+    readonly tls?: {
+        readonly ca?: string;
+        readonly cert?: string;
+        readonly key?: string;
+    };
+};
+
+/** A text is stored as UTF-8. */
+type NodeData = Uint8Array | string;
+
+type CreateOptions = {
+    /** The node is deleted when the session ends. */
+    readonly ephemeral?: boolean;
+    /** The path gets a suffix of ten digits, which grows with each child of the parent. */
+    readonly sequential?: boolean;
+    /** The node is deleted some time after its last child. */
+    readonly container?: boolean;
+    /** The node is deleted some time after it has had no change and no children for this long. */
+    readonly ttlMs?: number;
+    /** Default: all permissions for all clients. */
+    readonly acl?: readonly AclEntry[];
+};
+
+type AclEntry = Identity & {
+    /** The sum of: 1 read, 2 write, 4 create children, 8 delete children, 16 change the ACL. */
+    readonly permissions: number;
+};
+
+/** Such as `world` and `anyone`, `ip` and an address, or `digest` and `user:hash`. */
+type Identity = {
+    readonly scheme: string;
+    readonly id: string;
+};
+
+type CreatedNode = {
+    readonly path: string;
+    readonly stat: Stat;
+};
+
+/** The metadata of a node. A zxid is the number of a write; times are in ms since 1970. */
+type Stat = {
+    /** The write that created the node. */
+    readonly czxid: number;
+    /** The last write of its data. */
+    readonly mzxid: number;
+    readonly ctime: number;
+    readonly mtime: number;
+    /** Number of changes of its data. */
+    readonly version: number;
+    /** Number of changes of its children. */
+    readonly cversion: number;
+    /** Number of changes of its ACL. */
+    readonly aversion: number;
+    /** The session with which the node ends; 0 if there is none. */
+    readonly ephemeralOwner: number;
+    readonly dataLength: number;
+    readonly numChildren: number;
+    /** The last write that created or deleted a child. */
+    readonly pzxid: number;
+};
+
+type ReadNode = {
+    readonly data: Uint8Array;
+    readonly stat: Stat;
+};
+
+/** A write of a transaction. With a `version`, it fails unless the node has that version. */
+type TransactionPart = ({
+    readonly create: string;
+    readonly data?: NodeData;
+} & CreateOptions) | {
+    readonly set: string;
+    readonly data: NodeData;
+    readonly version?: number;
+} | {
+    readonly delete: string;
+    readonly version?: number;
+} | {
+    readonly check: string;
+    readonly version?: number;
+};
+
+/** `stat`: after `create` and `set`. */
+type PartResult = {
+    readonly path: string;
+    readonly stat?: Stat;
+};
+
+type WatchOptions = WaitOptions & {
+    /** Includes all nodes below the path. */
+    readonly recursive?: boolean | undefined;
+    /** The first zxid: 0 is the beginning. Default: the one after the newest that the client has seen. */
+    readonly from?: number | undefined;
+    /** Instead of `from`: the last change that was handled. */
+    readonly after?: {
+        readonly zxid: number;
+        readonly index: number;
+    } | undefined;
+};
+
+type WaitOptions = {
+    readonly signal?: AbortSignal | undefined;
+};
+
+type NodeChange = {
+    readonly zxid: number;
+    /** Among the changes with this zxid. */
+    readonly index: number;
+    readonly type: 'created' | 'changed' | 'deleted';
+    readonly path: string;
+    readonly version: number;
+    /** Empty for a deleted node. */
+    readonly data: Uint8Array;
+    readonly previousData: Uint8Array;
+};
+
+type Lock = {
+    /** The fencing token. It is greater than that of every earlier holder. */
+    readonly token: number;
+    /** The node of the holder. A transaction with `{ check: path }` fails once the lock is lost. */
+    readonly path: string;
+    /**
+     * Aborts when the lock is released or may be lost. Without a connection, that is at least a twelfth
+     * of the session timeout before another client can get it.
+     */
+    readonly lost: AbortSignal;
+    release(): Promise<void>;
+};
+
+type Leader = {
+    readonly token: number;
+    readonly data: Uint8Array;
+};
+
+type SessionInfo = {
+    readonly id: number;
+    readonly timeoutMs: number;
+    /** The ID that the gateway of its last connection drew at its start. */
+    readonly gateway: number;
+    readonly ephemeralCount: number;
+    /** Up to 1,000 paths, as far as the client may list their parents. */
+    readonly ephemerals: readonly string[];
+};
+
+/** A request has failed, or the session has ended. */
+declare class CoordinationError extends Error {
+    readonly name = "CoordinationError";
+    /** Such as `no-node`, `node-exists`, `bad-version` or `session-expired`. */
+    readonly code: string;
+    readonly path: string | undefined;
+    /** `number`: the code in ZooKeeper's protocol. */
+    constructor(number: number, path?: string, detail?: string);
+}
+
 interface Crypto extends BlockDataReader {
     /** SHA-256 of the concatenated parts, 32 bytes. */
     sha256(...parts: readonly Uint8Array[]): Uint8Array;
@@ -559,6 +797,10 @@ type ProblemJson = {
     readonly [extension: string]: unknown;
 };
 
+export { CoordinationClient };
+export type { CoordinationOptions, CreateOptions, Lock, NodeChange, TransactionPart, WatchOptions };
+export { CoordinationError };
+export type { AclEntry, Stat };
 export type { Crypto, PublicKey, Signer };
 export { generateSigner, nodeCrypto as defaultCrypto, signerFromPem };
 export type { Receipt, ReceiptVerdict };

@@ -1,10 +1,21 @@
 /**
- * What an application gets from the installed package, in Node: the client, and what it needs to
- * sign transactions and to verify receipts. Nothing else is public. `index.d.ts` is generated from
+ * What an application gets from the installed package, in Node: the client, what it needs to sign
+ * transactions and to verify receipts, and the client of the coordination service. Nothing else is public. `index.d.ts` is generated from
  * this file.
  */
 // biome-ignore-all lint/performance/noBarrelFile: the public interface of the package
 
+export { CoordinationClient } from '../../coordination/client/client.ts';
+export type {
+  CoordinationOptions,
+  CreateOptions,
+  Lock,
+  NodeChange,
+  TransactionPart,
+  WatchOptions,
+} from '../../coordination/client/types.ts';
+export { CoordinationError } from '../../coordination/client/types.ts';
+export type { AclEntry, Stat } from '../../coordination/wire/protocol.ts';
 export type { Crypto, PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
 export {
   generateSigner,
