@@ -20,6 +20,7 @@ export const commandGroups: Readonly<Record<string, Group>> = {
   verify: () => import('./commands/verify.ts'),
   start: orderer,
   scrub: orderer,
+  coordination: () => import('./commands/coordination.ts'),
   fabric: () => import('./commands/fabric.ts'),
   rdma: () => import('./commands/rdma.ts'),
   bench: () => import('./bench/bench.ts'),
