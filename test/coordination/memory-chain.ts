@@ -1,0 +1,109 @@
+/** Orderers in memory: they certify each submitted envelope in a block of its own, with real keys. */
+import { randomBytes } from 'node:crypto';
+import { ProblemError } from '../../api/client/request.ts';
+import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
+import type { Credentials } from '../../coordination/chain/snapshot-file.ts';
+import { makeGenesis } from '../../ledger/channel/genesis.ts';
+import { generateSigner } from '../../ledger/crypto/node.ts';
+import { fastestCrypto, fastestSigner } from '../../ledger/crypto/sodium.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
+import { certifiedBlock } from '../support/certified-block.ts';
+
+const newSigner = () => fastestSigner(generateSigner('ed25519').privateKeyPem);
+
+export class MemoryChain {
+  readonly blocks: Uint8Array[];
+  /** Of a listed client. */
+  readonly credentials: Credentials;
+  /** Of the first orderer, which is a listed writer, too. */
+  readonly ordererCredentials: Credentials;
+  /** Blocks below this one are pruned. */
+  oldest = 0;
+  /** The agreed time of new blocks. */
+  clock = Date.now;
+  readonly #consenters = [1, 2, 3, 4].map((id) => ({ id, signer: newSigner() }));
+  readonly #ordered = new Set<string>();
+  readonly #readers = new Set<() => void>();
+  /** Envelopes that wait during a pause. */
+  #held: Uint8Array[] | undefined;
+
+  constructor(settings: { readonly envelopeBytesMax?: number } = {}) {
+    const signers = { ClientMSP: newSigner(), OrdererMSP: this.#consenters[0]!.signer };
+    const [client, orderer] = Object.entries(signers).map(([msp, signer]) => ({
+      signer,
+      creator: serializedIdentity(msp, signer.publicKeyPem),
+    }));
+    const genesis = makeGenesis({
+      channel: 'main',
+      consenters: this.#consenters.map(({ id, signer }) => ({
+        id,
+        host: 'localhost',
+        port: 8000 + id,
+        mspId: 'OrdererMSP',
+        identity: signer.publicKeyPem,
+      })),
+      writers: [client!.creator, orderer!.creator],
+      administrators: [],
+      settings,
+      timestampMs: 0,
+      nonce: randomBytes(24),
+    });
+    this.blocks = [genesis];
+    this.credentials = { crypto: fastestCrypto, genesis, ...client! };
+    this.ordererCredentials = { crypto: fastestCrypto, genesis, ...orderer! };
+  }
+
+  /** Appends a block, also if the chain has these envelopes already. */
+  append(...envelopes: readonly Uint8Array[]): void {
+    const options = { lastConfig: 0, timeMs: this.clock() };
+    const signers = this.#consenters.slice(0, 3);
+    this.blocks.push(certifiedBlock(this.blocks.at(-1)!, envelopes, signers, options));
+    for (const read of this.#readers) setImmediate(read);
+  }
+
+  /** Nothing is ordered until the returned function is called. */
+  pause(): () => void {
+    const held: Uint8Array[] = [];
+    this.#held = held;
+    return () => {
+      this.#held = undefined;
+      for (const envelope of held) this.append(envelope);
+    };
+  }
+
+  #submit(envelope: Uint8Array): void {
+    const id = Buffer.from(fastestCrypto.sha256(envelope)).toString('hex');
+    if (this.#ordered.has(id)) return;
+    this.#ordered.add(id);
+    if (this.#held === undefined) this.append(envelope);
+    else this.#held.push(envelope);
+  }
+
+  /** A correct orderer. While `isCutOff` returns true, it neither takes nor sends anything. */
+  connect(url = 'memory', isCutOff = () => false): OrdererConnection {
+    const pruned = () =>
+      new ProblemError({ code: 'pruned', detail: 'pruned', status: 410 } as never);
+    return {
+      url,
+      submit: async (envelope) => {
+        if (!isCutOff()) this.#submit(envelope);
+      },
+      follow: (from, listener) => {
+        let next = from;
+        const read = (): void => {
+          if (from < this.oldest && this.#readers.delete(read)) listener.onEnd(pruned());
+          while (this.#readers.has(read) && next < this.blocks.length && !isCutOff())
+            listener.onBlock(this.blocks[next++]!);
+        };
+        this.#readers.add(read);
+        setImmediate(read);
+        return () => this.#readers.delete(read);
+      },
+      blocks: async (from, countMax) => {
+        if (from < this.oldest) throw pruned();
+        return this.blocks.slice(from, from + countMax);
+      },
+      close: () => {},
+    };
+  }
+}

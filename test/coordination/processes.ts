@@ -1,0 +1,64 @@
+/** Four orderers and their gateways, as the processes that users start. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Test } from 'tap';
+import { type Network, openNetwork } from '../../deploy/home.ts';
+import { findFreeBasePort } from '../../deploy/ports.ts';
+import { type CommandResult, commandLine, verbatim } from '../support/command-line.ts';
+
+export type GatewayProcess = {
+  readonly process: ChildProcess;
+  readonly port: number;
+  readonly address: string;
+  /** Its log so far. */
+  readonly log: () => string;
+};
+
+export type ServiceProcesses = {
+  readonly network: Network;
+  readonly environment: Readonly<Record<string, string>>;
+  /** Runs `verbatim` with these arguments for this network. */
+  run(...args: readonly string[]): Promise<CommandResult>;
+  /** Resolves when it is ready. It listens at a free port, unless the arguments have `--listen`. */
+  startGateway(
+    args?: readonly string[],
+    environment?: Record<string, string>,
+  ): Promise<GatewayProcess>;
+};
+
+/** All processes end after the test. */
+export async function startNetwork(t: Test): Promise<ServiceProcesses> {
+  const folder = await mkdtemp(join(tmpdir(), 'verbatim-'));
+  const environment = {
+    VERBATIM_HOME: join(folder, 'home'),
+    VERBATIM_BASE_PORT: String(await findFreeBasePort(4)),
+  };
+  const run = (...args: readonly string[]) => verbatim(args, environment);
+  const gateways: ChildProcess[] = [];
+  t.teardown(async () => {
+    for (const gateway of gateways) gateway.kill('SIGKILL');
+    await run('network', 'down');
+    await rm(folder, { recursive: true, force: true });
+  });
+  const { code, stderr } = await run('network', 'up');
+  if (code !== 0) throw new Error(`the network has not started: ${stderr}`);
+  const startGateway: ServiceProcesses['startGateway'] = async (args = [], more = {}) => {
+    const command = [commandLine, 'coordination', 'start', '--listen', '127.0.0.1:0', ...args];
+    const child = spawn(process.execPath, command, {
+      env: { ...process.env, ...environment, ...more },
+    });
+    gateways.push(child);
+    let log = '';
+    child.stderr.on('data', (chunk) => {
+      log += chunk;
+    });
+    const [line] = await Promise.race([once(child.stdout, 'data'), once(child, 'close')]);
+    const [, address, port] = /ready at (\S+:(\d+)):/.exec(String(line)) ?? [];
+    if (address === undefined) throw new Error(`the gateway has not started: ${log}`);
+    return { process: child, port: Number(port), address, log: () => log };
+  };
+  return { network: openNetwork(environment.VERBATIM_HOME), environment, run, startGateway };
+}
