@@ -43,16 +43,13 @@ function findReadable(
   return permits(node.acl, wanted, client.identities) ? node : codes.noAuth;
 }
 
-/** A request with a path and a flag that sets a watch. */
-function watchedRead(
-  kind: WatchKind,
-  write: (tree: Tree, node: Node, reply: JuteWriter) => void,
-): Read {
-  return (context, request, reply) => {
+/** A request with a path and a flag that sets a watch. As a part of `multiRead`, it sets none. */
+function watchedRead(kind: WatchKind, write: (tree: Tree, node: Node, reply: JuteWriter) => void) {
+  return (context: ReadContext, request: JuteReader, reply: JuteWriter, isPart = false): Code => {
     const [path, isWatched] = [request.text(), request.bool()];
     const node = findReadable(context, request, path);
     if (typeof node === 'number') return node;
-    if (isWatched && !context.watches.add(context.client, kind, node.path))
+    if (isWatched && !isPart && !context.watches.add(context.client, kind, node.path))
       return codes.quotaExceeded;
     write(context.state.tree, node, reply);
     return codes.ok;
@@ -131,7 +128,8 @@ const getAllChildrenNumber: Read = (context, request, reply) => {
 };
 
 const getEphemerals: Read = ({ state, client }, request, reply) => {
-  const prefix = request.text().trim();
+  const text = request.text();
+  const prefix = ['', '/'].includes(text.trim()) ? '' : text;
   const paths = [...state.tree.ephemeralsOf(client.session)].filter((path) =>
     path.startsWith(prefix),
   );
@@ -158,7 +156,8 @@ const multiRead: Read = (context, request, reply) => {
     const start = reply.length;
     if (start - first > multiReadBytesMax) return codes.quotaExceeded;
     writePartHeader(reply, opcode, codes.ok);
-    const code = (opcode === opcodes.getData ? getData : getChildren)(context, request, reply);
+    const read = opcode === opcodes.getData ? getData : getChildren;
+    const code = read(context, request, reply, true);
     if (code === codes.ok) continue;
     reply.length = start;
     writePartHeader(reply, opcodes.error, code).int(code);

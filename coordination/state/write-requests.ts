@@ -1,6 +1,6 @@
 /** Parses the requests of clients that change the tree. */
 import type { JuteReader } from '../wire/jute.ts';
-import { type AclEntry, opcodes, readAcl, readPartHeader } from '../wire/protocol.ts';
+import { type AclEntry, createFlags, opcodes, readAcl, readPartHeader } from '../wire/protocol.ts';
 
 type Target = { readonly path: string; readonly version: number };
 
@@ -61,7 +61,18 @@ export function readParts(reader: JuteReader): WriteRequest[] | undefined {
   for (let opcode = readPartHeader(reader); opcode !== undefined; opcode = readPartHeader(reader)) {
     const part = readWriteRequest(opcode, reader);
     if (part === undefined || part.kind === 'setAcl' || part.kind === 'add') return undefined;
-    parts.push(part);
+    parts.push(part.kind === 'create' ? withOpcodeOfFlags(part) : part);
   }
   return reader.isValid ? parts : undefined;
+}
+
+/** Alone, a request makes a container by its opcode. In a `multi`, ZooKeeper goes by the flags. */
+function withOpcodeOfFlags(part: CreateRequest): CreateRequest {
+  const isContainer = part.flags === createFlags.container;
+  if (
+    part.opcode === opcodes.createTtl ||
+    isContainer === (part.opcode === opcodes.createContainer)
+  )
+    return part;
+  return { ...part, opcode: isContainer ? opcodes.createContainer : opcodes.create };
 }
