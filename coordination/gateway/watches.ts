@@ -1,7 +1,7 @@
 /** The watches of a gateway's clients. They are not replicated: a client sets them again elsewhere. */
 import { permits } from '../state/acl.ts';
 import type { Change } from '../state/transaction.ts';
-import { addToIndex, type Node, removeFromIndex } from '../state/tree.ts';
+import { addToIndex, removeFromIndex } from '../state/tree.ts';
 import { JuteWriter } from '../wire/jute.ts';
 import { parentOf } from '../wire/paths.ts';
 import { type EventType, eventTypes, type Identity, permissions, xids } from '../wire/protocol.ts';
@@ -94,23 +94,23 @@ export class Watches {
   }
 
   /** Sends the events of a change in ZooKeeper's order: that of the node, then that of its parent. */
-  trigger({ type, path, before, after }: Change): void {
+  trigger({ type, path, before, after, parentAcl }: Change): void {
     if (this.count === 0) return;
-    const node = (after ?? before)!;
+    const { acl } = (after ?? before)!;
     const watchers = new Set<Watcher>();
     this.#take('data', path, watchers);
     if (type === eventTypes.deleted) this.#take('children', path, watchers);
-    this.#collect('persistent', path, node, watchers);
+    this.#collect('persistent', path, acl, watchers);
     for (let root = path; this.#byPath.recursive.size > 0; root = parentOf(root)) {
-      this.#collect('recursive', root, node, watchers);
+      this.#collect('recursive', root, acl, watchers);
       if (root === '/') break;
     }
     notify(watchers, type, path);
-    if (type === eventTypes.data) return;
+    if (parentAcl === undefined) return;
     const parent = parentOf(path);
     watchers.clear();
     this.#take('children', parent, watchers);
-    this.#collect('persistent', parent, undefined, watchers);
+    this.#collect('persistent', parent, parentAcl, watchers);
     notify(watchers, eventTypes.children, parent);
   }
 
@@ -122,10 +122,9 @@ export class Watches {
   }
 
   /** Lasting watches need no permission when they are set, so that each event of a node needs it. */
-  #collect(kind: WatchKind, path: string, node: Node | undefined, into: Set<Watcher>): void {
+  #collect(kind: WatchKind, path: string, acl: string, into: Set<Watcher>): void {
     for (const watcher of this.#byPath[kind].get(path) ?? [])
-      if (node === undefined || permits(node.acl, permissions.read, watcher.identities))
-        into.add(watcher);
+      if (permits(acl, permissions.read, watcher.identities)) into.add(watcher);
   }
 }
 

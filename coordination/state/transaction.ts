@@ -10,6 +10,8 @@ export type Change = {
   readonly path: string;
   readonly before: Node | undefined;
   readonly after: Node | undefined;
+  /** Who may learn that the parent has other children now. Undefined if it has the same ones. */
+  readonly parentAcl: string | undefined;
 };
 
 export class Transaction {
@@ -52,7 +54,8 @@ export class Transaction {
     const count = Number(after !== undefined) - Number(before !== undefined);
     const type = count === 0 ? eventTypes.data : eventTypes[count > 0 ? 'created' : 'deleted'];
     this.replace(before, after);
-    this.changes.push({ type, path, before, after });
+    const parentAcl = count === 0 ? undefined : this.tree.get(parentOf(path))?.acl;
+    this.changes.push({ type, path, before, after, parentAcl });
     const bytes = dataLength(after) - dataLength(before);
     const statistics = quotaStatistics(this.tree, path, count, bytes);
     if (statistics !== undefined) this.replace(this.tree.get(statistics.path), statistics);
