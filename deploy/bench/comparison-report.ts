@@ -44,5 +44,5 @@ export function comparisonRows({
   });
 }
 
-const formatNumber = (value: number, digits = 3): string =>
+export const formatNumber = (value: number, digits = 3): string =>
   Number(value.toPrecision(digits)).toLocaleString('en', { maximumFractionDigits: 3 });

@@ -1,7 +1,7 @@
 /** The temporary folder of a bench. A separate process removes it, even if this one is killed. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync } from 'node:fs';
+import { mkdtempSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -15,6 +15,17 @@ export type TemporaryHome = {
   /** Kills every process that uses the folder, and removes it unless it is to be kept. */
   cleanUp(): Promise<void>;
 };
+
+/** File system type of tmpfs in statfs(2). */
+const tmpfsMagic = 0x01021994;
+
+/** Prints a warning if temporary folders are not on a disk. */
+export function warnIfInMemory(): void {
+  if (statfsSync(tmpdir()).type !== tmpfsMagic) return;
+  console.error(
+    `${tmpdir()} is in memory, so durable writes take no time. Set TMPDIR to a folder on a disk.`,
+  );
+}
 
 export async function createTemporaryHome(keep: boolean): Promise<TemporaryHome> {
   const home = mkdtempSync(join(tmpdir(), 'verbatim-bench-'));
