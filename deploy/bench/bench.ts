@@ -1,6 +1,5 @@
 /** `verbatim bench`: measures throughput, latency and resource usage of a local network. */
-import { statfsSync } from 'node:fs';
-import { availableParallelism, loadavg, tmpdir } from 'node:os';
+import { availableParallelism, loadavg } from 'node:os';
 import { Command } from 'commander';
 import { Client } from '../../api/client/client.ts';
 import { Failure } from '../failure.ts';
@@ -10,6 +9,7 @@ import { type BenchNetwork, startBenchNetwork } from './bench-network.ts';
 import { catchUpCommand } from './catch-up.ts';
 import { benchComparison } from './comparison.ts';
 import type { LoadOptions, RunConditions } from './conditions.ts';
+import { coordinationCommand } from './coordination/bench.ts';
 import { formatReport } from './describe.ts';
 import { lookupsCommand } from './lookups.ts';
 import { type BenchOptions, benchOptions } from './options.ts';
@@ -21,6 +21,7 @@ import { linesCommand } from './rdma/lines.ts';
 import type { Report } from './report.ts';
 import { type RunTiming, runFailovers, runIdle, runLoad } from './runs.ts';
 import type { NetworkConditions } from './services.ts';
+import { warnIfInMemory } from './temporary-home.ts';
 import { describeMachine } from './usage.ts';
 
 type LoadDefaults = Omit<LoadOptions, 'envelopeBytes'>;
@@ -36,12 +37,9 @@ const saturatingLoad: Readonly<Record<BenchOptions['writers'], LoadDefaults>> = 
 /** Requests are always in flight, and none waits for long. */
 const moderateLoad: LoadDefaults = { perRequest: 20, connections: 32, rate: 2_000 };
 const singleRequestLoad: LoadDefaults = { perRequest: 1, connections: 1, rate: null };
-/** etcd gets single puts. */
+/** etcd and ZooKeeper get single writes. */
 const manyRequestsLoad: LoadDefaults = { perRequest: 1, connections: 512, rate: null };
 const defaultSize = { verbatim: 300, fabric: 1_300 };
-
-/** File system type of tmpfs in statfs(2). */
-const tmpfsMagic = 0x01021994;
 
 async function bench(options: BenchOptions): Promise<void> {
   if (options.fabric) {
@@ -49,11 +47,7 @@ async function bench(options: BenchOptions): Promise<void> {
     return benchFabric({ size: defaultSize.fabric, rounds: 1, ...options });
   }
   const { writers, durability, provider = 'shm', orderers, keep = false } = options;
-  if (durability === 'sync' && statfsSync(tmpdir()).type === tmpfsMagic) {
-    console.error(
-      `${tmpdir()} is in memory, so durable writes take no time. Set TMPDIR to a folder on a disk.`,
-    );
-  }
+  if (durability === 'sync') warnIfInMemory();
   const conditions: NetworkConditions = {
     machine: describeMachine(),
     cores: availableParallelism(),
@@ -63,7 +57,7 @@ async function bench(options: BenchOptions): Promise<void> {
     durability,
     provider,
   };
-  if ((options.compare ?? options.compareEtcd ?? options.rounds) !== undefined) {
+  if ((options.compare ?? options.rounds) !== undefined || hasOtherService(options)) {
     if (keep) throw new Failure('usage', 'With several rounds, --keep needs --fabric.');
     return benchComparison(conditions, chooseLoad(options), timingOf(options), options);
   }
@@ -125,8 +119,11 @@ function chooseLoad(options: BenchOptions): LoadOptions {
 function defaultLoad(options: BenchOptions): LoadDefaults {
   if (options.killPrimary ?? options.stopPrimary) return moderateLoad;
   if (options.oneInFlight) return singleRequestLoad;
-  return options.compareEtcd === undefined ? saturatingLoad[options.writers] : manyRequestsLoad;
+  return hasOtherService(options) ? manyRequestsLoad : saturatingLoad[options.writers];
 }
+
+const hasOtherService = ({ compareEtcd, compareZookeeper }: BenchOptions): boolean =>
+  (compareEtcd ?? compareZookeeper) !== undefined;
 
 const timingOf = ({ warmup, duration }: BenchOptions): RunTiming => ({
   warmupSeconds: warmup,
@@ -149,6 +146,7 @@ const command = new Command('bench')
   )
   .action(bench)
   .addCommand(catchUpCommand)
+  .addCommand(coordinationCommand)
   .addCommand(linesCommand)
   .addCommand(lanesCommand)
   .addCommand(lookupsCommand);

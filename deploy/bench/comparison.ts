@@ -1,11 +1,13 @@
 /**
- * `verbatim bench --compare` and `--compare-etcd`: measures services in turns under the same load,
- * because the speed of a machine changes from minute to minute.
+ * `verbatim bench --compare`, `--compare-etcd` and `--compare-zookeeper`: measures services in turns
+ * under the same load, because the speed of a machine changes from minute to minute.
  */
 import { Failure } from '../failure.ts';
 import { printJson, printTable } from '../output.ts';
 import { type ComparisonReport, comparisonRows, type ServiceReport } from './comparison-report.ts';
 import type { LoadOptions } from './conditions.ts';
+import { setDataBytesMax } from './coordination/set-requests.ts';
+import { findZooKeeper } from './coordination/zookeeper.ts';
 import { formatHeading } from './describe.ts';
 import { putBytesMax } from './etcd/puts.ts';
 import { findEtcd } from './etcd/servers.ts';
@@ -19,6 +21,7 @@ import {
   type NetworkConditions,
   ordererService,
   type ServiceFigures,
+  zooKeeperService,
 } from './services.ts';
 
 export type ComparisonOptions = {
@@ -26,6 +29,8 @@ export type ComparisonOptions = {
   readonly compare?: string;
   /** The executable `etcd`. */
   readonly compareEtcd?: string;
+  /** The script `zkServer.sh`. */
+  readonly compareZookeeper?: string;
   readonly rounds?: number;
   readonly json?: true;
 };
@@ -34,7 +39,7 @@ export async function benchComparison(
   conditions: NetworkConditions,
   load: LoadOptions,
   timing: RunTiming,
-  { compare, compareEtcd, rounds = 3, json }: ComparisonOptions,
+  { compare, compareEtcd, compareZookeeper, rounds = 3, json }: ComparisonOptions,
 ): Promise<void> {
   const builds = [undefined, ...(compare === undefined ? [] : [findBuild(compare)])];
   const services = builds.map((build) => ordererService(build, conditions, load, timing));
@@ -42,6 +47,12 @@ export async function benchComparison(
     if (load.envelopeBytes > putBytesMax)
       throw new Failure('usage', `With --compare-etcd, --size is at most ${putBytesMax}.`);
     services.push(etcdService(await findEtcd(compareEtcd), load, timing));
+  }
+  if (compareZookeeper !== undefined) {
+    const option = '--compare-zookeeper';
+    if (load.envelopeBytes > setDataBytesMax)
+      throw new Failure('usage', `With ${option}, --size is at most ${setDataBytesMax}.`);
+    services.push(zooKeeperService(await findZooKeeper(option, compareZookeeper), load, timing));
   }
   const results = await measureInTurns(services, rounds).finally(clearProgress);
   const { seconds } = timing;

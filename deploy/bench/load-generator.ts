@@ -4,6 +4,7 @@
  * starts and controls it.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { openSetRequests } from './coordination/set-requests.ts';
 import type { CertifiedLists } from './envelope-generator.ts';
 import { Histogram } from './histogram.ts';
 import type { LoadPlan } from './load-plans.ts';
@@ -25,6 +26,19 @@ export type LoadResults = {
 /** Time that requests in flight have to be confirmed when the load stops. */
 const drainTimeoutMs = 10_000;
 
+function openRequests(plan: LoadPlan): LoadRequests {
+  switch (plan.service) {
+    case 'verbatim':
+      return openSubmissions(plan);
+    case 'etcd':
+      return openPuts(plan);
+    case 'zookeeper':
+      return openSetRequests(plan);
+    default:
+      return plan satisfies never;
+  }
+}
+
 class LoadGenerator {
   readonly #plan: LoadPlan;
   readonly #requests: LoadRequests;
@@ -39,7 +53,7 @@ class LoadGenerator {
 
   constructor(plan: LoadPlan) {
     this.#plan = plan;
-    this.#requests = plan.service === 'etcd' ? openPuts(plan) : openSubmissions(plan);
+    this.#requests = openRequests(plan);
   }
 
   start(): void {

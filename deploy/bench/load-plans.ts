@@ -3,7 +3,7 @@ import { apiPort, keyFile, type Network } from '../home.ts';
 import type { LoadOptions, RunConditions } from './conditions.ts';
 
 export type LoadSchedule = {
-  /** Size of one envelope, or of the key and value of one put. */
+  /** Size of one envelope, of the key and value of one put, or of the data of one setData. */
   readonly envelopeBytes: number;
   readonly perRequest: number;
   /** Requests in flight. */
@@ -34,8 +34,17 @@ export type PutPlan = LoadSchedule & {
   readonly ports: readonly number[];
 };
 
+/** Single setData requests for ZooKeeper. */
+export type SetDataPlan = LoadSchedule & {
+  readonly service: 'zookeeper';
+  /** Client ports of the servers. */
+  readonly ports: readonly number[];
+  /** With a number, the path of the node that one of the requests in flight writes. */
+  readonly pathPrefix: string;
+};
+
 /** Configuration of one load process; passed as JSON. */
-export type LoadPlan = SubmissionPlan | PutPlan;
+export type LoadPlan = SubmissionPlan | PutPlan | SetDataPlan;
 
 /** One process can saturate the orderers, but two sign envelopes faster before the start. */
 const loadProcessesMax = 2;

@@ -23,6 +23,7 @@ export type BenchOptions = {
   readonly fabric?: true;
   readonly compare?: string;
   readonly compareEtcd?: string;
+  readonly compareZookeeper?: string;
   readonly rounds?: number;
   readonly profile?: true;
   readonly keep?: true;
@@ -44,7 +45,7 @@ export const benchOptions: readonly Option[] = [
   ).argParser(positiveInteger),
   new Option(
     '--connections <number>',
-    'concurrent requests (default: 32; 512 with --compare-etcd)',
+    'concurrent requests (default: 32; 512 with --compare-etcd or --compare-zookeeper)',
   ).argParser(positiveInteger),
   new Option(
     '--rate <number>',
@@ -101,6 +102,10 @@ export const benchOptions: readonly Option[] = [
     'measure three servers of this executable `etcd` in turns with the orderers: single puts, and one envelope in each request',
   ).conflicts([...faultOptions, 'perRequest']),
   new Option(
+    '--compare-zookeeper <path>',
+    'the same with three servers of this `zkServer.sh`: single setData requests',
+  ).conflicts([...faultOptions, 'perRequest']),
+  new Option(
     '--rounds <number>',
     'measure this often, and report medians (default: 3; 1 with --fabric)',
   )
@@ -110,6 +115,7 @@ export const benchOptions: readonly Option[] = [
     ...faultOptions,
     'compare',
     'compareEtcd',
+    'compareZookeeper',
     'rounds',
   ]),
   new Option('--keep', 'keep the network after the measurement'),

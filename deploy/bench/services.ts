@@ -2,8 +2,10 @@
 import { Failure } from '../failure.ts';
 import { type BenchNetworkOptions, ordererPids, startBenchNetwork } from './bench-network.ts';
 import type { LoadOptions, RunConditions } from './conditions.ts';
+import { createPlannedNodes } from './coordination/set-requests.ts';
+import { startZooKeeper, type ZooKeeperProgram } from './coordination/zookeeper.ts';
 import { type EtcdProgram, startEtcd } from './etcd/servers.ts';
-import { createSchedules, type LoadPlan } from './load-plans.ts';
+import { createSchedules, type LoadPlan, type SetDataPlan } from './load-plans.ts';
 import { LoadProcesses } from './load-processes.ts';
 import { watchLoad } from './measure.ts';
 import type { OtherBuild } from './other-build.ts';
@@ -69,6 +71,35 @@ export function etcdService(
         const plans = createSchedules(options).map(
           (schedule): LoadPlan => ({ service: 'etcd', ports, ...schedule }),
         );
+        return await measureService(name, await LoadProcesses.open(plans), pids, timing);
+      } finally {
+        await close();
+      }
+    },
+  };
+}
+
+/** Three servers of ZooKeeper, which get single setData requests. */
+export function zooKeeperService(
+  program: ZooKeeperProgram,
+  options: LoadOptions,
+  timing: RunTiming,
+): MeasuredService {
+  const name = `ZooKeeper ${program.version}`;
+  return {
+    name,
+    async measure() {
+      const { ports, pids, close } = await startZooKeeper(program, { servers: 3 });
+      try {
+        const plans = createSchedules(options).map(
+          (schedule, index): SetDataPlan => ({
+            service: 'zookeeper',
+            ports,
+            pathPrefix: `/load-${index}-`,
+            ...schedule,
+          }),
+        );
+        await Promise.all(plans.map(createPlannedNodes));
         return await measureService(name, await LoadProcesses.open(plans), pids, timing);
       } finally {
         await close();

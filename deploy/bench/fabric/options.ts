@@ -16,6 +16,7 @@ const otherOptions = [
   'idle',
   'orderers',
   'compareEtcd',
+  'compareZookeeper',
   'profile',
 ];
 

@@ -1,0 +1,76 @@
+import { existsSync, readdirSync } from 'node:fs';
+import t from 'tap';
+import { verbatim } from '../support/command-line.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+const zooKeeper = '/usr/share/zookeeper/bin/zkServer.sh';
+const skipReason = (): string | false => !existsSync(zooKeeper) && 'ZooKeeper is not installed';
+const shortRun = ['--duration', '1', '--rounds', '1', '--json'];
+
+const load = {
+  perSecond: Number,
+  cpuMicros: Number,
+  loadCpuMicros: Number,
+  p50Ms: Number,
+  p99Ms: Number,
+};
+const round = {
+  readsPipelined: load,
+  reads: load,
+  writesPipelined: load,
+  writes: load,
+  loneWrite: { p50Ms: Number, p99Ms: Number },
+  handOver: { p50Ms: Number, maxMs: Number },
+};
+const tree = { createdPerSecond: Number, residentMiB: Number, totalResidentMiB: Number };
+
+// The benches mostly wait for their phases to end, so they run at the same time.
+t.jobs = 2;
+
+t.test('bench coordination: measures a gateway, and ZooKeeper if it is installed', async (t) => {
+  const tempFolder = await makeTempFolder(t);
+  const comparison = skipReason() ? [] : ['--compare-zookeeper', zooKeeper];
+  const options = ['--nodes', '1200', '--warmup', '0', ...comparison, ...shortRun];
+  const args = ['bench', 'coordination', ...options];
+  const { code, stdout, stderr } = await verbatim(args, { TMPDIR: tempFolder });
+  t.equal(code, 0, stderr);
+  const { results, ...report } = JSON.parse(stdout);
+  t.match(report, { dataBytes: 100, warmupSeconds: 0, seconds: 1, rounds: 1, nodes: 1200 });
+  t.equal(results.length, skipReason() ? 1 : 2);
+  for (const result of results) t.match(result, { ...round, tree, rounds: [round] });
+  t.match(results[0], {
+    service: 'verbatim',
+    loneWrite: { orderingP50Ms: Number, fastestOrdererP50Ms: Number, addedP50Ms: Number },
+    tree: { secondGateway: { readySeconds: Number, residentMiB: Number, hasSnapshot: false } },
+  });
+  if (!skipReason()) t.match(results[1].service, /^ZooKeeper \d/);
+  t.strictSame(readdirSync(tempFolder), []);
+});
+
+t.test('bench --compare-zookeeper: measures it in turns', { skip: skipReason() }, async (t) => {
+  const tempFolder = await makeTempFolder(t);
+  const options = ['--connections', '4', '--warmup', '1', ...shortRun];
+  const args = ['bench', '--compare-zookeeper', zooKeeper, ...options];
+  const { code, stdout, stderr } = await verbatim(args, { TMPDIR: tempFolder });
+  t.equal(code, 0, stderr);
+  const { results, ...report } = JSON.parse(stdout);
+  t.match(report, { perRequest: 1, connections: 4 });
+  t.match(results, [{ service: 'verbatim' }, { service: /^ZooKeeper \d/ }]);
+  t.ok(results[1].transactionsPerSecond > 0 && results[1].cpuMicrosPerTransaction > 0);
+  t.strictSame(readdirSync(tempFolder), []);
+});
+
+t.test('bench coordination: wrong options start nothing', async (t) => {
+  const folder = await makeTempFolder(t);
+  for (const [args, message] of [
+    [['coordination', '--compare-zookeeper', '/missing'], /\/missing: there is no such file/],
+    [['--compare-zookeeper', '/bin/true', 'coordination'], /this is not the zkServer\.sh/],
+    [['--idle', 'coordination'], /--idle is not an option of `bench coordination`/],
+    [['--compare-zookeeper', '/bin/true', '--per-request', '2'], /cannot be used with/],
+  ] as const) {
+    const { code, stderr } = await verbatim(['bench', ...args], { TMPDIR: folder });
+    t.equal(code, 2, args.join(' '));
+    t.match(stderr, message);
+  }
+  t.strictSame(readdirSync(folder), []);
+});
