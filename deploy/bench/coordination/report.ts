@@ -69,7 +69,7 @@ function loadRows(name: LoadName): Row[] {
   ];
 }
 
-const rowsFor = (nodes: number): readonly Row[] => [
+const rowsFor = (nodes: number, source: string): readonly Row[] => [
   ...loadNames.flatMap(loadRows),
   ['one setData alone, p50, ms', ({ loneWrite }) => loneWrite.p50Ms],
   ['  p99, ms', ({ loneWrite }) => loneWrite.p99Ms],
@@ -81,13 +81,14 @@ const rowsFor = (nodes: number): readonly Row[] => [
   [`${nodes.toLocaleString('en')} nodes, MiB of one process`, ({ tree }) => tree.residentMiB],
   ['  MiB of all processes', ({ tree }) => tree.totalResidentMiB],
   ['  created per second', ({ tree }) => tree.createdPerSecond],
-  ['  start of a second gateway, s', ({ tree }) => tree.secondGateway?.readySeconds],
+  [`  start of a second gateway from ${source}, s`, ({ tree }) => tree.secondGateway?.readySeconds],
   ['  MiB of that gateway', ({ tree }) => tree.secondGateway?.residentMiB],
 ];
 
 /** The rows of the table: a column for each service, and the ratio of the first to the second. */
 export function reportRows({ nodes, results }: CoordinationReport): Record<string, string>[] {
-  return rowsFor(nodes).map(([name, read]) => {
+  const source = results[0]?.tree.secondGateway?.hasSnapshot ? 'a snapshot' : 'block 0';
+  return rowsFor(nodes, source).map(([name, read]) => {
     const values = results.map(read);
     const cells = values.map((value) => (value === undefined ? '' : formatNumber(value)));
     const [own = 0, other = 0] = values;
