@@ -6,12 +6,11 @@
  */
 import { toAclBlob } from '../state/acl.ts';
 import { containerTtl, type Node, newNode } from '../state/tree.ts';
-import { JuteReader } from '../wire/jute.ts';
+import { JuteReader, toBuffer } from '../wire/jute.ts';
 import { isValidPath, parentOf } from '../wire/paths.ts';
 import { opcodes, openAcl, readAcl } from '../wire/protocol.ts';
 
 const snapshotMagic = 0x5a4b534e;
-const logMagic = 0x5a4b4c47;
 
 export type ZooKeeperTree = {
   /** Each after its parent. Ephemeral nodes are left out. */
@@ -85,24 +84,35 @@ const createSession = -10;
 /** These change only sessions and their ephemeral nodes, or nothing. */
 const harmlessTypes: readonly number[] = [createSession, opcodes.closeSession, opcodes.error];
 
-/** The zxid of the last write to the tree in a transaction log; 0 if it has none. */
-export function lastWriteIn(log: Uint8Array): number {
-  const reader = new JuteReader(log);
-  const [magic] = [reader.int(), reader.int(), reader.long()];
+const logHeaderBytes = 16;
+/** The checksum and the length. */
+const recordHeaderBytes = 12;
+const recordEnd = 0x42;
+
+/** The content of the record at this offset; undefined if no intact one begins there. */
+function recordAt(log: Buffer, at: number): Buffer | undefined {
+  const start = at + recordHeaderBytes;
+  const end = start + log.readUInt32BE(at + 8);
+  if (end === start || log[end] !== recordEnd || log.readUInt32BE(at) !== 0) return undefined;
+  const record = log.subarray(start, end);
+  return adler32(record) === log.readUInt32BE(at + 4) ? record : undefined;
+}
+
+/**
+ * The zxid of the last write to the tree in a transaction log; 0 if it has none. The search goes on
+ * after a damaged record, which would otherwise hide all later writes.
+ */
+export function lastWriteIn(bytes: Uint8Array): number {
+  const log = toBuffer(bytes);
   let last = 0;
-  while (magic === logMagic) {
-    const [, bytes] = [reader.long(), reader.buffer(), reader.byte()];
-    // The file is filled with zeros in advance.
-    if (!reader.isValid || bytes.length === 0) break;
-    const record = new JuteReader(bytes);
-    const [, , zxid, , type] = [
-      record.long(),
-      record.int(),
-      record.long(),
-      record.long(),
-      record.int(),
-    ];
-    if (!harmlessTypes.includes(type)) last = zxid;
+  for (let at = logHeaderBytes; at + recordHeaderBytes <= log.length; at++) {
+    const record = recordAt(log, at);
+    if (record === undefined) continue;
+    at += recordHeaderBytes + record.length;
+    const reader = new JuteReader(record);
+    // The session, the client's number of the request, the zxid, the time.
+    const [, , zxid] = [reader.long(), reader.int(), reader.long(), reader.long()];
+    if (!harmlessTypes.includes(reader.int())) last = Math.max(last, zxid);
   }
   return last;
 }
