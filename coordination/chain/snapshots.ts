@@ -12,8 +12,9 @@ export type SnapshotOptions = {
   /** Without it, no snapshots are written or read. */
   readonly snapshotFolder?: string | undefined;
   /**
-   * A snapshot is written after this many bytes of blocks, or after the size of the tree if that is
-   * more. Gateways with the same value write theirs after the same blocks. Default: 16 MiB.
+   * A snapshot is written after this many bytes of blocks, or after a quarter of the size that the tree
+   * had at the last one if that is more. Gateways with the same value write theirs after the same
+   * blocks. Default: 16 MiB.
    */
   readonly snapshotBytes?: number | undefined;
 };
@@ -35,6 +36,7 @@ export class Snapshots {
   readonly #credentials: Credentials;
   readonly #log: Log;
   #bytesSinceLast = 0;
+  #treeBytesAtLast = 0;
   #writing: Promise<void> | undefined;
 
   constructor(options: SnapshotOptions, credentials: Credentials, log: Log) {
@@ -52,8 +54,10 @@ export class Snapshots {
       const file = join(this.#folder!, name);
       try {
         const { replica, digest } = await readSnapshot(file, this.#credentials);
-        if (zxidEnd === Number.POSITIVE_INFINITY)
+        if (zxidEnd === Number.POSITIVE_INFINITY) {
           this.newest = { zxid: replica.state.zxid, height: replica.head.height, digest };
+          this.#treeBytesAtLast = replica.state.tree.bytes;
+        }
         return replica;
       } catch (error) {
         this.#log({ level: 'warn', message: 'snapshot not used', file, why: describeError(error) });
@@ -71,8 +75,9 @@ export class Snapshots {
   /** Call after each block. */
   onBlock(replica: Replica, blockBytes: number): void {
     this.#bytesSinceLast += blockBytes + certificateBytes;
-    if (this.#bytesSinceLast < Math.max(this.#bytesMin, replica.state.tree.bytes)) return;
+    if (this.#bytesSinceLast < Math.max(this.#bytesMin, this.#treeBytesAtLast / 4)) return;
     this.#bytesSinceLast = 0;
+    this.#treeBytesAtLast = replica.state.tree.bytes;
     if (this.#folder === undefined || this.#writing !== undefined) return;
     this.#writing = this.#write(this.#folder, replica)
       .catch((error) =>
