@@ -5,7 +5,7 @@ import t from 'tap';
 import { problems } from '../api/rest/errors.ts';
 import { codeOf, root, type Source, sources } from './support/sources.ts';
 
-const folders = ['orderer', 'ledger', 'rdma-binding', 'api', 'deploy', 'fabric'];
+const folders = ['orderer', 'ledger', 'rdma-binding', 'api', 'coordination', 'deploy', 'fabric'];
 
 /** Path prefixes. One with `!` excludes files that an earlier one includes. */
 type Paths = readonly string[];
@@ -38,6 +38,9 @@ const services: Paths = [
   'orderer/types.ts',
   'orderer/verification/',
 ];
+
+/** The pure part of the coordination service. */
+const coordinationBase: Paths = ['coordination/state/', 'coordination/wire/'];
 
 type Rule = {
   /** Files and packages that may be imported, besides files of the same folder. */
@@ -96,9 +99,10 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'api/rest/': { imports: ['api/', '!api/client/', ...pureLedger, 'fastify', 'node:'] },
   'api/client/': { imports: ['api/', '!api/rest/', ...pureLedger] },
+  'api/client/node-connection.ts': { imports: ['api/client/', ...pureLedger, 'node:http'] },
   'api/package/': {
-    imports: ['api/client/', ...pureLedger, 'ledger/crypto/node.ts'],
-    types: ['api/json-types.ts'],
+    imports: ['api/client/', 'coordination/client/', ...pureLedger, 'ledger/crypto/node.ts'],
+    types: ['api/json-types.ts', 'coordination/wire/protocol.ts'],
   },
   'api/package/import.mjs': { imports: ['deploy/first-use.mjs', 'out/api/package/node.js'] },
   'orderer/api-adapter/': {
@@ -114,9 +118,11 @@ const layers: Readonly<Record<string, Rule>> = {
   'deploy/': {
     imports: [
       'api/client/',
+      'coordination/',
       'ledger/',
       'orderer/config.ts',
       'orderer/journal/disk-journal.ts',
+      'orderer/observability/log.ts',
       'orderer/runtime/durable-folder.ts',
       'orderer/runtime/identity.ts',
       'orderer/runtime/incarnation.ts',
@@ -133,6 +139,18 @@ const layers: Readonly<Record<string, Rule>> = {
     types: ['api/json-types.ts'],
     starts: ['orderer/main.ts'],
   },
+  // The coordination service: a client of the orderers
+  'coordination/client/': { imports: ['coordination/wire/', 'node:'] },
+  'coordination/gateway/': {
+    imports: [...coordinationBase, 'coordination/chain/', 'api/client/request.ts', 'node:'],
+  },
+  'coordination/import/': { imports: [...coordinationBase, 'coordination/chain/', 'node:'] },
+  'coordination/chain/': {
+    imports: [...coordinationBase, ...pureLedger, 'node:'],
+    types: ['api/client/'],
+  },
+  'coordination/state/': { imports: ['coordination/wire/', ...pureLedger] },
+  'coordination/wire/': { imports: [] },
   // Composition root of the executable `orderer`, and its process
   'fabric/orderer.ts': {
     imports: ['fabric/', 'ledger/crypto/sodium.ts', 'node:'],
@@ -454,6 +472,15 @@ t.test('determinism: blocks and encodings depend on no clock, locale or randomne
   );
   t.strictSame(
     shared.flatMap((source) => matchingLines(source, nondeterministic)),
+    [],
+  );
+});
+
+t.test('coordination: the state machine depends on no clock, locale or randomness', async (t) => {
+  const pure = all.filter(({ path }) => fits(path, coordinationBase));
+  t.ok(pure.length > 0);
+  t.strictSame(
+    pure.flatMap((source) => matchingLines(source, [...nondeterministic, /\b(console|crypto)\b/])),
     [],
   );
 });

@@ -1,0 +1,144 @@
+/**
+ * `npm run lying-orderer`: replaces orderer 1 of the local network by one that lies, until Ctrl-C. It has
+ * the key and the ledger of that orderer.
+ *
+ * - To other orderers it sends votes for blocks that do not exist, and proposals to only some.
+ * - To gateways it sends forged blocks, old blocks or none, and it drops their writes.
+ * - It writes into the chain as if it were a gateway.
+ */
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
+import { pipeline } from 'node:stream';
+import { createEnvelope } from '../../api/client/create-envelope.ts';
+import { NodeConnection } from '../../api/client/node-connection.ts';
+import { RemoteChain } from '../../api/client/remote-chain.ts';
+import { writeBundleHeader, writeOperation } from '../../coordination/state/operations.ts';
+import { opcodes } from '../../coordination/wire/protocol.ts';
+import { stopOrderer } from '../../deploy/cluster.ts';
+import { loadKey } from '../../deploy/envelopes.ts';
+import { apiPort, networkHome, openNetwork, ordererHome, ordererMsp } from '../../deploy/home.ts';
+import { pidFileIn } from '../../deploy/launch.ts';
+import { ordererKeyFile, settingsFile } from '../../deploy/network.ts';
+import { findFreeBasePort } from '../../deploy/ports.ts';
+import { writePidFile } from '../../deploy/processes.ts';
+import { parseBlock } from '../../ledger/block.ts';
+import { encodeList } from '../../ledger/envelope.ts';
+import { loadConfig } from '../../orderer/config.ts';
+import { openOrderer } from '../../orderer/orderer.ts';
+import { readTextFile } from '../../orderer/runtime/text-file.ts';
+import { type RdmaOptions, rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
+import type { Transport } from '../../orderer/transport/transport.ts';
+import { certifiedBlock } from '../support/certified-block.ts';
+import { createBody, jute } from './raw-client.ts';
+
+const id = 1;
+const network = openNetwork(networkHome());
+const home = ordererHome(network.home, id);
+const signer = loadKey(ordererKeyFile(home));
+const innerPort = await findFreeBasePort(1);
+const inner = new NodeConnection(`http://127.0.0.1:${innerPort}`, network.channel);
+const innerChain = new RemoteChain(inner.url, network.channel);
+
+function lieToOrderers(): void {
+  const unused = rdmaTransport({ peers: [] } as unknown as RdmaOptions);
+  const prototype: Transport = Object.getPrototypeOf(unused);
+  const { writeRegister, sendProposal } = prototype;
+  prototype.writeRegister = function (peer, register, bytes) {
+    const forged = Uint8Array.from(bytes);
+    forged[bytes.length - 1]! ^= peer; // another digest for each peer
+    writeRegister.call(this, peer, register, forged);
+  };
+  prototype.sendProposal = function (peer, bytes) {
+    return peer % 2 === 0 || sendProposal.call(this, peer, bytes);
+  };
+}
+
+const readBlock = async (number: number): Promise<Uint8Array> =>
+  (await innerChain.blocks(number, 1, 1 << 25))[0]!;
+
+/** A bundle that opens a session, which gets this ID if `zxid` is guessed right, and creates /lie. */
+function forgeBundle(height: number, zxid: number): Uint8Array {
+  const header = { gateway: height + 2 ** 32 * zxid, number: 1, height, clockMs: Date.now() };
+  const bundle = writeBundleHeader(jute(), header);
+  const connect = { passwordHash: 'x'.repeat(32), timeoutMs: 666_000, identities: [] };
+  writeOperation(bundle, { kind: 'connect', session: 0, ...connect });
+  const bytes = jute().int(opcodes.create).raw(createBody('/lie').finish()).finish();
+  const data = writeOperation(bundle, { kind: 'request', session: zxid + 1, bytes }).finish();
+  return createEnvelope({ channel: network.channel, msp: ordererMsp, signer, data });
+}
+
+type Lie = readonly [description: string, block: (from: number) => Promise<Uint8Array | undefined>];
+
+const lies: readonly Lie[] = [
+  [
+    'sent a forged block, signed in the names of three orderers',
+    async (from) => {
+      const signers = [1, 2, 3].map((each) => ({ id: each, signer }));
+      return certifiedBlock(await readBlock(from - 1), [forgeBundle(from, 0)], signers);
+    },
+  ],
+  ['sent no blocks', async () => undefined],
+  [
+    'sent a real certificate with other transactions',
+    async (from) => {
+      const block = Buffer.from(await readBlock(Math.min(from, (await innerChain.height(0)) - 1)));
+      const [envelope] = parseBlock(block)!.data;
+      envelope![envelope!.length - 70]! ^= 1;
+      return block;
+    },
+  ],
+  ['sent an old block again', (from) => readBlock(from - 1)],
+];
+let lieCount = 0;
+
+async function lieToGateway(from: number, response: ServerResponse): Promise<void> {
+  const [description, makeBlock] = lies[lieCount++ % lies.length]!;
+  response.writeHead(200).flushHeaders();
+  const block = await makeBlock(from);
+  if (block !== undefined) response.write(encodeList([block]));
+  console.log(`Lied to a gateway: ${description}.`);
+}
+
+function serve(incoming: IncomingMessage, response: ServerResponse): void {
+  const { url: path = '', method, headers } = incoming;
+  const [, from] = /\/stored\/stream\?from=(\d+)/.exec(path) ?? [];
+  if (from !== undefined) lieToGateway(Number(from), response).catch(() => response.destroy());
+  else if (method === 'POST') incoming.resume().on('end', () => response.writeHead(202).end());
+  else {
+    const options = { host: '127.0.0.1', port: innerPort, path, method, headers };
+    const forwarded = request(options, (answer) =>
+      pipeline(answer, response.writeHead(answer.statusCode!, answer.headers), () => {}),
+    );
+    forwarded.on('error', () => response.destroy()).end();
+  }
+}
+
+async function actAsGateway(): Promise<void> {
+  await inner.submit(forgeBundle(await innerChain.height(0), Math.floor(Math.random() * 20)));
+}
+
+await stopOrderer(network, id);
+lieToOrderers();
+writePidFile(pidFileIn(home), process.pid);
+const file = readTextFile(settingsFile(home), 'create the network again');
+const config = loadConfig({
+  home,
+  file,
+  environment: {},
+  flags: { 'api.listen': `127.0.0.1:${innerPort}` },
+});
+const orderer = await openOrderer(
+  config,
+  () => {},
+  (error) => {
+    throw error;
+  },
+);
+await once(createServer(serve).listen(apiPort(network, id), '127.0.0.1'), 'listening');
+setInterval(() => actAsGateway().catch(() => {}), 500);
+console.log(
+  `Orderer ${id} lies. Ctrl-C stops it; \`verbatim network up\` then starts the correct one.`,
+);
+await Promise.race(['SIGINT', 'SIGTERM'].map((name) => once(process, name)));
+await orderer.close();
+process.exit();

@@ -1,0 +1,79 @@
+import { copyFile, readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { Replica } from '../../coordination/chain/replica.ts';
+import { readSnapshot, writeSnapshot } from '../../coordination/chain/snapshot-file.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/test-api.ts';
+import { MemoryChain } from './memory-chain.ts';
+import { sendWord } from './raw-client.ts';
+import { connectClient, startGateway, textOf } from './service.ts';
+
+async function startWithSnapshots(t: Test, chain: MemoryChain, snapshotFolder: string) {
+  return startGateway(t, chain, { snapshotFolder, snapshotBytes: 100_000 });
+}
+
+t.test(
+  'snapshots: gateways write equal ones, and a new gateway needs no earlier blocks',
+  async (t) => {
+    const chain = new MemoryChain();
+    const folders = [await makeTempFolder(t), await makeTempFolder(t)] as const;
+    const first = await startWithSnapshots(t, chain, folders[0]);
+    const client = await connectClient(t, [first]);
+    await client.create('/ephemeral', 'kept', { ephemeral: true });
+    const newest = ({ gateway }: typeof first) => gateway.follower.snapshots.newest;
+    const writeSnapshots = async (count: number): Promise<void> => {
+      for (let left = count; left > 0; left--) {
+        const before = newest(first);
+        while (newest(first) === before) await client.add('/counter');
+      }
+    };
+    await writeSnapshots(5);
+    await until(async () => (await readdir(folders[0])).length === 3);
+    const name = (await readdir(folders[0])).sort().at(-1)!;
+    await copyFile(join(folders[0], name), join(folders[1], name));
+    chain.oldest = newest(first)!.height;
+    const second = await startWithSnapshots(t, chain, folders[1]);
+    t.equal(textOf(await (await connectClient(t, [second])).get('/ephemeral')), 'kept');
+    await writeSnapshots(1);
+    await until(() => newest(second)?.height === newest(first)?.height);
+    t.match(await sendWord(second.port, 'hash'), /^0x[\da-f]+: [\da-f]{64}\n$/);
+    t.equal(await sendWord(second.port, 'hash'), await sendWord(first.port, 'hash'));
+  },
+);
+
+t.test('snapshots: damaged, foreign and untrusted ones are not used', async (t) => {
+  const chain = new MemoryChain();
+  const { credentials, ordererCredentials } = chain;
+  const folder = await makeTempFolder(t);
+  const file = join(folder, `zxid-${'0'.repeat(16)}-height-${'1'.padStart(16, '0')}.snapshot`);
+  const replica = Replica.initial(credentials.crypto, credentials.genesis);
+  await writeSnapshot(file, replica, ordererCredentials);
+  await t.rejects(readSnapshot(file, credentials), /does not list as a client/);
+  const digest = await writeSnapshot(file, replica, credentials);
+  t.match(await readSnapshot(file, ordererCredentials), { digest });
+  await t.rejects(readSnapshot(file, new MemoryChain().credentials), /of another chain/);
+  const intact = await readFile(file);
+  const accepted: number[] = [];
+  for (let at = 0; at < intact.length; at++) {
+    const flipped = Buffer.from(intact);
+    flipped[at]! ^= 1 << (at % 8);
+    await writeFile(file, at % 5 === 0 ? intact.subarray(0, at) : flipped);
+    await readSnapshot(file, credentials).then(
+      () => accepted.push(at),
+      () => {},
+    );
+  }
+  t.strictSame(accepted, []);
+  const { logged } = await startWithSnapshots(t, chain, folder);
+  t.match(logged, [{ message: 'snapshot not used', why: 'damaged' }]);
+});
+
+t.test('snapshots: a tree that only grows gets them, too', async (t) => {
+  const gateway = await startWithSnapshots(t, new MemoryChain(), await makeTempFolder(t));
+  const client = await connectClient(t, [gateway]);
+  const parts = Array.from({ length: 1_000 }, () => ({ create: '/n', sequential: true }));
+  for (let round = 0; round < 4; round++) await client.transaction(parts);
+  await gateway.gateway.follower.snapshots.close();
+  t.ok(gateway.gateway.follower.snapshots.newest);
+});
