@@ -8,6 +8,8 @@
  * - An unknown opcode gets −6, and the connection stays. `check` works outside a `multi`, too.
  * - Children, ephemeral nodes and the deletions at the end of a session are sorted.
  * - `create2` in a `multi` returns a Stat. Flags that contradict the opcode `createTtl` get −8.
+ * - A null path, an unknown mode of `addWatch` and TTL flags without a TTL get −8, not −5.
+ * - `reconfig` always gets −123, and takes no zxid.
  * - A client may have several kinds of watch on a path, and removes each by its type, as in 3.9.
  * - Events of lasting watches need the permission to read, as from 3.8.4 on and in Debian's build;
  *   those of one-time watches do not. A session that is closed has no identities for its last events.
@@ -19,6 +21,7 @@
  *
  * - `checkWatches` finds the watches of other clients, and answers −5 for a relative path.
  * - The quota is checked without the earlier parts of a `multi` and without writes in progress.
+ * - Writes that follow a `setAcl` without waiting for its reply may be checked against the old ACL.
  * - The cache of replies returns old statistics of a quota.
  * - Characters beyond U+FFFF are garbled in replies and events.
  */

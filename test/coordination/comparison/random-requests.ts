@@ -60,8 +60,8 @@ export class RandomRequests {
     return this.#random.chance(0.12) ? this.#root : this.#path();
   }
 
-  /** ZooKeeper fails on watches of relative paths, and garbles characters beyond U+FFFF in events. */
-  #watchedPath(): string {
+  /** ZooKeeper fails on watches of relative paths, and cannot send characters beyond U+FFFF. */
+  #echoedPath(): string {
     const path = this.#readPath();
     return /^[^/]|😀/u.test(path) ? this.#root : path;
   }
@@ -140,7 +140,7 @@ export class RandomRequests {
     return random.pick([
       request(opcodes.getAcl, path),
       request(opcodes.getAcl, path),
-      request(opcodes.sync, path),
+      request(opcodes.sync, this.#echoedPath()),
       request(opcodes.getAllChildrenNumber, path),
       request(opcodes.getEphemerals, random.pick([path, path, '', ' / ', ` ${this.#root}`, null])),
       request(opcodes.whoAmI),
@@ -150,7 +150,7 @@ export class RandomRequests {
 
   #watchRequest(place: number): Request {
     const random = this.#random;
-    const path = this.#watchedPath();
+    const path = this.#echoedPath();
     const kind = this.#watchKind(place, path);
     if (kind >= 0 && random.chance(0.6)) return request(opcodes.addWatch, path, kind);
     const opcode = random.pick([opcodes.checkWatches, opcodes.removeWatches]);
@@ -172,7 +172,7 @@ export class RandomRequests {
   /** For a client that has seen all writes up to `zxid`. */
   setWatches(place: number, zxid: number): Request {
     const paths = (kind: number): string[] =>
-      Array.from({ length: 5 }, () => this.#watchedPath()).filter(
+      Array.from({ length: 5 }, () => this.#echoedPath()).filter(
         (path) => this.#watchKind(place, path) === kind,
       );
     const fields = [{ long: zxid }, paths(-1), paths(-1), paths(-1)];

@@ -59,7 +59,9 @@ export class RandomRun {
       const isPipelined = this.#profile !== 'quotas' && random.chance(0.15);
       const length = isPipelined ? 2 + random.below(12) : 1;
       const requests = Array.from({ length }, () => this.#requests.next(place));
-      await this.#send(place, requests);
+      // ZooKeeper checks writes against the old ACL for as long as `setAcl` is in progress.
+      const last = requests.findIndex(({ opcode }) => opcode === opcodes.setAcl);
+      await this.#send(place, last < 0 ? requests : requests.slice(0, last + 1));
     }
   }
 
