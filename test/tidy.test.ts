@@ -100,6 +100,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'api/rest/': { imports: ['api/', '!api/client/', ...pureLedger, 'fastify', 'node:'] },
   'api/client/': { imports: ['api/', '!api/rest/', ...pureLedger] },
   'api/client/node-connection.ts': { imports: ['api/client/', ...pureLedger, 'node:http'] },
+  'api/client/post-socket.ts': { imports: ['api/client/request.ts', 'node:net', 'node:tls'] },
   'api/package/': {
     imports: ['api/client/', 'coordination/client/', ...pureLedger, 'ledger/crypto/node.ts'],
     types: ['api/json-types.ts', 'coordination/wire/protocol.ts'],

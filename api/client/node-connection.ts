@@ -5,13 +5,14 @@
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { readVarint } from '../../ledger/protobuf.ts';
+import { PostSocket } from './post-socket.ts';
 import { ProblemError, ResponseError } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 
 /** Above the largest block of any channel. */
 const blockBytesMax = 32 << 20;
 const responseBytesMax = 1 << 16;
-const submitTimeoutMs = 10_000;
+const socketsMax = 8;
 /** An orderer sends a heartbeat every 15 s. */
 const streamTimeoutMs = 40_000;
 
@@ -27,8 +28,8 @@ export class NodeConnection {
   readonly url: string;
   readonly #base: string;
   readonly #protocol: typeof http | typeof https;
-  readonly #agent: http.Agent;
   readonly #submitUrl: URL;
+  #sockets: PostSocket[] = [];
 
   constructor(url: string, channel: string) {
     this.url = url;
@@ -36,28 +37,20 @@ export class NodeConnection {
     this.#submitUrl = new URL(`${this.#base}/transactions`);
     this.#base += `/channels/${encodeURIComponent(channel)}`;
     this.#protocol = this.#submitUrl.protocol === 'https:' ? https : http;
-    this.#agent = new this.#protocol.Agent({ keepAlive: true, timeout: submitTimeoutMs });
   }
 
   /** Resolves when the orderer says that it has admitted the envelope. */
-  submit(envelope: Uint8Array): Promise<void> {
-    const headers = {
-      'content-type': 'application/octet-stream',
-      'content-length': envelope.length,
-    };
-    return new Promise((resolve, reject) => {
-      const options = { method: 'POST', headers, agent: this.#agent };
-      const request = this.#protocol.request(this.#submitUrl, options, (response) => {
-        if (response.statusCode === 200 || response.statusCode === 202) {
-          response.on('error', () => {}).resume();
-          resolve();
-        } else readFailure(response).then(reject, reject);
-      });
-      // Not the socket's timeout, which an orderer could put off with a byte now and then.
-      const timer = setTimeout(() => request.destroy(new Error('timeout')), submitTimeoutMs);
-      request.on('close', () => clearTimeout(timer));
-      request.on('error', reject).end(envelope);
-    });
+  async submit(envelope: Uint8Array): Promise<void> {
+    this.#sockets = this.#sockets.filter(({ isClosed }) => !isClosed);
+    let socket = this.#sockets.find(({ isFree }) => isFree);
+    if (socket === undefined) {
+      // An orderer that never responds must not take all file descriptors.
+      if (this.#sockets.length === socketsMax) this.#sockets.shift()!.close();
+      socket = new PostSocket(this.#submitUrl, 'application/octet-stream');
+      this.#sockets.push(socket);
+    }
+    const { status, body } = await socket.post(envelope);
+    if (status !== 200 && status !== 202) throw toFailure(status, body);
   }
 
   /** Reads blocks from a number on, without end. Returns a function that stops it. */
@@ -101,7 +94,7 @@ export class NodeConnection {
   }
 
   close(): void {
-    this.#agent.destroy();
+    for (const socket of this.#sockets) socket.close();
   }
 }
 
@@ -113,6 +106,10 @@ async function readFailure(response: http.IncomingMessage): Promise<Error> {
     text += chunk;
     if (text.length > responseBytesMax) break;
   }
+  return toFailure(response.statusCode!, text);
+}
+
+function toFailure(status: number, text: string): Error {
   try {
     const problem = JSON.parse(text);
     if (typeof problem.code === 'string' && typeof problem.detail === 'string')
@@ -120,7 +117,7 @@ async function readFailure(response: http.IncomingMessage): Promise<Error> {
   } catch {
     // Not a problem document.
   }
-  return new ResponseError(`the response has status ${response.statusCode}`);
+  return new ResponseError(`the response has status ${status}`);
 }
 
 /** Splits a stream into items, each of which follows its length as a varint. */

@@ -46,6 +46,9 @@ export class Follower {
   readonly selector: OrdererSelector;
   readonly #credentials: Credentials;
   readonly #creator: string;
+  /** Random bytes, then the number of the envelope. */
+  readonly #nonce = randomBytes(24);
+  #envelopeCount = 0;
   #listener: FollowerListener | undefined;
 
   private constructor(options: FollowerOptions, snapshots: Snapshots, replica: Replica) {
@@ -105,12 +108,13 @@ export class Follower {
 
   #sign(data: Uint8Array): Uint8Array {
     const { signer, creator } = this.#credentials;
+    this.#nonce.writeUIntBE(++this.#envelopeCount, 18, 6);
     const payload = encodePayload({
       type: headerTypes.message,
       channel: this.replica.head.config.channel,
       timestampMs: Date.now(),
       creator,
-      nonce: randomBytes(24),
+      nonce: this.#nonce,
       data,
     });
     return encodeEnvelope(payload, signer.sign(payload));

@@ -1,7 +1,7 @@
 /** The stream of stored blocks, and the connection that reads it. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import t from 'tap';
 import { NodeConnection } from '../../api/client/node-connection.ts';
 import { encodeList } from '../../ledger/envelope.ts';
@@ -69,3 +69,45 @@ t.test(
     t.match(errors, [/not a list of blocks/]);
   },
 );
+
+t.test('node connection: a submission gets any response in any pieces, or fails', async (t) => {
+  const random = new SeededRandom(1n, 'responses');
+  let response = '';
+  const server = createTcpServer((socket) => {
+    socket.setNoDelay().on('error', () => {});
+    socket.on('data', async () => {
+      const bytes = Buffer.from(response);
+      for (let at = 0; at < bytes.length; await new Promise(setImmediate)) {
+        const end = at + 1 + random.below(bytes.length / 4);
+        socket.write(bytes.subarray(at, end));
+        at = end;
+      }
+      socket.end();
+    });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => server.close());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const outcomeOf = (text: string): Promise<string> => {
+    response = text;
+    const submitted = new NodeConnection(url, 'main').submit(Uint8Array.of(1));
+    return submitted.then(
+      () => 'admitted',
+      ({ message }) => message,
+    );
+  };
+  const problem = '{"code":"pool-full","detail":"süß"}';
+  const rejection = `HTTP/1.1 503 No\r\nContent-Length: ${Buffer.byteLength(problem)}\r\n\r\n${problem}`;
+  t.equal(await outcomeOf(rejection), 'süß');
+  t.equal(
+    await outcomeOf('HTTP/1.1 202 Yes\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n'),
+    'admitted',
+  );
+  t.match(await outcomeOf('HTTP/1.0 502 Bad Gateway\r\n\r\n<html>'), /status 502/);
+  t.match(await outcomeOf('SSH-2.0\r\n\r\n'), /not HTTP/);
+  t.match(await outcomeOf(`HTTP/1.1 200 ${'x'.repeat(70_000)}`), /too long/);
+  const outcomes = new Set<string>();
+  for (let length = 0; length < rejection.length; length++)
+    outcomes.add(await outcomeOf(rejection.slice(0, length)));
+  t.strictSame([...outcomes], ['the connection was closed']);
+});

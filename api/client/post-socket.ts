@@ -1,0 +1,93 @@
+/**
+ * Sends one POST request after another on a connection. Node's HTTP client would add half a millisecond
+ * to each, which is a tenth of the time until a transaction is certified.
+ */
+import { connect, isIP, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { ResponseError } from './request.ts';
+
+/** `body` is empty if the response does not state its length. */
+export type PostResponse = { readonly status: number; readonly body: string };
+
+const responseBytesMax = 1 << 16;
+const timeoutMs = 10_000;
+
+export class PostSocket {
+  readonly #socket: Socket;
+  readonly #head: string;
+  #received = '';
+  #request: { resolve(response: PostResponse): void; reject(error: Error): void } | undefined;
+  /** Not the socket's timeout, which a server could put off with a byte now and then. */
+  readonly #timer = setTimeout(() => this.#fail(new Error('timeout')), timeoutMs).unref();
+
+  constructor({ protocol, host, hostname, port, pathname }: URL, type: string) {
+    const address = { host: hostname.replace(/^\[|\]$/g, '') };
+    this.#socket =
+      protocol === 'https:'
+        ? connectTls({
+            ...address,
+            port: Number(port || 443),
+            ...(!isIP(address.host) && { servername: address.host }),
+          })
+        : connect({ ...address, port: Number(port || 80) });
+    this.#head = `POST ${pathname} HTTP/1.1\r\nhost: ${host}\r\ncontent-type: ${type}\r\ncontent-length: `;
+    this.#socket.setNoDelay(true);
+    this.#socket.on('data', (chunk: Buffer) => this.#onData(chunk));
+    this.#socket.on('error', (error) => this.#fail(error));
+    this.#socket.on('end', () => this.#fail(new ResponseError('the connection was closed', true)));
+  }
+
+  /** An idle connection is closed after the timeout, too. */
+  get isClosed(): boolean {
+    return this.#socket.destroyed;
+  }
+
+  /** True if `post` may be called. */
+  get isFree(): boolean {
+    return this.#request === undefined && !this.isClosed;
+  }
+
+  post(body: Uint8Array): Promise<PostResponse> {
+    this.#timer.refresh();
+    this.#socket.write(Buffer.concat([Buffer.from(`${this.#head}${body.length}\r\n\r\n`), body]));
+    return new Promise((resolve, reject) => {
+      this.#request = { resolve, reject };
+    });
+  }
+
+  #onData(chunk: Buffer): void {
+    this.#received += chunk.toString('latin1');
+    const received = this.#received;
+    const request = this.#request;
+    const headEnd = received.indexOf('\r\n\r\n');
+    const status = Number(/^HTTP\/1\.[01] ([2-5]\d\d)/.exec(received)?.[1]);
+    if (request === undefined || received.length > responseBytesMax || (headEnd >= 0 && !status)) {
+      this.#fail(new ResponseError('the response is not HTTP, or too long'));
+      return;
+    }
+    if (headEnd < 0) return;
+    const head = received.slice(0, headEnd + 2);
+    const [, length] = /\ncontent-length: *(\d+) *\r/i.exec(head) ?? [];
+    const end = headEnd + 4 + Number(length ?? 0);
+    if (received.length < end) return;
+    this.#received = '';
+    this.#request = undefined;
+    if (length === undefined || received.length > end || /\nconnection: *close/i.test(head))
+      this.close();
+    request.resolve({
+      status,
+      body: Buffer.from(received.slice(headEnd + 4, end), 'latin1').toString(),
+    });
+  }
+
+  #fail(error: Error): void {
+    clearTimeout(this.#timer);
+    this.#socket.destroy();
+    this.#request?.reject(error);
+    this.#request = undefined;
+  }
+
+  close(): void {
+    this.#fail(new ResponseError('the connection was closed', true));
+  }
+}
