@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import {
   Client,
   type ClientOptions,
+  CoordinationClient,
+  CoordinationError,
   createEnvelope,
   defaultCrypto,
   generateSigner,
@@ -26,6 +28,11 @@ try {
 } catch (error) {
   if (!(error instanceof ProblemError) || error.code !== 'not-a-writer') throw error;
 }
+
+// An orderer is no gateway.
+const gateways = [url.replace('http://', '')];
+const refusal = await CoordinationClient.connect({ gateways, firstRetryMs: 0 }).catch((error) => error);
+if (!(refusal instanceof CoordinationError)) throw new Error('an orderer has opened a session');
 
 const signer = signerFromPem(readFileSync(`${home}/client/key.pem`, 'utf8'));
 const { id }: TransactionJson = await client.submit(
