@@ -41,6 +41,8 @@ export type ConnectionPort = {
 
 const connectBytesMax = 1_024;
 const handshakeTimeoutMs = 10_000;
+/** After this time, other connections are served first. */
+const turnMs = 5;
 
 export class Connection implements Watcher {
   readonly address: string;
@@ -56,6 +58,9 @@ export class Connection implements Watcher {
   readonly #queue: RequestQueue;
   /** When the socket was accepted, then when its first frame arrived. */
   #startedAtMs = this.heardAtMs;
+  /** Undefined outside of `serve`. */
+  #turn: { readonly endsAtMs: number; isOver: boolean } | undefined;
+  #isYielding = false;
   #isClosed = false;
 
   constructor(socket: Socket, port: ConnectionPort) {
@@ -74,6 +79,7 @@ export class Connection implements Watcher {
       client: this,
       socket: this.#socket,
       submit: (lane, operation, onResult) => port.sequencer.submit(lane, operation, onResult),
+      mustWait: () => this.#mustWait(),
       onAnswered: (receivedAtMs) => this.#onAnswered(receivedAtMs),
       onLast: () => this.#end(),
     });
@@ -94,7 +100,7 @@ export class Connection implements Watcher {
 
   /** Handles the frames that have arrived, and sends what is due. */
   serve(): void {
-    if (this.#isClosed) return;
+    if (this.#isClosed || this.#isYielding) return;
     const socket = this.#socket;
     if (this.timeoutMs === 0) this.#readHandshake();
     if (this.session === 0) {
@@ -102,20 +108,34 @@ export class Connection implements Watcher {
       return;
     }
     const now = performance.now();
+    const turn = { endsAtMs: now + turnMs, isOver: false };
+    this.#turn = turn;
     // The kernel may take all replies at once, and then no `drain` follows.
     for (let isAgain = true; isAgain && !this.#isClosed; ) {
       this.#readRequests(now);
       const { isCongested } = socket;
-      this.#flush(now);
+      this.#flush();
       isAgain = isCongested && !socket.isCongested;
     }
-    if (!this.#isClosed) socket.setPaused(this.#queue.isFull || socket.isCongested);
+    this.#turn = undefined;
+    if (this.#isClosed) return;
+    socket.setPaused(this.#queue.isFull || socket.isCongested || turn.isOver);
+    if (!turn.isOver) return;
+    this.#isYielding = true;
+    setImmediate(() => {
+      this.#isYielding = false;
+      this.serve();
+    });
+  }
+
+  #mustWait(): boolean {
+    return this.#socket.isCongested || this.#turn?.isOver === true;
   }
 
   #readRequests(now: number): void {
     const [socket, queue] = [this.#socket, this.#queue];
     queue.advance();
-    while (!this.#isClosed && !queue.isFull && !socket.isCongested) {
+    while (!this.#isClosed && !queue.isFull && !this.#mustWait()) {
       const frame = socket.input.next(frameBytesMax);
       if (frame === undefined) return;
       if (frame === 'too-large') this.close(`a request has more than ${frameBytesMax} bytes`);
@@ -130,9 +150,9 @@ export class Connection implements Watcher {
   }
 
   /** Any byte tells the client that its session is alive, which only a recent bundle ensures. */
-  #flush(now: number): void {
+  #flush(): void {
     if (this.#isClosed) return;
-    const silentMs = now - this.#port.sequencer.confirmedAtMs;
+    const silentMs = performance.now() - this.#port.sequencer.confirmedAtMs;
     if (silentMs < timeoutShares.lease * this.timeoutMs) this.#socket.flush();
     else this.#port.waitForLease(this);
   }
@@ -199,6 +219,7 @@ export class Connection implements Watcher {
     const now = performance.now();
     // The client's further requests may not have been read meanwhile.
     if (this.#socket.isPaused) this.heardAtMs = now;
+    if (this.#turn !== undefined && now >= this.#turn.endsAtMs) this.#turn.isOver = true;
     this.statistics.addReply(now - receivedAtMs);
     this.#port.statistics.addReply(now - receivedAtMs);
     this.#afterOutput();
@@ -214,7 +235,7 @@ export class Connection implements Watcher {
 
   #afterOutput(): void {
     if (this.#socket.isOverfull) this.close('the client does not read its replies and events');
-    else this.#port.serveSoon(this);
+    else if (this.#turn === undefined) this.#port.serveSoon(this);
   }
 
   /** Closes the connection if the client, or this gateway, has waited too long. */

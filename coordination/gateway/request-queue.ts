@@ -19,7 +19,9 @@ export type QueuePort = ReadContext & {
   readonly history: History;
   readonly superDigest: string | undefined;
   submit(lane: Lane, operation: Operation, onResult: (result: Result) => void): void;
-  /** A request that arrived at this time was answered. */
+  /** True if no further request may be served now. `advance` is called again later. */
+  mustWait(): boolean;
+  /** A request that arrived at this time was answered. `advance` is called soon. */
   onAnswered(receivedAtMs: number): void;
   /** No request may follow the one that was just answered. */
   onLast(): void;
@@ -45,6 +47,15 @@ const orderedOpcodes: ReadonlySet<number> = new Set([
 /** These take several steps, and later requests wait for their reply. */
 const isBarrier = (opcode: number): boolean =>
   opcode === opcodes.auth || opcode === opcodes.getChanges;
+
+/**
+ * These can take long with a short reply. Later writes wait for them, so that they need not be served
+ * while a block is applied.
+ */
+const costlyOpcodes: ReadonlySet<number> = new Set([
+  ...[opcodes.getAllChildrenNumber, opcodes.getEphemerals, opcodes.getSessions],
+  ...[opcodes.getChildrenPage, opcodes.multiRead],
+]);
 
 /** Above these, the client's further requests are not read. */
 const queueMax = { requests: 4_096, bytes: 2 << 20 } as const;
@@ -92,7 +103,7 @@ export class RequestQueue {
     const requests = this.#requests;
     while (this.#started === 0 && requests.length > 0 && !this.#isClosed) {
       const request = requests[0]!;
-      if (this.#port.socket.isCongested) return;
+      if (this.#port.mustWait()) return;
       if (orderedOpcodes.has(request.opcode)) break;
       if (isBarrier(request.opcode)) this.#startBarrier(request);
       else this.#serveRead();
@@ -100,7 +111,7 @@ export class RequestQueue {
     if (this.#isClosed || isBarrier(requests[0]?.opcode ?? 0)) return;
     for (; this.#started < requests.length; this.#started++) {
       const { opcode, bytes } = requests[this.#started]!;
-      if (isBarrier(opcode)) return;
+      if (isBarrier(opcode) || costlyOpcodes.has(opcode)) return;
       if (!orderedOpcodes.has(opcode)) continue;
       this.#writes++;
       const { session } = this.#port.client;
@@ -116,10 +127,8 @@ export class RequestQueue {
     this.#answer(code, (reply) => reply.rawBlob(body));
     const isGone = code === codes.sessionExpired || code === codes.sessionMoved;
     if (opcode === opcodes.closeSession || isGone) this.#port.onLast();
-    else if (this.#writes === 0) {
-      this.#started = 0;
-      this.advance();
-    } else {
+    else if (this.#writes === 0) this.#started = 0;
+    else {
       // The next result changes the tree, so that these reads cannot wait for a slow client.
       while (!this.#isClosed && !orderedOpcodes.has(this.#requests[0]!.opcode)) this.#serveRead();
     }
@@ -155,8 +164,7 @@ export class RequestQueue {
     const finish = (code: Code): void => {
       if (this.#isClosed) return;
       this.#answer(code);
-      if (code === codes.ok) this.advance();
-      else this.#port.onLast();
+      if (code !== codes.ok) this.#port.onLast();
     };
     if (identities === undefined) finish(codes.authFailed);
     for (const identity of identities ?? []) {
@@ -176,7 +184,6 @@ export class RequestQueue {
     if (this.#isClosed) return;
     if (typeof page === 'number') this.#answer(page);
     else this.#answer(codes.ok, (reply) => reply.raw(page));
-    this.advance();
   }
 
   /** Replies to the first request. */

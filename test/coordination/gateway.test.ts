@@ -175,6 +175,25 @@ t.test(
   },
 );
 
+t.test('gateway: many slow reads of one client do not keep others waiting', async (t) => {
+  const gateway = await startGateway(t);
+  const bystander = await connectClient(t, [gateway]);
+  await bystander.create('/p');
+  await bystander.transaction(Array.from({ length: 10_000 }, (_, i) => ({ create: `/p/${i}` })));
+  const busy = await RawClient.connect(gateway.port);
+  const count = 2_000;
+  busy.socket.cork();
+  busy.send(opcodes.sync, jute().text('/'));
+  for (let i = 0; i < count; i++) busy.send(opcodes.getAllChildrenNumber, jute().text('/p'));
+  busy.send(opcodes.create, createBody('/last'));
+  busy.socket.uncork();
+  await busy.reply();
+  await bystander.sync();
+  t.equal(await bystander.exists('/last'), undefined);
+  for (let i = 0; i < count; i++) await busy.reply();
+  t.equal((await busy.reply()).code, codes.ok);
+});
+
 t.test('gateway: ACLs bind reads, writes and watches; the super digest passes all', async (t) => {
   const superDigest = digestOf(Buffer.from('root:secret'));
   const gateway = await startGateway(t, undefined, { superDigest });
