@@ -1,6 +1,7 @@
 /** `verbatim coordination start | import`: the commands that follow the chain and write to it. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { Command, InvalidArgumentError } from 'commander';
@@ -22,7 +23,7 @@ import { version } from '../../orderer/runtime/version.ts';
 import { ordererUrls, readTrustedGenesis } from '../connection.ts';
 import { loadKey } from '../envelopes.ts';
 import { errorCode, Failure } from '../failure.ts';
-import { clientMsp, keyFile, networkHome } from '../home.ts';
+import { clientMsp, findNetwork, keyFile, networkHome } from '../home.ts';
 import { exampleHelp, integerParser } from '../output.ts';
 
 type ChainFlags = {
@@ -42,8 +43,14 @@ const chainCommand = (name: string): Command =>
     .option('--msp <id>', 'the organisation of that key', clientMsp)
     .option(
       '--snapshots <folder>',
-      'folder for snapshots (default: coordination/ in the home folder)',
+      'folder for snapshots (default: in that of the local network, or in ~/.cache)',
     );
+
+/** Not in a home folder without a network: none could be created there afterwards. */
+function defaultSnapshots(): string {
+  if (findNetwork(networkHome()) !== undefined) return join(networkHome(), 'coordination');
+  return join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'verbatim-coordination');
+}
 
 function followerOptions(flags: ChainFlags, log: Log): FollowerOptions {
   const urls = ordererUrls();
@@ -64,8 +71,7 @@ function followerOptions(flags: ChainFlags, log: Log): FollowerOptions {
   return {
     credentials: { crypto: fastestCrypto, genesis, signer, creator },
     orderers: urls.map((url) => new NodeConnection(url, config.channel)),
-    snapshotFolder:
-      flags.snapshots ?? join(networkHome(), 'coordination', toHex(hash).slice(0, 16)),
+    snapshotFolder: flags.snapshots ?? join(defaultSnapshots(), toHex(hash).slice(0, 16)),
     log,
   };
 }
@@ -165,7 +171,9 @@ function explainWait({ follower }: Gateway, { credentials }: FollowerOptions): v
   const remedy = isWriter
     ? '`verbatim network status` shows which orderers are running'
     : 'The channel does not list this key as a writer: `verbatim network allow` adds it';
-  console.error(`The gateway is not ready yet, and has applied ${height} blocks. ${remedy}.`);
+  console.error(
+    `The gateway is not ready yet, and has applied ${height} blocks (${follower.selector.lastFailure}). ${remedy}.`,
+  );
 }
 
 const timeoutMs = integerParser(1_000, 24 * 3_600_000);
