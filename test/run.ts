@@ -18,9 +18,11 @@ const jobsPerCore = 1.5;
 /** Tests that need the native addons. `npm run test:portable` skips them. */
 const nativeTests = /^(rdma-binding|cluster|ledger\/bulk)\/|transport-(shm|tcp)|p256-verifier/;
 
-/** These take five minutes together. */
+/** These take six minutes together. */
 const longTests = [
   'cluster/bench',
+  'cluster/bench-coordination',
+  'cluster/coordination-faults',
   'cluster/disk-damage',
   'cluster/four-hosts',
   'cluster/interrupted-changes',
