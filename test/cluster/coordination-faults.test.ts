@@ -97,9 +97,19 @@ t.test('coordination: clients get right answers while an orderer lies', async (t
   const clients = await connectClients(t, gateways);
   const workload = await Workload.start('/liar', clients);
   const logs = gateways.map(({ log }) => log);
-  // A gateway begins with the first orderer, and gets its next lie.
-  for (const index of [0, 1]) {
+  const readLogs = () => logs.map((read) => read()).join('');
+  const reasons = [
+    /invalid signature of consenter 2/,
+    /is in no block/,
+    /wrong data hash/,
+    /expected block/,
+  ];
+  // A gateway begins with the first orderer, and gets its next lie. The gateways of the test above are
+  // still running, and one of them can get a lie in between.
+  for (let restarts = 0; restarts < 12; restarts++) {
     await workload.progress();
+    if (restarts >= 2 && reasons.every((reason) => reason.test(readLogs()))) break;
+    const index = restarts % 2;
     gateways[index] = await restart(gateways[index]!);
     logs.push(gateways[index].log);
   }
@@ -107,14 +117,7 @@ t.test('coordination: clients get right answers while an orderer lies', async (t
   await workload.check(t);
 
   t.equal(new Set(output.match(/^Lied .*/gm)).size, 4, 'each lie was told');
-  const log = logs.map((read) => read()).join('');
-  for (const why of [
-    /invalid signature of consenter 2/,
-    /is in no block/,
-    /wrong data hash/,
-    /expected block/,
-  ])
-    t.match(log, why);
+  for (const reason of reasons) t.match(readLogs(), reason);
   const chain = new Client({ orderers: [apiUrl(network, 2)] });
   const isForgery = (block: Uint8Array) => /OrdererMSP.{0,200}VZK1/s.test(toBlob(block));
   const blocks: Uint8Array[] = [];
