@@ -15,6 +15,7 @@ const responseBytesMax = 1 << 16;
 const socketsMax = 8;
 /** An orderer sends a heartbeat every 15 s. */
 const streamTimeoutMs = 40_000;
+const heartbeatsPerSecondMax = 1_000;
 
 export type BlockListener = {
   /** common.Block. The bytes do not change later. */
@@ -66,10 +67,21 @@ export class NodeConnection {
       listener.onEnd(error);
     };
     const splitter = new ItemSplitter();
+    let heartbeats = { count: 0, sinceMs: 0 };
+    const onHeartbeat = (): void => {
+      const now = performance.now();
+      if (now - heartbeats.sinceMs > 1_000) heartbeats = { count: 0, sinceMs: now };
+      if (++heartbeats.count > heartbeatsPerSecondMax)
+        fail(new ResponseError('the stream has too many heartbeats'));
+    };
     const onData = (chunk: Buffer): void => {
       const items = splitter.push(chunk);
       if (items === undefined) fail(new ResponseError('the stream is not a list of blocks'));
-      for (const item of items ?? []) if (!isStopped && item.length > 0) listener.onBlock(item);
+      for (const item of items ?? []) {
+        if (isStopped) return;
+        if (item.length > 0) listener.onBlock(item);
+        else onHeartbeat();
+      }
     };
     const url = `${this.#base}/blocks/stored/stream?from=${from}`;
     const request = this.#protocol.get(

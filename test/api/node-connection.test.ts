@@ -70,6 +70,19 @@ t.test(
   },
 );
 
+t.test('node connection: a flood of heartbeats ends the stream', async (t) => {
+  const server = createServer((_request, response) => response.end(Buffer.alloc(100_000)));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => server.close());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { errors } = follow(new NodeConnection(url, 'main'), 0);
+  await until(() => errors.length > 0);
+  t.strictSame(
+    errors.map(({ message }) => message),
+    ['the stream has too many heartbeats'],
+  );
+});
+
 t.test('node connection: a submission gets any response in any pieces, or fails', async (t) => {
   const random = new SeededRandom(1n, 'responses');
   let response = '';
