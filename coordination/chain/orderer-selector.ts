@@ -3,7 +3,7 @@
  * sends an invalid block, or lets an envelope wait is left for the next one.
  */
 import type { NodeConnection } from '../../api/client/node-connection.ts';
-import { describeError, type Log } from './log.ts';
+import { describeError, escapeControls, type Log } from './log.ts';
 
 export type OrdererConnection = Pick<
   NodeConnection,
@@ -21,6 +21,8 @@ export type ChainPort = {
 const patienceMs = { first: 300, max: 3_000 } as const;
 /** Pause before an orderer is tried again that has just failed. */
 const retryPauseMs = 100;
+/** A reason may be the text of a Byzantine orderer. */
+const reasonLengthMax = 300;
 
 export class OrdererSelector {
   /** Why the last orderer was left. */
@@ -94,10 +96,11 @@ export class OrdererSelector {
   }
 
   /** `isRoutine`: the gateway is catching up, which is not worth a warning. */
-  #leave(turn: number, why: string, isRoutine = false): void {
+  #leave(turn: number, reason: string, isRoutine = false): void {
     if (turn !== this.#turn) return;
     const { url } = this.orderer;
     this.#stop();
+    const why = escapeControls(reason.slice(0, reasonLengthMax));
     this.lastFailure = `${url}: ${why}`;
     const now = performance.now();
     const hasTriedAll = ++this.#failures >= this.#orderers.length;

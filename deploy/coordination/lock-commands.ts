@@ -10,8 +10,8 @@ import { integerParser, printJson, printTable } from '../output.ts';
 import { runUnderLock } from './guarded-command.ts';
 import {
   clientCommand,
-  dataJson,
   interruption,
+  quoteData,
   type SessionFlags,
   withSession,
 } from './session.ts';
@@ -105,9 +105,7 @@ const elect = clientCommand(
     },
   );
 
-/** Control characters of other clients must not reach the terminal. */
-const printable = (data: Uint8Array): string =>
-  JSON.stringify(Object.values(dataJson(data))[0]).slice(1, -1);
+const printable = (data: Uint8Array): string => quoteData(data).slice(1, -1);
 
 async function printLeader(client: CoordinationClient, path: string): Promise<void> {
   const leader = await client.leader(path);

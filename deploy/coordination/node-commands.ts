@@ -9,6 +9,7 @@ import {
   clientCommand,
   dataJson,
   interruption,
+  quoteData,
   type SessionFlags,
   withSession,
 } from './session.ts';
@@ -166,8 +167,7 @@ const watch = clientCommand(
       let count = 0;
       for await (const change of client.watch(path, { recursive, from, signal })) {
         const { data, previousData, ...rest } = change;
-        const [json] = Object.values(dataJson(data));
-        const text = `${rest.zxid} ${rest.type} ${rest.path}${data.length > 0 ? ` ${JSON.stringify(json)}` : ''}`;
+        const text = `${rest.zxid} ${rest.type} ${rest.path}${data.length > 0 ? ` ${quoteData(data)}` : ''}`;
         await print(
           `${flags.json ? JSON.stringify({ ...rest, ...dataJson(data), previous: dataJson(previousData) }) : text}\n`,
         );

@@ -1,6 +1,7 @@
 /** The options and the session that all client commands of `verbatim coordination` have. */
 import { readFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
+import { escapeControls } from '../../coordination/chain/log.ts';
 import { CoordinationClient } from '../../coordination/client/client.ts';
 import { parseAddress } from '../../coordination/client/link.ts';
 import { CoordinationError } from '../../coordination/client/types.ts';
@@ -91,6 +92,10 @@ export function interruption(): AbortSignal {
     process.on(name, () => controller.abort(name));
   return controller.signal;
 }
+
+/** Data for a terminal: a string in JSON, without control characters. */
+export const quoteData = (data: Uint8Array): string =>
+  escapeControls(JSON.stringify(Object.values(dataJson(data))[0]));
 
 /** Data in JSON: as text if it is UTF-8, else in base64. */
 export function dataJson(

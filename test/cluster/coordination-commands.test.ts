@@ -84,6 +84,14 @@ t.test('coordination commands: a lock passes on when its holder is killed', asyn
   t.equal(await output('locks'), 'No locks are held.\n');
 });
 
+t.test("coordination commands: print no control characters of other clients' data", async (t) => {
+  const client = await connectClient(t, [first]);
+  const { path } = await client.elect('/escaped', '\x1b\x7f\x9b2J');
+  const commands = ['elect /escaped --show', 'locks', `watch ${path} --from 0 --count 1`];
+  for (const text of await Promise.all(commands.map(output)))
+    t.match(text, '\\u001b\\u007f\\u009b2J');
+});
+
 t.test('coordination commands: a command has ended before its lock passes on', async (t) => {
   const script = 'trap "" TERM; sleep 600 & echo $!; wait';
   const holder = await start(

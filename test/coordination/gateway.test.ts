@@ -194,6 +194,16 @@ t.test('gateway: many slow reads of one client do not keep others waiting', asyn
   t.equal((await busy.reply()).code, codes.ok);
 });
 
+t.test("gateway: an orderer's error is kept short and without control characters", async (t) => {
+  const chain = new MemoryChain();
+  const error = new Error(`\x1b[2J\n\x9b${'x'.repeat(60_000)}`);
+  const liar = { ...chain.connect('liar', () => true), submit: () => Promise.reject(error) };
+  const { gateway, logged } = await startGateway(t, chain, { orderers: [liar, chain.connect()] });
+  const why = `\\u001b[2J\\u000a\\u009b${'x'.repeat(294)}`;
+  t.ok(gateway.follower.selector.lastFailure === `liar: ${why}`);
+  t.ok(logged[0]?.['why'] === why);
+});
+
 t.test('gateway: ACLs bind reads, writes and watches; the super digest passes all', async (t) => {
   const superDigest = digestOf(Buffer.from('root:secret'));
   const gateway = await startGateway(t, undefined, { superDigest });
