@@ -11,7 +11,7 @@ import { findZooKeeper } from './coordination/zookeeper.ts';
 import { formatHeading } from './describe.ts';
 import { putBytesMax } from './etcd/puts.ts';
 import { findEtcd } from './etcd/servers.ts';
-import { mediansOf } from './medians.ts';
+import { measureRounds, mediansOf } from './medians.ts';
 import { findBuild } from './other-build.ts';
 import { clearProgress, showProgress } from './progress.ts';
 import type { RunTiming } from './runs.ts';
@@ -20,7 +20,6 @@ import {
   type MeasuredService,
   type NetworkConditions,
   ordererService,
-  type ServiceFigures,
   zooKeeperService,
 } from './services.ts';
 
@@ -74,15 +73,10 @@ async function measureInTurns(
   services: readonly MeasuredService[],
   rounds: number,
 ): Promise<ServiceReport[]> {
-  const reports = services.map((service) => ({ service, measured: [] as ServiceFigures[] }));
-  for (let round = 1; round <= rounds; round++) {
-    // Every second round runs backwards, so that a steady change of the machine's speed affects all
-    // services alike.
-    for (const { service, measured } of round % 2 === 1 ? reports : [...reports].reverse()) {
-      showProgress(`Round ${round} of ${rounds}: starting ${service.name} …`);
-      measured.push(await service.measure());
-    }
-  }
+  const reports = await measureRounds(services, rounds, (service, round) => {
+    showProgress(`Round ${round} of ${rounds}: starting ${service.name} …`);
+    return service.measure();
+  });
   return reports.map(({ service, measured }) => ({
     service: service.name,
     ...mediansOf(measured),

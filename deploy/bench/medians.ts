@@ -1,4 +1,21 @@
-/** Medians of figures that were measured several times. */
+/** Measures services several times, and takes the medians of their figures. */
+
+/**
+ * One service runs at a time. Every second round runs backwards, so that a steady change of the
+ * machine's speed affects all services alike.
+ */
+export async function measureRounds<Service, Figures>(
+  services: readonly Service[],
+  rounds: number,
+  measure: (service: Service, round: number) => Promise<Figures>,
+): Promise<{ readonly service: Service; readonly measured: Figures[] }[]> {
+  const results = services.map((service) => ({ service, measured: [] as Figures[] }));
+  for (let round = 1; round <= rounds; round++) {
+    for (const { service, measured } of round % 2 === 1 ? results : [...results].reverse())
+      measured.push(await measure(service, round));
+  }
+  return results;
+}
 
 /** The median of each member. */
 export function mediansOf<T extends object>(figures: readonly T[]): T {

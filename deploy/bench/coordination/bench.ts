@@ -6,6 +6,7 @@ import { loadavg } from 'node:os';
 import { Command } from 'commander';
 import { Failure } from '../../failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../../output.ts';
+import { measureRounds } from '../medians.ts';
 import { clearProgress, showProgress } from '../progress.ts';
 import type { RunTiming } from '../runs.ts';
 import { warnIfInMemory } from '../temporary-home.ts';
@@ -64,19 +65,14 @@ async function benchCoordination(options: CoordinationOptions): Promise<void> {
   printTable(reportRows(report));
 }
 
-/** One service runs at a time. */
 async function measureInTurns(
   services: readonly CoordinationService[],
   { duration, warmup, rounds, nodes }: CoordinationOptions,
 ): Promise<ServiceReport[]> {
   const timing = { seconds: duration, warmupSeconds: warmup };
-  const turns = services.map((service) => ({ service, measured: [] as Round[] }));
-  for (let round = 1; round <= rounds; round++) {
-    // Every second round runs backwards, so that a steady change of the machine's speed affects all
-    // services alike.
-    for (const { service, measured } of round % 2 === 1 ? turns : [...turns].reverse())
-      measured.push(await measureRound(service, timing, `Round ${round} of ${rounds}`));
-  }
+  const turns = await measureRounds(services, rounds, (service, round) =>
+    measureRound(service, timing, `Round ${round} of ${rounds}`),
+  );
   const reports: ServiceReport[] = [];
   for (const { service, measured } of turns) {
     // New processes, because the heaps of the others have grown under the loads.
