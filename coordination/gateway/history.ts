@@ -36,7 +36,7 @@ export class History {
   readonly #recent: ChangeLog;
   /** By session and query. */
   readonly #replays = new Map<string, Replay>();
-  readonly #closed = new AbortController();
+  #isClosed = false;
 
   constructor(follower: Follower, orderers: readonly OrdererConnection[], recentBytes = 16 << 20) {
     this.#follower = follower;
@@ -86,9 +86,7 @@ export class History {
     const dropOlder = (): void => log.drop((each) => each < zxid);
     const endMs = performance.now() + replayPage.ms;
     const isEnough = (): boolean =>
-      log.bytes >= replayPage.bytes ||
-      replica.state.zxid >= this.#recent.floor ||
-      this.#closed.signal.aborted;
+      log.bytes >= replayPage.bytes || replica.state.zxid >= this.#recent.floor || this.#isClosed;
     dropOlder();
     let [failures, prunedCount] = [0, 0];
     while (!isEnough() && performance.now() < endMs) {
@@ -133,6 +131,6 @@ export class History {
   }
 
   close(): void {
-    this.#closed.abort();
+    this.#isClosed = true;
   }
 }

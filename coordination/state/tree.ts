@@ -181,8 +181,9 @@ export class Tree {
     if (owner !== 0) update(this.#ephemerals, owner, path);
   }
 
-  /** In the form of the protocol. `childCount`: by default, that of the node now. */
-  writeStat(writer: JuteWriter, node: Node, childCount = this.childrenOf(node.path).size): void {
+  /** In the form of the protocol. */
+  writeStat(writer: JuteWriter, node: Node): void {
+    const childCount = this.childrenOf(node.path).size;
     writer.long(node.czxid).long(node.mzxid).long(node.ctime).long(node.mtime);
     // ZooKeeper, too, derives the number of created and deleted children.
     writer.int(node.version).int(2 * node.creates - childCount);
