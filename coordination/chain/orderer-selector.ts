@@ -18,7 +18,7 @@ export type ChainPort = {
 };
 
 /** Time for an envelope to appear in a block. It doubles: all orderers may be slow. */
-const patienceMs = { first: 300, max: 3_000 } as const;
+const timeoutMs = { first: 300, max: 3_000 } as const;
 /** Pause before an orderer is tried again that has just failed. */
 const retryPauseMs = 100;
 /** A reason may be the text of a Byzantine orderer. */
@@ -32,11 +32,11 @@ export class OrdererSelector {
   readonly #orderers: readonly OrdererConnection[];
   readonly #port: ChainPort;
   readonly #log: Log;
-  /** Counts the changes of the orderer. Events of an earlier turn are ignored. */
-  #turn = 0;
+  /** Counts the changes of the orderer. Events of an earlier attempt are ignored. */
+  #attempt = 0;
   /** Changes since an envelope was last confirmed. */
   #failures = 0;
-  #patienceMs: number = patienceMs.first;
+  #timeoutMs: number = timeoutMs.first;
   #envelope: Uint8Array | undefined;
   #stopFollowing: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -49,19 +49,19 @@ export class OrdererSelector {
   }
 
   get orderer(): OrdererConnection {
-    return this.#orderers[this.#turn % this.#orderers.length]!;
+    return this.#orderers[this.#attempt % this.#orderers.length]!;
   }
 
   start(): void {
-    const turn = this.#turn;
+    const attempt = this.#attempt;
     this.#stopFollowing = this.orderer.follow(this.#port.height(), {
       onBlock: (block) => {
         const why = this.#port.append(block);
         if (why === undefined) return;
         this.invalidBlocks++;
-        this.#leave(turn, `invalid block: ${why}`);
+        this.#leave(attempt, `invalid block: ${why}`);
       },
-      onEnd: (error) => this.#leave(turn, describeError(error)),
+      onEnd: (error) => this.#leave(attempt, describeError(error)),
     });
     this.#send();
   }
@@ -76,28 +76,28 @@ export class OrdererSelector {
   confirm(): void {
     this.#envelope = undefined;
     this.#failures = 0;
-    this.#patienceMs = patienceMs.first;
+    this.#timeoutMs = timeoutMs.first;
     clearTimeout(this.#timer);
   }
 
   #send(): void {
-    const [turn, envelope] = [this.#turn, this.#envelope];
+    const [attempt, envelope] = [this.#attempt, this.#envelope];
     if (envelope === undefined) return;
     this.orderer.submit(envelope).catch((error) => {
-      if (envelope === this.#envelope) this.#leave(turn, describeError(error));
+      if (envelope === this.#envelope) this.#leave(attempt, describeError(error));
     });
     const height = this.#port.height();
     this.#timer = setTimeout(() => {
-      const why = `a transaction is in no block after ${this.#patienceMs} ms`;
-      this.#patienceMs = Math.min(patienceMs.max, 2 * this.#patienceMs);
+      const why = `a transaction is in no block after ${this.#timeoutMs} ms`;
+      this.#timeoutMs = Math.min(timeoutMs.max, 2 * this.#timeoutMs);
       // Blocks that arrive are no excuse: a Byzantine orderer could send old ones slowly for ever.
-      this.#leave(turn, why, this.#port.height() > height);
-    }, this.#patienceMs);
+      this.#leave(attempt, why, this.#port.height() > height);
+    }, this.#timeoutMs);
   }
 
   /** `isRoutine`: the gateway is catching up, which is not worth a warning. */
-  #leave(turn: number, reason: string, isRoutine = false): void {
-    if (turn !== this.#turn) return;
+  #leave(attempt: number, reason: string, isRoutine = false): void {
+    if (attempt !== this.#attempt) return;
     const { url } = this.orderer;
     this.#stop();
     const why = escapeControls(reason.slice(0, reasonLengthMax));
@@ -112,7 +112,7 @@ export class OrdererSelector {
   }
 
   #stop(): void {
-    this.#turn++;
+    this.#attempt++;
     clearTimeout(this.#timer);
     this.#stopFollowing?.();
     this.#stopFollowing = undefined;
