@@ -1,7 +1,7 @@
 /**
  * What an application gets from the installed package, in Node: the client, what it needs to sign
- * transactions and to verify receipts, and the client of the coordination service. Nothing else is public. `index.d.ts` is generated from
- * this file.
+ * transactions and to verify receipts, and the client of the coordination service. Nothing else is
+ * public. `index.d.ts` is generated from this file.
  */
 // biome-ignore-all lint/performance/noBarrelFile: the public interface of the package
 

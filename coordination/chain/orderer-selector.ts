@@ -90,7 +90,7 @@ export class OrdererSelector {
     this.#timer = setTimeout(() => {
       const why = `a transaction is in no block after ${this.#timeoutMs} ms`;
       this.#timeoutMs = Math.min(timeoutMs.max, 2 * this.#timeoutMs);
-      // Blocks that arrive are no excuse: a Byzantine orderer could send old ones slowly for ever.
+      // Also if blocks arrive: a Byzantine orderer could send old ones slowly for ever.
       this.#leave(attempt, why, this.#port.height() > height);
     }, this.#timeoutMs);
   }

@@ -57,8 +57,9 @@ export class Gateway {
   readonly #sockets = new Set<Socket>();
   readonly #connections = new Set<Connection>();
   readonly #bySession = new Map<number, Connection>();
-  /** Connections with output, and those whose output waits for a confirmed bundle. */
+  /** Connections with output to send. */
   readonly #due = new Set<Connection>();
+  /** Connections with output that is sent after the next confirmed bundle. */
   readonly #held = new Set<Connection>();
   readonly #timers: NodeJS.Timeout[] = [];
   #onReady = (): void => {};

@@ -70,7 +70,7 @@ function readNode(reader: JuteReader, path: string) {
 function adler32(bytes: Uint8Array): number {
   let [a, b] = [1, 0];
   for (let at = 0; at < bytes.length; ) {
-    // So many bytes keep the sums below 2³¹.
+    // Both sums stay below 2³¹ for 3,800 bytes.
     for (const end = Math.min(bytes.length, at + 3_800); at < end; at++) {
       a += bytes[at]!;
       b += a;

@@ -10,7 +10,7 @@ export type Change = {
   readonly path: string;
   readonly before: Node | undefined;
   readonly after: Node | undefined;
-  /** Who may learn that the parent has other children now. Undefined if it has the same ones. */
+  /** The parent's ACL, for its event `children`. Undefined unless a child was created or deleted. */
   readonly parentAcl: string | undefined;
 };
 

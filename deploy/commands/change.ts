@@ -275,8 +275,8 @@ function changeSettings(
   requested: ReturnType<typeof parseSettings>,
 ): Promise<void> {
   return changeConfig(access, (config) => {
-    // Clients that were allowed stay on the list.
     const settings = withFittingBatches(requested, config.settings);
+    // Clients that were allowed stay on the list.
     if (settings.writers === undefined || settings.writers === config.settings.writers) {
       const current: Readonly<Record<string, unknown>> = config.settings;
       const isInForce = Object.entries(settings).every(([name, value]) => current[name] === value);

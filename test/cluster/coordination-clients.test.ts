@@ -113,7 +113,7 @@ t.test('gateway: serves the recipes of kazoo', { skip: skipReason(kazoo) }, asyn
 });
 
 t.test(
-  'gateway: serves the recipes of Curator, whose mutex is the lock of the TypeScript client',
+  'gateway: serves the recipes of Curator; its mutex and the TypeScript lock exclude each other',
   { skip: skipReason('/usr/bin/javac', ...jars) },
   async (t) => {
     const client = await connectClient(t, [second]);

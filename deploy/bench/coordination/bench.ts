@@ -138,7 +138,7 @@ export const coordinationCommand = new Command('coordination')
   .option('--rounds <number>', 'measure this often, and report medians', integerParser(1, 100), 3)
   .option(
     '--nodes <number>',
-    'size of the tree whose memory is measured, once after the rounds',
+    'nodes for the memory measurement, which runs once after the rounds',
     integerParser(1, 10_000_000),
     1_000_000,
   )

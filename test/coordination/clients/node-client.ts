@@ -8,7 +8,7 @@ type Methods = Record<string, (...args: readonly unknown[]) => unknown>;
 
 const library = createRequire(import.meta.url)('node-zookeeper-client');
 
-/** Calls a method whose last argument is a callback. */
+/** Calls a method that takes a callback as its last argument. */
 export const call = (target: object, method: string, ...args: readonly unknown[]) =>
   promisify((target as Methods)[method]!).call(target, ...(args as [])) as Promise<unknown>;
 
