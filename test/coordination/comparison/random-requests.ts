@@ -19,14 +19,17 @@ const systemPaths = ['/', '/zookeeper', '/zookeeper/config', '/zookeeper/quota']
 
 const identities = [
   ...credentials.map((each) => ['digest', digestOf(Buffer.from(each))]),
-  ...['127.0.0.1', '127.0.0.0/8', '127.0.0.2/31', '10.0.0.1', '0.0.0.0/0'].map((id) => ['ip', id]),
+  ...['127.0.0.1', '127.0.0.0/8', '127.0.0.2/31', '192.0.2.1', '0.0.0.0/0'].map((id) => ['ip', id]),
   ...[0, 1, 2].map(() => ['world', 'anyone']),
   ['auth', ''],
   ['auth', 'ignored'],
 ];
 const oddIdentities = [
   ...['ann', 'ann:', ':x', 'a:b:c', 'a:b:', ''].map((id) => ['digest', id]),
-  ...['host', '1.2.3', '1.2.3.256', '1.2.3.4/33', '1.2.3.4/', '::1'].map((id) => ['ip', id]),
+  ...['host', '192.0.2', '192.0.2.256', '192.0.2.4/33', '192.0.2.4/', '::1'].map((id) => [
+    'ip',
+    id,
+  ]),
   ['world', 'someone'],
   ['super', ''],
   ['sasl', 'ann'],
