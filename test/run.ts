@@ -18,19 +18,27 @@ const jobsPerCore = 1.5;
 /** Tests that need the native addons. `npm run test:portable` skips them. */
 const nativeTests = /^(rdma-binding|cluster|ledger\/bulk)\/|transport-(shm|tcp)|p256-verifier/;
 
-/** These take seven minutes together. */
+/** These take about ten minutes together. */
 const longTests = [
   'cluster/bench',
   'cluster/bench-coordination',
+  'cluster/coordination-clients',
   'cluster/coordination-faults',
   'cluster/disk-damage',
+  'cluster/fabric',
   'cluster/four-hosts',
   'cluster/interrupted-changes',
+  'cluster/lost-orderers',
   'cluster/power-cuts',
+  'cluster/pruning',
   'cluster/reconfiguration',
   'cluster/released-formats',
+  'cluster/remote-administration',
   'cluster/restored-copies',
+  'cluster/two-chains',
+  'cluster/upgrade',
   'deploy/bench-fabric',
+  'fabric/channels/registrar',
 ].map((name) => `${name}.test.js`);
 
 const here = import.meta.dirname;
