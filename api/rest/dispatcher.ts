@@ -7,6 +7,7 @@ import { strict as assert } from 'node:assert';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { ChannelPort, Port } from '../port.ts';
+import { unrestrictedClient } from './access/roles.ts';
 import { BlockCache } from './block-cache.ts';
 import { BodyReader } from './body-reader.ts';
 import { BrowserAccess, type BrowserAccessOptions } from './browser-access.ts';
@@ -166,6 +167,7 @@ export class Dispatcher {
     if (this.#browserAccess.check(request) !== undefined) return undefined;
     const { port } = channel;
     const template: Omit<ChannelRequest<QueryParameters>, 'body' | 'getSignal'> = {
+      client: unrestrictedClient,
       port: this.#port,
       limits: this.#limits,
       crypto: this.#crypto,
@@ -272,7 +274,15 @@ export class Dispatcher {
     if (isProblem(query)) return query;
     const { path } = exchange;
     const prefix = forwardedPrefix(exchange.request);
-    if (route.scope === 'orderer') return route.handler({ port: this.#port, path, prefix, accept });
+    if (route.scope === 'orderer')
+      return route.handler({
+        port: this.#port,
+        client: unrestrictedClient,
+        headers: exchange.request.headers,
+        path,
+        prefix,
+        accept,
+      });
     const channel = this.#getChannel(path);
     return isProblem(channel)
       ? channel
@@ -291,6 +301,7 @@ export class Dispatcher {
     const { request, response, path } = exchange;
     let signal: ClientSignal | undefined;
     const channelRequest = {
+      client: unrestrictedClient,
       port: this.#port,
       limits: this.#limits,
       crypto: this.#crypto,

@@ -50,10 +50,33 @@ const entries = {
     remedy:
       'Sign exactly the payload bytes that are sent, with the private key of the creator. ECDSA signatures must have a low S.',
   },
+  'no-credentials': {
+    status: 401,
+    title: 'The request has no valid credentials',
+    remedy:
+      'Send `Authorization: Bearer <token>` or a client certificate. `verbatim network clients add` creates a token.',
+  },
   'not-a-writer': {
     status: 403,
     title: 'The creator is not a writer of the channel',
-    remedy: 'Sign with a listed identity, or ask an administrator to add yours to the writers.',
+    remedy:
+      'Sign with a listed identity, or have yours added with `verbatim network writers add`. Data that the orderer signs needs the role `writer`.',
+  },
+  'not-a-reader': {
+    status: 403,
+    title: 'The client may not read',
+    remedy: 'Give it the role `reader` in `clients.json`.',
+  },
+  'not-an-operator': {
+    status: 403,
+    title: 'The client may not use the operations port',
+    remedy: 'Give it the role `operator` in `clients.json`.',
+  },
+  'foreign-user': {
+    status: 403,
+    title: 'This orderer serves only the user that runs it',
+    remedy:
+      'To let in other users and machines, change `api.access` with `verbatim network access`.',
   },
   'config-unauthorised': {
     status: 403,
@@ -138,6 +161,12 @@ const entries = {
     status: 431,
     title: 'The request headers are larger than 16 KiB',
     remedy: 'Send fewer or shorter headers.',
+  },
+  'rate-limited': {
+    status: 429,
+    title: 'The client has sent too many requests',
+    remedy:
+      'Send the same request again after `Retry-After`, and put many transactions into one list.',
   },
   internal: {
     status: 500,
@@ -233,7 +262,9 @@ export function isProblem(value: object | undefined): value is Problem {
  */
 export function isRetryable(code: ProblemCode): boolean {
   return (
-    problems[code].status === 503 || code === 'no-such-block' || code === 'no-such-transaction'
+    [429, 503].includes(problems[code].status) ||
+    code === 'no-such-block' ||
+    code === 'no-such-transaction'
   );
 }
 

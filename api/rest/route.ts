@@ -6,6 +6,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { CancelSignal, ChannelPort, Port } from '../port.ts';
+import type { Client } from './access/roles.ts';
 import type { BlockCache } from './block-cache.ts';
 import type { Problem } from './errors.ts';
 import type { HeightWaiters } from './height-waiters.ts';
@@ -27,6 +28,8 @@ export type ChannelContext = {
 
 export type OrdererRequest = {
   readonly port: Port;
+  readonly client: Client;
+  readonly headers: IncomingHttpHeaders;
   /** Path parameters by name. */
   readonly path: Readonly<Record<string, string>>;
   /** The path under which a proxy serves this orderer. Links begin with it. */
@@ -42,7 +45,6 @@ export type ChannelRequest<P extends QueryParameters> = OrdererRequest & {
   readonly limits: Limits;
   readonly crypto: Crypto;
   readonly query: ParameterValues<P>;
-  readonly headers: IncomingHttpHeaders;
   /** The body and its media type, one of `consumes`. The body is empty if the route takes none. */
   readonly body: Uint8Array;
   readonly contentType: string;
@@ -95,7 +97,7 @@ type RouteDescription = {
   readonly statusDescriptions?: Readonly<Record<number, string>>;
 };
 
-/** A route that does not belong to a channel. */
+/** A route that does not belong to a channel. It needs no role. */
 export type OrdererRoute = RouteDescription & {
   readonly scope: 'orderer';
   readonly method: 'GET';
@@ -103,7 +105,8 @@ export type OrdererRoute = RouteDescription & {
 };
 
 /**
- * A route of a channel: under `/v1` for the default channel, and under `/v1/channels/{channel}`.
+ * A route of a channel: under `/v1` for the default channel, and under `/v1/channels/{channel}`. A GET
+ * route needs the role `reader`.
  */
 export type ChannelRoute<P extends QueryParameters = QueryParameters> = RouteDescription & {
   readonly scope: 'channel';

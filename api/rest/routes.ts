@@ -5,7 +5,7 @@ import { httpResponse, methodsOf, noCache, pathsOf, type Route } from './route.t
 import { blockRangeRoute, blockRoute, headerRoute } from './routes/blocks.ts';
 import { chainRoute, clusterRoute } from './routes/chain.ts';
 import { evidenceRoute } from './routes/evidence.ts';
-import { indexRoute, problemRoute } from './routes/guide.ts';
+import { guideRoutes } from './routes/guide.ts';
 import { livenessRoute, readinessRoute } from './routes/health.ts';
 import { storedBlocksRoute, storedStreamRoute } from './routes/stored-blocks.ts';
 import { blockStreamRoute } from './routes/stream.ts';
@@ -27,8 +27,7 @@ const apiRoutes = [
   evidenceRoute,
   livenessRoute,
   readinessRoute,
-  problemRoute,
-  indexRoute,
+  ...guideRoutes,
 ];
 
 export const routes: readonly Route[] = [

@@ -4,7 +4,7 @@ import { htmlType, jsonType, textType } from '../media-types.ts';
 import { httpResponse, noCache, type OrdererRoute } from '../route.ts';
 import { plainText } from '../schemas.ts';
 
-export const indexRoute: OrdererRoute = {
+const indexRoute: OrdererRoute = {
   scope: 'orderer',
   method: 'GET',
   path: '/',
@@ -27,7 +27,7 @@ export const indexRoute: OrdererRoute = {
 };
 
 /** The `type` of every problem document is a link to this route. */
-export const problemRoute: OrdererRoute = {
+const problemRoute: OrdererRoute = {
   scope: 'orderer',
   method: 'GET',
   path: '/problems/{code}',
@@ -45,3 +45,5 @@ export const problemRoute: OrdererRoute = {
     return httpResponse(`${accept}; charset=utf-8`, body, noCache);
   },
 };
+
+export const guideRoutes = [problemRoute, indexRoute];
