@@ -3,7 +3,7 @@
  * `rest/schemas.ts` describes them in OpenAPI. Unbounded numbers are decimal strings, digests
  * lowercase hex, bytes base64, times RFC 3339.
  */
-import type { RejectionCode, TransactionStage } from './port.ts';
+import type { MemberRole, RejectionCode, TransactionStage } from './port.ts';
 
 /**
  * Position of a transaction in the chain. `hash` and `time` are present once the block is
@@ -16,8 +16,34 @@ export type PlaceJson = {
   readonly time?: string;
 };
 
-/** Status of one transaction. `duplicate` is present only in responses to a submission. */
-export type TransactionJson = {
+/** `fingerprint`: SHA-256 of the public key in DER. */
+export type CreatorJson = { readonly mspId: string; readonly fingerprint: string };
+
+/** What the envelope of a transaction says. */
+export type ContentJson = {
+  /** Name of common.HeaderType, such as `MESSAGE`. */
+  readonly type: string;
+  readonly creator: CreatorJson;
+  /** As the creator wrote it; orderers do not verify it. */
+  readonly time: string | null;
+  /** Bytes of the envelope. */
+  readonly size: number;
+  /** Present with `?decode=`: base64, text, or any JSON value. */
+  readonly data?: unknown;
+};
+
+/** A transaction in a list. `dataError` replaces `data` that does not have the requested form. */
+export type ListedTransactionJson = ContentJson & {
+  readonly id: string;
+  readonly index: number;
+  readonly dataError?: string;
+};
+
+/**
+ * Status of one transaction. `duplicate` is present only in responses to a submission, the content
+ * only with `?decode=`, once the transaction is certified.
+ */
+export type TransactionJson = Partial<ContentJson> & {
   readonly id: string;
   readonly status: TransactionStage;
   readonly duplicate?: boolean;
@@ -102,7 +128,33 @@ export type MemberJson = {
   readonly height: string;
   readonly lag: string;
   readonly view: string;
+  readonly role: MemberRole;
+  /** What carries the connection to it. */
+  readonly provider: string;
+  /** Its faults that this orderer has counted since its start. */
+  readonly suspicions: readonly SuspicionJson[];
+  /** True if it is the primary, and this orderer suspects it. */
+  readonly isSuspected: boolean;
+  /** Sentences: why it is not ready, as far as this orderer can see. */
+  readonly notReady: readonly string[];
 };
+
+export type SuspicionJson = { readonly reason: string; readonly count: number };
+
+/** One second, which begins at `time`. Height, view and pool are those at its end. */
+export type SampleJson = {
+  readonly time: string;
+  readonly height: string;
+  readonly view: string;
+  /** Transactions certified in this second. */
+  readonly transactions: number;
+  readonly poolTransactions: number;
+  /** From admission to the certificate; null in a second without transactions. */
+  readonly latencyP50Ms: number | null;
+  readonly latencyP99Ms: number | null;
+};
+
+export type StatisticsJson = { readonly samples: readonly SampleJson[] };
 
 export type ClusterJson = {
   readonly self: number;

@@ -97,6 +97,30 @@ export type Member = {
   readonly height: number;
   readonly lag: number;
   readonly view: number;
+  readonly role: MemberRole;
+  /** What carries the connection to it. */
+  readonly provider: string;
+  /** Its faults that this orderer has counted since its start. */
+  readonly suspicions: readonly { readonly reason: string; readonly count: number }[];
+  /** True if it is the primary, and this orderer suspects it. */
+  readonly isSuspected: boolean;
+  /** Sentences: why it is not ready, as far as this orderer can see. */
+  readonly notReady: readonly string[];
+};
+
+export type MemberRole = 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
+
+/** One second of a channel. Height, view and pool are those at its end. */
+export type Sample = {
+  /** Its beginning, in ms since 1970. */
+  readonly timeMs: number;
+  readonly height: number;
+  readonly view: number;
+  /** Transactions certified in this second, and their latency. */
+  readonly transactions: number;
+  readonly latencyP50Ms: number | undefined;
+  readonly latencyP99Ms: number | undefined;
+  readonly poolTransactions: number;
 };
 
 export type ClusterStatus = {
@@ -171,6 +195,8 @@ export interface ChannelPort {
   onHeight(callback: (height: number) => void): () => void;
   chain(): ChainStatus;
   cluster(): ClusterStatus;
+  /** The last ten minutes at most, oldest first. */
+  statistics(): readonly Sample[];
   /**
    * Proof of orderers that signed contradictory messages; `members.blocks` is empty and filled in
    * by the API.
@@ -183,8 +209,10 @@ export type Metric = {
   readonly name: string;
   /** One sentence or phrase, ending with a full stop. */
   readonly help: string;
-  readonly kind: 'gauge' | 'counter';
+  readonly kind: 'gauge' | 'counter' | 'histogram';
   readonly values: readonly {
+    /** Appended to the name: `_bucket`, `_sum` or `_count` of a histogram. */
+    readonly suffix?: string;
     readonly labels?: Readonly<Record<string, string | number>>;
     readonly value: number;
   }[];

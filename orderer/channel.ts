@@ -52,6 +52,7 @@ import { DeliverService } from './deliver/deliver.ts';
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
 import { type CodecContext, frameKinds } from './encoding/codec.ts';
 import { type Equivocation, EquivocationDetector } from './evidence/equivocation.ts';
+import { BatchTimer } from './observability/batch-timer.ts';
 import { ConsensusReporter } from './observability/consensus-reporter.ts';
 import { createTrace } from './observability/epoch-trace.ts';
 import { sealBatch } from './payload/batch.ts';
@@ -88,6 +89,7 @@ export class Channel implements Receiver {
   readonly #codecContext: CodecContext;
   readonly #trace: Trace | undefined;
   readonly #reporter: ConsensusReporter;
+  readonly #batchTimer: BatchTimer;
   readonly #equivocationDetector: EquivocationDetector;
   readonly #epochHandover: EpochHandover;
   readonly admission: Admission;
@@ -139,6 +141,7 @@ export class Channel implements Receiver {
       afterTrim: (sequence) => this.#blocks.forgetStatesBelow(sequence + 1),
     });
     this.#reporter = new ConsensusReporter(consenters, replica, dependencies);
+    this.#batchTimer = new BatchTimer(options.self, dependencies.metrics);
     this.#pool = new EnvelopePool(
       bulk,
       { ...settings, ...options, poolEnvelopesMax: settings.duplicateWindow },
@@ -148,7 +151,10 @@ export class Channel implements Receiver {
       { ...options, ...settings, undecidedBatchesMax: settings.window / 2 },
       this.#pool,
       (number, unsealed) => this.#sealBatch(number, unsealed),
-      (batch) => this.#payload.publish(batch),
+      (batch) => {
+        this.#batchTimer.onSealed(batch.reference);
+        this.#payload.publish(batch);
+      },
     );
     this.#payload = this.#makePayload();
     this.#consenter = this.#makeConsenter(replica, initialCheckpoint);
@@ -192,6 +198,7 @@ export class Channel implements Receiver {
         trace: this.#trace,
         port: {
           onReady: (reference, isConfig) => {
+            this.#batchTimer.onReady(reference);
             this.#consenter.input({ kind: 'ready', reference, isConfig });
             this.#scheduleTurn();
           },
@@ -319,7 +326,10 @@ export class Channel implements Receiver {
         if (this.#conflict !== undefined) return 'recovering';
         return this.#pool.isFull() ? 'pool-full' : undefined;
       },
-      onAdmitted: () => this.turn(),
+      onAdmitted: () => {
+        if (this.#pool.openBatch.count > 0) this.#batchTimer.onAdmitted();
+        this.turn();
+      },
       trace: this.#trace,
       validateConfig: (envelope) =>
         this.#checkConfigUpdate(envelope, this.#clock.now(this.state.timeMs)),
@@ -515,6 +525,7 @@ export class Channel implements Receiver {
     for (const frame of this.#blocks.tick()) this.#broadcast(frameKinds.blockSignature, frame);
     this.#pool.openBatch.ageTicks++;
     this.admission.tick();
+    this.#advanceStatistics();
     this.turn();
     // The next config came with blocks from other orderers. End this epoch even if its remaining
     // sequences cannot be fetched: their holders may be gone.
@@ -594,6 +605,7 @@ export class Channel implements Receiver {
     const { sequence, height, tip, state, rejection, isEpochEnd } = assembled;
     if (rejection !== undefined) this.#ownBatches.onRejected(dropped, rejection);
     this.#ownBatches.onWithdrawn(dropped);
+    this.#batchTimer.onDropped(dropped);
     if (isEpochEnd) this.#epochHandover.schedule(height - 1);
     this.#dependencies.metrics.count('sequences');
     this.#consenter.input({
@@ -614,7 +626,14 @@ export class Channel implements Receiver {
     for (const { count } of effective) ordered += count;
     this.#dependencies.metrics.count('envelopes', ordered);
     this.#ownBatches.onCertified(effective);
+    this.#advanceStatistics();
+    this.#batchTimer.onCertified(effective);
     this.deliver.notifySubscribers();
+  }
+
+  #advanceStatistics(): void {
+    const { metrics, store } = this.#dependencies;
+    metrics.statistics.advance(store.height, this.replica.view, this.#pool.envelopes);
   }
 
   #onBlockSignature(peer: PeerId, frame: Uint8Array): boolean {

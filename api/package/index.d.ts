@@ -603,12 +603,34 @@ declare class Client {
     cluster(): Promise<ClusterJson>;
 }
 
-/** Status of one transaction. `duplicate` is present only in responses to a submission. */
-type TransactionJson = {
+/**
+ * Status of one transaction. `duplicate` is present only in responses to a submission, the content
+ * only with `?decode=`, once the transaction is certified.
+ */
+type TransactionJson = Partial<ContentJson> & {
     readonly id: string;
     readonly status: TransactionStage;
     readonly duplicate?: boolean;
     readonly block?: PlaceJson;
+};
+
+/** What the envelope of a transaction says. */
+type ContentJson = {
+    /** Name of common.HeaderType, such as `MESSAGE`. */
+    readonly type: string;
+    readonly creator: CreatorJson;
+    /** As the creator wrote it; orderers do not verify it. */
+    readonly time: string | null;
+    /** Bytes of the envelope. */
+    readonly size: number;
+    /** Present with `?decode=`: base64, text, or any JSON value. */
+    readonly data?: unknown;
+};
+
+/** `fingerprint`: SHA-256 of the public key in DER. */
+type CreatorJson = {
+    readonly mspId: string;
+    readonly fingerprint: string;
 };
 
 /**
@@ -755,6 +777,22 @@ type MemberJson = {
     readonly height: string;
     readonly lag: string;
     readonly view: string;
+    readonly role: MemberRole;
+    /** What carries the connection to it. */
+    readonly provider: string;
+    /** Its faults that this orderer has counted since its start. */
+    readonly suspicions: readonly SuspicionJson[];
+    /** True if it is the primary, and this orderer suspects it. */
+    readonly isSuspected: boolean;
+    /** Sentences: why it is not ready, as far as this orderer can see. */
+    readonly notReady: readonly string[];
+};
+
+type MemberRole = 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
+
+type SuspicionJson = {
+    readonly reason: string;
+    readonly count: number;
 };
 
 type EnvelopeOptions = {

@@ -157,6 +157,11 @@ const entries = {
     title: 'Unknown expectation in the header `Expect`',
     remedy: 'Send `Expect: 100-continue` or no such header.',
   },
+  'undecodable-data': {
+    status: 422,
+    title: 'The data of the transaction does not have the requested form',
+    remedy: 'Use `decode=base64`, which works for all data.',
+  },
   'headers-too-large': {
     status: 431,
     title: 'The request headers are larger than 16 KiB',

@@ -3,13 +3,14 @@ import { jsonType } from './media-types.ts';
 import { createOpenApi } from './openapi.ts';
 import { httpResponse, methodsOf, noCache, pathsOf, type Route } from './route.ts';
 import { blockRangeRoute, blockRoute, headerRoute } from './routes/blocks.ts';
-import { chainRoute, clusterRoute } from './routes/chain.ts';
+import { chainRoute, clusterRoute, statisticsRoute } from './routes/chain.ts';
 import { evidenceRoute } from './routes/evidence.ts';
 import { guideRoutes } from './routes/guide.ts';
 import { livenessRoute, readinessRoute } from './routes/health.ts';
 import { storedBlocksRoute, storedStreamRoute } from './routes/stored-blocks.ts';
 import { blockStreamRoute } from './routes/stream.ts';
 import { submitRoute } from './routes/submit.ts';
+import { blockTransactionsRoute } from './routes/transaction-lists.ts';
 import { receiptRoute, transactionRoute } from './routes/transactions.ts';
 
 const apiRoutes = [
@@ -22,8 +23,10 @@ const apiRoutes = [
   blockStreamRoute,
   blockRoute,
   headerRoute,
+  blockTransactionsRoute,
   chainRoute,
   clusterRoute,
+  statisticsRoute,
   evidenceRoute,
   livenessRoute,
   readinessRoute,

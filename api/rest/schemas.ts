@@ -8,14 +8,19 @@ import type {
   ChainJson,
   CheckJson,
   ClusterJson,
+  CreatorJson,
   FullTransactionJson,
   HeaderJson,
   HealthJson,
   ItemJson,
+  ListedTransactionJson,
   MemberJson,
   PlaceJson,
   ProblemJson,
+  SampleJson,
   SignatureJson,
+  StatisticsJson,
+  SuspicionJson,
   TransactionJson,
 } from '../json-types.ts';
 import { problems } from './errors.ts';
@@ -86,6 +91,29 @@ const place = object<PlaceJson>({ number: uint64, index: uint, hash: digest, tim
   'time',
 ]);
 
+const content = {
+  type: { ...text, description: 'Name of common.HeaderType, such as `MESSAGE`.' },
+  creator: object<CreatorJson>({
+    mspId: text,
+    fingerprint: { ...digest, description: 'SHA-256 of the public key in DER.' },
+  }),
+  time: { ...nullable(time), description: 'As the creator wrote it; orderers do not verify it.' },
+  size: { ...uint, description: 'Bytes of the envelope.' },
+  data: { description: 'Present with `decode`: base64, text, or any JSON value.' },
+};
+
+const listedTransaction = {
+  id: digest,
+  index: uint,
+  ...content,
+  dataError: { ...text, description: 'Replaces `data` that does not have the requested form.' },
+};
+
+const latency = {
+  type: ['number', 'null'],
+  description: 'From admission to the certificate; null in a second without transactions.',
+};
+
 const submission = {
   description:
     'Exactly one member: a signed envelope, or data that this orderer wraps in an envelope and signs.',
@@ -104,9 +132,10 @@ const check = object<CheckJson>(
 export const schemas = {
   Submission: submission,
   Transaction: object<TransactionJson>(
-    { id: digest, status: transactionStage, duplicate: bool, block: place },
-    ['duplicate', 'block'],
+    { id: digest, status: transactionStage, duplicate: bool, block: place, ...content },
+    ['duplicate', 'block', 'type', 'creator', 'time', 'size', 'data'],
   ),
+  ListedTransaction: object<ListedTransactionJson>(listedTransaction, ['data', 'dataError']),
   Item: object<ItemJson>(
     {
       index: uint,
@@ -173,6 +202,24 @@ export const schemas = {
         height: uint64,
         lag: uint64,
         view: uint64,
+        role: enumOf('primary', 'backup', 'changing', 'recovering', 'unreachable'),
+        provider: text,
+        suspicions: arrayOf(object<SuspicionJson>({ reason: text, count: uint })),
+        isSuspected: bool,
+        notReady: arrayOf(text),
+      }),
+    ),
+  }),
+  Statistics: object<StatisticsJson>({
+    samples: arrayOf(
+      object<SampleJson>({
+        time,
+        height: uint64,
+        view: uint64,
+        transactions: uint,
+        poolTransactions: uint,
+        latencyP50Ms: latency,
+        latencyP99Ms: latency,
       }),
     ),
   }),

@@ -4,12 +4,13 @@
  * envelopes.
  */
 import { isUtf8 } from 'node:buffer';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { countItems, encodeList } from '../../ledger/envelope.ts';
 import type { ChannelPort } from '../port.ts';
+import { type Client, checkRole } from './access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem } from './errors.ts';
 import { envelopesType, jsonType } from './media-types.ts';
 import { fromBase64 } from './text.ts';
+import { createTurnQueue } from './turn-queue.ts';
 
 export type Submission = {
   readonly list: Uint8Array;
@@ -25,18 +26,21 @@ export type Submission = {
  */
 export async function readSubmission(
   channel: ChannelPort,
+  client: Client,
   contentType: string,
   body: Uint8Array,
   isData: boolean,
   itemsMax: number,
 ): Promise<Submission | Problem> {
   if (body.length === 0) return problem('malformed-body', 'The body is empty.');
-  if (contentType === jsonType) return readJson(channel, body, itemsMax);
+  if (contentType === jsonType) return readJson(channel, client, body, itemsMax);
   if (contentType === envelopesType) {
     return countItems(body, itemsMax + 1) > itemsMax
       ? tooManyItems(itemsMax)
       : { list: body, isSingle: false };
   }
+  const roleProblem = isData ? checkRole(client, 'writer') : undefined;
+  if (roleProblem !== undefined) return roleProblem;
   const limit = channel.envelopeBytesMax;
   // Checked before signing, which reads the data twice.
   if (isData && body.length > limit) return dataTooLarge(body.length, limit);
@@ -55,15 +59,7 @@ const tooManyItems = (limit: number): Problem =>
 
 /** Bytes decoded in one turn of the event loop, so that a large body does not delay consensus. */
 const costPerTurnMax = 1 << 20;
-let lastTurn: Promise<void> = Promise.resolve();
-/**
- * Large bodies take turns: if a hundred decoded in the same turn, it would last a hundred times as
- * long.
- */
-const waitForTurn = (): Promise<void> => {
-  lastTurn = lastTurn.then(() => nextTurn());
-  return lastTurn;
-};
+const waitForTurn = createTurnQueue();
 /** Signing one envelope costs as much as decoding this number of bytes. */
 const signingCost = 1 << 16;
 
@@ -73,6 +69,7 @@ const signingCost = 1 << 16;
  */
 async function readJson(
   channel: ChannelPort,
+  client: Client,
   body: Uint8Array,
   itemsMax: number,
 ): Promise<Submission | Problem> {
@@ -81,6 +78,8 @@ async function readJson(
   const isSingle = !Array.isArray(parsed.value);
   const items: readonly unknown[] = isSingle ? [parsed.value] : (parsed.value as unknown[]);
   if (items.length === 0) return problem('malformed-body', 'The array is empty.');
+  const roleProblem = items.some(hasData) ? checkRole(client, 'writer') : undefined;
+  if (roleProblem !== undefined) return roleProblem;
   const envelopes: Uint8Array[] = [];
   const invalidItems = new Map<number, Problem>();
   let cost = 0;
@@ -92,7 +91,7 @@ async function readJson(
       continue;
     }
     envelopes.push(envelope);
-    cost += envelope.length + (isObject(item) && 'data' in item ? signingCost : 0);
+    cost += envelope.length + (hasData(item) ? signingCost : 0);
     if (cost > costPerTurnMax) {
       await waitForTurn();
       cost = 0;
@@ -137,6 +136,7 @@ function countByte(bytes: Buffer, character: string, countMax: number): number {
 }
 
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
+const hasData = (item: unknown): boolean => isObject(item) && 'data' in item;
 
 function readItem(channel: ChannelPort, item: unknown, pointer: string): Uint8Array | Problem {
   const members = isObject(item) ? Object.entries(item) : [];

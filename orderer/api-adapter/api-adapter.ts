@@ -2,16 +2,14 @@
 import type {
   BlockResult,
   ChannelPort,
-  Check,
   ClusterStatus,
   ListResult,
   Port,
+  Sample,
   SubmitOptions,
   TransactionStatus,
 } from '../../api/port.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
-import { faultsTolerated, quorumSize } from '../../ledger/certificate.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import {
   encodeEnvelope,
   encodePayload,
@@ -19,42 +17,16 @@ import {
   serializedIdentity,
 } from '../../ledger/envelope.ts';
 import type { Evidence } from '../../ledger/evidence.ts';
-import type { Store } from '../../ledger/store/store.ts';
 import type { Channel } from '../channel.ts';
 import { parseDigest, toHex } from '../encoding/bytes.ts';
-import { newestProtocol } from '../encoding/protocol-versions.ts';
-import type { Journal } from '../journal/journal.ts';
-import type { Log } from '../observability/log.ts';
-import type { Metrics } from '../observability/metrics.ts';
-import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
-import { type ClientRules, submitChecked } from './client-check.ts';
+import { submitChecked } from './client-check.ts';
+import { clusterStatus } from './cluster-status.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import { collectMetrics } from './prometheus-metrics.ts';
-import type { ReadinessMonitor } from './readiness-monitor.ts';
+import { readinessChecks } from './readiness-checks.ts';
 import { createRejectionDescriber } from './rejection-details.ts';
 
-export type ApiDependencies = {
-  readonly version: string;
-  readonly epochs: EpochManager;
-  readonly crypto: Crypto;
-  readonly store: Store;
-  readonly metrics: Metrics;
-  readonly log: Log;
-  readonly evidence: { readonly list: readonly Evidence[] };
-  readonly readinessMonitor: Pick<ReadinessMonitor, 'lagOf'>;
-  readonly journal: Pick<Journal, 'waitMs' | 'statistics'>;
-  readonly durability: 'sync' | 'memory';
-  /** Signs data for clients without a key. */
-  readonly signForClients: boolean;
-  readonly random: (bytes: number) => Uint8Array;
-  readonly clock: () => number;
-  /** Further rules for the envelopes of clients. */
-  readonly clientRules?: ClientRules;
-  /** Known API addresses by consenter id. */
-  readonly endpoints: () => Readonly<Record<number, string>>;
-};
-
-/** An orderer is not ready while a write to its journal takes this long. */
-const slowDiskMs = 1_000;
+export type { ApiDependencies };
 
 class ChannelApi implements ChannelPort {
   readonly #dependencies: ApiDependencies;
@@ -194,48 +166,11 @@ class ChannelApi implements ChannelPort {
   }
 
   cluster(): ClusterStatus {
-    const { epochs, durability, endpoints, store, metrics, version } = this.#dependencies;
-    const { channel, self, transport } = epochs;
-    const { replica, config } = channel;
-    const n = config.consenters.length;
-    const isChangingView = replica.requestedView > replica.view;
-    const role = replica.view % n === self ? 'primary' : 'backup';
-    return {
-      self: config.consenters[self]?.id ?? 0,
-      n,
-      f: faultsTolerated(n),
-      quorum: quorumSize(n),
-      view: replica.view,
-      primary: config.consenters[replica.view % n]?.id ?? 0,
-      role:
-        self < 0
-          ? 'following'
-          : replica.recovering
-            ? 'recovering'
-            : isChangingView
-              ? 'changing'
-              : role,
-      transactionsPerSecond: Math.round(metrics.perSecond('envelopes') * 10) / 10,
-      provider: transport.name,
-      durability,
-      members: config.consenters.map(({ id, mspId, identity }, peer) => {
-        const status = replica.peers[peer]?.status;
-        const isSelf = peer === self;
-        const certified = isSelf ? replica.certified : (status?.certified ?? 0);
-        return {
-          id,
-          mspId,
-          endpoint: endpoints()[id] ?? '',
-          publicKey: identity,
-          connected: isSelf || transport.isConnected(peer),
-          version: isSelf ? version : transport.peerInfo(peer).release,
-          protocol: isSelf ? newestProtocol : transport.peerInfo(peer).protocol,
-          height: isSelf ? store.height : channel.heightAt(certified),
-          lag: isSelf ? 0 : Math.max(0, store.height - channel.heightAt(certified)),
-          view: isSelf ? replica.view : (status?.view ?? 0),
-        };
-      }),
-    };
+    return clusterStatus(this.#dependencies);
+  }
+
+  statistics(): readonly Sample[] {
+    return this.#dependencies.metrics.statistics.samples;
   }
 }
 
@@ -248,85 +183,4 @@ export function createApiPort(dependencies: ApiDependencies): Port {
     checks: () => readinessChecks(dependencies),
     metrics: () => collectMetrics({ ...dependencies, checks: readinessChecks(dependencies) }),
   };
-}
-
-const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
-
-/** The readiness checks, each with the observed value and, if there is one, the required one. */
-function readinessChecks({ epochs, readinessMonitor, journal }: ApiDependencies): Check[] {
-  const { channel, self, transport } = epochs;
-  const { replica, config } = channel;
-  if (self < 0) {
-    const hint =
-      'the channel config does not list this orderer with its key: it copies blocks and does not vote';
-    return [{ name: 'consenter', pass: false, observed: 'no', hint }];
-  }
-  const lag = readinessMonitor.lagOf(replica);
-  const n = config.consenters.length;
-  const notVoting = config.consenters.flatMap(({ id }, peer) => {
-    const isConnected = peer === self || transport.isConnected(peer);
-    if (!isConnected) {
-      const { problem } = transport.peerInfo(peer);
-      return [`no connection to ${id}${problem === undefined ? '' : ` (${problem})`}`];
-    }
-    const state = peer === self ? replica : replica.peers[peer]?.status;
-    if (state === undefined) return [`no status from ${id} yet`];
-    return state.recovering ? [`${id} may have lost votes`] : [];
-  });
-  const [voters, quorum] = [n - notVoting.length, quorumSize(n)];
-  const recoveringCount = config.consenters.filter((_, peer) =>
-    peer === self ? replica.recovering : replica.peers[peer]?.status?.recovering,
-  ).length;
-  // Only a quorum of the others can begin the epoch in which they vote again.
-  const recoveryHint =
-    n - recoveringCount < quorum
-      ? 'it may have lost votes, as have too many others: `verbatim network restart` continues'
-      : 'it may have lost votes, and does not vote until a new epoch begins';
-  const hasNoSpare = notVoting.length > 0 && voters === quorum;
-  const { conflict } = channel;
-  const history = {
-    name: 'history',
-    pass: false,
-    observed: `another block ${conflict}`,
-    hint: `the others have certified another block ${conflict}, because old copies of folders were started: see docs/operations.md`,
-  };
-  return [
-    ...(conflict === undefined ? [] : [history]),
-    {
-      name: 'quorum',
-      pass: voters >= quorum,
-      observed: String(voters),
-      limit: String(quorum),
-      hint: `${notVoting.join(', ')}${hasNoSpare ? '; if one more is lost, nothing is ordered' : ''}`,
-    },
-    {
-      name: 'agreement',
-      pass: replica.view === replica.requestedView,
-      observed: `view ${replica.view}`,
-      hint:
-        replica.view === replica.requestedView ? '' : `changing to view ${replica.requestedView}`,
-    },
-    {
-      name: 'lag',
-      pass: !channel.isCatchingUp && lag === 0,
-      observed: channel.isCatchingUp ? 'catching up' : lag > 0 ? `up to ${lag} blocks` : 'none',
-      hint:
-        lag > 0 && !channel.isCatchingUp
-          ? `the others have up to ${lag} blocks more, and they do not arrive here: check the network, above all that all hosts and switches have the same MTU`
-          : '',
-    },
-    {
-      name: 'disk',
-      pass: journal.waitMs < slowDiskMs,
-      observed: seconds(journal.waitMs),
-      limit: seconds(slowDiskMs),
-      hint: journal.waitMs < slowDiskMs ? '' : 'votes wait for the disk of this orderer',
-    },
-    {
-      name: 'recovering',
-      pass: !replica.recovering,
-      observed: String(replica.recovering),
-      hint: replica.recovering ? recoveryHint : '',
-    },
-  ];
 }

@@ -12,6 +12,7 @@ export type MetricsSources = {
   readonly journal: Pick<Journal, 'waitMs' | 'statistics'>;
   readonly evidence: { readonly list: readonly unknown[] };
   readonly checks: readonly Check[];
+  readonly diskFreeBytes?: () => number | undefined;
 };
 
 /** Reasons for disconnects without a violation. */
@@ -36,7 +37,41 @@ const counter = (name: string, help: string, values: Metric['values']): Metric =
 });
 
 export function collectMetrics(sources: MetricsSources): Metric[] {
-  return [...consensusMetrics(sources), ...peerMetrics(sources), ...transportMetrics(sources)];
+  return [
+    ...consensusMetrics(sources),
+    ...peerMetrics(sources),
+    ...transportMetrics(sources),
+    latencyMetric(sources),
+    diskMetric(sources),
+  ];
+}
+
+function latencyMetric({ metrics }: MetricsSources): Metric {
+  const { buckets, sumSeconds } = metrics.statistics.histogram;
+  return {
+    name: 'certify_seconds',
+    help: 'Time from the admission of a transaction at this orderer to its certificate.',
+    kind: 'histogram',
+    values: [
+      ...buckets.map(({ boundSeconds, count }) => ({
+        suffix: '_bucket',
+        labels: { le: Number.isFinite(boundSeconds) ? boundSeconds : '+Inf' },
+        value: count,
+      })),
+      { suffix: '_sum', value: sumSeconds },
+      { suffix: '_count', value: buckets.at(-1)?.count ?? 0 },
+    ],
+  };
+}
+
+function diskMetric({ diskFreeBytes }: MetricsSources): Metric {
+  const value = diskFreeBytes?.();
+  return {
+    name: 'disk_free_bytes',
+    help: 'Free space on the disk of the ledger.',
+    kind: 'gauge',
+    values: value === undefined ? [] : [{ value }],
+  };
 }
 
 function consensusMetrics({

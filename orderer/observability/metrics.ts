@@ -1,4 +1,5 @@
 /** Named counters of an orderer, with their rates over the last ten seconds. */
+import { Statistics } from './statistics.ts';
 
 /** Time window of a rate. */
 const rateSeconds = 10;
@@ -24,11 +25,12 @@ class Counter {
 
 export class Metrics {
   readonly #counters = new Map<string, Counter>();
-  readonly #clockMs: () => number;
+  readonly clockMs: () => number;
+  readonly statistics = new Statistics();
 
   /** The clock must be monotonic. */
   constructor(clockMs = () => performance.now()) {
-    this.#clockMs = clockMs;
+    this.clockMs = clockMs;
   }
 
   count(name: string, amount = 1): void {
@@ -37,7 +39,7 @@ export class Metrics {
       counter = new Counter();
       this.#counters.set(name, counter);
     }
-    counter.count(amount, Math.floor(this.#clockMs() / 1000));
+    counter.count(amount, Math.floor(this.clockMs() / 1000));
   }
 
   get(name: string): number {
@@ -53,7 +55,7 @@ export class Metrics {
 
   /** Mean rate over the current second, as far as it has passed, and the nine before it. */
   perSecond(name: string): number {
-    const now = this.#clockMs() / 1000;
+    const now = this.clockMs() / 1000;
     const first = Math.floor(now) - rateSeconds + 1;
     return (this.#counters.get(name)?.increaseSince(first) ?? 0) / (now - first);
   }

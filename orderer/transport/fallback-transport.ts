@@ -128,7 +128,8 @@ export class FallbackTransport implements Transport {
   }
 
   peerInfo(peer: PeerId): PeerInfo {
-    return this.#transportFor(peer).peerInfo(peer);
+    const transport = this.#transportFor(peer);
+    return { provider: transport.name, ...transport.peerInfo(peer) };
   }
 
   #transportFor(peer: PeerId): Transport {

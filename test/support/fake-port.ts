@@ -15,6 +15,7 @@ import type {
   Metric,
   Port,
   RejectionCode,
+  Sample,
   SubmitOptions,
   TransactionStage,
   TransactionStatus,
@@ -105,6 +106,8 @@ export class FakeChannel implements ChannelPort {
   blockReads = 0;
   readonly heightCallbacks = new Set<(height: number) => void>();
   oldest = 0;
+  /** What `statistics` returns. */
+  samples: Sample[] = [];
   readonly #options: FakeOptions;
   readonly #consenters = Array.from({ length: n }, () => generateSigner('ed25519').signer);
   readonly #ordererWriter = new Writer();
@@ -298,6 +301,10 @@ export class FakeChannel implements ChannelPort {
     return [];
   }
 
+  statistics(): readonly Sample[] {
+    return this.samples;
+  }
+
   cluster(): ClusterStatus {
     const members = this.#consenters.map(({ publicKeyPem: publicKey }, index) => ({
       id: index + 1,
@@ -310,6 +317,11 @@ export class FakeChannel implements ChannelPort {
       height: this.height,
       lag: 0,
       view: 0,
+      role: index === 0 ? ('primary' as const) : ('backup' as const),
+      provider: 'shm',
+      suspicions: [],
+      isSuspected: false,
+      notReady: [],
     }));
     const [self, view, primary, role] = [1, 0, 1, 'primary' as const];
     const agreement = { n, f: 1, quorum: quorumSize(n), view, primary, role };

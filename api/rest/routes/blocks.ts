@@ -1,5 +1,6 @@
 /** Routes that read blocks: one block, its header, or a range. */
 import type { BlockNumber } from '../../../ledger/types.ts';
+import type { Client } from '../access/roles.ts';
 import type { ParsedBlock, TransactionDetail } from '../block-cache.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../errors.ts';
 import { jsonType, octetStreamType } from '../media-types.ts';
@@ -38,12 +39,13 @@ export const blockRoute = channelRoute({
   produces: { [jsonType]: schemaRef('Block'), [octetStreamType]: binary },
   isLarge: true,
   readsNewest: ({ path }) => path['block'] === 'latest',
-  async handler({ channel, path, query, accept }) {
+  async handler({ channel, client, path, query, accept }) {
     const block = await findBlock(channel, path['block'] ?? '');
     if (isProblem(block)) return block;
     const isBinary = accept === octetStreamType;
     const body = isBinary ? block.bytes : block.toJson(query.transactions);
-    return blockResponse(path, block, accept, body, isBinary ? 'bytes' : query.transactions);
+    const representation = isBinary ? 'bytes' : query.transactions;
+    return httpResponse(accept, body, blockHeaders(client, path, block, representation));
   },
 });
 
@@ -54,32 +56,45 @@ export const headerRoute = channelRoute({
   parameters: {},
   produces: { [jsonType]: schemaRef('Header') },
   readsNewest: ({ path }) => path['block'] === 'latest',
-  async handler({ channel, path, accept }) {
+  async handler({ channel, client, path, accept }) {
     const block = await findBlock(channel, path['block'] ?? '');
     return isProblem(block)
       ? block
-      : blockResponse(path, block, accept, JSON.stringify(block.header), 'header');
+      : httpResponse(
+          accept,
+          JSON.stringify(block.header),
+          blockHeaders(client, path, block, 'header'),
+        );
   },
 });
+
+/** Shared caches must not keep what was read with credentials. */
+const privateImmutable = {
+  'cache-control': immutable['cache-control'].replace('public', 'private'),
+};
+
+/** True if the path names a block by its hash. */
+export const isNamedByHash = (path: Readonly<Record<string, string>>): boolean =>
+  hashPattern.test(path['block'] ?? '');
 
 /**
  * A block read by its hash never changes. Under its number there is another one when the network was
  * created again.
  */
-function blockResponse(
+export function blockHeaders(
+  client: Client,
   path: Readonly<Record<string, string>>,
   block: ParsedBlock,
-  type: string,
-  body: string | Uint8Array,
-  representation: TransactionDetail | 'bytes' | 'header',
-): HttpResponse {
-  return httpResponse(type, body, {
-    ...(hashPattern.test(path['block'] ?? '') ? immutable : noCache),
+  representation: string,
+): HttpResponse['headers'] {
+  const forever = client.name === undefined ? immutable : privateImmutable;
+  return {
+    ...(isNamedByHash(path) ? forever : noCache),
     etag: `"${block.etagPrefix}.${representation}"`,
-  });
+  };
 }
 
-async function findBlock(
+export async function findBlock(
   { port, blockCache }: ChannelContext,
   name: string,
 ): Promise<ParsedBlock | Problem> {

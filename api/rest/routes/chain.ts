@@ -1,7 +1,8 @@
-/** Routes that describe a channel: the state of its chain, and its orderers. */
-import type { ChainJson, ClusterJson } from '../../json-types.ts';
+/** Routes that describe a channel: the state of its chain, its orderers, and its last minutes. */
+import type { ChainJson, ClusterJson, StatisticsJson } from '../../json-types.ts';
 import { jsonType } from '../media-types.ts';
-import { channelRoute, httpResponse, noCache } from '../route.ts';
+import { integerParameter } from '../parameters.ts';
+import { channelRoute, httpResponse, noCache, noStore } from '../route.ts';
 import { schemaRef } from '../schemas.ts';
 import { formatTime } from '../text.ts';
 
@@ -45,5 +46,28 @@ export const clusterRoute = channelRoute({
       })),
     };
     return httpResponse(jsonType, JSON.stringify(body), noCache);
+  },
+});
+
+export const statisticsRoute = channelRoute({
+  method: 'GET',
+  path: '/statistics',
+  summary: 'Height, view, transactions and latency at this orderer, for each of the last seconds',
+  parameters: { seconds: integerParameter('Maximum number of samples', 1, 600, 600) },
+  produces: { [jsonType]: schemaRef('Statistics') },
+  handler({ channel, query }) {
+    const samples = channel.port.statistics().slice(-query.seconds);
+    const body: StatisticsJson = {
+      samples: samples.map((sample) => ({
+        time: new Date(sample.timeMs).toISOString(),
+        height: String(sample.height),
+        view: String(sample.view),
+        transactions: sample.transactions,
+        poolTransactions: sample.poolTransactions,
+        latencyP50Ms: sample.latencyP50Ms ?? null,
+        latencyP99Ms: sample.latencyP99Ms ?? null,
+      })),
+    };
+    return httpResponse(jsonType, JSON.stringify(body), noStore);
   },
 });

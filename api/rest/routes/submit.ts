@@ -40,14 +40,21 @@ export const submitRoute = channelRoute({
   },
   produces: { [jsonType]: { oneOf: [schemaRef('Transaction'), arrayOf(schemaRef('Item'))] } },
   statusDescriptions: { 202: 'Accepted, but the requested stage was not reached in time' },
-  async handler({ channel, basePath, limits, query, contentType, body, getSignal }) {
+  async handler({ channel, client, basePath, limits, query, contentType, body, getSignal }) {
     const { wait, sign, results } = query;
     if (sign !== undefined && contentType !== octetStreamType) {
       return schemaProblem('sign', `requires the content type ${octetStreamType}`);
     }
     const { port } = channel;
     const isData = sign !== undefined || contentType === textType;
-    const submission = await readSubmission(port, contentType, body, isData, limits.itemsMax);
+    const submission = await readSubmission(
+      port,
+      client,
+      contentType,
+      body,
+      isData,
+      limits.itemsMax,
+    );
     if (isProblem(submission)) return submission;
     const { list, isSingle, invalidItems = noItems } = submission;
     const submitted = port.submit(list, {

@@ -1,5 +1,6 @@
-/** Routes that read a transaction: its status, its envelope, its receipt. */
+/** Routes that read a transaction: its status, its data, its envelope, its receipt. */
 import { strict as assert } from 'node:assert';
+import type { Crypto } from '../../../ledger/crypto/crypto.ts';
 import { makeReceipt } from '../../../ledger/receipt.ts';
 import type { Place } from '../../../ledger/types.ts';
 import type { PlaceJson, TransactionJson } from '../../json-types.ts';
@@ -8,8 +9,22 @@ import { ParsedBlock } from '../block-cache.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../errors.ts';
 import { jsonType, octetStreamType } from '../media-types.ts';
-import { type ChannelContext, channelRoute, httpResponse, noCache, noStore } from '../route.ts';
+import {
+  type ChannelContext,
+  channelRoute,
+  type HttpResponse,
+  httpResponse,
+  noCache,
+  noStore,
+} from '../route.ts';
 import { binary, schemaRef } from '../schemas.ts';
+import {
+  contentAt,
+  type Decoding,
+  decodeData,
+  decodeParameter,
+  withData,
+} from '../transaction-content.ts';
 
 export const placeJson = ({ block, index }: Place): PlaceJson => ({
   number: String(block),
@@ -59,12 +74,14 @@ const invalidIdProblem = schemaProblem('id', 'must be 64 lowercase hex digits');
 export const transactionRoute = channelRoute({
   method: 'GET',
   path: '/transactions/{id}',
-  summary: 'Status and position of a transaction; as octet-stream, its envelope',
-  parameters: {},
+  summary:
+    'Status and position of a transaction, with `decode` its data; as octet-stream, its envelope',
+  parameters: { decode: decodeParameter },
   produces: { [jsonType]: schemaRef('Transaction'), [octetStreamType]: binary },
-  async handler({ channel, path, accept }) {
+  async handler({ channel, crypto, path, query: { decode }, accept }) {
     const id = path['id'] ?? '';
     if (accept === octetStreamType) {
+      if (decode !== undefined) return schemaProblem('decode', `requires \`Accept: ${jsonType}\``);
       const transaction = await findCertified(channel, id);
       if (isProblem(transaction)) return transaction;
       return httpResponse(octetStreamType, transaction.envelope, noCache);
@@ -72,6 +89,12 @@ export const transactionRoute = channelRoute({
     if (!digestPattern.test(id)) return invalidIdProblem;
     const status = await channel.port.transaction(id);
     if (!status) return problem('no-such-transaction', `Transaction ${id} is unknown.`, { id });
+    if (decode !== undefined && status.status === 'certified') {
+      const transaction = await findCertified(channel, id);
+      return isProblem(transaction)
+        ? transaction
+        : decodedResponse(crypto, id, transaction, decode);
+    }
     const block = await readPlaceJson(channel, status.status, status.place);
     const body: TransactionJson = { id, status: status.status, ...(block && { block }) };
     return httpResponse(
@@ -81,6 +104,19 @@ export const transactionRoute = channelRoute({
     );
   },
 });
+
+function decodedResponse(
+  { sha256 }: Crypto,
+  id: string,
+  { block, index }: CertifiedTransaction,
+  decode: Decoding,
+): HttpResponse | Problem {
+  const { content, data } = contentAt(sha256, block, index);
+  const decoded = decodeData(data, decode);
+  if (decoded.kind === 'undecodable') return problem('undecodable-data', decoded.why, { id });
+  const body: TransactionJson = { id, status: 'certified', block: block.place(index), ...content };
+  return httpResponse(jsonType, withData(body, decoded.json), noCache);
+}
 
 export const receiptRoute = channelRoute({
   method: 'GET',

@@ -1,0 +1,63 @@
+/** Routes that list transactions in pages. */
+import { isProblem } from '../errors.ts';
+import { jsonType } from '../media-types.ts';
+import { integerParameter } from '../parameters.ts';
+import { channelRoute, httpResponse } from '../route.ts';
+import { arrayOf, schemaRef } from '../schemas.ts';
+import { decodeParameter } from '../transaction-content.ts';
+import { TransactionScan } from '../transaction-scan.ts';
+import { blockHeaders, findBlock, isNamedByHash } from './blocks.ts';
+
+/** A page ends soon after its JSON has reached this length; `Link` has the next one. */
+const pageLengthMax = 4 << 20;
+
+const limitParameter = integerParameter('Maximum number of transactions', 1, 1000, 100);
+const indexMax = 2 ** 32 - 1;
+
+/** The header `Link` to the next page. Parameters without a value are left out. */
+function nextLink(
+  path: string,
+  parameters: Readonly<Record<string, string | number | undefined>>,
+): { readonly link: string } {
+  const pairs = Object.entries(parameters)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]): [string, string] => [name, String(value)]);
+  return { link: `<${path}?${new URLSearchParams(pairs)}>; rel="next"` };
+}
+
+export const blockTransactionsRoute = channelRoute({
+  method: 'GET',
+  path: '/blocks/{block}/transactions',
+  summary: 'A page of the transactions of a block; the header `Link` has the URL of the next page',
+  parameters: {
+    from: integerParameter('Index of the first transaction', 0, indexMax, 0),
+    limit: limitParameter,
+    decode: decodeParameter,
+  },
+  produces: { [jsonType]: arrayOf(schemaRef('ListedTransaction')) },
+  isLarge: true,
+  readsNewest: ({ path }) => path['block'] === 'latest',
+  async handler({ channel, client, crypto, basePath, path, query: { from, limit, decode } }) {
+    const block = await findBlock(channel, path['block'] ?? '');
+    if (isProblem(block)) return block;
+    const scan = new TransactionScan(crypto.sha256, { decode, hasPlace: false });
+    const count = block.envelopes.length;
+    const texts: string[] = [];
+    let next = from;
+    for (let length = 0; next < count && texts.length < limit && length < pageLengthMax; ) {
+      const slice = await scan.nextSlice(block, next, limit - texts.length);
+      for (const { text } of slice.matches) {
+        texts.push(text);
+        length += text.length;
+      }
+      next = slice.next;
+    }
+    // Not `latest`, which may be another block by then.
+    const name = isNamedByHash(path) ? block.header.hash : block.number;
+    const nextPath = `${basePath}/blocks/${name}/transactions`;
+    return httpResponse(jsonType, `[${texts.join()}]`, {
+      ...blockHeaders(client, path, block, `${from}-${next}.${decode ?? 'plain'}`),
+      ...(next < count && nextLink(nextPath, { from: next, limit, decode })),
+    });
+  },
+});

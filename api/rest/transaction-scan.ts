@@ -1,0 +1,88 @@
+/**
+ * Reads the transactions of blocks for lists and streams. There is no index of creators, so a scan
+ * examines every envelope. It works in slices, and consensus runs between them.
+ */
+import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { ContentJson } from '../json-types.ts';
+import type { ParsedBlock } from './block-cache.ts';
+import { contentAt, type Decoding, listedTransactionText } from './transaction-content.ts';
+import { createTurnQueue } from './turn-queue.ts';
+
+export type ScanOptions = {
+  /** An MSP id or a fingerprint. */
+  readonly creator?: string | undefined;
+  readonly type?: string | undefined;
+  readonly decode: Decoding | undefined;
+  /** True if each transaction has the member `block`. */
+  readonly hasPlace: boolean;
+};
+
+/** `text`: its JSON. */
+export type Match = { readonly index: number; readonly text: string };
+
+/** `next`: the index of the first transaction that was not examined. */
+export type Slice = { readonly matches: readonly Match[]; readonly next: number };
+
+/** Costs are in bytes of data. Parsing the headers of an envelope costs as much as this number. */
+const envelopeCost = 512;
+/** A few milliseconds. */
+const costPerTurnMax = 1 << 18;
+const waitForTurn = createTurnQueue();
+
+/** The scan of one request. */
+export class TransactionScan {
+  readonly #sha256: Crypto['sha256'];
+  readonly #options: ScanOptions;
+  #cost = 0;
+  #costAtLastTurn = 0;
+
+  constructor(sha256: Crypto['sha256'], options: ScanOptions) {
+    this.#sha256 = sha256;
+    this.#options = options;
+  }
+
+  /** The work so far, in bytes. */
+  get cost(): number {
+    return this.#cost;
+  }
+
+  /** Examines transactions from index `from` on: at least one if there is one, perhaps not all. */
+  async nextSlice(block: ParsedBlock, from: number, matchesMax: number): Promise<Slice> {
+    if (this.#isTurnOver) {
+      await waitForTurn();
+      this.#costAtLastTurn = this.#cost;
+    }
+    const { decode, hasPlace } = this.#options;
+    const matches: Match[] = [];
+    let index = from;
+    for (; index < block.envelopes.length; index++) {
+      if (matches.length === matchesMax || this.#isTurnOver) break;
+      this.#cost += envelopeCost + (block.envelopes[index] as Uint8Array).length;
+      if (!this.#isMatch(block, index)) continue;
+      const place = hasPlace ? { block: block.place(index) } : {};
+      const text = listedTransactionText(this.#sha256, block, index, decode, place);
+      matches.push({ index, text });
+      this.#cost += envelopeCost;
+    }
+    return { matches, next: index };
+  }
+
+  get #isTurnOver(): boolean {
+    return this.#cost - this.#costAtLastTurn >= costPerTurnMax;
+  }
+
+  #isMatch(block: ParsedBlock, index: number): boolean {
+    const { creator, type } = this.#options;
+    if (creator === undefined && type === undefined) return true;
+    const { content } = contentAt(this.#sha256, block, index);
+    return (type ?? content.type) === content.type && isBy(content, creator);
+  }
+}
+
+export const isFingerprint = (text: string): boolean => /^[0-9a-f]{64}$/.test(text);
+
+/** A fingerprint never matches an MSP id, which a creator could choose to pass for another one. */
+function isBy({ creator }: ContentJson, name: string | undefined): boolean {
+  if (name === undefined) return true;
+  return name === (isFingerprint(name) ? creator.fingerprint : creator.mspId);
+}

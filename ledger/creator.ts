@@ -1,0 +1,32 @@
+/** Short names of creators and envelope types, as the REST interface and the command line show them. */
+import type { Crypto } from './crypto/crypto.ts';
+import { parsePublicKey } from './crypto/public-key.ts';
+import { parseSerializedIdentity } from './envelope.ts';
+import { toHex } from './text.ts';
+
+export type Creator = {
+  readonly mspId: string;
+  /**
+   * SHA-256 of the public key in DER (SubjectPublicKeyInfo), in hex: the same for a key and for its
+   * certificates. Of a creator without an Ed25519 or P-256 key: SHA-256 of all its bytes.
+   */
+  readonly fingerprint: string;
+};
+
+/** `creator`: msp.SerializedIdentity. Where the writers are `anyone`, it may be any bytes. */
+export function describeCreator(sha256: Crypto['sha256'], creator: Uint8Array): Creator {
+  const identity = parseSerializedIdentity(creator);
+  const key = identity && parsePublicKey(identity.idBytes);
+  return { mspId: identity?.mspId ?? '', fingerprint: toHex(sha256(key?.spki ?? creator)) };
+}
+
+/** Names of common.HeaderType, by its value. */
+export const headerTypeNames = [
+  'MESSAGE',
+  'CONFIG',
+  'CONFIG_UPDATE',
+  'ENDORSER_TRANSACTION',
+  'ORDERER_TRANSACTION',
+  'DELIVER_SEEK_INFO',
+  'CHAINCODE_PACKAGE',
+] as const;

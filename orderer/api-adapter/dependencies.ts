@@ -1,0 +1,33 @@
+/** The parts of a running orderer that the API reads and calls. */
+import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Evidence } from '../../ledger/evidence.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import type { Journal } from '../journal/journal.ts';
+import type { Log } from '../observability/log.ts';
+import type { Metrics } from '../observability/metrics.ts';
+import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
+import type { ClientRules } from './client-check.ts';
+import type { ReadinessMonitor } from './readiness-monitor.ts';
+
+export type ApiDependencies = {
+  readonly version: string;
+  readonly epochs: EpochManager;
+  readonly crypto: Crypto;
+  readonly store: Store;
+  readonly metrics: Metrics;
+  readonly log: Log;
+  readonly evidence: { readonly list: readonly Evidence[] };
+  readonly readinessMonitor: Pick<ReadinessMonitor, 'lagOf'>;
+  readonly journal: Pick<Journal, 'waitMs' | 'statistics'>;
+  readonly durability: 'sync' | 'memory';
+  /** Signs data for clients without a key. */
+  readonly signForClients: boolean;
+  readonly random: (bytes: number) => Uint8Array;
+  readonly clock: () => number;
+  /** Further rules for the envelopes of clients. */
+  readonly clientRules?: ClientRules;
+  /** Free space on the disk of the ledger; undefined if it cannot be read. */
+  readonly diskFreeBytes?: () => number | undefined;
+  /** Known API addresses by consenter id. */
+  readonly endpoints: () => Readonly<Record<number, string>>;
+};

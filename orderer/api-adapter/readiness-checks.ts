@@ -1,0 +1,88 @@
+/** The checks of `/readyz`. */
+import type { Check } from '../../api/port.ts';
+import { quorumSize } from '../../ledger/certificate.ts';
+import type { ApiDependencies } from './dependencies.ts';
+
+/** An orderer is not ready while a write to its journal takes this long. */
+const slowDiskMs = 1_000;
+
+const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+
+/** The readiness checks, each with the observed value and, if there is one, the required one. */
+export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDependencies): Check[] {
+  const { channel, self, transport } = epochs;
+  const { replica, config } = channel;
+  if (self < 0) {
+    const hint =
+      'the channel config does not list this orderer with its key: it copies blocks and does not vote';
+    return [{ name: 'consenter', pass: false, observed: 'no', hint }];
+  }
+  const lag = readinessMonitor.lagOf(replica);
+  const n = config.consenters.length;
+  const notVoting = config.consenters.flatMap(({ id }, peer) => {
+    const isConnected = peer === self || transport.isConnected(peer);
+    if (!isConnected) {
+      const { problem } = transport.peerInfo(peer);
+      return [`no connection to ${id}${problem === undefined ? '' : ` (${problem})`}`];
+    }
+    const state = peer === self ? replica : replica.peers[peer]?.status;
+    if (state === undefined) return [`no status from ${id} yet`];
+    return state.recovering ? [`${id} may have lost votes`] : [];
+  });
+  const [voters, quorum] = [n - notVoting.length, quorumSize(n)];
+  const recoveringCount = config.consenters.filter((_, peer) =>
+    peer === self ? replica.recovering : replica.peers[peer]?.status?.recovering,
+  ).length;
+  // Only a quorum of the others can begin the epoch in which they vote again.
+  const recoveryHint =
+    n - recoveringCount < quorum
+      ? 'it may have lost votes, as have too many others: `verbatim network restart` continues'
+      : 'it may have lost votes, and does not vote until a new epoch begins';
+  const hasNoSpare = notVoting.length > 0 && voters === quorum;
+  const { conflict } = channel;
+  const history = {
+    name: 'history',
+    pass: false,
+    observed: `another block ${conflict}`,
+    hint: `the others have certified another block ${conflict}, because old copies of folders were started: see docs/operations.md`,
+  };
+  return [
+    ...(conflict === undefined ? [] : [history]),
+    {
+      name: 'quorum',
+      pass: voters >= quorum,
+      observed: String(voters),
+      limit: String(quorum),
+      hint: `${notVoting.join(', ')}${hasNoSpare ? '; if one more is lost, nothing is ordered' : ''}`,
+    },
+    {
+      name: 'agreement',
+      pass: replica.view === replica.requestedView,
+      observed: `view ${replica.view}`,
+      hint:
+        replica.view === replica.requestedView ? '' : `changing to view ${replica.requestedView}`,
+    },
+    {
+      name: 'lag',
+      pass: !channel.isCatchingUp && lag === 0,
+      observed: channel.isCatchingUp ? 'catching up' : lag > 0 ? `up to ${lag} blocks` : 'none',
+      hint:
+        lag > 0 && !channel.isCatchingUp
+          ? `the others have up to ${lag} blocks more, and they do not arrive here: check the network, above all that all hosts and switches have the same MTU`
+          : '',
+    },
+    {
+      name: 'disk',
+      pass: journal.waitMs < slowDiskMs,
+      observed: seconds(journal.waitMs),
+      limit: seconds(slowDiskMs),
+      hint: journal.waitMs < slowDiskMs ? '' : 'votes wait for the disk of this orderer',
+    },
+    {
+      name: 'recovering',
+      pass: !replica.recovering,
+      observed: String(replica.recovering),
+      hint: replica.recovering ? recoveryHint : '',
+    },
+  ];
+}

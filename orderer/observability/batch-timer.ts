@@ -1,0 +1,61 @@
+/**
+ * Measures the time until the batches of one epoch are certified: own ones from the admission of
+ * their first envelope, those of other orderers from the moment when they are ready here.
+ */
+import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
+import type { Metrics } from './metrics.ts';
+
+/** Batches that are timed at once. Above it, the oldest one is forgotten. */
+const batchesMax = 10_000;
+
+export class BatchTimer {
+  readonly #self: ReplicaId;
+  readonly #metrics: Metrics;
+  readonly #startsMs = new Map<Digest, number>();
+  /** Undefined while the open batch is empty. */
+  #openedAtMs: number | undefined;
+
+  constructor(self: ReplicaId, metrics: Metrics) {
+    this.#self = self;
+    this.#metrics = metrics;
+  }
+
+  /** The open batch has envelopes. */
+  onAdmitted(): void {
+    this.#openedAtMs ??= this.#metrics.clockMs();
+  }
+
+  onSealed({ digest }: Reference): void {
+    this.#start(digest, this.#openedAtMs ?? this.#metrics.clockMs());
+    this.#openedAtMs = undefined;
+  }
+
+  onReady({ origin, digest }: Reference): void {
+    if (origin === this.#self || this.#startsMs.has(digest)) return;
+    this.#start(digest, this.#metrics.clockMs());
+  }
+
+  /** These batches will not be certified here. */
+  onDropped(references: readonly Reference[]): void {
+    for (const { digest } of references) this.#startsMs.delete(digest);
+  }
+
+  onCertified(references: readonly Reference[]): void {
+    const { statistics } = this.#metrics;
+    const nowMs = this.#metrics.clockMs();
+    for (const { origin, digest, count } of references) {
+      statistics.countTransactions(count);
+      const startMs = this.#startsMs.get(digest);
+      if (startMs === undefined) continue;
+      this.#startsMs.delete(digest);
+      statistics.addLatency({ ms: nowMs - startMs, count, isOwn: origin === this.#self });
+    }
+  }
+
+  #start(digest: Digest, startMs: number): void {
+    this.#startsMs.set(digest, startMs);
+    if (this.#startsMs.size > batchesMax) {
+      this.#startsMs.delete(this.#startsMs.keys().next().value as Digest);
+    }
+  }
+}

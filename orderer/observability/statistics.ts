@@ -1,0 +1,130 @@
+/**
+ * The last ten minutes of a channel, one sample for each second, and the histogram of its latency.
+ * It has no timer: the ticks and the certificates of the channel end a second.
+ */
+
+export type Gauges = {
+  readonly height: number;
+  readonly view: number;
+  readonly poolTransactions: number;
+};
+
+/** One second. The gauges are those at its end. */
+export type Sample = Gauges & {
+  /** Its beginning, in ms since 1970. */
+  readonly timeMs: number;
+  readonly transactions: number;
+  readonly latencyP50Ms: number | undefined;
+  readonly latencyP99Ms: number | undefined;
+};
+
+/** A certified batch. `isOwn`: true if this orderer admitted its transactions. */
+export type BatchLatency = { readonly ms: number; readonly count: number; readonly isOwn: boolean };
+
+const samplesMax = 600;
+/** Batches of one second that count for its percentiles. */
+const latenciesMax = 10_000;
+const bucketBoundsSeconds = [
+  0.001,
+  0.0025,
+  0.005,
+  0.01,
+  0.025,
+  0.05,
+  0.1,
+  0.25,
+  0.5,
+  1,
+  2.5,
+  5,
+  10,
+  30,
+  Number.POSITIVE_INFINITY,
+];
+
+export class Statistics {
+  readonly #wallClockMs: () => number;
+  #samples: Sample[] = [];
+  /** The current second, since 1970; undefined before the first call of `advance`. */
+  #second: number | undefined;
+  #transactions = 0;
+  #latencies: BatchLatency[] = [];
+  readonly #gauges = { height: 0, view: 0, poolTransactions: 0 };
+  readonly #buckets = bucketBoundsSeconds.map((boundSeconds) => ({ boundSeconds, count: 0 }));
+  #sumSeconds = 0;
+
+  constructor(wallClockMs: () => number = Date.now) {
+    this.#wallClockMs = wallClockMs;
+  }
+
+  /** Completed seconds, oldest first. */
+  get samples(): readonly Sample[] {
+    return this.#samples;
+  }
+
+  /**
+   * Latency of the transactions that this orderer admitted, so that a sum over all orderers counts
+   * each once. A bucket counts all transactions up to its bound.
+   */
+  get histogram(): {
+    readonly buckets: readonly { readonly boundSeconds: number; readonly count: number }[];
+    readonly sumSeconds: number;
+  } {
+    return { buckets: this.#buckets, sumSeconds: this.#sumSeconds };
+  }
+
+  /** Completes the seconds that have passed, then takes the values for the current one. */
+  advance(height: number, view: number, poolTransactions: number): void {
+    const now = Math.floor(this.#wallClockMs() / 1000);
+    const current = this.#second ?? now;
+    // The clock was set back: the times of the samples must ascend.
+    if (now < current) this.#samples = this.#samples.filter(({ timeMs }) => timeMs < now * 1000);
+    for (let second = Math.max(current, now - samplesMax); second < now; second++) {
+      this.#complete(second);
+    }
+    this.#second = now;
+    this.#gauges.height = height;
+    this.#gauges.view = view;
+    this.#gauges.poolTransactions = poolTransactions;
+  }
+
+  countTransactions(count: number): void {
+    this.#transactions += count;
+  }
+
+  addLatency(latency: BatchLatency): void {
+    if (this.#latencies.length < latenciesMax) this.#latencies.push(latency);
+    if (!latency.isOwn) return;
+    const seconds = latency.ms / 1000;
+    this.#sumSeconds += seconds * latency.count;
+    for (const bucket of this.#buckets) {
+      if (seconds <= bucket.boundSeconds) bucket.count += latency.count;
+    }
+  }
+
+  #complete(second: number): void {
+    // Batches of others lack the time before they arrived here, so they count only without own ones.
+    const own = this.#latencies.filter(({ isOwn }) => isOwn);
+    const sorted = (own.length > 0 ? own : this.#latencies).sort((a, b) => a.ms - b.ms);
+    this.#samples.push({
+      timeMs: second * 1000,
+      ...this.#gauges,
+      transactions: this.#transactions,
+      latencyP50Ms: percentile(sorted, 0.5),
+      latencyP99Ms: percentile(sorted, 0.99),
+    });
+    if (this.#samples.length > samplesMax) this.#samples.shift();
+    this.#transactions = 0;
+    this.#latencies = [];
+  }
+}
+
+/** Over transactions, not batches; rounded to 0.1 ms. */
+function percentile(sorted: readonly BatchLatency[], fraction: number): number | undefined {
+  let remaining = fraction * sorted.reduce((sum, { count }) => sum + count, 0);
+  for (const { ms, count } of sorted) {
+    remaining -= count;
+    if (remaining <= 0) return Math.round(ms * 10) / 10;
+  }
+  return undefined;
+}
