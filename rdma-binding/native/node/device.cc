@@ -4,6 +4,7 @@
 
 #include "conversions.h"
 #include "nic.h"
+#include "socket-owner.h"
 
 namespace rdma {
 
@@ -292,6 +293,7 @@ Napi::Value Device::readMark(const Napi::CallbackInfo& info) {
 static Napi::Object initialise(Napi::Env env, Napi::Object exports) {
   exports.Set("Device", rdma::Device::define(env));
   exports.Set("probeNic", Napi::Function::New(env, rdma::probeNic));
+  exports.Set("socketOwner", Napi::Function::New(env, rdma::socketOwner));
   return exports;
 }
 
