@@ -6,7 +6,7 @@ import type { BlockJson } from '../json-types.ts';
 import { readEvents } from './event-reader.ts';
 import { isBlockElsewhere } from './lag-check.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
-import { ResponseError, request } from './request.ts';
+import { type Fetch, ResponseError, request } from './request.ts';
 import { StallTimer } from './stall-timer.ts';
 import { StreamAttempts } from './stream-attempts.ts';
 
@@ -39,6 +39,7 @@ const defaultRetryMs = 600_000;
  */
 export async function* followBlocks(
   ranking: OrdererRanking,
+  fetch: Fetch,
   first: number | 'oldest',
   firstRetryMs: number,
   options: StreamOptions,
@@ -54,13 +55,13 @@ export async function* followBlocks(
     const isBehind = async (signal: AbortSignal): Promise<boolean> => {
       const awaited = next;
       if (typeof awaited === 'string') return false;
-      return (await isBlockElsewhere(ranking, orderer, awaited, signal)) && next === awaited;
+      return (await isBlockElsewhere(ranking, fetch, orderer, awaited, signal)) && next === awaited;
     };
     const firstByteMs = Math.min(stallMs, attempts.firstByteTimeoutMs);
     const timeouts = { firstByteMs, silenceMs: ranking.defaultSilenceMs, stallMs };
     try {
       const url = `${orderer}/blocks/stream?${query}`;
-      for await (const event of readStream(url, timeouts, isBehind, signal)) {
+      for await (const event of readStream(fetch, url, timeouts, isBehind, signal)) {
         if (event === 'open') ranking.hasResponded = true;
         else if (event === 'end' && next === 'oldest') return;
         else if (event === 'end') throw new ResponseError('the stream ended before its last block');
@@ -103,6 +104,7 @@ type Timeouts = {
  * stream is interrupted, or if `isBehind` resolves to true while there is no new block.
  */
 async function* readStream(
+  fetch: Fetch,
   url: string,
   { firstByteMs, silenceMs, stallMs }: Timeouts,
   isBehind: (signal: AbortSignal) => Promise<boolean>,
@@ -135,7 +137,9 @@ async function* readStream(
     return chunk;
   };
   try {
-    const { body } = await waitFor(request(url, { accept: eventStreamType, signal: stall.signal }));
+    const { body } = await waitFor(
+      request(url, { fetch, accept: eventStreamType, signal: stall.signal }),
+    );
     if (body === null) throw new ResponseError('the response has no body');
     yield 'open';
     for await (const { event, data } of readEvents(body, readChunk)) {

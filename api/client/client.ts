@@ -21,7 +21,9 @@ import { followBlocks, isBlockNumber, type StreamOptions } from './block-stream.
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import { OrdererRanking } from './orderer-ranking.ts';
 import {
+  type Fetch,
   fetchBody,
+  isRejection,
   isSafeToRetry,
   isTemporary,
   isTemporaryProblem,
@@ -29,6 +31,7 @@ import {
   parseJson,
   ResponseError,
   totalFailure,
+  withToken,
 } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
@@ -50,6 +53,10 @@ export type ClientOptions = {
   readonly retryMs?: number;
   /** The same until an orderer has responded for the first time. Default: `retryMs`. */
   readonly firstRetryMs?: number;
+  /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
+  readonly token?: string | undefined;
+  /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
+  readonly fetch?: Fetch | undefined;
   /** The trusted block 0. With it, receipts are verified before they are returned. */
   readonly trust?: { readonly crypto: Crypto; readonly genesis: Uint8Array };
 };
@@ -90,6 +97,7 @@ const responseTimeoutMs = 10_000;
 export class Client {
   readonly #ranking: OrdererRanking;
   readonly #limits: { readonly retryMs: number; readonly firstRetryMs: number };
+  readonly #fetch: Fetch;
   readonly #trust: ClientOptions['trust'];
 
   constructor({
@@ -98,6 +106,8 @@ export class Client {
     silenceMs = 2_000,
     retryMs = 30_000,
     firstRetryMs = retryMs,
+    token,
+    fetch,
     trust,
   }: ClientOptions) {
     requireUrls(orderers);
@@ -105,6 +115,7 @@ export class Client {
     const urls = orderers.map((orderer) => `${orderer.replace(/\/$/, '')}/${base}`);
     this.#ranking = new OrdererRanking([...new Set(urls)], silenceMs);
     this.#limits = { retryMs, firstRetryMs };
+    this.#fetch = withToken(token, fetch);
     this.#trust = trust;
   }
 
@@ -158,7 +169,8 @@ export class Client {
     const { timeoutSeconds = 30, signal } = options;
     const path = `transactions?sign=orderer&${submitQuery(options)}`;
     const silenceMs = this.#ranking.defaultSilenceMs;
-    const content = { type: octetStreamType, body: data, signal, bytesMax: responseBytesMax };
+    const common = { fetch: this.#fetch, signal, bytesMax: responseBytesMax };
+    const content = { ...common, type: octetStreamType, body: data };
     const retryUntil = performance.now() + this.#retryMs;
     for (let round = 1; ; round++) {
       const errors: unknown[] = [];
@@ -166,7 +178,7 @@ export class Client {
         let isSent = false;
         try {
           const timeoutMs = silenceMs * 2 ** (round - 1);
-          await fetchBody(`${orderer}/chain`, { signal, bytesMax: responseBytesMax, timeoutMs });
+          await fetchBody(`${orderer}/chain`, { ...common, timeoutMs });
           isSent = true;
           const options = { ...content, timeoutMs: 1000 * timeoutSeconds + silenceMs };
           const { body } = await fetchBody(`${orderer}/${path}`, options);
@@ -174,8 +186,7 @@ export class Client {
           return parseJson(body);
         } catch (error) {
           signal?.throwIfAborted();
-          const isRejected = error instanceof ProblemError && error.problem.status < 500;
-          if (isRejected) throw error;
+          if (isRejection(error)) throw error;
           if (isSent && !isSafeToRetry(error)) throw unconfirmedError(error);
           this.#ranking.onFailure(orderer);
           errors.push(error);
@@ -233,7 +244,7 @@ export class Client {
   /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
   storedBlocks(from: number): Promise<Uint8Array[]> {
     const attempt = (orderer: string, signal: AbortSignal): Promise<Uint8Array[]> =>
-      fetchStoredBlocks(orderer, from, { countMax: 1000, signal });
+      fetchStoredBlocks(orderer, from, { fetch: this.#fetch, countMax: 1000, signal });
     return hedgedRequest(this.#ranking, attempt, this.#retryMs);
   }
 
@@ -245,7 +256,7 @@ export class Client {
     const { from = 'latest' } = options;
     // The number is fixed at the start: after an interruption, `latest` would be a later block.
     const first = from === 'latest' ? await this.#latestNumber(options) : from;
-    yield* followBlocks(this.#ranking, first, this.#limits.firstRetryMs, options);
+    yield* followBlocks(this.#ranking, this.#fetch, first, this.#limits.firstRetryMs, options);
   }
 
   #latestNumber({ signal, retryMs }: StreamOptions): Promise<number> {
@@ -318,7 +329,13 @@ export class Client {
   ): Promise<T> {
     const attempt: Attempt<T> = async (orderer, signal, failedAttempts) => {
       const timeoutMs = waitMs + responseTimeoutMs * 2 ** failedAttempts;
-      const options = { ...content, signal, bytesMax: responseBytesMax, timeoutMs };
+      const options = {
+        ...content,
+        fetch: this.#fetch,
+        signal,
+        bytesMax: responseBytesMax,
+        timeoutMs,
+      };
       return read(await fetchBody(`${orderer}/${path}`, options));
     };
     return hedgedRequest(this.#ranking, attempt, retryMs, signal);

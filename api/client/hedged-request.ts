@@ -5,7 +5,7 @@
  */
 import { faultsTolerated } from '../../ledger/certificate.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
-import { isTemporary, ProblemError, totalFailure } from './request.ts';
+import { isRejection, isTemporary, type ProblemError, totalFailure } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
 
 /**
@@ -27,7 +27,7 @@ type Failure = { readonly error: unknown; readonly count: number; readonly retry
  * orderer, while the earlier ones may still respond. Where it fails for a temporary reason, it is
  * repeated for `retryMs`.
  *
- * Throws the ProblemError when more than f orderers reject the request (status 4xx), because then
+ * Throws the ProblemError when more than f orderers reject the request (status 4xx but 429), because then
  * at least one of them is correct. A 404 or 410 is final only when all orderers were tried: others
  * may be further ahead, or keep older blocks. Throws an AggregateError when all orderers fail in another way.
  */
@@ -83,8 +83,7 @@ export async function hedgedRequest<T>(
       pending.delete(orderer);
       if (untried.length > 0) silentAt = 0;
       const count = 1 + (failures.get(orderer)?.count ?? 0);
-      const isRejected = error instanceof ProblemError && error.problem.status < 500;
-      if (isRejected) {
+      if (isRejection(error)) {
         if (++rejectionCount > faultsTolerated(ranking.orderers.length)) rejection = error;
         if (rejection !== undefined && ![404, 410].includes(error.problem.status)) throw rejection;
       } else ranking.onFailure(orderer);

@@ -1,7 +1,7 @@
 /** Detects an orderer that lags behind or is partitioned, by the heights of the others. */
 import type { ChainJson } from '../json-types.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
-import { fetchBody, parseJson } from './request.ts';
+import { type Fetch, fetchBody, parseJson } from './request.ts';
 import { pause } from './retry-pause.ts';
 
 const chainBytesMax = 1 << 12;
@@ -12,6 +12,7 @@ const chainBytesMax = 1 << 12;
  */
 export async function isBlockElsewhere(
   ranking: OrdererRanking,
+  fetch: Fetch,
   orderer: string,
   number: number,
   signal: AbortSignal,
@@ -19,7 +20,7 @@ export async function isBlockElsewhere(
   const others = ranking.orderers.filter((other) => other !== orderer);
   while (others.length > 0) {
     const [other] = others.splice(Math.floor(Math.random() * others.length), 1);
-    const options = { bytesMax: chainBytesMax, timeoutMs: ranking.defaultSilenceMs, signal };
+    const options = { fetch, bytesMax: chainBytesMax, timeoutMs: ranking.defaultSilenceMs, signal };
     try {
       const { body } = await fetchBody(`${other}/chain`, options);
       if (Number(parseJson<ChainJson>(body).height) <= number) return false;

@@ -5,8 +5,9 @@
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { readVarint } from '../../ledger/protobuf.ts';
+import { type Credentials, createFetch, tlsOptionsOf } from './credentials.ts';
 import { PostSocket } from './post-socket.ts';
-import { ProblemError, ResponseError } from './request.ts';
+import { type Fetch, ProblemError, ResponseError } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 
 /** Above the largest block of any channel. */
@@ -30,10 +31,14 @@ export class NodeConnection {
   readonly #base: string;
   readonly #protocol: typeof http | typeof https;
   readonly #submitUrl: URL;
+  readonly #credentials: Credentials;
+  readonly #fetch: Fetch;
   #sockets: PostSocket[] = [];
 
-  constructor(url: string, channel: string) {
+  constructor(url: string, channel: string, credentials: Credentials = {}) {
     this.url = url;
+    this.#credentials = credentials;
+    this.#fetch = createFetch(credentials);
     this.#base = `${url.replace(/\/$/, '')}/v1`;
     this.#submitUrl = new URL(`${this.#base}/transactions`);
     this.#base += `/channels/${encodeURIComponent(channel)}`;
@@ -47,7 +52,7 @@ export class NodeConnection {
     if (socket === undefined) {
       // An orderer that never responds must not take all file descriptors.
       if (this.#sockets.length === socketsMax) this.#sockets.shift()!.close();
-      socket = new PostSocket(this.#submitUrl, 'application/octet-stream');
+      socket = new PostSocket(this.#submitUrl, 'application/octet-stream', this.#credentials);
       this.#sockets.push(socket);
     }
     const { status, body } = await socket.post(envelope);
@@ -84,9 +89,11 @@ export class NodeConnection {
       }
     };
     const url = `${this.#base}/blocks/stored/stream?from=${from}`;
+    const { token } = this.#credentials;
+    const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
     const request = this.#protocol.get(
       url,
-      { agent: false, timeout: streamTimeoutMs },
+      { agent: false, timeout: streamTimeoutMs, headers, ...tlsOptionsOf(this.#credentials) },
       (response) => {
         if (response.statusCode !== 200) readFailure(response).then(fail, fail);
         else
@@ -102,7 +109,7 @@ export class NodeConnection {
 
   /** One range of blocks. */
   blocks(from: number, countMax: number, signal: AbortSignal): Promise<Uint8Array[]> {
-    return fetchStoredBlocks(this.#base, from, { countMax, signal });
+    return fetchStoredBlocks(this.#base, from, { fetch: this.#fetch, countMax, signal });
   }
 
   close(): void {

@@ -4,6 +4,7 @@
  */
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
+import { type Credentials, tlsOptionsOf } from './credentials.ts';
 import { ResponseError } from './request.ts';
 
 /** `body` is empty if the response does not state its length. */
@@ -20,17 +21,24 @@ export class PostSocket {
   /** Not the socket's timeout, which a server could put off with a byte now and then. */
   readonly #timer = setTimeout(() => this.#fail(new Error('timeout')), timeoutMs).unref();
 
-  constructor({ protocol, host, hostname, port, pathname }: URL, type: string) {
+  constructor(
+    { protocol, host, hostname, port, pathname }: URL,
+    type: string,
+    credentials: Credentials = {},
+  ) {
     const address = { host: hostname.replace(/^\[|\]$/g, '') };
     this.#socket =
       protocol === 'https:'
         ? connectTls({
             ...address,
+            ...tlsOptionsOf(credentials),
             port: Number(port || 443),
             ...(!isIP(address.host) && { servername: address.host }),
           })
         : connect({ ...address, port: Number(port || 80) });
-    this.#head = `POST ${pathname} HTTP/1.1\r\nhost: ${host}\r\ncontent-type: ${type}\r\ncontent-length: `;
+    const { token } = credentials;
+    const authorization = token === undefined ? '' : `authorization: Bearer ${token}\r\n`;
+    this.#head = `POST ${pathname} HTTP/1.1\r\nhost: ${host}\r\n${authorization}content-type: ${type}\r\ncontent-length: `;
     this.#socket.setNoDelay(true);
     this.#socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     this.#socket.on('error', (error) => this.#fail(error));

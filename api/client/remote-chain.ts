@@ -4,7 +4,7 @@
  */
 import { fromUtf8 } from '../../ledger/protobuf.ts';
 import type { ChainJson } from '../json-types.ts';
-import { ProblemError, readBody, request } from './request.ts';
+import { type Fetch, ProblemError, readBody, request } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 
 /** An orderer without a new block responds after this time. */
@@ -23,9 +23,11 @@ export class RemoteChain {
   /** The first block that the orderer has not pruned, as it last reported. */
   oldest = 0;
   readonly #base: string;
+  readonly #fetch: Fetch | undefined;
   readonly #closed = new AbortController();
 
-  constructor(name: string, channel: string) {
+  constructor(name: string, channel: string, fetch?: Fetch) {
+    this.#fetch = fetch;
     this.name = name;
     this.#base = `${name.replace(/\/$/, '')}/v1/channels/${encodeURIComponent(channel)}`;
   }
@@ -38,7 +40,7 @@ export class RemoteChain {
     const url = `${this.#base}/chain?minHeight=${known + 1}&timeout=${longPollSeconds}`;
     try {
       const body = await readBody(
-        await request(url, { signal: this.#createSignal() }),
+        await request(url, { fetch: this.#fetch, signal: this.#createSignal() }),
         chainBytesMax,
       );
       const { height, oldest } = JSON.parse(fromUtf8(body)) as Partial<ChainJson>;
@@ -54,6 +56,7 @@ export class RemoteChain {
   /** Stored blocks from a number on, as many as fit into one response; none if it was pruned. */
   blocks(from: number, countMax: number, bytesMax: number): Promise<Uint8Array[]> {
     return fetchStoredBlocks(this.#base, from, {
+      fetch: this.#fetch,
       countMax,
       bytesMax,
       signal: this.#createSignal(),

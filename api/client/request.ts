@@ -37,7 +37,29 @@ export class ResponseError extends Error {
   }
 }
 
+/** The part of `fetch` that the client uses. */
+export type Fetch = (
+  url: string,
+  init: {
+    readonly method?: string;
+    readonly headers?: Readonly<Record<string, string>>;
+    readonly body?: Uint8Array;
+    readonly signal?: AbortSignal;
+  },
+) => Promise<Response>;
+
+/** Looks `fetch` up for each request, and calls it as a browser requires: not as a method. */
+const globalFetch: Fetch = (url, init) => fetch(url, init as RequestInit);
+
+/** Returns `send` with the header `Authorization`, if there is a token. */
+export function withToken(token: string | undefined, send: Fetch = globalFetch): Fetch {
+  if (token === undefined) return send;
+  const authorization = `Bearer ${token}`;
+  return (url, init) => send(url, { ...init, headers: { ...init.headers, authorization } });
+}
+
 export type RequestOptions = {
+  readonly fetch?: Fetch | undefined;
   readonly accept?: string;
   /** Type of the body; with one, the request is a POST. */
   readonly type?: string;
@@ -53,7 +75,7 @@ export type RequestOptions = {
  */
 export async function request(
   url: string,
-  { accept = 'application/json', type, body, headers, signal }: RequestOptions,
+  { fetch = globalFetch, accept = 'application/json', type, body, headers, signal }: RequestOptions,
 ): Promise<Response> {
   const response = await fetch(url, {
     method: type === undefined ? 'GET' : 'POST',
@@ -157,6 +179,10 @@ function causesOf(error: unknown): (Cause | undefined)[] {
   return cause?.errors ?? [cause];
 }
 
+/** True if `fetch` failed in the TLS handshake, such as for an invalid certificate. */
+export const isTlsFailure = (error: unknown): boolean =>
+  causesOf(error).some((cause) => /CERT|SSL|TLS|SIGNATURE/.test(cause?.code ?? ''));
+
 /** The error when all orderers have failed. Its message has the reasons, without repetitions. */
 export function totalFailure(message: string, errors: readonly unknown[]): AggregateError {
   const reasons = new Set(errors.map(reasonOf));
@@ -164,7 +190,7 @@ export function totalFailure(message: string, errors: readonly unknown[]): Aggre
 }
 
 /** `fetch` only says that it failed; the reason is in the cause. */
-function reasonOf(error: unknown): string {
+export function reasonOf(error: unknown): string {
   const [cause] = causesOf(error);
   return (cause as Error | undefined)?.message || (error as Error).message;
 }
@@ -186,7 +212,11 @@ export function isTemporary(error: unknown): boolean {
 
 /** An orderer that is not a consenter does not become one soon. */
 export const isTemporaryProblem = (status: number, code: string | undefined): boolean =>
-  status === 503 && code !== 'not-a-consenter';
+  status === 429 || (status === 503 && code !== 'not-a-consenter');
+
+/** True if the orderer would reject the same request again. */
+export const isRejection = (error: unknown): error is ProblemError =>
+  error instanceof ProblemError && error.problem.status < 500 && error.problem.status !== 429;
 
 /**
  * True if the orderer has certainly not accepted the request, so that sending it elsewhere is safe.
@@ -195,7 +225,7 @@ export function isSafeToRetry(error: unknown): boolean {
   // `catching-up` may mean that the transaction is in the chain, in a block this orderer cannot
   // read yet.
   if (error instanceof ProblemError) {
-    return error.problem.status === 503 && error.code !== 'catching-up';
+    return [429, 503].includes(error.problem.status) && error.code !== 'catching-up';
   }
   // Other statuses of a proxy may follow a request that it has passed on.
   if (error instanceof ResponseError) return error.status === 429 || error.status === 503;

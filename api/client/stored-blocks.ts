@@ -1,6 +1,6 @@
 /** Fetches a range of blocks in stored form. The caller verifies them. */
 import { splitList } from '../../ledger/envelope.ts';
-import { fetchBody, ResponseError } from './request.ts';
+import { type Fetch, fetchBody, ResponseError } from './request.ts';
 
 /** Orderers end a response at about 4 MiB; only a single larger block exceeds that. */
 const responseBytesMax = 64 << 20;
@@ -9,6 +9,7 @@ const responseBytesMax = 64 << 20;
 const responseTimeoutMs = 30_000;
 
 type FetchOptions = {
+  readonly fetch?: Fetch | undefined;
   readonly countMax: number;
   readonly bytesMax?: number;
   readonly signal?: AbortSignal;
@@ -21,11 +22,17 @@ type FetchOptions = {
 export async function fetchStoredBlocks(
   base: string,
   from: number,
-  { countMax, bytesMax = responseBytesMax, signal }: FetchOptions,
+  { fetch, countMax, bytesMax = responseBytesMax, signal }: FetchOptions,
 ): Promise<Uint8Array[]> {
   const accept = 'application/vnd.verbatim.blocks';
   const url = `${base}/blocks/stored?from=${from}&limit=${countMax}`;
-  const { body } = await fetchBody(url, { accept, signal, bytesMax, timeoutMs: responseTimeoutMs });
+  const { body } = await fetchBody(url, {
+    fetch,
+    accept,
+    signal,
+    bytesMax,
+    timeoutMs: responseTimeoutMs,
+  });
   const blocks = splitList(body, countMax);
   if (blocks?.[0] === undefined)
     throw new ResponseError(`the response is not a list of 1 to ${countMax} blocks`);

@@ -7,6 +7,7 @@ export const {
   CoordinationClient,
   CoordinationError,
   createEnvelope,
+  createFetch,
   defaultCrypto,
   generateSigner,
   ProblemError,

@@ -542,6 +542,10 @@ type ClientOptions = {
     readonly retryMs?: number;
     /** The same until an orderer has responded for the first time. Default: `retryMs`. */
     readonly firstRetryMs?: number;
+    /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
+    readonly token?: string | undefined;
+    /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
+    readonly fetch?: Fetch | undefined;
     /** The trusted block 0. With it, receipts are verified before they are returned. */
     readonly trust?: {
         readonly crypto: Crypto;
@@ -565,7 +569,7 @@ type TransactionStage = 'admitted' | 'decided' | 'certified';
  */
 declare class Client {
     #private;
-    constructor({ orderers, channel, silenceMs, retryMs, firstRetryMs, trust, }: ClientOptions);
+    constructor({ orderers, channel, silenceMs, retryMs, firstRetryMs, token, fetch, trust, }: ClientOptions);
     /** Submits one signed envelope (common.Envelope). */
     submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
     /**
@@ -814,6 +818,19 @@ type EnvelopeOptions = {
  */
 declare function createEnvelope({ channel, msp, signer, certificate, data, }: EnvelopeOptions): Uint8Array;
 
+/** Certificates and keys are in PEM format. */
+type Credentials = {
+    readonly token?: string | undefined;
+    /** The CAs of the orderers' certificates. Default: those that Node trusts. */
+    readonly ca?: string | undefined;
+    /** A client certificate, and its key. */
+    readonly certificate?: string | undefined;
+    readonly key?: string | undefined;
+};
+
+/** Returns `fetch` with these credentials, for the option `fetch` of a `Client`. */
+declare function createFetch(credentials: Credentials): Fetch;
+
 /** The orderer rejected the request. `/problems/{code}` on any orderer explains the code. */
 declare class ProblemError extends Error {
     readonly name = "ProblemError";
@@ -848,5 +865,8 @@ export type { ClientOptions, SubmitOptions };
 export { Client };
 export type { EnvelopeOptions };
 export { createEnvelope };
+export type { Credentials };
+export { createFetch };
+export type { Fetch };
 export { ProblemError };
 export type { BlockJson, ChainJson, ClusterJson, ItemJson, ProblemJson, TransactionJson };

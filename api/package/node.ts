@@ -29,6 +29,9 @@ export type { ClientOptions, SubmitOptions } from '../client/client.ts';
 export { Client } from '../client/client.ts';
 export type { EnvelopeOptions } from '../client/create-envelope.ts';
 export { createEnvelope } from '../client/create-envelope.ts';
+export type { Credentials } from '../client/credentials.ts';
+export { createFetch } from '../client/credentials.ts';
+export type { Fetch } from '../client/request.ts';
 export { ProblemError } from '../client/request.ts';
 export type {
   BlockJson,
