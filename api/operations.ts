@@ -2,31 +2,56 @@
  * Operations server: `GET /metrics` in the text format of Prometheus, on a port of its own that
  * clients do not need to reach.
  */
-import { createServer, type Server } from 'node:http';
+import { randomUUID } from 'node:crypto';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Metric, Port } from './port.ts';
+import { AccessControl } from './rest/access/access-control.ts';
+import { checkRole } from './rest/access/roles.ts';
 import { BrowserAccess, type BrowserAccessOptions } from './rest/browser-access.ts';
+import { isProblem } from './rest/errors.ts';
+import { createHttpServer, type HttpServerOptions } from './rest/http-server.ts';
+import { defaultLimits } from './rest/limits.ts';
+import { sendProblem } from './rest/respond.ts';
 
 const metricPrefix = 'verbatim_';
 const contentType = 'text/plain; version=0.0.4; charset=utf-8';
+const limits = {
+  ...defaultLimits,
+  headersTimeoutMs: 5_000,
+  requestTimeoutMs: 5_000,
+  connectionsMax: Math.min(200, defaultLimits.connectionsMax),
+};
 
 /**
- * The caller calls `listen`. Connections that take longer than 5 s to send a request are closed.
- * `browsers`: as for the REST interface.
+ * The caller calls `listen`. Connections that take longer than 5 s to send a request are closed. The
+ * options are those of the REST interface; clients need the role `operator`.
  */
 export function createOperationsServer(
   port: Pick<Port, 'metrics'>,
   browsers: BrowserAccessOptions = {},
+  {
+    access = new AccessControl(),
+    getTls,
+  }: Pick<HttpServerOptions, 'getTls'> & { readonly access?: AccessControl } = {},
 ): Server {
-  const access = new BrowserAccess(browsers);
-  return createServer({ headersTimeout: 5_000, requestTimeout: 5_000 }, (request, response) => {
+  const browserAccess = new BrowserAccess(browsers);
+  const serve = (request: IncomingMessage, response: ServerResponse): void => {
     const { method = '', url = '' } = request;
-    const denied = access.check(request);
+    const client = access.identify(request);
+    const denied = isProblem(client) ? client : checkRole(client, 'operator');
+    const foreignSite = browserAccess.check(request);
+    if (denied !== undefined && foreignSite === undefined) {
+      access.onProblem(denied);
+      sendProblem(request, response, denied, { 'x-request-id': randomUUID() });
+      return;
+    }
     const isMetricsRequest = /^\/metrics(\?|$)/.test(url) && ['GET', 'HEAD'].includes(method);
-    const status = denied !== undefined ? 403 : isMetricsRequest ? 200 : 404;
+    const status = foreignSite !== undefined ? 403 : isMetricsRequest ? 200 : 404;
     response.writeHead(status, { 'content-type': contentType });
-    if (denied !== undefined) response.end(`${denied.detail}\n`);
+    if (foreignSite !== undefined) response.end(`${foreignSite.detail}\n`);
     else response.end(isMetricsRequest ? formatMetrics(port.metrics()) : notFoundText);
-  });
+  };
+  return createHttpServer(limits, serve, { getTls });
 }
 
 const notFoundText = 'Not found. Use GET /metrics.\n';

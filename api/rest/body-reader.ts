@@ -39,7 +39,7 @@ export class BodyReader {
       let length = 0;
       let isSettled = false;
       const onData = (chunk: Buffer): void => {
-        if (isSettled) return;
+        if (isSettled || request.aborted) return;
         if (length === 0 && chunk.length === contentLength) {
           // Most bodies arrive whole.
           isSettled = true;
@@ -66,7 +66,8 @@ export class BodyReader {
       };
       // What follows a rejected part is read and discarded.
       request.on('data', onData);
-      request.on('end', () => settle(body.subarray(0, length)));
+      // With HTTP/2, a request that was cancelled ends, too.
+      request.on('end', () => settle(request.aborted ? undefined : body.subarray(0, length)));
       request.on('close', () => settle(undefined));
     });
   }

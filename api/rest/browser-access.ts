@@ -23,6 +23,41 @@ export type BrowserAccessOptions = {
   readonly hosts?: readonly string[];
 };
 
+/** Response headers that pages of listed sites may read. */
+const exposedHeaders = [
+  'Allow',
+  'ETag',
+  'Link',
+  'Location',
+  'RateLimit-Limit',
+  'RateLimit-Remaining',
+  'RateLimit-Reset',
+  'Retry-After',
+  'Verbatim-Accepted',
+  'Verbatim-Height',
+  'Verbatim-Rejected',
+  'WWW-Authenticate',
+  'X-Request-Id',
+].join(', ');
+
+/** Request headers that have a meaning here. A wildcard would not include `Authorization`. */
+const requestHeaders = [
+  'Authorization',
+  'Content-Type',
+  'Idempotency-Key',
+  'If-None-Match',
+  'Last-Event-ID',
+  'X-Request-Id',
+];
+
+/** Ours, and those that the page asks for, such as the headers of a tracing library. */
+function allowedHeaders(headers: IncomingHttpHeaders): string {
+  const requested = headers['access-control-request-headers']?.match(/[\w-]+/g) ?? [];
+  const isOurs = (name: string) =>
+    requestHeaders.some((own) => own.toLowerCase() === name.toLowerCase());
+  return [...requestHeaders, ...requested.filter((name) => !isOurs(name))].join(', ');
+}
+
 type Request = { readonly method?: string | undefined; readonly headers: IncomingHttpHeaders };
 type Host = { readonly name: string; readonly port: string };
 
@@ -67,10 +102,12 @@ export class BrowserAccess {
     return {
       vary: 'origin',
       'access-control-allow-origin': origin,
-      'access-control-expose-headers': '*',
+      'access-control-expose-headers': exposedHeaders,
+      // For client certificates, which a browser presents without the page knowing them.
+      ...(this.#isListed(parseOrigin(origin)) && { 'access-control-allow-credentials': 'true' }),
       ...(method === 'OPTIONS' && {
         'access-control-allow-methods': 'GET, HEAD, POST',
-        'access-control-allow-headers': '*',
+        'access-control-allow-headers': allowedHeaders(headers),
         'access-control-max-age': '600',
       }),
     };

@@ -5,23 +5,22 @@
  */
 import { strict as assert } from 'node:assert';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { ChannelPort, Port } from '../port.ts';
-import { unrestrictedClient } from './access/roles.ts';
+import type { AccessControl } from './access/access-control.ts';
+import type { Client } from './access/roles.ts';
 import { BlockCache } from './block-cache.ts';
 import { BodyReader } from './body-reader.ts';
 import { BrowserAccess, type BrowserAccessOptions } from './browser-access.ts';
 import { ClientSignal } from './client-signal.ts';
 import { isProblem, type Problem, problem } from './errors.ts';
-import { HeightWaiters, waitUntilCaughtUp } from './height-waiters.ts';
+import { HeightWaiters } from './height-waiters.ts';
 import type { Limits } from './limits.ts';
 import { bodyEncodingOf, mediaTypeOf, negotiateMediaType } from './media-types.ts';
-import {
-  formatNumber,
-  type ParameterValues,
-  type QueryParameters,
-  readQuery,
-} from './parameters.ts';
+import { type QueryParameters, readQuery } from './parameters.ts';
+import { waitBeforeRead } from './read-waits.ts';
+import { authorise, checkRequest } from './request-checks.ts';
 import {
   type CommonHeaders,
   formatProblem,
@@ -43,7 +42,6 @@ import {
   noCache,
   type PreparedRoute,
   type Route,
-  type readParameters,
   type StreamResponse,
 } from './route.ts';
 import { allowedMethods } from './routes.ts';
@@ -51,6 +49,14 @@ import type { SimpleHead } from './simple-head.ts';
 import { hex } from './text.ts';
 
 export type Logger = { error(fields: object, message: string): void };
+
+export type DispatcherOptions = {
+  readonly crypto: Crypto;
+  readonly limits: Limits;
+  readonly logger: Logger | undefined;
+  readonly browsers: BrowserAccessOptions;
+  readonly access: AccessControl;
+};
 
 /** A routed request. `path` has the path parameters, `query` the text after the question mark. */
 export type HttpExchange = {
@@ -62,7 +68,12 @@ export type HttpExchange = {
 };
 
 /** Resolves to a complete HTTP response, and never rejects. `signal`: aborts the wait of the client. */
-export type BodyHandler = (id: string, body: Uint8Array, signal: ClientSignal) => Promise<string>;
+export type BodyHandler = (
+  id: string,
+  socket: Socket,
+  body: Uint8Array,
+  signal: ClientSignal,
+) => Promise<string>;
 
 /** What follows the question mark. */
 export function queryOf(url = ''): string {
@@ -82,6 +93,7 @@ export class Dispatcher {
   readonly responseBuffers: ResponseBufferLimit;
   readonly #largeResponses: ConcurrencyLimit;
   readonly #browserAccess: BrowserAccess;
+  readonly #access: AccessControl;
   readonly #retryAfter = new RetryAfterScheduler();
   readonly #channels = new Map<string, ChannelContext>();
   /** One for each request that waits for a block or a transaction. */
@@ -89,13 +101,7 @@ export class Dispatcher {
   #streamCount = 0;
   #isStopping = false;
 
-  constructor(
-    port: Port,
-    crypto: Crypto,
-    limits: Limits,
-    logger: Logger | undefined,
-    browsers: BrowserAccessOptions,
-  ) {
+  constructor(port: Port, { crypto, limits, logger, browsers, access }: DispatcherOptions) {
     this.#port = port;
     this.#crypto = crypto;
     this.#limits = limits;
@@ -104,6 +110,7 @@ export class Dispatcher {
     this.responseBuffers = new ResponseBufferLimit(limits.unreadResponseBytesMax);
     this.#largeResponses = new ConcurrencyLimit(limits.largeResponsesMax);
     this.#browserAccess = new BrowserAccess(browsers);
+    this.#access = access;
   }
 
   /**
@@ -118,22 +125,22 @@ export class Dispatcher {
   async serve(prepared: PreparedRoute, exchange: HttpExchange): Promise<void> {
     const { route, produces } = prepared;
     const { id, request, response, path } = exchange;
-    const requestProblem = this.#checkRequest(request);
-    if (requestProblem !== undefined) {
-      this.reject(exchange, requestProblem);
-      return;
-    }
+    const common = this.#commonHeaders(exchange);
     try {
-      const result = await this.#handle(prepared, exchange);
+      const channel = route.scope === 'channel' ? this.#findChannelPort(path) : undefined;
+      const client =
+        checkRequest(request, this.#browserAccess) ??
+        authorise(this.#access, route, channel, request, common);
+      const result = isProblem(client) ? client : await this.#handle(prepared, exchange, client);
       if (result === undefined) return;
-      const common = this.#commonHeaders(exchange);
-      if (route.scope === 'channel') {
-        const height = this.#findChannelPort(path)?.height;
-        if (height !== undefined) common['verbatim-height'] = String(height);
+      if (this.#isStopping) common['connection'] = 'close';
+      if (channel !== undefined && !isProblem(client) && client.roles.has('reader')) {
+        common['verbatim-height'] = String(channel.height);
       }
       if (produces.length > 1) {
         common['vary'] = common['vary'] === undefined ? 'accept' : `accept, ${common['vary']}`;
       }
+      if (result.kind === 'problem') this.#access.onProblem(result);
       if (result.kind === 'response') {
         sendResponse(request, response, this.#withEtag(result), common);
         this.responseBuffers.add(response);
@@ -166,8 +173,7 @@ export class Dispatcher {
     if (isProblem(channel) || !consumes.includes(contentType)) return undefined;
     if (this.#browserAccess.check(request) !== undefined) return undefined;
     const { port } = channel;
-    const template: Omit<ChannelRequest<QueryParameters>, 'body' | 'getSignal'> = {
-      client: unrestrictedClient,
+    const template: Omit<ChannelRequest<QueryParameters>, 'client' | 'body' | 'getSignal'> = {
       port: this.#port,
       limits: this.#limits,
       crypto: this.#crypto,
@@ -182,19 +188,23 @@ export class Dispatcher {
     };
     const corsHeaders = this.#browserAccess.corsHeaders(request);
     const timeoutSeconds = Math.floor(this.#limits.keepAliveTimeoutMs / 1000);
-    return async (id, body, signal) => {
+    return async (id, socket, body, signal) => {
+      const common: CommonHeaders = { 'x-request-id': id };
+      const client = authorise(this.#access, route, port, { headers, socket }, common);
       let result: HandlerResult;
       this.#pendingWaits.add(signal);
       try {
-        result = port.isPoolFull
-          ? this.#poolFullProblem(contentLength)
-          : await route.handler({ body, getSignal: () => signal, ...template });
+        if (isProblem(client)) result = client;
+        else if (port.isPoolFull) result = this.#poolFullProblem(contentLength);
+        else result = await route.handler({ client, body, getSignal: () => signal, ...template });
       } catch (error) {
         result = this.#failureProblem(id, route, error);
       }
       this.#pendingWaits.delete(signal);
-      const common: CommonHeaders = { 'x-request-id': id };
-      common['verbatim-height'] = String(port.height);
+      if (!isProblem(client) && client.roles.has('reader')) {
+        common['verbatim-height'] = String(port.height);
+      }
+      if (result.kind === 'problem') this.#access.onProblem(result);
       common['connection'] = this.#isStopping ? 'close' : 'keep-alive';
       if (!this.#isStopping) common['keep-alive'] = `timeout=${timeoutSeconds}`;
       if (result.kind === 'problem') return formatProblem(result, { ...corsHeaders, ...common });
@@ -217,7 +227,7 @@ export class Dispatcher {
   /** Responds to a request whose path and method match no route. */
   serveUnmatched(exchange: HttpExchange): void {
     const { method, url = '' } = exchange.request;
-    const requestProblem = this.#checkRequest(exchange.request);
+    const requestProblem = checkRequest(exchange.request, this.#browserAccess);
     if (requestProblem !== undefined) {
       this.reject(exchange, requestProblem);
       return;
@@ -246,22 +256,11 @@ export class Dispatcher {
     return headers;
   }
 
-  /** Checks that need neither the path nor the body. Undefined if the request passes. */
-  #checkRequest(request: IncomingMessage): Problem | undefined {
-    const { headers, httpVersion } = request;
-    if (headers.host === undefined && httpVersion !== '1.0') {
-      return problem('malformed-request', 'The request has no header `Host`.');
-    }
-    if (headers.expect !== undefined && headers.expect.toLowerCase() !== '100-continue') {
-      return problem('expectation-failed', `The expectation is "${headers.expect}".`);
-    }
-    return this.#browserAccess.check(request);
-  }
-
   /** Undefined if the client disconnected before the request was complete. */
   #handle(
     prepared: PreparedRoute,
     exchange: HttpExchange,
+    client: Client,
   ): HandlerResult | Promise<HandlerResult | undefined> {
     const { route, produces, parameters } = prepared;
     const accept = negotiateMediaType(exchange.request.headers.accept, produces);
@@ -274,34 +273,38 @@ export class Dispatcher {
     if (isProblem(query)) return query;
     const { path } = exchange;
     const prefix = forwardedPrefix(exchange.request);
-    if (route.scope === 'orderer')
-      return route.handler({
-        port: this.#port,
-        client: unrestrictedClient,
-        headers: exchange.request.headers,
-        path,
-        prefix,
-        accept,
-      });
+    if (route.scope === 'orderer') {
+      const { headers } = exchange.request;
+      return route.handler({ port: this.#port, client, headers, path, prefix, accept });
+    }
     const channel = this.#getChannel(path);
     return isProblem(channel)
       ? channel
-      : this.#handleChannelRoute(route, prepared, exchange, channel, prefix, accept, query);
+      : this.#handleChannelRoute(route, prepared, exchange, {
+          channel,
+          client,
+          prefix,
+          accept,
+          query,
+        });
   }
 
   async #handleChannelRoute(
     route: ChannelRoute,
     { consumes }: PreparedRoute,
     exchange: HttpExchange,
-    channel: ChannelContext,
-    prefix: string,
-    accept: string,
-    query: ParameterValues<QueryParameters>,
+    {
+      channel,
+      client,
+      prefix,
+      accept,
+      query,
+    }: Pick<ChannelRequest<QueryParameters>, 'channel' | 'client' | 'prefix' | 'accept' | 'query'>,
   ): Promise<HandlerResult | undefined> {
     const { request, response, path } = exchange;
     let signal: ClientSignal | undefined;
     const channelRequest = {
-      client: unrestrictedClient,
+      client,
       port: this.#port,
       limits: this.#limits,
       crypto: this.#crypto,
@@ -320,11 +323,7 @@ export class Dispatcher {
       getSignal: () => (signal ??= this.#createSignal(response)),
     };
     if (route.consumes === undefined) {
-      const waitProblem =
-        (await this.#waitForMinHeight(channelRequest)) ??
-        (route.readsNewest?.(channelRequest) === true
-          ? await this.#waitForNewest(channelRequest)
-          : undefined);
+      const waitProblem = await waitBeforeRead(route, channelRequest);
       if (waitProblem !== undefined) return waitProblem;
       const handle = () => (response.destroyed ? undefined : route.handler(channelRequest));
       return route.isLarge === true ? this.#largeResponses.run(handle) : handle();
@@ -370,43 +369,6 @@ export class Dispatcher {
     return problem('pool-full', 'The transaction pool is full.', { retryAfter });
   }
 
-  /**
-   * Waits for `minHeight`, if given. Returns a problem if the height is not reached before the
-   * timeout.
-   */
-  async #waitForMinHeight({
-    channel,
-    query,
-    getSignal,
-  }: ChannelRequest<QueryParameters>): Promise<Problem | undefined> {
-    const { minHeight, timeout } = query as ParameterValues<typeof readParameters>;
-    const { port, heightWaiters } = channel;
-    if (minHeight === undefined || port.height >= minHeight) return undefined;
-    const { waitersMax } = this.#limits;
-    if (heightWaiters.count >= waitersMax) {
-      return problem('too-many-waiters', `${waitersMax} requests are waiting.`);
-    }
-    if (await heightWaiters.waitFor(minHeight, timeout * 1000, getSignal())) return undefined;
-    const detail = `The height is ${port.height}, not yet ${formatNumber(minHeight)}.`;
-    return problem(port.isCatchingUp ? 'catching-up' : 'no-such-block', detail);
-  }
-
-  /** Waits while the newest block of the channel is not here yet. Returns a problem on timeout. */
-  async #waitForNewest({
-    channel: { port },
-    query,
-    getSignal,
-  }: ChannelRequest<QueryParameters>): Promise<Problem | undefined> {
-    const { timeout } = query as ParameterValues<typeof readParameters>;
-    if (!port.isCatchingUp || (await waitUntilCaughtUp(port, timeout * 1000, getSignal()))) {
-      return undefined;
-    }
-    return problem(
-      'catching-up',
-      `This orderer has ${port.height} blocks, and fetches newer ones.`,
-    );
-  }
-
   async #sendStream(
     exchange: HttpExchange,
     stream: StreamResponse,
@@ -420,7 +382,15 @@ export class Dispatcher {
     try {
       const { request, response } = exchange;
       const buffers = this.responseBuffers;
-      await sendStream(request, response, stream, common, slowReaderTimeoutMs, buffers);
+      const mayRead = (): boolean => {
+        const client = this.#access.identify(request);
+        return !isProblem(client) && client.roles.has('reader');
+      };
+      await sendStream(request, response, stream, common, {
+        slowReaderTimeoutMs,
+        buffers,
+        mayRead,
+      });
     } finally {
       this.#streamCount--;
     }
@@ -461,7 +431,7 @@ export class Dispatcher {
     this.#pendingWaits.add(signal);
     response.once('close', () => {
       this.#pendingWaits.delete(signal);
-      if (!response.writableFinished) signal.abort();
+      if (!response.writableEnded) signal.abort();
     });
     return signal;
   }

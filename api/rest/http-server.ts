@@ -3,51 +3,97 @@
  * problem document, too.
  */
 import { createServer, type RequestListener, type Server } from 'node:http';
-import {
-  createServer as createTlsServer,
-  type ServerOptions,
-  Server as TlsServer,
-} from 'node:https';
+import type { Http2Stream } from 'node:http2';
+import { createServer as createTlsServer, type ServerOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import { type Problem, problem } from './errors.ts';
+import { Http2Sessions } from './http2-sessions.ts';
 import type { Limits } from './limits.ts';
 import { rawProblemResponse, sendProblem } from './respond.ts';
+import { type TlsCredentials, TlsHandshakes } from './tls-handshakes.ts';
 
 /** Serves a connection, or gives it to Node's server later. */
 export type AcceptConnection = (socket: Socket, serveByNode: (socket: Socket) => void) => void;
 
+export type HttpServerOptions = {
+  /** Undefined: plain HTTP. */
+  readonly getTls?: (() => TlsCredentials) | undefined;
+  /** Gets each connection of HTTP/1.1 before Node's server does. */
+  readonly accept?: AcceptConnection;
+};
+
+const nodeOptionsOf = (limits: Limits) => ({
+  noDelay: true,
+  keepAliveTimeout: limits.keepAliveTimeoutMs,
+  maxHeaderSize: limits.headerBytesMax,
+  headersTimeout: limits.headersTimeoutMs,
+  requestTimeout: limits.requestTimeoutMs,
+  connectionsCheckingInterval: limits.timeoutCheckIntervalMs,
+  // Node would respond without a body. The dispatcher rejects such a request instead.
+  requireHostHeader: false,
+});
+
 /**
- * `tls`: undefined for plain HTTP. `accept`: gets each connection before Node's server does; not with
- * TLS.
+ * With TLS, clients choose between HTTP/2 and HTTP/1.1. `close` and `closeAllConnections` of the
+ * server apply to both.
  */
 export function createHttpServer(
   limits: Limits,
   serve: RequestListener,
-  { tls, accept }: { readonly tls?: ServerOptions; readonly accept?: AcceptConnection } = {},
+  { getTls, accept }: HttpServerOptions = {},
 ): Server {
-  const options = {
-    noDelay: true,
-    keepAliveTimeout: limits.keepAliveTimeoutMs,
-    maxHeaderSize: limits.headerBytesMax,
-    headersTimeout: limits.headersTimeoutMs,
-    requestTimeout: limits.requestTimeoutMs,
-    connectionsCheckingInterval: limits.timeoutCheckIntervalMs,
-    // Node would respond without a body. The dispatcher rejects such a request instead.
-    requireHostHeader: false,
+  const server = createServer(nodeOptionsOf(limits));
+  const connections = new ConnectionLimit(server, limits.connectionsMax);
+  onRequest(server, connections.guard(onePerConnection(serve)));
+  const [nodeListener] = server.listeners('connection');
+  const serveByNode = (socket: Socket): void => void nodeListener?.call(server, socket);
+  const serveHttp1 = (socket: Socket): void =>
+    connections.admit(socket) && accept ? accept(socket, serveByNode) : serveByNode(socket);
+  server.removeAllListeners('connection');
+  const { close, closeAllConnections } = server;
+  server.closeAllConnections = () => {
+    closeAllConnections.call(server);
+    connections.destroyAll();
   };
-  const server = tls ? createTlsServer({ ...options, ...tls }) : createServer(options);
-  const serveWithinLimit = withConnectionLimit(
-    server,
-    limits.connectionsMax,
-    onePerConnection(serve),
-    tls ? undefined : accept,
-  );
-  server.on('request', serveWithinLimit);
+  server.on('connection', (socket: Socket) => connections.add(socket));
+  if (getTls === undefined) return server.on('connection', serveHttp1);
+
+  const sessions = new Http2Sessions(limits, connections.guard(serve));
+  const handshakes = new TlsHandshakes({
+    getCredentials: getTls,
+    timeoutMs: limits.headersTimeoutMs,
+    onConnection(socket) {
+      if (socket.alpnProtocol !== 'h2') return serveHttp1(socket);
+      connections.admit(socket);
+      sessions.accept(socket);
+    },
+  });
+  server.close = (callback) => {
+    sessions.close();
+    return close.call(server, callback);
+  };
+  return server.on('connection', (socket: Socket) => handshakes.accept(socket));
+}
+
+/** HTTP/1.1 with Node's options for TLS, which Fabric's settings map to. */
+export function createHttpsServer(
+  limits: Limits,
+  serve: RequestListener,
+  tls: ServerOptions,
+): Server {
+  const server = createTlsServer({ ...nodeOptionsOf(limits), ...tls });
+  const connections = new ConnectionLimit(server, limits.connectionsMax);
+  onRequest(server, connections.guard(onePerConnection(serve)));
+  server.on('connection', (socket: Socket) => connections.add(socket));
+  return server.on('secureConnection', (socket) => connections.admit(socket));
+}
+
+function onRequest(server: Server, serve: RequestListener): void {
+  server.on('request', serve);
   // Node does not send `100 Continue` itself then: body-reader.ts does, once the headers are
   // accepted.
-  server.on('checkContinue', serveWithinLimit);
-  server.on('checkExpectation', serveWithinLimit);
-  return server;
+  server.on('checkContinue', serve);
+  server.on('checkExpectation', serve);
 }
 
 /** Maximum number of pipelined requests that wait on one connection. */
@@ -82,32 +128,42 @@ function onePerConnection(serve: RequestListener): RequestListener {
  * Requests on connections above the limit get the problem `too-many-connections`. From 100 above it
  * on, Node closes new connections without a response.
  */
-function withConnectionLimit(
-  server: Server,
-  connectionsMax: number,
-  serve: RequestListener,
-  accept: AcceptConnection | undefined,
-): RequestListener {
-  const limitProblem = problem('too-many-connections', `${connectionsMax} connections are open.`);
-  const excessSockets = new WeakSet<Socket>();
-  let connectionCount = 0;
-  server.maxConnections = connectionsMax + 100;
-  // The socket of a request is that of TLS, if there is one.
-  const event = server instanceof TlsServer ? 'secureConnection' : 'connection';
-  const [serveByNode] = server.listeners('connection');
-  if (accept !== undefined) server.removeAllListeners('connection');
-  server.on(event, (socket: Socket) => {
-    const isExcess = ++connectionCount > connectionsMax;
-    if (isExcess) excessSockets.add(socket);
-    socket.once('close', () => connectionCount--);
-    if (accept === undefined) return;
-    if (isExcess) serveByNode?.call(server, socket);
-    else accept(socket, () => serveByNode?.call(server, socket));
-  });
-  return (request, response) => {
-    if (!excessSockets.has(request.socket)) serve(request, response);
-    else sendProblem(request, response, limitProblem, { connection: 'close' });
-  };
+class ConnectionLimit {
+  readonly #countMax: number;
+  readonly #sockets = new Set<Socket>();
+  readonly #excessSockets = new WeakSet<Socket>();
+
+  constructor(server: Server, countMax: number) {
+    this.#countMax = countMax;
+    server.maxConnections = countMax + 100;
+  }
+
+  /** Counts a TCP connection until it closes. */
+  add(socket: Socket): void {
+    this.#sockets.add(socket);
+    socket.once('close', () => this.#sockets.delete(socket));
+  }
+
+  /** False if the connection is above the limit. `socket`: that of its requests, which may be TLS. */
+  admit(socket: Socket): boolean {
+    const isExcess = this.#sockets.size > this.#countMax;
+    if (isExcess) this.#excessSockets.add(socket);
+    return !isExcess;
+  }
+
+  guard(serve: RequestListener): RequestListener {
+    const limitProblem = problem('too-many-connections', `${this.#countMax} connections are open.`);
+    return (request, response) => {
+      if (!this.#excessSockets.has(request.socket)) return serve(request, response);
+      sendProblem(request, response, limitProblem, { connection: 'close' });
+      // HTTP/2 has no header that closes the connection.
+      (request as { stream?: Http2Stream }).stream?.session?.close();
+    };
+  }
+
+  destroyAll(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
 }
 
 /** Responds to malformed and incomplete requests, and closes the connection. */

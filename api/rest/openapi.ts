@@ -7,6 +7,24 @@ type Content = { readonly [mediaType: string]: { readonly schema: Schema } };
 const contentOf = (schemas: Readonly<Record<string, Schema>>): Content =>
   Object.fromEntries(Object.entries(schemas).map(([type, schema]) => [type, { schema }]));
 
+const securitySchemes = {
+  token: {
+    type: 'http',
+    scheme: 'bearer',
+    description: 'A token from `verbatim network clients add`, where `api.access` is `clients`',
+  },
+  certificate: {
+    type: 'mutualTLS',
+    description: 'A client certificate whose common name is in `clients.json`',
+  },
+};
+
+/** The empty requirement stands for orderers without access control, and for signed envelopes. */
+function securityOf({ scope, method }: Route): object[] {
+  const roles = [method === 'GET' ? 'reader' : 'writer'];
+  return scope === 'orderer' ? [] : [{ token: roles }, { certificate: roles }, {}];
+}
+
 export function createOpenApi(routes: readonly Route[], version: string, prefix: string): object {
   const paths: Record<string, Record<string, object>> = {};
   for (const route of routes) {
@@ -24,7 +42,7 @@ export function createOpenApi(routes: readonly Route[], version: string, prefix:
     },
     ...(prefix && { servers: [{ url: prefix }] }),
     paths,
-    components: { schemas },
+    components: { schemas, securitySchemes },
   };
 }
 
@@ -50,6 +68,7 @@ function createOperation(route: Route, path: string): object {
   );
   return {
     summary: route.summary,
+    security: securityOf(route),
     parameters: [...pathParameters, ...queryParameters],
     ...(consumes && { requestBody: { required: true, content: contentOf(consumes) } }),
     responses: {

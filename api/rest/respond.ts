@@ -99,7 +99,8 @@ export function sendProblem(
   common: CommonHeaders,
 ): void {
   const position = parsePosition(String(request.headers['last-event-id']));
-  if (position !== undefined && problems[problem.code].status >= 500) {
+  const isTemporary = problems[problem.code].status >= 500 || problem.code === 'rate-limited';
+  if (position !== undefined && isTemporary) {
     postponeStream(response, position, problem, common);
     return;
   }
@@ -135,8 +136,14 @@ function problemHeaders({ code, extensions }: Problem): CommonHeaders {
       'retry-after': String(extensions['retryAfter'] ?? retryAfterSeconds),
     }),
     ...(code === 'method-not-allowed' && { allow: String(extensions['allow']) }),
-    ...(problems[code].status === 401 && { 'www-authenticate': 'Envelope-Signature' }),
+    ...(problems[code].status === 401 && { 'www-authenticate': challenge(code, extensions) }),
   };
+}
+
+/** RFC 6750 §3. */
+function challenge(code: Problem['code'], { error }: Problem['extensions']): string {
+  if (code === 'bad-signature') return 'Envelope-Signature';
+  return `Bearer realm="verbatim"${error === undefined ? '' : `, error="${error}"`}`;
 }
 
 /** Returns a complete HTTP response, for a connection on which no valid request was received. */
@@ -173,6 +180,13 @@ function httpDate(): string {
   return lastDate.text;
 }
 
+type StreamOptions = {
+  readonly slowReaderTimeoutMs: number;
+  readonly buffers: ResponseBufferLimit;
+  /** False ends the stream: its client has lost its role. */
+  readonly mayRead: () => boolean;
+};
+
 /**
  * Writes a stream at the speed of its client: the next chunk is generated only when the previous
  * one has left the send buffer. If that takes longer than `slowReaderTimeoutMs`, the generator
@@ -183,8 +197,7 @@ export async function sendStream(
   response: ServerResponse,
   { chunks, type }: StreamResponse,
   common: CommonHeaders,
-  slowReaderTimeoutMs: number,
-  buffers: ResponseBufferLimit,
+  { slowReaderTimeoutMs, buffers, mayRead }: StreamOptions,
 ): Promise<void> {
   response.writeHead(200, {
     ...common,
@@ -194,7 +207,7 @@ export async function sendStream(
   response.flushHeaders();
   if (request.method !== 'HEAD') {
     let chunk = await chunks.next();
-    while (!chunk.done && !response.destroyed) {
+    while (!chunk.done && !response.destroyed && mayRead()) {
       const inTime =
         response.write(chunk.value) || (await waitForDrain(response, slowReaderTimeoutMs, buffers));
       chunk = await chunks.next(inTime);

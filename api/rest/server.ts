@@ -11,10 +11,11 @@ import {
 } from 'fastify';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { Port } from '../port.ts';
+import { AccessControl } from './access/access-control.ts';
 import type { BrowserAccessOptions } from './browser-access.ts';
 import { Dispatcher, type HttpExchange, type Logger, queryOf } from './dispatcher.ts';
 import { problem } from './errors.ts';
-import { createHttpServer, rejectOnSocket } from './http-server.ts';
+import { createHttpServer, type HttpServerOptions, rejectOnSocket } from './http-server.ts';
 import { defaultLimits, type Limits } from './limits.ts';
 import { methodsOf, pathsOf, prepareRoute } from './route.ts';
 import { submitRoute } from './routes/submit.ts';
@@ -28,6 +29,10 @@ export type ServerOptions = {
   readonly limits?: Partial<Limits>;
   /** Host names of this orderer, and sites whose pages may use it. */
   readonly browsers?: BrowserAccessOptions;
+  /** Default: every client has all roles. */
+  readonly access?: AccessControl;
+  /** Default: plain HTTP. */
+  readonly getTls?: HttpServerOptions['getTls'];
 };
 
 /**
@@ -36,13 +41,8 @@ export type ServerOptions = {
  */
 export function buildServer(port: Port, options: ServerOptions): FastifyInstance {
   const limits = { ...defaultLimits, ...options.limits };
-  const dispatcher = new Dispatcher(
-    port,
-    options.crypto,
-    limits,
-    options.logger,
-    options.browsers ?? {},
-  );
+  const { crypto, logger, browsers = {}, access = new AccessControl(), getTls } = options;
+  const dispatcher = new Dispatcher(port, { crypto, limits, logger, browsers, access });
   const nextId = createIdGenerator();
   const prepared = routes.map(prepareRoute);
   const submissions = new SubmissionServer(
@@ -54,6 +54,7 @@ export function buildServer(port: Port, options: ServerOptions): FastifyInstance
   const app = fastify({
     serverFactory: (serve) =>
       createHttpServer(limits, serve, {
+        getTls,
         accept: (socket, serveByNode) => submissions.accept(socket, serveByNode),
       }),
     clientErrorHandler: (error, socket) => rejectOnSocket(error, socket, nextId()),
@@ -94,10 +95,7 @@ export function buildServer(port: Port, options: ServerOptions): FastifyInstance
   app.addHook('preClose', (done) => {
     submissions.close();
     dispatcher.abortWaits();
-    setTimeout(() => {
-      app.server.closeAllConnections();
-      submissions.destroyConnections();
-    }, limits.shutdownTimeoutMs).unref();
+    setTimeout(() => app.server.closeAllConnections(), limits.shutdownTimeoutMs).unref();
     done();
   });
   return app;

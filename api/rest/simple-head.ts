@@ -13,6 +13,7 @@ export type SimpleHead = {
 const headerNames = [
   'accept',
   'accept-encoding',
+  'authorization',
   'connection',
   'content-length',
   'content-type',

@@ -12,7 +12,7 @@ import type { ResponseBufferLimit } from './response-buffers.ts';
 export type Submission = {
   readonly contentLength: number;
   /** Resolves to the complete response, and never rejects. */
-  readonly respond: (body: Uint8Array, signal: ClientSignal) => Promise<string>;
+  readonly respond: (socket: Socket, body: Uint8Array, signal: ClientSignal) => Promise<string>;
 };
 
 export type ConnectionOptions = {
@@ -70,10 +70,6 @@ export class SubmissionConnection {
   end(): void {
     this.#isEnding = true;
     if (this.#signal === undefined) this.#socket.end();
-  }
-
-  destroy(): void {
-    this.#socket.destroy();
   }
 
   /** The client has disconnected, or sends nothing more: it waits for no later stage. */
@@ -159,8 +155,8 @@ export class SubmissionConnection {
   async #serve({ respond }: Submission, body: Uint8Array): Promise<void> {
     const signal = new ClientSignal();
     this.#signal = signal;
-    const response = await respond(body, signal);
     const socket = this.#socket;
+    const response = await respond(socket, body, signal);
     if (socket.destroyed) return;
     this.#signal = undefined;
     const isSent = socket.write(response, isAscii(response) ? 'latin1' : 'utf8');

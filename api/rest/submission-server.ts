@@ -58,10 +58,6 @@ export class SubmissionServer {
     for (const connection of this.#connections) connection.end();
   }
 
-  destroyConnections(): void {
-    for (const connection of this.#connections) connection.destroy();
-  }
-
   #findSubmission(text: string): Submission | undefined {
     const cached = this.#submissions.get(text);
     if (cached !== undefined || this.#isClosing) return cached;
@@ -73,7 +69,7 @@ export class SubmissionServer {
     if (respond === undefined) return undefined;
     const submission: Submission = {
       contentLength: head.contentLength,
-      respond: (body, signal) => respond(this.#nextId(), body, signal),
+      respond: (socket, body, signal) => respond(this.#nextId(), socket, body, signal),
     };
     if (this.#submissions.size >= cachedHeadsMax) this.#submissions.clear();
     this.#submissions.set(text, submission);

@@ -3,10 +3,16 @@
  * `/channels/<name>`, and serves the requests in its own thread (`channel-rest.ts`).
  */
 import { randomUUID } from 'node:crypto';
-import { Agent, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import {
+  Agent,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import { BrowserAccess } from '../../api/rest/browser-access.ts';
 import { type Problem, problem } from '../../api/rest/errors.ts';
-import { createHttpServer, rejectOnSocket } from '../../api/rest/http-server.ts';
+import { createHttpServer, createHttpsServer, rejectOnSocket } from '../../api/rest/http-server.ts';
 import { defaultLimits } from '../../api/rest/limits.ts';
 import { forwardedPrefix, sendProblem } from '../../api/rest/respond.ts';
 import type { Log } from '../../orderer/observability/log.ts';
@@ -65,12 +71,16 @@ export function createRestServer({ registrar, tls, log, ...options }: RestServer
     forwardRequest(request, response, { agent, socketPath, path, prefix, onError });
   };
 
-  const server = createHttpServer(
-    { ...defaultLimits, connectionsMax },
-    (request, response) => void serve(request, response),
-    // Otherwise browsers would prompt for a certificate that is not required.
-    tls && { tls: { ...tlsOptions(tls), requestCert: tls.clientAuthRequired } },
-  );
+  const limits = { ...defaultLimits, connectionsMax };
+  const listener: RequestListener = (request, response) => void serve(request, response);
+  const server =
+    tls === undefined
+      ? createHttpServer(limits, listener)
+      : // Otherwise browsers would prompt for a certificate that is not required.
+        createHttpsServer(limits, listener, {
+          ...tlsOptions(tls),
+          requestCert: tls.clientAuthRequired,
+        });
   server.on('clientError', (error, socket) => rejectOnSocket(error, socket as never, randomUUID()));
   server.on('tlsClientError', ({ message }) =>
     log({ level: 'warn', message: 'TLS handshake failed', reason: message }),

@@ -20,20 +20,24 @@ export const readinessRoute: OrdererRoute = {
   summary: 'Readiness: 200 or 503, with the value and the limit of every check',
   produces: { [jsonType]: schemaRef('Health') },
   statusDescriptions: { 503: 'Not ready' },
-  handler({ port }) {
+  handler({ port, client }) {
     const checks = port
       .checks()
       .map(({ name, pass, ...rest }): [string, CheckJson] => [
         name,
         { status: pass ? 'pass' : 'fail', ...rest },
       ]);
-    return healthResponse(Object.fromEntries(checks));
+    return healthResponse(Object.fromEntries(checks), client.roles.has('reader'));
   },
 };
 
-function healthResponse(checks: HealthJson['checks']): ReturnType<OrdererRoute['handler']> {
+/** The checks name other orderers and their faults, so only readers see them. */
+function healthResponse(
+  checks: HealthJson['checks'],
+  showsChecks = true,
+): ReturnType<OrdererRoute['handler']> {
   const passes = Object.values(checks).every(({ status }) => status === 'pass');
-  const body: HealthJson = { status: passes ? 'pass' : 'fail', checks };
+  const body: HealthJson = { status: passes ? 'pass' : 'fail', checks: showsChecks ? checks : {} };
   const headers = passes ? noStore : { ...noStore, 'retry-after': '1' };
   return httpResponse(jsonType, JSON.stringify(body), headers, passes ? 200 : 503);
 }

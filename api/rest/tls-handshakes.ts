@@ -1,0 +1,89 @@
+/**
+ * Makes TLS connections of the connections of a server. Certificates may change at any time, and
+ * apply to the next connection.
+ */
+import { randomUUID } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { problem } from './errors.ts';
+import { rawProblemResponse } from './respond.ts';
+
+/** In PEM format. */
+export type TlsCredentials = {
+  /** The certificate of the server, followed by those of intermediate CAs. */
+  readonly certificate: string;
+  readonly key: string;
+  /** The CAs of client certificates. Undefined: clients are not asked for one. */
+  readonly clientCa: string | undefined;
+};
+
+export type TlsOptions = {
+  /** Returns the same object until the credentials change. */
+  readonly getCredentials: () => TlsCredentials;
+  readonly timeoutMs: number;
+  readonly onConnection: (socket: TLSSocket) => void;
+};
+
+/** The first byte that a client of TLS sends. */
+const handshakeRecord = 0x16;
+
+const plainHttpProblem = problem(
+  'malformed-request',
+  'This port uses TLS: begin the URL with https.',
+);
+
+export class TlsHandshakes {
+  readonly #options: TlsOptions;
+  #current: { readonly credentials: TlsCredentials; readonly server: Server } | undefined;
+
+  constructor(options: TlsOptions) {
+    this.#options = options;
+  }
+
+  accept(socket: Socket): void {
+    const close = (): void => void socket.destroy();
+    // Not the timeout of the socket, which a client could put off with a byte now and then.
+    const timer = setTimeout(close, this.#options.timeoutMs);
+    socket.on('error', close).once('end', close);
+    socket.once('close', () => clearTimeout(timer));
+    socket.once('data', (chunk: Buffer) => {
+      if (chunk[0] !== handshakeRecord) {
+        socket.end(rawProblemResponse(plainHttpProblem, randomUUID()));
+        return;
+      }
+      clearTimeout(timer);
+      socket.off('end', close).pause().unshift(chunk);
+      // Otherwise a client that leaves during the handshake would be noticed only at the timeout.
+      socket.allowHalfOpen = false;
+      this.#getServer().emit('connection', socket);
+    });
+  }
+
+  /** A server that never listens. A new one does not resume the sessions of the previous one. */
+  #getServer(): Server {
+    const { getCredentials, timeoutMs, onConnection } = this.#options;
+    const credentials = getCredentials();
+    if (this.#current?.credentials === credentials) return this.#current.server;
+    const { certificate: cert, key, clientCa: ca } = credentials;
+    const server = createServer(
+      {
+        cert,
+        key,
+        // A client without a valid certificate may have a token, or gets a problem that names the cause.
+        ...(ca !== undefined && { ca, requestCert: true, rejectUnauthorized: false }),
+        minVersion: 'TLSv1.2',
+        ALPNProtocols: ['h2', 'http/1.1'],
+        handshakeTimeout: timeoutMs,
+      },
+      (socket) => {
+        // It would replace the certificate of a client after it was read.
+        socket.disableRenegotiation();
+        socket.allowHalfOpen = true;
+        onConnection(socket);
+      },
+    );
+    server.on('tlsClientError', (_error, socket) => socket.destroy());
+    this.#current = { credentials, server };
+    return server;
+  }
+}

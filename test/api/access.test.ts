@@ -1,0 +1,304 @@
+/** Tests the roles of clients, their rate limits, and the file that lists them. */
+import { once } from 'node:events';
+import { Agent, type IncomingMessage, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import t from 'tap';
+import { Client } from '../../api/client/client.ts';
+import { NodeConnection } from '../../api/client/node-connection.ts';
+import { createOperationsServer } from '../../api/operations.ts';
+import { ClientList, formatClients, parseClients } from '../../api/rest/access/client-list.ts';
+import {
+  createAddressList,
+  findClientAddress,
+  RequestCounter,
+} from '../../api/rest/access/rate-limits.ts';
+import { pathsOf } from '../../api/rest/route.ts';
+import { routes } from '../../api/rest/routes.ts';
+import { SeededRandom } from '../simulation/seeded-random.ts';
+import { damage } from '../support/damage.ts';
+import { Writer } from '../support/fake-port.ts';
+import { bearer, policyOf, startGuardedApi, testClients } from './guarded-api.ts';
+
+const writer = new Writer();
+
+/** The status and the code of the problem, if there is one. */
+async function outcome(url: string, init: RequestInit = {}): Promise<string> {
+  const response = await fetch(url, init);
+  if (!response.ok)
+    return `${response.status} ${((await response.json()) as { code: string }).code}`;
+  await response.body?.cancel();
+  return String(response.status);
+}
+
+/** With the few headers that bypass Node's HTTP server, unless `headers` has others. */
+async function post(
+  url: string,
+  type: string,
+  body: string | Uint8Array,
+  headers: object,
+  agent?: Agent,
+) {
+  const options = { method: 'POST', headers: { 'content-type': type, ...headers }, agent };
+  const sent = request(`${url}/v1/transactions`, options).end(body);
+  const [response] = (await once(sent, 'response')) as [IncomingMessage];
+  const { code } = JSON.parse(await text(response));
+  return {
+    result: [response.statusCode, code].filter(Boolean).join(' '),
+    headers: response.headers,
+  };
+}
+
+t.test('access: every read of a channel needs the role reader', async (t) => {
+  const { url } = await startGuardedApi(t);
+  const reads = routes.filter(({ scope, method }) => scope === 'channel' && method === 'GET');
+  for (const path of reads.flatMap(pathsOf)) {
+    const target = url + path.replace('{channel}', 'main').replaceAll(/\{\w+\}/g, '0');
+    const results = [undefined, 'wrong', 'suspended'].map((token) =>
+      outcome(target, { headers: bearer(token) }),
+    );
+    t.strictSame(
+      await Promise.all(results),
+      ['401 no-credentials', '401 no-credentials', '403 not-a-reader'],
+      path,
+    );
+  }
+  for (const token of ['reader', 'writer', 'operator'])
+    t.equal(await outcome(`${url}/v1/chain`, { headers: bearer(token) }), '200');
+  t.equal(await outcome(`${url}/v1/channels/other/chain`), '401 no-credentials');
+  const { headers } = await fetch(`${url}/v1/chain`, { method: 'HEAD' });
+  t.equal(headers.get('www-authenticate'), 'Bearer realm="verbatim"');
+  t.equal(headers.get('verbatim-height'), null);
+  const wrong = await fetch(`${url}/v1/chain`, { headers: { authorization: 'bearer  secret' } });
+  t.match(wrong.headers.get('www-authenticate'), 'error="invalid_token"');
+  t.notMatch(await wrong.text(), 'secret');
+});
+
+t.test('access: probes and documents need no role, and only readers see the checks', async (t) => {
+  const { url, port } = await startGuardedApi(t);
+  for (const path of ['/', '/livez', '/readyz', '/openapi.json', '/problems/schema'])
+    t.equal(await outcome(url + path, { headers: bearer('wrong') }), '200', path);
+  port.checks = () => [{ name: 'quorum', pass: false, observed: '1' }];
+  const anonymous = await fetch(`${url}/readyz`);
+  t.strictSame([anonymous.status, await anonymous.json()], [503, { status: 'fail', checks: {} }]);
+  const known = await fetch(`${url}/readyz`, { headers: bearer('reader') });
+  t.match(await known.json(), { checks: { quorum: { observed: '1' } } });
+});
+
+for (const [way, extra] of [
+  ['own parser', {}],
+  ["Node's parser", { 'x-request-id': 'a' }],
+] as const) {
+  t.test(`access: data needs the role writer, and a signed envelope none (${way})`, async (t) => {
+    const { url, port } = await startGuardedApi(t, {
+      writers: [writer.creator],
+      sealing: 'by hand',
+    });
+    const send = async (type: string, body: string | Uint8Array, token?: string) =>
+      (await post(url, type, body, { ...extra, ...bearer(token) })).result;
+    for (const [type, body] of [
+      ['text/plain', 'a'],
+      ['application/json', '{"data":"YQ=="}'],
+      ['application/json', '[{"data":"YQ=="}]'],
+    ] as const) {
+      t.equal(await send(type, body), '401 no-credentials');
+      t.equal(await send(type, body, 'reader'), '403 not-a-writer');
+      t.equal(await send(type, body, 'operator'), '403 not-a-writer');
+    }
+    t.equal(
+      await send('application/octet-stream', writer.envelope('a'), 'wrong'),
+      '401 no-credentials',
+    );
+    port.main.seal();
+    t.equal(port.main.height, 1, 'nothing was ordered');
+    t.equal(await send('application/octet-stream', writer.envelope('a')), '202');
+  });
+
+  t.test(`access: with writers=anyone, an envelope needs the role writer (${way})`, async (t) => {
+    const { url } = await startGuardedApi(t);
+    const send = async (token?: string) =>
+      (
+        await post(url, 'application/octet-stream', writer.envelope('a'), {
+          ...extra,
+          ...bearer(token),
+        })
+      ).result;
+    t.equal(await send(), '401 no-credentials');
+    t.equal(await send('reader'), '403 not-a-writer');
+    t.equal(await send('writer'), '202');
+  });
+}
+
+t.test(
+  'access: a removed client is rejected on its open connection, and its stream ends',
+  async (t) => {
+    const { url, port, state } = await startGuardedApi(t);
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    t.teardown(() => agent.destroy());
+    const send = async () => (await post(url, 'text/plain', 'a', bearer('writer'), agent)).result;
+    t.equal(await send(), '202');
+    const stream = await fetch(`${url}/v1/blocks/stream?from=2`, { headers: bearer('writer') });
+    state.policy = policyOf({});
+    t.equal(await send(), '401 no-credentials');
+    port.main.extend(writer.envelope('secret'));
+    port.main.extend(writer.envelope('secret'));
+    t.notMatch(await stream.text(), 'event: block');
+  },
+);
+
+t.test('access: all clients have the roles of the entry anyone', async (t) => {
+  const { url, state } = await startGuardedApi(t);
+  state.policy = policyOf({ ...testClients, anyone: { roles: ['reader'] } });
+  t.equal(await outcome(`${url}/v1/chain`), '200');
+  t.equal(await outcome(`${url}/v1/chain`, { headers: { authorization: 'Basic YTpi' } }), '200');
+  t.equal(await outcome(`${url}/v1/chain`, { headers: bearer('suspended') }), '200');
+  t.equal((await post(url, 'text/plain', 'a', {})).result, '401 no-credentials');
+});
+
+t.test('access: the rule owner rejects other users, and requests through a proxy', async (t) => {
+  const { url, state } = await startGuardedApi(t, { writers: [writer.creator] });
+  state.policy = policyOf({}, { rule: { kind: 'owner', isOwner: () => false } });
+  const agent = new Agent();
+  t.equal(
+    (await post(url, 'application/octet-stream', writer.envelope('a'), {}, agent)).result,
+    '403 foreign-user',
+  );
+  state.policy = policyOf({}, { rule: { kind: 'owner', isOwner: () => true } });
+  t.equal(await outcome(`${url}/v1/chain`, { headers: bearer('ignored') }), '200');
+  t.equal(
+    await outcome(`${url}/v1/chain`, { headers: { 'x-forwarded-for': '192.0.2.1' } }),
+    '403 foreign-user',
+  );
+});
+
+t.test('access: the operations port needs the role operator', async (t) => {
+  const { access } = await startGuardedApi(t);
+  const server = createOperationsServer({ metrics: () => [] }, {}, { access }).listen(
+    0,
+    '127.0.0.1',
+  );
+  t.teardown(() => server.close());
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/metrics`;
+  const results = [undefined, 'writer', 'operator'].map((token) =>
+    outcome(url, { headers: bearer(token) }),
+  );
+  t.strictSame(await Promise.all(results), ['401 no-credentials', '403 not-an-operator', '200']);
+  t.match(Object.fromEntries(access.deniedCounts), { 'no-credentials': 1, 'not-an-operator': 1 });
+});
+
+t.test('CORS: a preflight needs no token, and our headers are listed by name', async (t) => {
+  const { url } = await startGuardedApi(t, {}, { browsers: { hosts: ['app.example.com'] } });
+  const origin = 'https://app.example.com';
+  const asked = { origin, 'access-control-request-headers': 'authorization,traceparent' };
+  const preflight = await fetch(`${url}/v1/transactions`, { method: 'OPTIONS', headers: asked });
+  t.equal(preflight.status, 204);
+  t.match(
+    preflight.headers.get('access-control-allow-headers'),
+    /^Authorization, .*Idempotency-Key.*, traceparent$/,
+  );
+  const { status, headers } = await fetch(`${url}/v1/chain`, { headers: { origin } });
+  t.strictSame([status, headers.get('access-control-allow-origin')], [401, origin]);
+  t.match(headers.get('access-control-expose-headers'), /RateLimit-Limit.*Verbatim-Height/);
+});
+
+t.test('rate limit: each client has its own, with the usual headers', async (t) => {
+  const { url, state } = await startGuardedApi(t);
+  let nowMs = 0;
+  t.capture(performance, 'now', () => nowMs);
+  const unlimited = { ...testClients['operator']!, requestsPerSecond: 0 };
+  state.policy = policyOf({ ...testClients, operator: unlimited }, { requestsPerSecond: 2 });
+  const send = () => post(url, 'text/plain', 'a', bearer('writer'));
+  const limit = { 'ratelimit-limit': '2', 'ratelimit-reset': '1' };
+  t.match(await send(), { result: '202', headers: { ...limit, 'ratelimit-remaining': '1' } });
+  t.equal(await outcome(`${url}/v1/chain`, { headers: bearer('writer') }), '200');
+  const headers = { ...limit, 'ratelimit-remaining': '0', 'retry-after': '1' };
+  t.match(await send(), { result: '429 rate-limited', headers });
+  const three = async (path: string, token?: string) => {
+    const results = [1, 2, 3].map(() => outcome(url + path, { headers: bearer(token) }));
+    return (await Promise.all(results))
+      .map((result) => result.slice(0, 3))
+      .sort()
+      .join();
+  };
+  t.equal(await three('/v1/chain', 'reader'), '200,200,429');
+  t.equal(await three('/v1/chain', 'operator'), '200,200,200');
+  t.equal(await three('/v1/chain', 'wrong'), '401,401,429', 'guesses count for the address');
+  t.equal(await three('/readyz'), '200,200,200');
+  nowMs = 1_000;
+  t.match(await send(), { result: '202' });
+});
+
+t.test('rate limit: the counter begins a new window after a second', async (t) => {
+  const counter = new RequestCounter();
+  const counts = [counter.add('a', 0), counter.add('b', 500), counter.add('a', 999)];
+  t.strictSame([...counts, counter.add('a', 1_000), counter.add('b', 1_400)], [1, 1, 2, 1, 2]);
+});
+
+t.test('rate limit: only trusted proxies name the address of a client', async (t) => {
+  const proxies = createAddressList(['10.0.0.0/24', '2001:db8::1']);
+  const find = (remote: string, forwarded?: string) =>
+    findClientAddress(remote, forwarded ? { 'x-forwarded-for': forwarded } : {}, proxies);
+  t.equal(find('192.0.2.1', '192.0.2.9'), '192.0.2.1');
+  t.equal(find('::ffff:10.0.0.5', '192.0.2.66, 192.0.2.9'), '192.0.2.9');
+  t.equal(find('2001:db8::1', '192.0.2.9, 10.0.0.7'), '192.0.2.9');
+  t.equal(find('10.0.0.5', 'unknown'), '10.0.0.5');
+  t.equal(find('2001:db8:0:7::9'), find('2001:0db8::7:1:2:3:4'));
+  t.not(find('2001:db8:0:7::9'), find('2001:db8:0:8::9'));
+  t.equal(find('10.0.0.5', '1:2:3:4:5:6:7::'), '1:2:3:4::/64');
+});
+
+t.test(
+  'client library: sends its token, waits at its limit, and reports a missing role',
+  async (t) => {
+    const { url, state } = await startGuardedApi(t);
+    state.policy = policyOf(testClients, { requestsPerSecond: 3 });
+    const client = new Client({ orderers: [url], token: 'writer' });
+    const { id } = await client.submitData(Buffer.from('a'));
+    await client.submit(writer.envelope('b'));
+    t.match(await client.transaction(id), { status: 'certified' });
+    t.equal((await client.storedBlocks(0)).length, 3);
+    t.match((await client.blocks({ from: 1, until: 1 }).next()).value, { number: '1' });
+    await t.rejects(new Client({ orderers: [url] }).chain(), { code: 'no-credentials' });
+    const reader = new Client({ orderers: [url], token: 'reader' });
+    await t.rejects(reader.submitData(Buffer.from('a')), { code: 'not-a-writer' });
+    state.policy = policyOf(testClients);
+    const connection = new NodeConnection(url, 'main', { token: 'writer' });
+    t.teardown(() => connection.close());
+    await t.resolves(connection.submit(writer.envelope('c')));
+  },
+);
+
+t.test('clients.json: a mistake is named', async (t) => {
+  const hash = testClients['reader']?.tokenSha256;
+  for (const [content, reason] of [
+    ['vbt_secret', /^it is not valid JSON$/],
+    [[], /must be an object/],
+    [{ a: { role: 'reader' } }, /"a": .* member roles/],
+    [{ a: { roles: ['admin'], tokenSha256: hash } }, /roles must be a list of reader/],
+    [{ a: { roles: [], token: 'x' } }, /unknown member "token"/],
+    [{ a: { roles: [] } }, /needs tokenSha256 or commonName/],
+    [{ a: { roles: [], tokenSha256: 'x' } }, /64 lowercase hex/],
+    [{ 'a\nb': { roles: [], commonName: 'x' } }, /"a\\nb": a name has/],
+    [{ anyone: { roles: [], commonName: 'x' } }, /without credentials/],
+    [{ a: testClients['reader'], b: testClients['reader'] }, /"a" and "b" have the same/],
+  ] as const) {
+    t.match(parseClients(typeof content === 'string' ? content : JSON.stringify(content)), reason);
+  }
+});
+
+t.test(
+  'clients.json: a damaged file is rejected, or gives no role to clients without credentials',
+  async (t) => {
+    const original = Buffer.from(formatClients(new Map(Object.entries(testClients))));
+    const random = new SeededRandom(1n, 'clients');
+    let acceptedCount = 0;
+    for (let round = 0; round < 5_000; round++) {
+      const entries = parseClients(Buffer.from(damage(random, original)).toString());
+      if (typeof entries === 'string') continue;
+      acceptedCount++;
+      if (new ClientList(entries).anonymous.roles.size > 0) t.fail(formatClients(entries));
+    }
+    t.ok(acceptedCount > 0);
+  },
+);
