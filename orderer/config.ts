@@ -5,11 +5,15 @@
  * A setting is read from the flags, the environment, `orderer.json` or its default; the first of
  * these that has it wins. Example: `--api.listen`, `VERBATIM_API_LISTEN`, `{"api": {"listen": …}}`.
  */
+import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 
 /** What to do if `orderer.json` is lost or damaged. */
 export const settingsRemedy =
   'copy it from another orderer, and change id, api.listen and operations.listen';
+
+/** A file in the folder of each orderer with the number of its stored format, from format 6 on. */
+export const formatFileName = 'format';
 
 /** A missing, unknown or invalid setting. */
 export class ConfigError extends Error {
@@ -24,6 +28,8 @@ export type ConfigSources = {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** By name, without dashes: `{ 'api.listen': '127.0.0.1:8001' }`. */
   readonly flags: Readonly<Record<string, string>>;
+  /** True if a version without access control has created the folder. */
+  readonly isEarlierFolder?: boolean;
 };
 
 export type OrdererConfig = ReturnType<typeof loadConfig>;
@@ -33,6 +39,9 @@ export function loadConfig(sources: ConfigSources) {
   const { home } = sources;
   const settings = new SettingsReader(sources);
   const path = (value: unknown) => resolve(home, nonEmptyString(value));
+  const optionalPath = (value: unknown) => (value === '' ? undefined : path(value));
+  const certificateFile = settings.read('tls.certificateFile', optionalPath, '');
+  const scheme = certificateFile === undefined ? 'http' : 'https';
   const config = Object.freeze({
     /** Consenter id of this orderer in the channel config. */
     id: settings.read('id', integer(1, 2 ** 32 - 1)),
@@ -42,15 +51,36 @@ export function loadConfig(sources: ConfigSources) {
     /** File with the private key, as PEM. Other users must not be able to read it. */
     key: settings.read('key', path, 'key.pem'),
     api: Object.freeze({
-      /** Address of the REST API. All hosts that can reach it can read the whole chain. */
+      /** Address of the REST API. Beyond loopback, `access` must be `clients` or `anyone`. */
       listen: settings.read('api.listen', parseAddress, '127.0.0.1:8001'),
+      /**
+       * The clients of the API and of the operations port (`docs/access.md`). `owner`: processes of
+       * the user that runs the orderer, and of root. `clients`: those in `clientsFile`. `anyone`: all
+       * that reach the port, with every role. Changes apply without a restart.
+       */
+      access: settings.read(
+        'api.access',
+        oneOf('owner', 'clients', 'anyone'),
+        sources.isEarlierFolder ? 'anyone' : 'owner',
+      ),
+      /** File with the credentials and roles of clients. It is read again when it changes. */
+      clientsFile: settings.read('api.clientsFile', path, '../clients.json'),
+      /** File with the token that this orderer sends to the API of others. It need not exist. */
+      tokenFile: settings.read('api.tokenFile', path, '../orderers.token'),
+      /**
+       * Limit for each client with credentials, and for each address of other clients. 0: none.
+       * Changes apply without a restart.
+       */
+      requestsPerSecond: settings.read('api.requestsPerSecond', integer(0, 1e9), 0),
+      /** Addresses or ranges of proxies whose `X-Forwarded-For` names the address of a client. */
+      trustedProxies: settings.read('api.trustedProxies', addressRanges, []),
       /** Signs data for clients without a key. Such transactions do not prove their author. */
       signForClients: settings.read('api.signForClients', parseBoolean, false),
       /**
        * Base URL of each orderer's API, by consenter id. Shown to clients, and used to follow the
        * chain without a connection to the other orderers.
        */
-      endpoints: settings.read('api.endpoints', urlPerConsenter, {}),
+      endpoints: settings.read('api.endpoints', urlPerConsenter(scheme), {}),
       /**
        * Host names under which browsers may use the API, besides those of `endpoints` and of this
        * machine: names of a proxy, and web sites whose pages use the API. `host` or `host:port`;
@@ -66,6 +96,21 @@ export function loadConfig(sources: ConfigSources) {
         '',
       ),
     }),
+    /** For the API and the operations port, in PEM format. The files are read again when they change. */
+    tls: Object.freeze({
+      /** The certificate, followed by those of intermediate CAs. Empty: no TLS. */
+      certificateFile,
+      keyFile: settings.read('tls.keyFile', optionalPath, ''),
+      /** The CAs of client certificates. Empty: clients are not asked for one. */
+      clientCaFile: settings.read('tls.clientCaFile', optionalPath, ''),
+      /** The CAs of the other orderers' certificates. Empty: those that Node trusts. */
+      caFile: settings.read('tls.caFile', optionalPath, ''),
+    }),
+    /**
+     * After SIGTERM, `/readyz` fails and the orderer serves on for this time, so that a load balancer
+     * sends it no more requests when the port closes.
+     */
+    drainSeconds: settings.read('drainSeconds', integer(0, 600), 0),
     transport: Object.freeze({
       /**
        * `shm`: shared memory of one machine. `tcp`: encrypted connections. `verbs`: RDMA NICs on a
@@ -135,6 +180,7 @@ export function loadConfig(sources: ConfigSources) {
   });
   settings.rejectUnknown();
   checkConsistency(config);
+  checkAccess(config);
   return config;
 }
 
@@ -165,6 +211,26 @@ function checkConsistency({ id, transport, tickMs, viewTimeoutMs, paceMs, sealMs
   if (viewTimeoutMs < 2 * (paceMs + sealMs)) {
     throw new ConfigError('viewTimeoutMs must be at least twice paceMs and sealMs together');
   }
+}
+
+export const isLoopback = (host: string): boolean =>
+  /^(localhost|::1)$/i.test(host) || (isIP(host) === 4 && host.startsWith('127.'));
+
+function checkAccess({ api, operations, tls }: OrdererConfig): void {
+  const addresses = { 'api.listen': api.listen, 'operations.listen': operations.listen };
+  for (const [name, address] of Object.entries(addresses)) {
+    if (api.access !== 'owner' || address === undefined || isLoopback(address.host)) continue;
+    throw new ConfigError(
+      `${name} is beyond loopback (${address.host}), and there is no access control: set api.access to "clients" (\`verbatim network access clients\`), or to "anyone" if all hosts that reach the port may read and write`,
+    );
+  }
+  if ((tls.certificateFile === undefined) !== (tls.keyFile === undefined))
+    throw new ConfigError('tls.certificateFile and tls.keyFile must be set together');
+  if (tls.clientCaFile === undefined) return;
+  if (tls.certificateFile === undefined)
+    throw new ConfigError('tls.clientCaFile needs tls.certificateFile and tls.keyFile');
+  if (api.access !== 'clients')
+    throw new ConfigError('tls.clientCaFile has no effect unless api.access is "clients"');
 }
 
 type Parser<T> = (value: unknown) => T;
@@ -308,6 +374,20 @@ function hostNames(value: unknown): readonly string[] {
   return Object.freeze(items.map((item: string) => item.toLowerCase()));
 }
 
+/** An array of IP addresses, each with or without the length of a prefix, or a string with commas. */
+function addressRanges(value: unknown): readonly string[] {
+  const items = typeof value === 'string' ? value.split(',').filter(Boolean) : value;
+  const isRange = (item: unknown): boolean => {
+    const [, address = '', prefix = '0'] = /^([^/%]+)(?:\/(\d{1,3}))?$/.exec(String(item)) ?? [];
+    const bits = { 4: 32, 6: 128 }[isIP(address)];
+    return typeof item === 'string' && bits !== undefined && Number(prefix) <= bits;
+  };
+  if (!Array.isArray(items) || !items.every(isRange)) {
+    throw new Error('must be IP addresses or ranges such as ["10.0.0.9", "10.1.0.0/16"]');
+  }
+  return Object.freeze([...items]);
+}
+
 /** An object with consenter ids as keys, or a string `1=…,2=…`. */
 function perConsenter(value: unknown): Readonly<Record<number, string>> {
   const entries =
@@ -324,13 +404,15 @@ function perConsenter(value: unknown): Readonly<Record<number, string>> {
   return Object.freeze(Object.fromEntries(entries));
 }
 
-/** The same for URLs. `host:port` stands for `http://host:port`. */
-function urlPerConsenter(value: unknown): Readonly<Record<number, string>> {
-  const urls = Object.entries(perConsenter(value)).map(([id, url]) => [
-    id,
-    /^https?:\/\//i.test(url) ? url : `http://${url}`,
-  ]);
-  return Object.freeze(Object.fromEntries(urls));
+/** The same for URLs. `host:port` stands for a URL with this scheme. */
+function urlPerConsenter(scheme: string): Parser<Readonly<Record<number, string>>> {
+  return (value) => {
+    const urls = Object.entries(perConsenter(value)).map(([id, url]) => [
+      id,
+      /^https?:\/\//i.test(url) ? url : `${scheme}://${url}`,
+    ]);
+    return Object.freeze(Object.fromEntries(urls));
+  };
 }
 
 /** The known name with the smallest edit distance. */

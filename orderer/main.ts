@@ -1,11 +1,11 @@
 /** The orderer process: reads the settings, starts the orderer, and handles signals. */
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, existsSync, openSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
-import { ConfigError, loadConfig, settingsRemedy } from './config.ts';
+import { ConfigError, formatFileName, loadConfig, settingsRemedy } from './config.ts';
 import { jsonLog, type Log } from './observability/log.ts';
-import { openOrderer } from './orderer.ts';
+import { type Orderer, openOrderer } from './orderer.ts';
 import { describeError, LogOutput } from './runtime/log-output.ts';
 import { FileError } from './runtime/stored-file.ts';
 import { readTextFile } from './runtime/text-file.ts';
@@ -37,6 +37,7 @@ function readConfig() {
     home,
     file: readTextFile(join(home, 'orderer.json'), settingsRemedy),
     environment: process.env,
+    isEarlierFolder: !existsSync(join(home, formatFileName)),
     flags: Object.fromEntries(flags.map(([name, value]) => [name, String(value)])),
   });
 }
@@ -86,12 +87,19 @@ async function main(): Promise<void> {
     const closing = starting.then((orderer) => orderer.close());
     closing.then(() => process.exit(exitCodes.done), onFatal);
   };
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, stop);
+  let started: Orderer | undefined;
+  let isDraining = false;
+  process.on('SIGINT', stop);
+  process.on('SIGTERM', () => {
+    if (started === undefined) stop();
+    else if (!isDraining) void started.drain().then(stop);
+    isDraining = true;
+  });
   const startedInTerminal = hasTerminal();
   process.on('SIGHUP', () => (startedInTerminal && !hasTerminal() ? stop() : reopenLog(log)));
   setInterval(() => output.freeDeletedFile(), logCheckMs).unref();
   log({ level: 'info', message: 'starting', home: config.home });
-  await starting;
+  started = await starting;
 }
 
 main().catch((error) => {

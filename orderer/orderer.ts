@@ -1,31 +1,30 @@
 /**
  * The composition root: opens the channel (`open-channel.ts`) with the connections that the settings
- * name, and serves the REST API and the metrics.
+ * name, and serves the REST API and the metrics (`api-servers.ts`).
  */
 import { existsSync } from 'node:fs';
-import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { RemoteChain } from '../api/client/remote-chain.ts';
-import { createOperationsServer } from '../api/operations.ts';
-import { buildServer } from '../api/rest/server.ts';
 import { readGenesis } from '../ledger/audit.ts';
 import type { Consenter } from '../ledger/channel/membership.ts';
 import type { Signer } from '../ledger/crypto/crypto.ts';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
 import { diskFolder } from '../ledger/disk.ts';
+import { openAccessPolicy, openPeerFetch, openServerTls } from './api-access.ts';
 import { createApiPort } from './api-adapter/api-adapter.ts';
 import { ReadinessMonitor } from './api-adapter/readiness-monitor.ts';
+import { openApiServers } from './api-servers.ts';
 import type { OrdererConfig } from './config.ts';
 import type { ReplicaId } from './consensus/types.ts';
 import { boardRegisters } from './consenter/vote-board.ts';
 import { versionOf } from './encoding/protocol-versions.ts';
-import { LiveSettings } from './live-settings.ts';
 import type { Log } from './observability/log.ts';
 import { type ChannelConnections, openChannel } from './open-channel.ts';
 import type { Epoch } from './reconfiguration/epoch.ts';
 import { makeDurable } from './runtime/durable-folder.ts';
 import { loadIdentity } from './runtime/identity.ts';
 import { hasForeignFiles } from './runtime/incarnation.ts';
+import { LiveFiles } from './runtime/live-files.ts';
 import { randomNonce } from './runtime/nonces.ts';
 import { readStoredFile } from './runtime/stored-file.ts';
 import { version } from './runtime/version.ts';
@@ -36,6 +35,8 @@ import type { Transport } from './transport/transport.ts';
 export type Orderer = {
   /** Base URL of the REST API. */
   readonly url: string;
+  /** Reports that it is not ready, and resolves after `drainSeconds`. */
+  drain(): Promise<void>;
   /** Stops accepting transactions, closes all connections, and writes everything to disk. */
   close(): Promise<void>;
 };
@@ -44,7 +45,7 @@ const genesisRemedy = 'copy it again from another orderer';
 
 /**
  * Creates and starts an orderer. After a call of `onFatal` the process must exit. `reloadConfig`
- * reads the settings again: other orderers may have new addresses.
+ * reads the settings again: other orderers may have new addresses, and `api.access` may have changed.
  */
 export async function openOrderer(
   config: OrdererConfig,
@@ -56,15 +57,22 @@ export async function openOrderer(
   if (await hasForeignFiles(diskFolder(config.home)))
     await Promise.all([config.home, config.genesis].map(makeDurable));
   const { config: channelConfig } = parseGenesis(config.genesis, genesisBlock);
-  const settings = new LiveSettings(config, reloadConfig, log);
+  const onError = (why: string): void =>
+    log({ level: 'warn', message: 'settings not read again, using the previous ones', why });
+  const files = [join(config.home, 'orderer.json')];
+  const settings = new LiveFiles({ files, read: reloadConfig, onError }, config);
+  // Before the channel opens: an invalid file must not cost a restart of the consenter.
+  const getPolicy = openAccessPolicy(settings, log);
+  const getTls = openServerTls(config, log);
+  const peerFetch = openPeerFetch(settings, log);
   const connections: ChannelConnections = {
     remoteChains: {
       addresses: ({ consenters }) => remoteAddresses(settings.get(), consenters),
-      addressesOf: ({ id, host, port }) => {
-        const address = apiAddress(host, port);
-        return [...new Set([settings.get().api.endpoints[id] ?? address, address])];
+      addressesOf: (consenter) => {
+        const address = apiAddress(config, consenter);
+        return [...new Set([settings.get().api.endpoints[consenter.id] ?? address, address])];
       },
-      open: (address) => new RemoteChain(address, channelConfig.channel),
+      open: (address) => new RemoteChain(address, channelConfig.channel, peerFetch),
     },
     signer: (own) => findSigner(config.key, own),
     transport: (epoch, self, signer) => openTransport(settings, log, epoch, self, signer),
@@ -85,23 +93,8 @@ export async function openOrderer(
     clock: Date.now,
     endpoints: () => settings.get().api.endpoints,
   });
-  const browsers = { names: ownHostNames(config), hosts: config.api.hosts };
-  const server = buildServer(port, {
-    crypto: fastestCrypto,
-    browsers,
-    logger: { error: (details, message) => log({ level: 'error', message, ...details }) },
-  });
-  const { host, port: listenPort } = config.api.listen;
-  const url = await server.listen({ host, port: listenPort });
-  const isHostName = !/^([\d.]+|.*:.*|localhost)$/.test(host);
-  if (isHostName && /^http:\/\/(127\.|\[::1\])/.test(url)) {
-    const remedy = `set api.listen to 0.0.0.0:${listenPort}, or to an IP address`;
-    const why = `on this machine, ${host} stands for a loopback address: ${remedy}`;
-    log({ level: 'warn', message: 'the API is reachable from this machine only', why });
-  }
-  const operations = createOperationsServer(port, browsers);
-  if (config.operations.listen) operations.listen(config.operations.listen);
-  operations.on('error', onFatal);
+  const servers = await openApiServers(config, port, { getPolicy, getTls, log, onFatal });
+  const { url } = servers;
   readinessMonitor.start(() => epochs.channel.replica, port.checks, log);
   log({
     level: 'info',
@@ -113,40 +106,32 @@ export async function openOrderer(
 
   return {
     url,
+    drain: servers.drain,
     async close() {
-      await server.close();
-      operations.close();
-      operations.closeAllConnections();
+      await servers.close();
       readinessMonitor.stop();
       await channel.close();
     },
   };
 }
 
-/** Names under which this machine and the orderers are known. */
-function ownHostNames({ api, operations }: OrdererConfig): string[] {
-  const endpoints = Object.values(api.endpoints).filter((url) => URL.canParse(url));
-  return [
-    hostname(),
-    api.listen.host,
-    ...(operations.listen ? [operations.listen.host] : []),
-    ...endpoints.map((url) => new URL(url).hostname),
-  ];
-}
-
-function apiAddress(host: string, port: number): string {
-  return `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
+/** With TLS, an orderer expects it of the others, too: it must not send its token unencrypted. */
+function apiAddress({ tls }: OrdererConfig, { host, port }: Consenter): string {
+  const scheme = tls.certificateFile === undefined ? 'http' : 'https';
+  return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
 /** API addresses of the other orderers, from the settings and from the channel config. */
-function remoteAddresses({ id, api }: OrdererConfig, consenters: readonly Consenter[]): string[] {
-  const configured = Object.entries(api.endpoints).map(([id, url]) => ({ id: Number(id), url }));
-  const fromChannel = consenters.map(({ id, host, port }) => {
-    return { id, url: apiAddress(host, port) };
-  });
-  return [...configured, ...fromChannel]
-    .filter((address) => address.id !== id)
-    .map(({ url }) => url);
+function remoteAddresses(config: OrdererConfig, consenters: readonly Consenter[]): string[] {
+  const configured = Object.entries(config.api.endpoints).map(([id, url]) => ({
+    id: Number(id),
+    url,
+  }));
+  const fromChannel = consenters.map((member) => ({
+    id: member.id,
+    url: apiAddress(config, member),
+  }));
+  return [...configured, ...fromChannel].filter(({ id }) => id !== config.id).map(({ url }) => url);
 }
 
 /**
@@ -170,7 +155,7 @@ function findSigner(keyFile: string, { id, identity }: Consenter): Signer | unde
 }
 
 function openTransport(
-  liveSettings: LiveSettings,
+  liveSettings: LiveFiles<OrdererConfig>,
   log: Log,
   { id, config }: Epoch,
   self: ReplicaId,

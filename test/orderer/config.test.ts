@@ -97,3 +97,41 @@ t.test('settings: contradicting values are rejected', async (t) => {
   expectRejected(t, /transport.listen in orderer.json must/, listen('7000'));
   expectRejected(t, /107 bytes/, { id: 1, transport: { addresses: { 1: `/${'é'.repeat(54)}` } } });
 });
+
+t.test(
+  'settings: listening beyond loopback needs access control, or the word anyone',
+  async (t) => {
+    for (const listen of [
+      '0.0.0.0:1',
+      '[::]:1',
+      '192.0.2.1:1',
+      'orderer1:1',
+      '127.example.com:1',
+    ]) {
+      expectRejected(t, /^api.listen is beyond loopback/, { ...minimal, api: { listen } });
+      expectRejected(t, /^operations.listen is beyond loopback/, {
+        ...minimal,
+        operations: { listen },
+      });
+      for (const access of ['clients', 'anyone'])
+        t.equal(load({ ...minimal, api: { listen, access } }).api.access, access);
+      t.equal(
+        load({ ...minimal, api: { listen } }, { isEarlierFolder: true }).api.access,
+        'anyone',
+      );
+    }
+    for (const listen of ['127.0.0.2:1', '[::1]:1', 'localhost:1'])
+      t.equal(load({ ...minimal, api: { listen } }).api.access, 'owner');
+  },
+);
+
+t.test('settings: TLS is complete, and client certificates have an effect', async (t) => {
+  const tls = { certificateFile: 'a.crt', keyFile: 'a.key' };
+  const { api } = load({ ...minimal, tls, api: { endpoints: { 1: 'a:1', 2: 'http://b:1' } } });
+  t.strictSame(api.endpoints, { 1: 'https://a:1', 2: 'http://b:1' });
+  expectRejected(t, /must be set together/, { ...minimal, tls: { keyFile: 'a.key' } });
+  expectRejected(t, /needs tls.certificateFile/, { ...minimal, tls: { clientCaFile: 'ca' } });
+  expectRejected(t, /no effect unless/, { ...minimal, tls: { ...tls, clientCaFile: 'ca' } });
+  for (const range of ['proxy', '10.0.0.0/33', '10.0.0.0/', 'fe80::1%eth0'])
+    expectRejected(t, /IP addresses or ranges/, { ...minimal, api: { trustedProxies: [range] } });
+});

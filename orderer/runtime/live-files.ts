@@ -1,0 +1,68 @@
+/**
+ * A value that is read from files, and read again when they change: settings, clients, certificates.
+ * The files are checked when the value is used, so an idle orderer does nothing. Watching them would
+ * miss the swap of a symbolic link, with which Kubernetes and certbot renew files.
+ */
+import { statSync } from 'node:fs';
+
+/** The command line waits this long after it has changed a file. */
+export const liveFilesAgeMaxMs = 100;
+
+export type LiveFilesOptions<T> = {
+  readonly files: readonly string[];
+  /** Throws if a file is missing or invalid. */
+  readonly read: () => T;
+  readonly onChange?: (value: T) => void;
+  /** Called once for each reason. The previous value stays in use. */
+  readonly onError: (why: string) => void;
+};
+
+export class LiveFiles<T> {
+  readonly #options: LiveFilesOptions<T>;
+  #value: T;
+  /** Of the files from which `#value` was read. */
+  #stamp: string | undefined;
+  #checkedAtMs = Number.NEGATIVE_INFINITY;
+  #lastError: string | undefined;
+
+  /** Without an initial value, it reads the files now, and throws as `read` does. */
+  constructor(options: LiveFilesOptions<T>, initial?: T) {
+    this.#options = options;
+    this.#stamp = initial === undefined ? stampOf(options.files) : undefined;
+    this.#value = initial ?? options.read();
+  }
+
+  get(): T {
+    const nowMs = performance.now();
+    if (nowMs - this.#checkedAtMs < liveFilesAgeMaxMs) return this.#value;
+    this.#checkedAtMs = nowMs;
+    const { files, read, onChange, onError } = this.#options;
+    // Taken first, so that a change during the read is noticed the next time.
+    const stamp = stampOf(files);
+    if (stamp === this.#stamp) return this.#value;
+    try {
+      this.#value = read();
+    } catch (error) {
+      const why = (error as Error).message;
+      if (why !== this.#lastError) onError(why);
+      this.#lastError = why;
+      return this.#value;
+    }
+    this.#stamp = stamp;
+    this.#lastError = undefined;
+    onChange?.(this.#value);
+    return this.#value;
+  }
+}
+
+function stampOf(files: readonly string[]): string {
+  const stamps = files.map((file) => {
+    try {
+      const { ino, size, ctimeMs } = statSync(file);
+      return `${ino} ${size} ${ctimeMs}`;
+    } catch {
+      return 'missing';
+    }
+  });
+  return stamps.join();
+}
