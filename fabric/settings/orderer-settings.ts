@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { type Address, type Environment, findSettingsFile, SettingsFile } from './settings-file.ts';
 import { readStatsd, type StatsdSettings } from './statsd-settings.ts';
+import { SettingsError } from './yaml-file.ts';
 
 /** TLS of one server. The texts are paths. */
 export type TlsSettings = {
@@ -181,8 +182,17 @@ function readRest(file: SettingsFile): OrdererSettings['rest'] {
   const { host, port } = file.address('Verbatim.ListenAddress', anyPort);
   const tls = readTls(file, 'Verbatim.TLS');
   const hosts = file.list('Verbatim.Hosts');
+  const access = file.text('Verbatim.Access');
   if (file.text('Verbatim.ListenAddress') === '') return undefined;
-  return { listen: { host: host || anyPort.host, port }, tls, hosts };
+  const listen = { host: host || anyPort.host, port };
+  if (access !== '' && access !== 'anyone')
+    throw new SettingsError(`Verbatim.Access must be anyone or empty, not "${access}"`);
+  const isLoopback = /^(localhost|::1|127(\.\d+){3})$/i.test(listen.host);
+  if (isLoopback || access === 'anyone' || (tls.enabled && tls.clientAuthRequired))
+    return { listen, tls, hosts };
+  throw new SettingsError(
+    `Verbatim.ListenAddress is beyond loopback (${listen.host}), and there is no access control: require client certificates in Verbatim.TLS, or set Verbatim.Access to anyone if all hosts that reach the port may read all channels`,
+  );
 }
 
 function readTls(file: SettingsFile, section: string): TlsSettings {

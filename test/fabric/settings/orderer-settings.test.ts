@@ -63,7 +63,10 @@ t.test('settings: the REST interface is off by default, and then local', async (
   const { rest, warnings } = await read(t, 'Verbatim: { Hosts: [example.com] }', address);
   t.match(rest, { listen: { host: '127.0.0.1', port: 9444 }, tls: { enabled: false } });
   t.strictSame([rest?.hosts, warnings], [['example.com'], []]);
-  const listed = await read(t, 'Verbatim: { ListenAddress: "0.0.0.0:9444" }');
+  const listed = await read(t, 'Verbatim: { ListenAddress: "0.0.0.0:9444", Access: anyone }');
+  await t.rejects(read(t, 'Verbatim: { ListenAddress: "0.0.0.0:9444" }'), {
+    message: /beyond loopback.*Verbatim.Access/,
+  });
   t.strictSame(listed.rest?.listen, { host: '0.0.0.0', port: 9444 });
   await t.rejects(read(t, 'Verbatim: { ListenAddress: 9444 }'), {
     message: /^Verbatim\.ListenAddress .* must be an address/,
