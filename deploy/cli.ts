@@ -2,13 +2,16 @@
 import { Command, CommanderError } from 'commander';
 import { version } from '../orderer/runtime/version.ts';
 import { commandGroups } from './command-groups.ts';
+import { useCredentials } from './credentials.ts';
 import { errorCode, exitCodes, Failure, fileFailure } from './failure.ts';
 
 const exitHelp = `
 Exit codes: 0 success · 1 failed, not found or not running · 2 usage · 3 configuration · 4 unreachable ·
 5 timed out · 6 verification failed · 7 rejected · 130 interrupted
 VERBATIM_HOME is the folder of the network, VERBATIM_API the URL of an orderer. By default, the folder is
-.verbatim/ in a checkout, and ~/.local/share/verbatim where Verbatim is installed as a package.`;
+.verbatim/ in a checkout, and ~/.local/share/verbatim where Verbatim is installed as a package.
+VERBATIM_TOKEN is the token for the orderers (default: client/token in the folder). For TLS, VERBATIM_CA names
+the file of their CA (default: ca.pem there), VERBATIM_CERTIFICATE and VERBATIM_CERTIFICATE_KEY a client certificate.`;
 
 async function run(args: readonly string[]): Promise<void> {
   const program = new Command('verbatim')
@@ -26,6 +29,7 @@ async function run(args: readonly string[]): Promise<void> {
     for (const command of (await load()).commands) program.addCommand(command);
   }
   throwInsteadOfExit(program);
+  program.hook('preAction', useCredentials);
   await program.parseAsync(args, { from: 'user' });
 }
 

@@ -274,7 +274,8 @@ export function exitReason(network: Network, id: number): string {
 
 /** Stops an orderer. Returns true if it had to be killed. */
 export function stopOrderer(network: Network, id: number): Promise<boolean> {
-  return stopProcess(pidFile(network, id), stopTimeoutMs);
+  // After SIGTERM, it would serve on for `drainSeconds`.
+  return stopProcess(pidFile(network, id), stopTimeoutMs, 'SIGINT');
 }
 
 /**

@@ -2,7 +2,7 @@
  * Selects the orderers that a command uses and the block 0 it trusts, and explains failed requests.
  */
 import { Client } from '../api/client/client.ts';
-import { ProblemError, ResponseError } from '../api/client/request.ts';
+import { isTlsFailure, ProblemError, ResponseError } from '../api/client/request.ts';
 import { readGenesis } from '../ledger/audit.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
 import { readStoredFile } from '../orderer/runtime/stored-file.ts';
@@ -27,10 +27,22 @@ export function channelInUrls(): string | undefined {
   return /\/channels\/([^/,]+)/.exec(process.env['VERBATIM_API'] ?? '')?.[1];
 }
 
-/** Adds `http://` to an address such as `localhost:8003`, and removes a final `/v1`. */
+/** `https` if the environment or the network has settings for TLS. */
+function defaultScheme(): string {
+  const { VERBATIM_CA, VERBATIM_CERTIFICATE } = process.env;
+  try {
+    return VERBATIM_CA || VERBATIM_CERTIFICATE || findNetwork(networkHome())?.tls
+      ? 'https'
+      : 'http';
+  } catch {
+    return 'http'; // A URL needs no network.json, so a damaged one is no error.
+  }
+}
+
+/** Adds the scheme to an address such as `localhost:8003`, and removes a final `/v1`. */
 export function parseUrl(text: string): string {
   const address = text.trim();
-  const url = /^https?:\/\//i.test(address) ? address : `http://${address}`;
+  const url = /^https?:\/\//i.test(address) ? address : `${defaultScheme()}://${address}`;
   const isHostMissing = /^:?\d+$/.test(address); // Only a port: a number would be an IP address.
   const hasOtherScheme = /:\/\/.*:\/\//.test(url);
   if (URL.canParse(url) && !/\s/.test(url) && !isHostMissing && !hasOtherScheme) {
@@ -92,7 +104,8 @@ function findLocalGenesis(): Uint8Array | undefined {
 export function requestFailure(error: unknown): unknown {
   if (error instanceof ProblemError) {
     const { code, detail, status } = error.problem;
-    return new Failure(status === 404 ? 'failed' : 'rejected', `${detail} (${code})`);
+    const hint = code === 'no-credentials' ? ' VERBATIM_TOKEN sets the token of this command.' : '';
+    return new Failure(status === 404 ? 'failed' : 'rejected', `${detail} (${code})${hint}`);
   }
   if (error instanceof AggregateError) {
     const inner =
@@ -100,6 +113,12 @@ export function requestFailure(error: unknown): unknown {
     if (inner instanceof ProblemError) return requestFailure(inner);
     if (inner instanceof ResponseError) {
       return new Failure('unreachable', `No orderer returned a valid response: ${inner.message}.`);
+    }
+    if (isTlsFailure(inner)) {
+      return new Failure(
+        'unreachable',
+        `No TLS connection to an orderer: ${reasonOf(inner)}. The orderer must use TLS with a valid certificate for the name in its URL; VERBATIM_CA names the file of its CA.`,
+      );
     }
     return new Failure(
       'unreachable',

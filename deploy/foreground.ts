@@ -1,6 +1,7 @@
 /**
  * `npm start` and `verbatim network start`: runs a local network in the foreground until Ctrl-C.
  */
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { quorumSize } from '../ledger/certificate.ts';
 import {
@@ -12,7 +13,7 @@ import {
   throwFailures,
 } from './cluster.ts';
 import { Failure } from './failure.ts';
-import { apiUrl, findNetwork, type Network, openNetwork } from './home.ts';
+import { apiUrl, caFile, findNetwork, type Network, openNetwork, tokenFile } from './home.ts';
 import { lockedMemoryWarning } from './locked-memory.ts';
 import {
   changeEndpoints,
@@ -84,6 +85,7 @@ export async function prepareNetwork(home: string, options: NetworkOptions): Pro
     return initNetwork(home, options);
   }
   if (network.hosts !== undefined) return network;
+  await requireSameTls(network);
   const isStopped = !network.orderers.some((id) => isRunning(network, id));
   if (isStopped) await replaceLostSockets(network);
   const basePort = process.env['VERBATIM_BASE_PORT'] ? options.basePort : network.basePort;
@@ -100,6 +102,18 @@ export async function prepareNetwork(home: string, options: NetworkOptions): Pro
     'failed',
     `Orderers are already running with the provider ${currentProvider}. Stop them with \`verbatim network down\`.`,
   );
+}
+
+/** Commands find the URLs of the orderers in `network.json`, and would wait for these in vain. */
+async function requireSameTls(network: Network): Promise<void> {
+  for (const id of network.orderers) {
+    const settings = await readSettings(network, id).catch(() => undefined);
+    if (network.tls !== undefined || !settings?.tls?.certificateFile) continue;
+    throw new Failure(
+      'configuration',
+      `Orderer ${id} has settings for TLS, and network.json has none. Turn it on for the whole network: \`verbatim network tls --certificate <file> --key <file> --ca <file>\`.`,
+    );
+  }
 }
 
 /** Reports orderers that exit or start, until none is running or `stop` aborts. */
@@ -127,14 +141,22 @@ async function watchUntilStopped(network: Network, stop: AbortSignal): Promise<v
 function readyMessage(network: Network, seconds: number): string {
   const addresses = network.orderers.map((id) => `  ${apiUrl(network, id)}`);
   const home = process.env['VERBATIM_HOME'] && `  export VERBATIM_HOME=${network.home}\n`;
-  const [, second = ''] = addresses;
+  const [first = '', second = ''] = addresses;
+  const curlFlags = [
+    ...(existsSync(caFile(network.home)) ? [` --cacert ${caFile(network.home)}`] : []),
+    ...(existsSync(tokenFile(network.home))
+      ? [` --oauth2-bearer "$(cat ${tokenFile(network.home)})"`]
+      : []),
+  ];
   return `
 ${network.orderers.length} orderers are ready after ${seconds.toFixed(1)} s, channel "${network.channel}":
 ${addresses.join('\n')}
 
+Dashboard: ${first.trim()}/
+
 Try in another terminal:
 ${home ?? ''}  echo hello | npx verbatim submit
-  curl -s ${second.trim()}/v1/blocks/latest
+  curl -s${curlFlags.join('')} ${second.trim()}/v1/blocks/latest
   npx verbatim get receipt <id> | npx verbatim verify receipt
   npx verbatim network kill 1
 

@@ -21,9 +21,16 @@ export type Network = {
   readonly hosts?: readonly string[];
   /** The version that created the network, or started it first; undefined before 0.2.0. */
   readonly version?: string;
+  /** Undefined if the API has no TLS. */
+  readonly tls?: {
+    /** The section `tls` of each orderer's settings. */
+    readonly settings: { readonly certificateFile: string };
+    /** The name of this machine that the certificate is valid for, if all orderers run here. */
+    readonly host?: string;
+  };
 };
 
-type Endpoints = Pick<Network, 'basePort' | 'hosts'>;
+type Endpoints = Pick<Network, 'basePort' | 'hosts' | 'tls'>;
 
 export const clientMsp = 'ClientMSP';
 export const ordererMsp = 'OrdererMSP';
@@ -61,6 +68,17 @@ export const readGenesisFile = (home: string): Uint8Array =>
   readStoredFile(genesisFile(home), 'copy it from any machine of the network');
 export const keyFile = (home: string, owner: 'client' | 'admin'): string =>
   join(home, owner, 'key.pem');
+/** The token of the command line. */
+export const tokenFile = (home: string): string => join(home, 'client', 'token');
+export const clientsFile = (home: string): string => join(home, 'clients.json');
+export const orderersTokenFile = (home: string): string => join(home, 'orderers.token');
+/** The CA of the orderers' TLS certificates. */
+export const caFile = (home: string): string => join(home, 'ca.pem');
+/** The files of the network that the machine of each orderer needs beside its folder. */
+export const sharedFiles = (home: string): string[] => [
+  genesisFile(home),
+  ...[clientsFile, orderersTokenFile, caFile].map((file) => file(home)).filter(existsSync),
+];
 export const ordererHome = (home: string, id: number): string => join(home, `orderer${id}`);
 /** Ids of the orderers with a folder, in ascending order. They need not be members of the channel. */
 export const findOrdererFolders = (home: string): number[] =>
@@ -76,7 +94,7 @@ export const operationsPort = (network: Endpoints, id: number): number =>
   apiPort(network, id) + operationsPortOffset;
 export const apiHost = ({ hosts }: Endpoints, id: number): string => hosts?.[id - 1] ?? '127.0.0.1';
 export const apiUrl = (network: Endpoints, id: number): string =>
-  `http://${apiHost(network, id)}:${apiPort(network, id)}`;
+  `${network.tls ? 'https' : 'http'}://${network.tls?.host ?? apiHost(network, id)}:${apiPort(network, id)}`;
 /**
  * The address of `GET /metrics`. `endpoints`: API URLs by consenter id. Where several orderers have
  * the same port with different addresses of this machine, each gets the next port for its metrics.
@@ -171,7 +189,7 @@ export function findNetwork(home: string): Network | undefined {
     throw fileFailure(error);
   }
   try {
-    const { channel, basePort, orderers, hosts, version } = JSON.parse(text);
+    const { channel, basePort, orderers, hosts, version, tls } = JSON.parse(text);
     const isValid = typeof channel === 'string' && Number.isInteger(basePort);
     if (isValid && Array.isArray(orderers) && orderers.every(Number.isInteger)) {
       return {
@@ -181,6 +199,7 @@ export function findNetwork(home: string): Network | undefined {
         orderers,
         ...(Array.isArray(hosts) && { hosts }),
         ...(typeof version === 'string' && { version }),
+        ...(typeof tls?.settings === 'object' && { tls }),
       };
     }
   } catch {

@@ -10,11 +10,12 @@ import { generateSigner, nodeCrypto } from '../ledger/crypto/node.ts';
 import { diskFolder } from '../ledger/disk.ts';
 import { serializedIdentity } from '../ledger/envelope.ts';
 import { createStore } from '../ledger/store/disk-store.ts';
-import { settingsRemedy } from '../orderer/config.ts';
+import { formatFileName, type OrdererConfig, settingsRemedy } from '../orderer/config.ts';
 import { createJournal } from '../orderer/journal/disk-journal.ts';
 import { createIncarnation } from '../orderer/runtime/incarnation.ts';
 import { readTextFile } from '../orderer/runtime/text-file.ts';
 import { version } from '../orderer/runtime/version.ts';
+import { createOwnClients } from './clients.ts';
 import { createHome } from './create-home.ts';
 import { writeDurably } from './durable-files.ts';
 import { Failure } from './failure.ts';
@@ -44,6 +45,8 @@ export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts'> & {
   readonly durability: 'sync' | 'memory';
   /** Transport between the orderers. Default: shm. */
   readonly provider?: Provider;
+  /** Default: `owner` on one machine, `clients` on several. */
+  readonly access?: OrdererConfig['api']['access'];
 };
 
 /** Maximum number of orderers. It keeps their API ports and operations ports (100 higher) apart. */
@@ -85,8 +88,10 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
     nonce: randomBytes(24),
   });
   await writeFile(genesisFile(folder), block);
-  // Other machines can reach the API.
-  const api = { signForClients: hosts === undefined };
+  const { access = hosts === undefined ? 'owner' : 'clients' } = options;
+  if (access === 'clients') await createOwnClients(folder);
+  // Not for all hosts that reach the API.
+  const api = { access, signForClients: hosts === undefined || access === 'clients' };
   const settings = { api, transport: { provider }, durability };
   await Promise.all(
     network.orderers.map((id) =>
@@ -131,6 +136,9 @@ export function createConsenter(
   return { id, host, port, mspId: ordererMsp, identity };
 }
 
+/** See `docs/compatibility.md`. */
+const storedFormat = 6;
+
 /** Creates the initial files of an orderer, except its key. */
 export async function createOrdererFolder(
   folder: string,
@@ -140,6 +148,9 @@ export async function createOrdererFolder(
   const genesis = headerHash(nodeCrypto.sha256, parseBlock(genesisBlock)!.header);
   const home = diskFolder(folder);
   await writeJson(settingsFile(folder), settings);
+  // Settings without `api.access` are those of an earlier network, and keep its default.
+  if (settings.api.access !== undefined)
+    await writeFile(join(folder, formatFileName), `${storedFormat}\n`);
   await createIncarnation(home);
   await createStore(home);
   await createJournal({ folder: home.folder('journal'), orderer: settings.id, genesis });
@@ -148,7 +159,12 @@ export async function createOrdererFolder(
 /** The settings written to `orderer.json`; others have their defaults. */
 export type OrdererSettings = {
   readonly id: number;
-  readonly api: object;
+  readonly api: {
+    readonly access?: OrdererConfig['api']['access'];
+    readonly endpoints?: Readonly<Record<string, string>>;
+    readonly [name: string]: unknown;
+  };
+  readonly tls?: { readonly certificateFile?: string };
   readonly operations?: object;
   readonly durability?: 'sync' | 'memory';
   readonly transport: {
@@ -186,6 +202,7 @@ export function createSettings(
     id,
     api: { ...api, listen: `${apiHost(network, id)}:${apiPort(network, id)}`, endpoints },
     operations: { listen: metricsAddress(endpoints, id) },
+    ...(network.tls && { tls: network.tls.settings }),
     transport: { ...transport, addresses, ...(fallback && { fallback }) },
   };
 }
@@ -261,6 +278,6 @@ export async function makeKey(file: string): Promise<string> {
   return signer.publicKeyPem;
 }
 
-function writeJson(file: string, value: object): Promise<void> {
+export function writeJson(file: string, value: object): Promise<void> {
   return writeDurably(file, `${JSON.stringify(value, null, 2)}\n`);
 }

@@ -3,11 +3,18 @@
  * would begin a second chain with the same keys.
  */
 import { lookup } from 'node:dns/promises';
+import { basename } from 'node:path';
 import { diskFolder } from '../ledger/disk.ts';
 import { readIncarnation } from '../orderer/runtime/incarnation.ts';
 import { version } from '../orderer/runtime/version.ts';
 import { Failure } from './failure.ts';
-import { findOrdererFolders, isOwnAddress, type Network, ordererHome } from './home.ts';
+import {
+  findOrdererFolders,
+  isOwnAddress,
+  type Network,
+  ordererHome,
+  sharedFiles,
+} from './home.ts';
 import { type OrdererSettings, readSettings, writeNetwork } from './network.ts';
 
 type Transport = OrdererSettings['transport'];
@@ -17,7 +24,13 @@ export async function requireThisMachine(network: Network): Promise<void> {
   if (network.hosts !== undefined) {
     throw new Failure(
       'configuration',
-      `The orderers of this network run on other machines: ${network.hosts.join(', ')}. Copy genesis.block and orderer<i>/ to each, and start it there with \`verbatim start --home <folder>/orderer<i>\`. \`verbatim status\` shows them from here.`,
+      `The orderers of this network run on other machines: ${network.hosts.join(', ')}. Copy ${sharedFiles(
+        network.home,
+      )
+        .map((file) => basename(file))
+        .join(
+          ', ',
+        )} and orderer<i>/ to each, and start it there with \`verbatim start --home <folder>/orderer<i>\`. \`verbatim status\` shows them from here.`,
     );
   }
   if (network.version !== undefined || (await hasBeenStarted(network))) return;

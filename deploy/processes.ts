@@ -51,11 +51,15 @@ export function findRunningPid(file: string): number | undefined {
 }
 
 /**
- * Ends the process with SIGTERM, and after `gracePeriodMs` with SIGKILL. Returns true if it had to
+ * Ends the process with the signal, and after `gracePeriodMs` with SIGKILL. Returns true if it had to
  * be killed.
  */
-export async function stopProcess(file: string, gracePeriodMs: number): Promise<boolean> {
-  signalProcess(file, 'SIGTERM');
+export async function stopProcess(
+  file: string,
+  gracePeriodMs: number,
+  signal: NodeJS.Signals = 'SIGTERM',
+): Promise<boolean> {
+  signalProcess(file, signal);
   const deadline = performance.now() + gracePeriodMs;
   while (findRunningPid(file) !== undefined && performance.now() < deadline) await sleep(20);
   const wasKilled = signalProcess(file, 'SIGKILL');

@@ -6,13 +6,14 @@ import { makeDurable, syncEntry } from '../orderer/runtime/durable-folder.ts';
 import { joiningFile } from './cluster.ts';
 import { Failure } from './failure.ts';
 import {
+  clientsFile,
   findNetwork,
   findOrdererFolders,
-  genesisFile,
   isOwnAddress,
   metricsAddress,
   ordererHome,
   readGenesisFile,
+  sharedFiles,
 } from './home.ts';
 import {
   createOrdererFolder,
@@ -58,10 +59,10 @@ function createRemoteSettings(
       `${template} is for orderers on one machine. Name the orderer.json of an orderer of this channel with --settings <file>.`,
     );
   }
-  const { endpoints } = other.api as { readonly endpoints?: PerConsenter };
+  const { endpoints } = other.api;
   const previous = other.transport as { addresses?: PerConsenter; fallback?: PerConsenter };
   const {
-    api = isReplacement ? endpoints?.[id]?.replace(/^http:\/\//, '') : undefined,
+    api = isReplacement ? endpoints?.[id]?.replace(/^https?:\/\//, '') : undefined,
     transport = isReplacement ? previous.addresses?.[id] : undefined,
     fallback = isReplacement ? previous.fallback?.[id] : undefined,
   } = addresses;
@@ -81,7 +82,10 @@ function createRemoteSettings(
     if (/^(\[[\da-f:.]+\]|[^:/\s]+):\d{1,5}$/i.test(address)) continue;
     throw new Failure('usage', `An address must be host:port, not "${address}".`);
   }
-  const allEndpoints = { ...endpoints, [id]: `http://${api}` };
+  const allEndpoints = {
+    ...endpoints,
+    [id]: `${other.tls === undefined ? 'http' : 'https'}://${api}`,
+  };
   return {
     ...other,
     id,
@@ -123,7 +127,8 @@ function hostSettings(home: string, running: RunningOrderer | undefined): Ordere
   }
   if (network?.hosts !== undefined) {
     const durability = running?.durability ?? 'sync';
-    const api = { signForClients: false };
+    const hasClients = existsSync(clientsFile(home));
+    const api = { access: hasClients ? 'clients' : 'anyone', signForClients: hasClients } as const;
     return createSettings({ api, transport: { provider: 'tcp' }, durability }, network, 1);
   }
   throw new Failure(
@@ -179,9 +184,9 @@ export function readAddresses(
 export function copyCommands(folder: string, id: number): string {
   const host = new URL(readAddresses(folder, id).api).hostname.replace(/^\[|\]$/g, '');
   if (isOwnAddress(host)) return '';
-  return `Copy the folder of orderer ${id} and block 0 to its machine:
+  return `Copy the folder of orderer ${id} and the files of the network to its machine:
      ssh ${host} mkdir -p verbatim
-     scp -rp ${genesisFile(join(folder, '..'))} ${folder} ${host}:verbatim/`;
+     scp -rp ${sharedFiles(join(folder, '..')).join(' ')} ${folder} ${host}:verbatim/`;
 }
 
 /** The commands that start the orderer on its machine. */

@@ -49,10 +49,9 @@ export async function remoteAccess(adminKey: string): Promise<ChannelAccess | un
   if (!process.env['VERBATIM_API'] && network?.hosts === undefined) return undefined;
   const urls = ordererUrls();
   const access = { urls, adminKey, isRemote: true };
-  const localUrls = network?.orderers.map((id) => apiUrl(network, id)) ?? [];
-  const isLocal = urls.every((url) =>
-    localUrls.includes(url.replace('//localhost', '//127.0.0.1')),
-  );
+  const withAddress = (url: string): string => url.replace('//localhost', '//127.0.0.1');
+  const localUrls = network?.orderers.map((id) => withAddress(apiUrl(network, id))) ?? [];
+  const isLocal = urls.every((url) => localUrls.includes(withAddress(url)));
   if (network === undefined || network.hosts !== undefined || !isLocal) return access;
   if (network.orderers.some((id) => isRunning(network, id))) return undefined;
   // A service may run them, or a tunnel may lead to another machine.

@@ -1,4 +1,5 @@
 /** `verbatim network …`: creates and runs a local network, for evaluation and development. */
+import { basename } from 'node:path';
 import { Command, Option } from 'commander';
 import {
   exitReason,
@@ -14,7 +15,14 @@ import {
 import { exitCodes, Failure } from '../failure.ts';
 import { prepareNetwork, runNetwork } from '../foreground.ts';
 import { fetchHealth, notReadyReasons } from '../health.ts';
-import { apiUrl, type Network, networkBasePort, networkHome, openNetwork } from '../home.ts';
+import {
+  apiUrl,
+  type Network,
+  networkBasePort,
+  networkHome,
+  openNetwork,
+  sharedFiles,
+} from '../home.ts';
 import { initNetwork, type NetworkOptions, orderersMax } from '../network.ts';
 import { assignToThisMachine } from '../other-machines.ts';
 import {
@@ -27,6 +35,7 @@ import {
   printTable,
   providerOption,
 } from '../output.ts';
+import { accessCommands } from './access.ts';
 import { changeCommands } from './change.ts';
 
 const defaults: Omit<NetworkOptions, 'basePort'> = {
@@ -46,7 +55,7 @@ const init = new Command('init')
   .addOption(
     new Option(
       '--writers <policy>',
-      'who may write: the client and the orderers (listed), or anyone',
+      'listed: only the client and the orderers may sign transactions. anyone: no signature is verified, so any creator can be forged',
     )
       .choices(['listed', 'anyone'])
       .default(defaults.writers),
@@ -59,6 +68,12 @@ const init = new Command('init')
     4,
   )
   .option('--hosts <addresses...>', 'for several machines: the address of each orderer')
+  .addOption(
+    new Option(
+      '--access <rule>',
+      'clients of the API: this user (owner, default), those with a token (clients, default with --hosts), or all that reach it (anyone)',
+    ).choices(['owner', 'clients', 'anyone']),
+  )
   .addOption(durabilityOption())
   .addHelpText(
     'after',
@@ -77,14 +92,23 @@ const init = new Command('init')
     if (!hosts) await requireFreePorts(network, network.orderers).catch(printWarning);
     console.log(
       hosts
-        ? `Created a network in ${home}. Copy genesis.block and orderer<i>/ to machine i, and start it there with \`verbatim start --home <folder>/orderer<i>\`.`
+        ? `Created a network in ${home}. Copy ${sharedFiles(home)
+            .map((file) => basename(file))
+            .join(
+              ', ',
+            )} and orderer<i>/ to machine i, and start it there with \`verbatim start --home <folder>/orderer<i>\`.\nThe API is not encrypted: to change that, run \`verbatim network tls\` first.`
         : `Created a network in ${home}. Start it with \`verbatim network up\`.`,
     );
   });
 
 const printWarning = ({ message }: Error): void => console.error(message);
 
-function requireValidHosts(hosts: readonly string[], { provider }: Partial<NetworkOptions>): void {
+function requireValidHosts(
+  hosts: readonly string[],
+  { provider, access }: Partial<NetworkOptions>,
+): void {
+  if (access === 'owner')
+    throw new Failure('usage', 'With --hosts, --access must be clients or anyone.');
   const invalid = hosts.find((host) => {
     const url = `http://${host}:1`;
     return !URL.canParse(url) || new URL(url).port !== '1' || new URL(url).pathname !== '/';
@@ -183,7 +207,17 @@ const logs = new Command('logs')
 const network = new Command('network').description(
   'create, run and change a network of orderers on this machine',
 );
-for (const command of [init, start, up, down, status, kill, logs, ...changeCommands]) {
+for (const command of [
+  init,
+  start,
+  up,
+  down,
+  status,
+  kill,
+  logs,
+  ...changeCommands,
+  ...accessCommands,
+]) {
   network.addCommand(command);
 }
 

@@ -1,4 +1,5 @@
 /** `verbatim coordination start | import`: the commands that follow the chain and write to it. */
+
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -21,6 +22,7 @@ import { toHex } from '../../ledger/text.ts';
 import { jsonLog } from '../../orderer/observability/log.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import { ordererUrls, readTrustedGenesis } from '../connection.ts';
+import { readCredentials } from '../credentials.ts';
 import { loadKey } from '../envelopes.ts';
 import { errorCode, Failure } from '../failure.ts';
 import { clientMsp, findNetwork, keyFile, networkHome } from '../home.ts';
@@ -68,9 +70,10 @@ function followerOptions(flags: ChainFlags, log: Log): FollowerOptions {
       'configuration',
       `${flags.msp} runs orderers: a gateway needs the key of a client.`,
     );
+  const credentials = readCredentials();
   return {
     credentials: { crypto: fastestCrypto, genesis, signer, creator },
-    orderers: urls.map((url) => new NodeConnection(url, config.channel)),
+    orderers: urls.map((url) => new NodeConnection(url, config.channel, credentials)),
     snapshotFolder: flags.snapshots ?? join(defaultSnapshots(), toHex(hash).slice(0, 16)),
     log,
   };

@@ -70,6 +70,7 @@ t.test('network init: creates the files of each orderer, with private keys', asy
     t.equal(loadIdentity(settings.key).publicKeyPem, identity);
     t.strictSame(readdirSync(ordererHome(home, id)).sort(), [
       'boot',
+      'format',
       'journal',
       'key.pem',
       'ledger',
