@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../api/client/client.ts';
 import { ProblemError, request } from '../api/client/request.ts';
 import type { ChainJson } from '../api/json-types.ts';
+import { hashData, parseBlock } from '../ledger/block.ts';
 import { quorumSize } from '../ledger/certificate.ts';
 import { identityPem } from '../ledger/channel/approval.ts';
 import { type ChannelConfig, channelConfig } from '../ledger/channel/config.ts';
@@ -15,6 +16,7 @@ import { type ConfigChange, configUpdate, validateUpdate } from '../ledger/chann
 import type { Signer } from '../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
 import { publicKeyId } from '../ledger/crypto/public-key.ts';
+import { equalBytes } from '../ledger/protobuf.ts';
 import { isRunning } from './cluster.ts';
 import { loadKey } from './envelopes.ts';
 import { Failure } from './failure.ts';
@@ -59,15 +61,23 @@ async function fetchChain(url: string): Promise<ChainJson> {
 }
 
 /**
- * Fetches the newest config block that one of the orderers has. It is not verified: an update is
- * signed for one config block, and has no effect on another chain.
+ * Fetches the newest config block that one of the orderers has. Its certificate is not verified: an
+ * update is signed for the header of one config block, and has no effect on another chain.
  */
 export async function fetchConfigBlock(urls: readonly string[]): Promise<Uint8Array> {
   const client = new Client({ orderers: urls, firstRetryMs: 0 });
   const chains = await Promise.all(urls.map((url) => fetchChain(url).catch(() => undefined)));
   const numbers = chains.flatMap((chain) => (chain ? [Number(chain.lastConfigBlock)] : []));
   const newest = numbers.length > 0 ? Math.max(...numbers) : (await client.chain()).lastConfigBlock;
-  return client.blockBytes(newest);
+  const bytes = await client.blockBytes(newest);
+  if (hasDataOfHeader(bytes)) return bytes;
+  throw new Failure('unverified', `The data of config block ${newest} does not match its header.`);
+}
+
+export function hasDataOfHeader(blockBytes: Uint8Array): boolean {
+  const block = parseBlock(blockBytes);
+  if (block === undefined) return false;
+  return equalBytes(block.header.dataHash, hashData(nodeCrypto.sha256, block.data));
 }
 
 export async function fetchConfig(urls: readonly string[]): Promise<ChannelConfig> {

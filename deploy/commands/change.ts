@@ -1,64 +1,19 @@
 /**
- * `verbatim network add | remove | replace | rekey | settings | allow | restart`: changes the
- * channel config while the orderers are running.
+ * `verbatim network add | remove | replace | rekey | restart`: changes the consenters while the
+ * orderers are running. `changeCommands` has all commands that change the channel config.
  */
-import { createPublicKey } from 'node:crypto';
-import { Command } from 'commander';
-import { type ChannelSettings, defaultSettings } from '../../ledger/channel/settings.ts';
-import { parsePublicKey } from '../../ledger/crypto/public-key.ts';
-import { serializedIdentity } from '../../ledger/envelope.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
-import { readTextFile } from '../../orderer/runtime/text-file.ts';
-import { type ChannelAccess, changeConfig, fetchConfig, localAccess } from '../channel-config.ts';
-import { loadKey } from '../envelopes.ts';
+import type { Command } from 'commander';
 import { exitCodes, Failure } from '../failure.ts';
-import {
-  clientMsp,
-  findNetwork,
-  keyFile,
-  type Network,
-  networkHome,
-  openNetwork,
-} from '../home.ts';
+import { findNetwork, keyFile, type Network, networkHome } from '../home.ts';
 import { addOrderer, rekeyOrderer, removeOrderer, replaceOrderer } from '../members.ts';
-import { listedWriters, unverifiedSettings } from '../network.ts';
-import { exampleHelp, integerParser, parseOrdererId, printTable } from '../output.ts';
-import { withLock } from '../processes.ts';
+import { exampleHelp, integerParser, parseOrdererId } from '../output.ts';
 import type { RemoteAddresses } from '../remote-folder.ts';
-import {
-  joinRemote,
-  type RemoteResult,
-  rekeyRemote,
-  remoteAccess,
-  removeRemote,
-} from '../remote-members.ts';
+import { joinRemote, type RemoteResult, rekeyRemote, removeRemote } from '../remote-members.ts';
 import { restartRemote } from '../remote-restart.ts';
 import { restartNetwork } from '../restart.ts';
-
-type KeyOption = { readonly key?: string };
-
-/**
- * Runs one change at a time, because each is based on the config that the previous one created.
- * With VERBATIM_API, the orderers may be on other machines.
- */
-function runChange<T>(
-  { key }: KeyOption,
-  changes: {
-    readonly local: (network: Network, access: () => ChannelAccess) => Promise<T>;
-    readonly remote: (access: ChannelAccess) => Promise<T>;
-  },
-  isReading = false,
-): Promise<T> {
-  const home = networkHome();
-  const adminKey = key ?? keyFile(home, 'admin');
-  const run = async (): Promise<T> => {
-    const access = await remoteAccess(adminKey);
-    if (access !== undefined) return changes.remote(access);
-    const network = openNetwork(home);
-    return changes.local(network, () => ({ ...localAccess(network), adminKey }));
-  };
-  return isReading ? run() : withLock(`change ${home}`, run);
-}
+import { changeCommand, type KeyOption, runChange } from './change-command.ts';
+import { settingsCommand } from './settings.ts';
+import { allowCommand, writersCommand } from './writers.ts';
 
 /** Prints what was done, or what must be done on other machines first. */
 function printResult({ isDone, message }: RemoteResult): void {
@@ -67,14 +22,6 @@ function printResult({ isDone, message }: RemoteResult): void {
 }
 
 const done = (message: string): RemoteResult => ({ isDone: true, message });
-
-/** Creates a command that changes the channel config. */
-function changeCommand(name: string): Command {
-  return new Command(name).option(
-    '--key <file>',
-    "private key of the administrator (default: the network's)",
-  );
-}
 
 /** Adds the options for an orderer on another machine. */
 function withAddresses(command: Command): Command {
@@ -168,25 +115,6 @@ const rekey = changeCommand('rekey')
     printResult(result);
   });
 
-const settings = changeCommand('settings')
-  .description('show or change the settings of the channel, which are the same for all orderers')
-  .argument('[name=value...]', 'settings to change')
-  .addHelpText('after', exampleHelp('verbatim network settings window=512 verify=all'))
-  .action(async (assignments: readonly string[], flags: KeyOption) => {
-    const settings = parseSettings(assignments);
-    const change = async (access: ChannelAccess): Promise<ChannelSettings> => {
-      if (assignments.length > 0) await changeSettings(access, settings);
-      return (await fetchConfig(access.urls)).settings;
-    };
-    const changes = {
-      local: (_network: Network, access: () => ChannelAccess) => change(access()),
-      remote: change,
-    };
-    const current = await runChange(flags, changes, assignments.length === 0);
-    if (settings.writers === 'anyone') console.log(anyoneWarning);
-    printTable(Object.entries(current).map(([name, value]) => ({ name, value })));
-  });
-
 const restart = changeCommand('restart')
   .description(
     'restart ordering after the newest block, when too many orderers are lost or have lost their votes',
@@ -215,107 +143,13 @@ const restart = changeCommand('restart')
     printResult(result);
   });
 
-const anyoneWarning =
-  'Signatures of transactions are not verified any more: anyone who reaches an orderer can submit in any name. To let single clients in, use `writers=listed` and `verbatim network allow`.';
-
-const allow = changeCommand('allow')
-  .description('let another client submit transactions, signed with its own key')
-  .argument('<file>', "the client's public key, certificate or private key in PEM")
-  .option('--msp <name>', 'MSP id, the organisation of the key', clientMsp)
-  .addHelpText('after', exampleHelp('verbatim network allow partner.pem'))
-  .action(async (file: string, flags: KeyOption & { readonly msp: string }) => {
-    const writer = serializedIdentity(flags.msp, readPublicKey(file));
-    await runChange(flags, {
-      local: (_network, access) => addWriter(access(), writer),
-      remote: (access) => addWriter(access, writer),
-    });
-    console.log('The client can submit transactions: `verbatim submit --key <its private key>`.');
-  });
-
-function addWriter(access: ChannelAccess, writer: Uint8Array): Promise<void> {
-  return changeConfig(access, ({ settings, writers }) => {
-    if (settings.writers === 'anyone') {
-      throw new Failure('failed', 'The channel accepts transactions of anyone already.');
-    }
-    const isListed = writers.some((listed) => equalBytes(listed, writer));
-    return isListed ? undefined : { writers: [...writers, writer] };
-  });
-}
-
-/** A certificate as it is, or the public key in the form that clients send it. */
-function readPublicKey(file: string): string {
-  const text = readTextFile(file);
-  if (parsePublicKey(text) === undefined) {
-    if (text === '' || text.includes('PRIVATE KEY')) return loadKey(file).publicKeyPem;
-    throw new Failure('configuration', `${file} has no key and no certificate in PEM format.`);
-  }
-  return text.includes('BEGIN CERTIFICATE')
-    ? text
-    : createPublicKey(text).export({ format: 'pem', type: 'spki' }).toString();
-}
-
-/** Adds a lower `batchEnvelopesMax` if blocks become too small, or signatures will be verified. */
-export function withFittingBatches(
-  requested: Partial<ChannelSettings>,
-  { batchEnvelopesMax, writers }: ChannelSettings,
-): Partial<ChannelSettings> {
-  const isRaised =
-    writers === 'anyone' && batchEnvelopesMax === unverifiedSettings.batchEnvelopesMax;
-  const fitting = Math.min(
-    isRaised && requested.writers === 'listed'
-      ? defaultSettings.batchEnvelopesMax
-      : batchEnvelopesMax,
-    requested.blockEnvelopesMax ?? batchEnvelopesMax,
-  );
-  return fitting < batchEnvelopesMax ? { batchEnvelopesMax: fitting, ...requested } : requested;
-}
-
-function changeSettings(
-  access: ChannelAccess,
-  requested: ReturnType<typeof parseSettings>,
-): Promise<void> {
-  return changeConfig(access, (config) => {
-    const settings = withFittingBatches(requested, config.settings);
-    // Clients that were allowed stay on the list.
-    if (settings.writers === undefined || settings.writers === config.settings.writers) {
-      const current: Readonly<Record<string, unknown>> = config.settings;
-      const isInForce = Object.entries(settings).every(([name, value]) => current[name] === value);
-      return isInForce ? undefined : { settings };
-    }
-    if (settings.writers === 'anyone') return { settings, writers: [] };
-    const client = loadKey(keyFile(networkHome(), 'client')).publicKeyPem;
-    return { settings, writers: listedWriters(client, config.consenters) };
-  });
-}
-
-const enumValues = {
-  verify: ['weak-quorum', 'all'],
-  writers: ['anyone', 'listed'],
-  pruning: ['forbidden', 'allowed'],
-} as const;
-
-/**
- * Parses assignments such as `window=512 verify=all`. Throws a Failure for an unknown setting or a
- * value of the wrong type. The channel checks the range.
- */
-export function parseSettings(assignments: readonly string[]): Partial<ChannelSettings> {
-  return Object.fromEntries(assignments.map(parseSetting));
-}
-
-function parseSetting(assignment: string): [string, string | number] {
-  const [name = '', value = ''] = assignment.split(/=(.*)/s, 2);
-  if (!Object.hasOwn(defaultSettings, name)) {
-    const names = Object.keys(defaultSettings).join(', ');
-    throw new Failure('usage', `Unknown setting "${name}". Settings: ${names}.`);
-  }
-  const choices = Object.hasOwn(enumValues, name)
-    ? enumValues[name as keyof typeof enumValues]
-    : undefined;
-  if (choices?.some((choice) => choice === value)) return [name, value];
-  const isNumber = /^\d{1,15}$/.test(value) && Number(value) > 0;
-  if (choices === undefined && isNumber) return [name, Number(value)];
-  const expected = choices?.join(' or ') ?? 'a whole number above 0';
-  throw new Failure('usage', `${name} must be ${expected}, not "${value}".`);
-}
-
-export const changeCommands = [add, remove, replace, rekey, settings, allow, restart];
+export const changeCommands = [
+  add,
+  remove,
+  replace,
+  rekey,
+  settingsCommand,
+  writersCommand,
+  allowCommand,
+  restart,
+];

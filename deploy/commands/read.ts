@@ -3,11 +3,17 @@
  * orderers.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { BlockJson } from '../../api/json-types.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
+import { getBytes } from '../../ledger/protobuf.ts';
+import { toHex } from '../../ledger/text.ts';
 import { createClient, ordererUrls } from '../connection.ts';
+import { Failure } from '../failure.ts';
 import { fetchOrdererStates, type OrdererState } from '../health.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../output.ts';
+import { escapeForTerminal } from '../terminal-text.ts';
 
 const getBlock = new Command('block')
   .description('print a block as JSON, or in stored form')
@@ -15,19 +21,57 @@ const getBlock = new Command('block')
   .option('--raw', 'print the bytes of common.Block')
   .addHelpText('after', exampleHelp('verbatim get block 1', 'verbatim get block 1 --raw > 1.block'))
   .action(async (name: string, { raw }: { readonly raw?: boolean }) => {
-    if (raw) process.stdout.write(await createClient().blockBytes(name));
+    if (raw) await printBytes(await createClient().blockBytes(name));
     else printJson(await createClient().block(name));
   });
 
 const getTransaction = new Command('tx')
-  .description('print the status of a transaction, or its envelope')
+  .description('print the status of a transaction, its data, or its envelope')
   .argument('<id>')
+  .addOption(
+    new Option(
+      '--data',
+      'print the submitted bytes; a terminal gets control characters escaped',
+    ).conflicts('raw'),
+  )
   .option('--raw', 'print the bytes of common.Envelope')
-  .addHelpText('after', exampleHelp('verbatim get tx 5f0c…'))
-  .action(async (id: string, { raw }: { readonly raw?: boolean }) => {
-    if (raw) process.stdout.write(await createClient().envelope(id));
-    else printJson(await createClient().transaction(id));
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim get tx 5f0c…', 'verbatim get tx 5f0c… --data > order.json'),
+  )
+  .action(
+    async (id: string, { raw, data }: { readonly raw?: boolean; readonly data?: boolean }) => {
+      if (raw) await printBytes(await createClient().envelope(id));
+      else if (data) await printData(dataOf(id, await createClient().envelope(id)));
+      else printJson(await createClient().transaction(id));
+    },
+  );
+
+function dataOf(id: string, envelope: Uint8Array): Uint8Array {
+  const headers = parseHeaders(getBytes(envelope, 1));
+  if (headers !== undefined && toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)) === id) {
+    return headers.data;
+  }
+  throw new Failure('unverified', `The response of the orderer is not an envelope with id ${id}.`);
+}
+
+async function printData(data: Uint8Array): Promise<void> {
+  if (!process.stdout.isTTY) return printBytes(data);
+  const text = escapeForTerminal(data);
+  await printBytes(Buffer.from(text.endsWith('\n') ? text : `${text}\n`));
+  if (Buffer.byteLength(text) === data.length) return;
+  console.error(
+    'Bytes that are not text are shown as \\xNN. A file or a pipe gets the exact data.',
+  );
+}
+
+/** Resolves when all is written: the process exits after the command. */
+function printBytes(bytes: Uint8Array): Promise<void> {
+  return new Promise((resolve) => {
+    // An error ends the process in the handler of the stream.
+    process.stdout.write(bytes, (error) => error || resolve());
   });
+}
 
 const getReceipt = new Command('receipt')
   .description('print the proof that a transaction is in the chain')

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { parseSettings, withFittingBatches } from '../../deploy/commands/change.ts';
+import { parseSettings, withFittingBatches } from '../../deploy/commands/settings.ts';
 import { defaultSettings } from '../../ledger/channel/settings.ts';
 
 t.test('network settings: parses name=value, and lists valid names on error', async (t) => {

@@ -1,0 +1,9 @@
+import t from 'tap';
+import { escapeForTerminal } from '../../deploy/terminal-text.ts';
+
+t.test('terminal text: control characters are escaped, and text is kept', async (t) => {
+  const shown = (text: string): string => escapeForTerminal(Buffer.from(text));
+  t.equal(shown('ü\t€\r\nb\n'), 'ü\t€\r\nb\n');
+  t.equal(shown('\x1b[2J\ra\u009b\u202e'), '\\x1b[2J\\x0da\\xc2\\x9b\\xe2\\x80\\xae');
+  t.equal(escapeForTerminal(Uint8Array.of(0x61, 0x9b, 0xff, 0)), 'a\\x9b\\xff\\x00');
+});
