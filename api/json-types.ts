@@ -37,6 +37,8 @@ export type ListedTransactionJson = ContentJson & {
   readonly id: string;
   readonly index: number;
   readonly dataError?: string;
+  /** Absent in the list of one block. */
+  readonly block?: PlaceJson;
 };
 
 /**
@@ -60,7 +62,10 @@ export type ItemJson = {
   readonly id?: string;
   readonly duplicate?: boolean;
   readonly block?: PlaceJson;
-  readonly problem?: { readonly code: RejectionCode | 'schema'; readonly detail: string };
+  readonly problem?: {
+    readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
+    readonly detail: string;
+  };
 };
 
 export type SignatureJson = {
@@ -91,6 +96,9 @@ export type HeaderJson = {
   readonly writers?: 'listed' | 'anyone';
   readonly certificate: CertificateJson;
 };
+
+/** An event of the stream of headers. `configBlock`: common.Block, if it is of the kind `config`. */
+export type HeaderEventJson = HeaderJson & { readonly configBlock?: string };
 
 export type FullTransactionJson = { readonly id: string; readonly envelope: string };
 

@@ -76,6 +76,11 @@ export type TransactionStatus = {
   readonly place: Place | undefined;
 };
 
+/** `envelope` is a copy. The block at `place` is decided, and may not be certified yet. */
+export type SignedForClient =
+  | { readonly kind: 'pending'; readonly id: Digest; readonly envelope: Uint8Array }
+  | { readonly kind: 'ordered'; readonly id: Digest; readonly place: Place };
+
 /** A certified block: the stored bytes of common.Block, with its number and hash. */
 export type StoredBlock = {
   readonly number: BlockNumber;
@@ -173,9 +178,14 @@ export interface ChannelPort {
   submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined>;
   /**
    * Wraps data in an envelope of type MESSAGE signed by this orderer, for a client without a key.
-   * Undefined if this orderer does not sign for clients.
+   * Undefined if this orderer does not sign for clients. By default the nonce is random.
    */
-  signForClient(data: Uint8Array): Uint8Array | undefined;
+  signForClient(data: Uint8Array, nonce?: Uint8Array): Uint8Array | undefined;
+  /**
+   * Finds a transaction with this nonce whose creator is a consenter, with its present key or an
+   * earlier one: in the chain, or else in the pool of this orderer.
+   */
+  findSignedForClient(nonce: Uint8Array): Promise<SignedForClient | undefined>;
   transaction(id: Digest): Promise<TransactionStatus | undefined>;
   block(number: BlockNumber): Promise<BlockResult>;
   /**

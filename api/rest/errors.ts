@@ -131,6 +131,11 @@ const entries = {
     remedy:
       'If it is the same transaction, signed again, the first envelope counts: see `id` and `block`. Otherwise use a new random nonce.',
   },
+  'idempotency-conflict': {
+    status: 409,
+    title: 'The idempotency key was used for other data',
+    remedy: 'The first transaction counts: see `id` and `block`. Use a new key for new data.',
+  },
   'config-outdated': {
     status: 409,
     title: 'The config update is not based on the config in force',

@@ -8,13 +8,15 @@ import { evidenceRoute } from './routes/evidence.ts';
 import { guideRoutes } from './routes/guide.ts';
 import { livenessRoute, readinessRoute } from './routes/health.ts';
 import { storedBlocksRoute, storedStreamRoute } from './routes/stored-blocks.ts';
-import { blockStreamRoute } from './routes/stream.ts';
+import { blockStreamRoute, headerStreamRoute, transactionStreamRoute } from './routes/stream.ts';
 import { submitRoute } from './routes/submit.ts';
-import { blockTransactionsRoute } from './routes/transaction-lists.ts';
+import { blockTransactionsRoute, transactionListRoute } from './routes/transaction-lists.ts';
 import { receiptRoute, transactionRoute } from './routes/transactions.ts';
 
 const apiRoutes = [
   submitRoute,
+  transactionListRoute,
+  transactionStreamRoute,
   transactionRoute,
   receiptRoute,
   blockRangeRoute,
@@ -24,6 +26,7 @@ const apiRoutes = [
   blockRoute,
   headerRoute,
   blockTransactionsRoute,
+  headerStreamRoute,
   chainRoute,
   clusterRoute,
   statisticsRoute,

@@ -10,6 +10,7 @@ import type {
   ClusterJson,
   CreatorJson,
   FullTransactionJson,
+  HeaderEventJson,
   HeaderJson,
   HealthJson,
   ItemJson,
@@ -106,6 +107,7 @@ const listedTransaction = {
   id: digest,
   index: uint,
   ...content,
+  block: place,
   dataError: { ...text, description: 'Replaces `data` that does not have the requested form.' },
 };
 
@@ -135,7 +137,11 @@ export const schemas = {
     { id: digest, status: transactionStage, duplicate: bool, block: place, ...content },
     ['duplicate', 'block', 'type', 'creator', 'time', 'size', 'data'],
   ),
-  ListedTransaction: object<ListedTransactionJson>(listedTransaction, ['data', 'dataError']),
+  ListedTransaction: object<ListedTransactionJson>(listedTransaction, [
+    'data',
+    'dataError',
+    'block',
+  ]),
   Item: object<ItemJson>(
     {
       index: uint,
@@ -148,6 +154,13 @@ export const schemas = {
     ['id', 'duplicate', 'block', 'problem'],
   ),
   Header: object<HeaderJson>(header, ['writers']),
+  HeaderEvent: object<HeaderEventJson>(
+    {
+      ...header,
+      configBlock: { ...base64, description: 'common.Block, if the kind is `config`.' },
+    },
+    ['writers', 'configBlock'],
+  ),
   Block: object<BlockJson>(
     {
       ...header,

@@ -20,33 +20,41 @@ export type Submission = {
   readonly invalidItems?: ReadonlyMap<number, Problem>;
 };
 
-/**
- * `isData`: true if a plain body is data that this orderer wraps and signs, false if it is an
- * envelope.
- */
+export type SubmissionOptions = {
+  readonly client: Client;
+  readonly contentType: string;
+  /** True if a plain body is data that this orderer wraps and signs, false if it is an envelope. */
+  readonly isData: boolean;
+  /**
+   * True if the request has an idempotency key. `list` then has the data itself, because
+   * `idempotency.ts` signs only what is new.
+   */
+  readonly hasKey: boolean;
+  readonly itemsMax: number;
+};
+
 export async function readSubmission(
   channel: ChannelPort,
-  client: Client,
-  contentType: string,
   body: Uint8Array,
-  isData: boolean,
-  itemsMax: number,
+  options: SubmissionOptions,
 ): Promise<Submission | Problem> {
+  const { client, contentType, isData, hasKey, itemsMax } = options;
   if (body.length === 0) return problem('malformed-body', 'The body is empty.');
-  if (contentType === jsonType) return readJson(channel, client, body, itemsMax);
+  if (contentType === jsonType) return readJson(channel, body, options);
+  if (hasKey && !isData) return keyWithEnvelopeProblem;
   if (contentType === envelopesType) {
     return countItems(body, itemsMax + 1) > itemsMax
       ? tooManyItems(itemsMax)
       : { list: body, isSingle: false };
   }
-  const roleProblem = isData ? checkRole(client, 'writer') : undefined;
-  if (roleProblem !== undefined) return roleProblem;
-  const limit = channel.envelopeBytesMax;
-  // Checked before signing, which reads the data twice.
-  if (isData && body.length > limit) return dataTooLarge(body.length, limit);
-  const envelope = isData ? signForClient(channel, body) : body;
-  return isProblem(envelope) ? envelope : { list: encodeList([envelope]), isSingle: true };
+  const item = isData ? (checkRole(client, 'writer') ?? readData(channel, body, hasKey)) : body;
+  return isProblem(item) ? item : { list: encodeList([item]), isSingle: true };
 }
+
+const keyWithEnvelopeProblem = schemaProblem(
+  'Idempotency-Key',
+  'applies only to data that the orderer signs; to repeat a signed envelope, send the same bytes again',
+);
 
 const dataTooLarge = (size: number, limit: number): Problem =>
   problem('too-large', `The data has ${size} bytes; an envelope has at most ${limit}.`, {
@@ -69,9 +77,8 @@ const signingCost = 1 << 16;
  */
 async function readJson(
   channel: ChannelPort,
-  client: Client,
   body: Uint8Array,
-  itemsMax: number,
+  { client, hasKey, itemsMax }: SubmissionOptions,
 ): Promise<Submission | Problem> {
   const parsed = parseJson(Buffer.from(body.buffer, body.byteOffset, body.length), itemsMax);
   if (isProblem(parsed)) return parsed;
@@ -80,18 +87,19 @@ async function readJson(
   if (items.length === 0) return problem('malformed-body', 'The array is empty.');
   const roleProblem = items.some(hasData) ? checkRole(client, 'writer') : undefined;
   if (roleProblem !== undefined) return roleProblem;
+  if (hasKey && items.some(hasEnvelope)) return keyWithEnvelopeProblem;
   const envelopes: Uint8Array[] = [];
   const invalidItems = new Map<number, Problem>();
   let cost = 0;
   for (const [index, item] of items.entries()) {
-    const envelope = readItem(channel, item, isSingle ? '' : `/${index}`);
+    const envelope = readItem(channel, item, isSingle ? '' : `/${index}`, hasKey);
     if (isProblem(envelope)) {
       if (isSingle) return envelope;
       invalidItems.set(index, envelope);
       continue;
     }
     envelopes.push(envelope);
-    cost += envelope.length + (hasData(item) ? signingCost : 0);
+    cost += envelope.length + (hasData(item) && !hasKey ? signingCost : 0);
     if (cost > costPerTurnMax) {
       await waitForTurn();
       cost = 0;
@@ -137,8 +145,14 @@ function countByte(bytes: Buffer, character: string, countMax: number): number {
 
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
 const hasData = (item: unknown): boolean => isObject(item) && 'data' in item;
+const hasEnvelope = (item: unknown): boolean => isObject(item) && 'envelope' in item;
 
-function readItem(channel: ChannelPort, item: unknown, pointer: string): Uint8Array | Problem {
+function readItem(
+  channel: ChannelPort,
+  item: unknown,
+  pointer: string,
+  hasKey: boolean,
+): Uint8Array | Problem {
   const members = isObject(item) ? Object.entries(item) : [];
   const [member] = members;
   if (member === undefined || members.length > 1) {
@@ -152,14 +166,23 @@ function readItem(channel: ChannelPort, item: unknown, pointer: string): Uint8Ar
     const detail = 'must be base64 in the standard alphabet, with padding and without line breaks';
     return schemaProblem(memberPointer, detail);
   }
-  if (name === 'envelope') return bytes;
-  const limit = channel.envelopeBytesMax;
-  return bytes.length > limit ? dataTooLarge(bytes.length, limit) : signForClient(channel, bytes);
+  return name === 'envelope' ? bytes : readData(channel, bytes, hasKey);
 }
 
-function signForClient(channel: ChannelPort, data: Uint8Array): Uint8Array | Problem {
+function readData(channel: ChannelPort, data: Uint8Array, hasKey: boolean): Uint8Array | Problem {
+  const limit = channel.envelopeBytesMax;
+  // Checked before signing, which reads the data twice.
+  if (data.length > limit) return dataTooLarge(data.length, limit);
+  return hasKey ? data : signForClient(channel, data);
+}
+
+export function signForClient(
+  channel: ChannelPort,
+  data: Uint8Array,
+  nonce?: Uint8Array,
+): Uint8Array | Problem {
   return (
-    channel.signForClient(data) ??
+    channel.signForClient(data, nonce) ??
     problem(
       'not-a-writer',
       'This orderer does not sign for clients: send a signed envelope, or set `api.signForClients`.',

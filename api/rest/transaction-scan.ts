@@ -2,11 +2,30 @@
  * Reads the transactions of blocks for lists and streams. There is no index of creators, so a scan
  * examines every envelope. It works in slices, and consensus runs between them.
  */
+import { headerTypeNames } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { ContentJson } from '../json-types.ts';
 import type { ParsedBlock } from './block-cache.ts';
+import { enumParameter, type QueryParameter } from './parameters.ts';
 import { contentAt, type Decoding, listedTransactionText } from './transaction-content.ts';
 import { createTurnQueue } from './turn-queue.ts';
+
+const creatorLengthMax = 256;
+
+const creatorParameter: QueryParameter<string | undefined> = {
+  description: 'Only transactions of this creator: its fingerprint in hex, or else its MSP id',
+  schema: { type: 'string', minLength: 1, maxLength: creatorLengthMax },
+  parse(text) {
+    if (isFingerprint(text.toLowerCase())) return text.toLowerCase();
+    return text.length > 0 && text.length <= creatorLengthMax ? text : undefined;
+  },
+  defaultValue: undefined,
+};
+
+export const filterParameters = {
+  creator: creatorParameter,
+  type: enumParameter('Only transactions of this type', headerTypeNames, undefined),
+};
 
 export type ScanOptions = {
   /** An MSP id or a fingerprint. */
@@ -25,6 +44,8 @@ export type Slice = { readonly matches: readonly Match[]; readonly next: number 
 
 /** Costs are in bytes of data. Parsing the headers of an envelope costs as much as this number. */
 const envelopeCost = 512;
+/** Reading a block, besides its envelopes. */
+const blockCost = 4096;
 /** A few milliseconds. */
 const costPerTurnMax = 1 << 18;
 const waitForTurn = createTurnQueue();
@@ -48,6 +69,7 @@ export class TransactionScan {
 
   /** Examines transactions from index `from` on: at least one if there is one, perhaps not all. */
   async nextSlice(block: ParsedBlock, from: number, matchesMax: number): Promise<Slice> {
+    if (from === 0) this.#cost += blockCost;
     if (this.#isTurnOver) {
       await waitForTurn();
       this.#costAtLastTurn = this.#cost;
@@ -79,7 +101,7 @@ export class TransactionScan {
   }
 }
 
-export const isFingerprint = (text: string): boolean => /^[0-9a-f]{64}$/.test(text);
+const isFingerprint = (text: string): boolean => /^[0-9a-f]{64}$/.test(text);
 
 /** A fingerprint never matches an MSP id, which a creator could choose to pass for another one. */
 function isBy({ creator }: ContentJson, name: string | undefined): boolean {

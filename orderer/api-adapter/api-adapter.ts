@@ -6,20 +6,16 @@ import type {
   ListResult,
   Port,
   Sample,
+  SignedForClient,
   SubmitOptions,
   TransactionStatus,
 } from '../../api/port.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
-import {
-  encodeEnvelope,
-  encodePayload,
-  headerTypes,
-  serializedIdentity,
-} from '../../ledger/envelope.ts';
 import type { Evidence } from '../../ledger/evidence.ts';
 import type { Channel } from '../channel.ts';
 import { parseDigest, toHex } from '../encoding/bytes.ts';
 import { submitChecked } from './client-check.ts';
+import { ClientSigner } from './client-signer.ts';
 import { clusterStatus } from './cluster-status.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { collectMetrics } from './prometheus-metrics.ts';
@@ -30,10 +26,12 @@ export type { ApiDependencies };
 
 class ChannelApi implements ChannelPort {
   readonly #dependencies: ApiDependencies;
+  readonly #clientSigner: ClientSigner;
   readonly channel: string;
 
   constructor(dependencies: ApiDependencies) {
     this.#dependencies = dependencies;
+    this.#clientSigner = new ClientSigner(dependencies);
     this.channel = dependencies.epochs.channel.config.channel;
   }
 
@@ -89,20 +87,12 @@ class ChannelApi implements ChannelPort {
     };
   }
 
-  signForClient(data: Uint8Array): Uint8Array | undefined {
-    const { signForClients, epochs, random, clock } = this.#dependencies;
-    if (!signForClients) return undefined;
-    const ownConsenter = this.#activeChannel.config.consenters[epochs.self];
-    if (ownConsenter === undefined) return undefined;
-    const payload = encodePayload({
-      type: headerTypes.message,
-      channel: this.channel,
-      timestampMs: clock(),
-      creator: serializedIdentity(ownConsenter.mspId, ownConsenter.identity),
-      nonce: random(24),
-      data,
-    });
-    return encodeEnvelope(payload, epochs.signer.sign(payload));
+  signForClient(data: Uint8Array, nonce?: Uint8Array): Uint8Array | undefined {
+    return this.#clientSigner.sign(data, nonce);
+  }
+
+  findSignedForClient(nonce: Uint8Array): Promise<SignedForClient | undefined> {
+    return this.#clientSigner.find(nonce);
   }
 
   async transaction(id: string): Promise<TransactionStatus | undefined> {

@@ -1,8 +1,9 @@
 import t from 'tap';
 import { BlockCache } from '../../api/rest/block-cache.ts';
+import { streamChain } from '../../api/rest/chain-stream.ts';
 import { HeightWaiters } from '../../api/rest/height-waiters.ts';
 import { defaultLimits } from '../../api/rest/limits.ts';
-import { streamBlocks } from '../../api/rest/routes/stream.ts';
+import { blockEvents } from '../../api/rest/routes/stream.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { FakeChannel, Writer } from '../support/fake-port.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
@@ -111,7 +112,13 @@ t.test('stream: a slow client gets the number of the next block', async (t) => {
   const blockCache = new BlockCache(port, nodeCrypto.sha256, 0);
   const channel = { port, blockCache, heightWaiters: new HeightWaiters(port) };
   const never = new AbortController().signal;
-  const chunks = streamBlocks(channel, 0, undefined, 'none', defaultLimits, never);
+  const chunks = streamChain(
+    channel,
+    { from: 0, index: 0, until: undefined },
+    blockEvents('none'),
+    defaultLimits,
+    never,
+  );
   await chunks.next();
   t.match((await chunks.next(true)).value, /^id: 0/);
   const last = 'event: resume\ndata: {"from":"1","reason":"slow"}\n\n';

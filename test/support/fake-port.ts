@@ -16,6 +16,7 @@ import type {
   Port,
   RejectionCode,
   Sample,
+  SignedForClient,
   SubmitOptions,
   TransactionStage,
   TransactionStatus,
@@ -104,6 +105,8 @@ export class FakeChannel implements ChannelPort {
   waitingSubmissions = 0;
   /** Number of calls of `block`. */
   blockReads = 0;
+  /** Number of envelopes signed for clients. Each has a later time. */
+  signedCount = 0;
   readonly heightCallbacks = new Set<(height: number) => void>();
   oldest = 0;
   /** What `statistics` returns. */
@@ -244,8 +247,17 @@ export class FakeChannel implements ChannelPort {
     this.seal();
   }
 
-  signForClient(data: Uint8Array): Uint8Array | undefined {
-    return this.#options.signsForClients === false ? undefined : this.#ordererWriter.envelope(data);
+  signForClient(data: Uint8Array, nonce?: Uint8Array): Uint8Array | undefined {
+    if (this.#options.signsForClients === false) return undefined;
+    const timestampMs = startMs + this.signedCount++;
+    return this.#ordererWriter.envelope(data, { timestampMs, ...(nonce && { nonce }) });
+  }
+
+  async findSignedForClient(nonce: Uint8Array): Promise<SignedForClient | undefined> {
+    const id = toHex(nodeCrypto.sha256(nonce, this.#ordererWriter.creator));
+    const [envelope, place] = [this.#envelopes.get(id), this.#places.get(id)];
+    if (place !== undefined) return { kind: 'ordered', id, place };
+    return envelope && { kind: 'pending', id, envelope };
   }
 
   async transaction(id: string): Promise<TransactionStatus | undefined> {

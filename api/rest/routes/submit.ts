@@ -1,7 +1,8 @@
 /** Route that submits one transaction or a list, and waits for the requested stage. */
 import type { ItemJson, TransactionJson } from '../../json-types.ts';
-import type { ItemResult, ListResult, RejectionCode, TransactionStage } from '../../port.ts';
+import type { ItemResult, ListResult, TransactionStage } from '../../port.ts';
 import { isProblem, type Problem, problem, problems, schemaProblem } from '../errors.ts';
+import { parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import { envelopesType, jsonType, octetStreamType, textType } from '../media-types.ts';
 import { enumParameter, integerParameter } from '../parameters.ts';
 import {
@@ -21,7 +22,7 @@ type RejectedItem = Extract<ItemResult, { kind: 'rejected' }>;
 export const submitRoute = channelRoute({
   method: 'POST',
   path: '/transactions',
-  summary: 'Submit one transaction or a list',
+  summary: 'Submit one transaction or a list; `Idempotency-Key` makes it safe to repeat data',
   parameters: {
     wait: enumParameter('Stage to wait for', ['admitted', 'decided', 'certified'], 'admitted'),
     timeout: integerParameter('Maximum time to wait, in seconds', 0, 120, 30),
@@ -40,23 +41,30 @@ export const submitRoute = channelRoute({
   },
   produces: { [jsonType]: { oneOf: [schemaRef('Transaction'), arrayOf(schemaRef('Item'))] } },
   statusDescriptions: { 202: 'Accepted, but the requested stage was not reached in time' },
-  async handler({ channel, client, basePath, limits, query, contentType, body, getSignal }) {
+  async handler(request) {
+    const { channel, client, basePath, limits, query, contentType, body, getSignal } = request;
     const { wait, sign, results } = query;
     if (sign !== undefined && contentType !== octetStreamType) {
       return schemaProblem('sign', `requires the content type ${octetStreamType}`);
     }
+    const key = parseIdempotencyKey(request.headers['idempotency-key']);
+    if (typeof key === 'object') return key;
     const { port } = channel;
-    const isData = sign !== undefined || contentType === textType;
-    const submission = await readSubmission(
-      port,
+    const submission = await readSubmission(port, body, {
       client,
       contentType,
-      body,
-      isData,
-      limits.itemsMax,
-    );
+      isData: sign !== undefined || contentType === textType,
+      hasKey: key !== undefined,
+      itemsMax: limits.itemsMax,
+    });
     if (isProblem(submission)) return submission;
     const { list, isSingle, invalidItems = noItems } = submission;
+    if (key !== undefined) {
+      const options = { wait, timeoutMs: query.timeout * 1000, signal: getSignal() };
+      const { result, refusedItems } = await submitWithKey(request, key, submission, options);
+      if (!isSingle) return listResponse(result, refusedItems, wait, results === 'refused');
+      return refusedItems.get(0) ?? singleResponse(channel, basePath, result.item(0), wait);
+    }
     const submitted = port.submit(list, {
       wait,
       timeoutMs: query.timeout * 1000,
@@ -149,7 +157,14 @@ function rejectedItemJson(index: number, { id, code, detail, place }: RejectedIt
   };
 }
 
-function invalidItemJson(index: number, { code, detail }: Problem): ItemJson {
-  const problem = { code: code as 'schema' | RejectionCode, detail };
-  return { index, status: problems[code].status, problem };
+function invalidItemJson(index: number, { code, detail, extensions }: Problem): ItemJson {
+  const problem = { code, detail } as NonNullable<ItemJson['problem']>;
+  const { id, block } = extensions as Pick<ItemJson, 'id' | 'block'>;
+  return {
+    index,
+    status: problems[code].status,
+    ...(id && { id }),
+    ...(block && { block }),
+    problem,
+  };
 }

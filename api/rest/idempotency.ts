@@ -1,0 +1,201 @@
+/**
+ * Submits data under an `Idempotency-Key`. Nothing is stored for it: the nonce of the transaction is
+ * derived from the key, so the pool and the index of the ledger find the first submission, and a key
+ * whose transaction was rejected or lost is free again.
+ */
+import { encodeList, parseHeaders, splitList } from '../../ledger/envelope.ts';
+import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
+import type { ItemResult, ListResult, SignedForClient, SubmitOptions } from '../port.ts';
+import { ParsedBlock } from './block-cache.ts';
+import { isProblem, type Problem, problem, schemaProblem } from './errors.ts';
+import type { QueryParameters } from './parameters.ts';
+import type { ChannelRequest } from './route.ts';
+import { type Submission, signForClient } from './submission.ts';
+import { createTurnQueue } from './turn-queue.ts';
+
+/**
+ * The key in the header, which may be in quotes, as a string of RFC 9651. Undefined without the
+ * header. A repeated header arrives joined by a comma and a space, and is rejected.
+ */
+export function parseIdempotencyKey(
+  header: string | readonly string[] | undefined,
+): string | Problem | undefined {
+  if (header === undefined) return undefined;
+  const text = typeof header === 'string' ? header : header.join(', ');
+  const quoted = /^"((?:[^"\\]|\\["\\])*)"$/.exec(text)?.[1];
+  const key = quoted?.replace(/\\(.)/g, '$1') ?? text;
+  return /^[!-~]{1,256}$/.test(key)
+    ? key
+    : schemaProblem('Idempotency-Key', 'must be 1 to 256 visible ASCII characters, without spaces');
+}
+
+type Request = Pick<ChannelRequest<QueryParameters>, 'channel' | 'client' | 'crypto' | 'limits'>;
+type Options = Required<SubmitOptions>;
+/** `index`: in the array of the request. */
+type Item = { readonly index: number; readonly data: Uint8Array; readonly nonce: Uint8Array };
+type Outcome = ItemResult | Problem;
+
+/** Bytes that are compared or signed in one turn of the event loop. An item costs `itemCost` more. */
+const costPerTurnMax = 1 << 20;
+const itemCost = 1 << 16;
+const waitForTurn = createTurnQueue();
+
+/**
+ * `submission.list` has the data. `refusedItems` has the items that are not in `result`, by their
+ * index in the request.
+ */
+export async function submitWithKey(
+  request: Request,
+  key: string,
+  { list, invalidItems }: Submission,
+  options: Options,
+): Promise<{ readonly result: ListResult; readonly refusedItems: ReadonlyMap<number, Problem> }> {
+  const submission = new KeyedSubmission(request, key, options);
+  let next = 0;
+  const inputs = (splitList(list) ?? []).map((data) => {
+    while (invalidItems?.has(next)) next++;
+    return { index: next++, data };
+  });
+  // A concurrent request with the same key has signed another envelope, with its own time. Admission
+  // accepts only the first one, which the second round finds.
+  await submission.submit(await submission.submit(inputs));
+  const refusedItems = new Map(invalidItems);
+  const results: ItemResult[] = [];
+  for (const { index } of inputs) {
+    const outcome = submission.outcomes.get(index) as Outcome;
+    if (isProblem(outcome)) refusedItems.set(index, outcome);
+    else results.push(outcome);
+  }
+  const admittedCount = results.filter(({ kind }) => kind === 'admitted').length;
+  const result: ListResult = {
+    count: results.length,
+    admittedCount,
+    rejectedCount: results.length - admittedCount,
+    isComplete: submission.isComplete,
+    item: (position) => results[position] as ItemResult,
+  };
+  return { result, refusedItems };
+}
+
+type Input = Omit<Item, 'nonce'>;
+
+class KeyedSubmission {
+  /** By index in the request. */
+  readonly outcomes = new Map<number, Outcome>();
+  isComplete = true;
+  readonly #request: Request;
+  readonly #key: string;
+  readonly #options: Options;
+  readonly #deadlineMs: number;
+  /** Neighbours in a list are mostly in the same block, which may be too large for the cache. */
+  #lastBlock: ParsedBlock | undefined;
+
+  constructor(request: Request, key: string, options: Options) {
+    this.#request = request;
+    this.#key = key;
+    this.#options = options;
+    this.#deadlineMs = performance.now() + options.timeoutMs;
+  }
+
+  get #remainingMs(): number {
+    return Math.max(0, this.#deadlineMs - performance.now());
+  }
+
+  /** Returns the items whose id another envelope took between the lookup and admission. */
+  async submit(inputs: readonly Input[]): Promise<Input[]> {
+    const sent: Input[] = [];
+    const envelopes: Uint8Array[] = [];
+    let cost = 0;
+    for (const input of inputs) {
+      const prepared = await this.#prepare({ ...input, nonce: this.#nonceOf(input.index) });
+      if (prepared instanceof Uint8Array) {
+        sent.push(input);
+        envelopes.push(prepared);
+      } else this.outcomes.set(input.index, prepared);
+      cost += itemCost + input.data.length;
+      if (cost > costPerTurnMax) {
+        await waitForTurn();
+        cost = 0;
+      }
+    }
+    if (sent.length === 0) return [];
+    const options = { ...this.#options, timeoutMs: this.#remainingMs };
+    const result = (await this.#request.channel.port.submit(
+      encodeList(envelopes),
+      options,
+    )) as ListResult;
+    this.isComplete &&= result.isComplete;
+    return sent.filter(({ index }, position) => {
+      const outcome = result.item(position);
+      this.outcomes.set(index, outcome);
+      return outcome.kind === 'rejected' && outcome.code === 'identity-conflict';
+    });
+  }
+
+  /** Keys in the chain outlive versions of the program: this derivation must never change. */
+  #nonceOf(index: number): Uint8Array {
+    const { client, crypto } = this.#request;
+    const name = JSON.stringify(['verbatim idempotency', client.name ?? null, this.#key, index]);
+    return crypto.sha256(Buffer.from(name)).subarray(0, 24);
+  }
+
+  /** The envelope to submit, or the outcome if there is nothing to submit. */
+  async #prepare({ data, nonce }: Item): Promise<Uint8Array | Outcome> {
+    const { port } = this.#request.channel;
+    const first = await port.findSignedForClient(nonce);
+    if (first === undefined) {
+      return port.isCatchingUp
+        ? problem('catching-up', 'This orderer is fetching blocks, which may contain the key.')
+        : signForClient(port, data, nonce);
+    }
+    // The same bytes are a duplicate for admission, and join the wait for the first ones.
+    if (first.kind === 'pending') {
+      return hasData(first.envelope, data) ? first.envelope : conflictProblem(first.id);
+    }
+    return this.#compareOrdered(first, data);
+  }
+
+  async #compareOrdered(
+    { id, place }: Extract<SignedForClient, { kind: 'ordered' }>,
+    data: Uint8Array,
+  ): Promise<Outcome> {
+    const block = await this.#readBlock(place.block);
+    if (!(block instanceof ParsedBlock)) return block;
+    return hasData(block.envelopes[place.index] as Uint8Array, data)
+      ? { kind: 'admitted', id, duplicate: true, status: 'certified', place }
+      : conflictProblem(id, { block: block.place(place.index) });
+  }
+
+  /** Waits for the certificate of a decided block: only then can it be read. */
+  async #readBlock(number: number): Promise<ParsedBlock | Problem> {
+    if (this.#lastBlock?.number === number) return this.#lastBlock;
+    const { channel, limits } = this.#request;
+    const { port, heightWaiters, blockCache } = channel;
+    if (number >= port.height) {
+      if (heightWaiters.count >= limits.waitersMax) {
+        return problem('too-many-waiters', `${limits.waitersMax} requests are waiting.`);
+      }
+      const timeoutMs = this.#remainingMs;
+      const { signal } = this.#options;
+      if (timeoutMs === 0 || !(await heightWaiters.waitFor(number + 1, timeoutMs, signal))) {
+        return problem(
+          'catching-up',
+          `Block ${number} contains the key, and is not certified yet.`,
+        );
+      }
+    }
+    const block = await blockCache.read(number);
+    if (!isProblem(block)) this.#lastBlock = block;
+    return block;
+  }
+}
+
+function hasData(envelope: Uint8Array, data: Uint8Array): boolean {
+  const headers = parseHeaders(getBytes(envelope, 1));
+  return headers !== undefined && equalBytes(headers.data, data);
+}
+
+function conflictProblem(id: string, extensions: Problem['extensions'] = {}): Problem {
+  const detail = `Transaction ${id} was submitted with this key, and has other data.`;
+  return problem('idempotency-conflict', detail, { id, ...extensions });
+}

@@ -1,0 +1,125 @@
+import t from 'tap';
+import type { Client } from '../../api/rest/access/roles.ts';
+import { readSubmission } from '../../api/rest/submission.ts';
+import { parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
+import { toHex } from '../../ledger/text.ts';
+import { FakeChannel, Writer } from '../support/fake-port.ts';
+import { createTestApi, type TestApi, until } from '../support/test-api.ts';
+
+const base64 = (data: string | Uint8Array): string => Buffer.from(data).toString('base64');
+
+function post({ app }: TestApi, key: string, payload: string | object, query = '') {
+  const type = typeof payload === 'string' ? 'text/plain' : 'application/json';
+  const headers = { 'idempotency-key': key, 'content-type': type };
+  return app.inject({ method: 'POST', url: `/v1/transactions${query}`, headers, payload });
+}
+
+t.test('idempotency: a repeat is a duplicate at every stage, other data a conflict', async (t) => {
+  const api = createTestApi(t, { sealing: 'by hand' });
+  const { main } = api.port;
+  const { id } = (await post(api, 'k"1', 'a')).json();
+  const duplicate = { id, duplicate: true };
+  const conflict = { status: 409, code: 'idempotency-conflict', id };
+  t.match((await post(api, '"k\\"1"', 'a')).json(), { ...duplicate, status: 'admitted' });
+  t.match((await post(api, 'k"1', 'b')).json(), conflict);
+  const joined = post(api, 'k"1', { data: base64('a') }, '?wait=certified').then((r) => r.json());
+  await until(() => main.waitingSubmissions === 1);
+  main.decide();
+  t.equal((await post(api, 'k"1', 'a', '?timeout=0')).json().code, 'catching-up');
+  const decided = post(api, 'k"1', 'a').then((response) => response.json());
+  await until(() => main.heightCallbacks.size === 1);
+  main.seal();
+  const certified = { ...duplicate, status: 'certified', block: { number: '1', index: 0 } };
+  t.match([await joined, await decided], [certified, certified]);
+  t.match((await post(api, 'k"1', 'b')).json(), { ...conflict, block: { number: '1' } });
+  t.equal(main.signedCount, 1);
+});
+
+t.test('idempotency: the nonce of a key is the same in every version', async (t) => {
+  const api = createTestApi(t);
+  const { id } = (await post(api, 'order-17', 'a', '?wait=certified')).json();
+  const headers = { accept: 'application/octet-stream' };
+  const { rawPayload } = await api.app.inject({ url: `/v1/transactions/${id}`, headers });
+  const { nonce } = parseHeaders(parseEnvelope(rawPayload)!.payload)!;
+  t.equal(toHex(nonce), '3f3d1dba8cc12e5f81260a07fb854710d869c41686e83c8d');
+});
+
+t.test('idempotency: requests that both find nothing result in one transaction', async (t) => {
+  const api = createTestApi(t);
+  const { main } = api.port;
+  const find = main.findSignedForClient.bind(main);
+  const send = async (data: string) => {
+    // The first lookup of each request is too early.
+    main.findSignedForClient = async () => {
+      main.findSignedForClient = find;
+      return undefined;
+    };
+    return (await post(api, 'k', data, '?wait=certified')).json();
+  };
+  const [first, same, other] = [await send('a'), await send('a'), await send('b')];
+  t.match(first, { duplicate: false, status: 'certified' });
+  t.match(same, { id: first.id, duplicate: true, status: 'certified' });
+  t.match(other, { id: first.id, code: 'idempotency-conflict' });
+});
+
+t.test('idempotency: a rejected request does not use up its key', async (t) => {
+  const api = createTestApi(t);
+  api.port.main.rejectWith = 'pool-full';
+  t.equal((await post(api, 'k', 'a')).json().code, 'pool-full');
+  api.port.main.rejectWith = undefined;
+  api.port.main.isCatchingUp = true;
+  t.equal((await post(api, 'k', 'a')).json().code, 'catching-up');
+  api.port.main.isCatchingUp = false;
+  t.match((await post(api, 'k', 'b')).json(), { duplicate: false });
+});
+
+t.test('idempotency: each position of an array has an identity of its own', async (t) => {
+  const api = createTestApi(t);
+  const item = (data: string) => ({ data: base64(data) });
+  const send = async (...items: object[]) =>
+    (await post(api, 'k', items, '?wait=certified')).json();
+  const first = await send(item('a'), { data: '?' }, item('a'), item(''));
+  t.not(first[0].id, first[2].id);
+  t.match(await send(item('a'), item('b'), item('c'), item('')), [
+    { index: 0, status: 200, id: first[0].id, duplicate: true },
+    { index: 1, status: 200, duplicate: false },
+    { index: 2, status: 409, id: first[2].id, problem: { code: 'idempotency-conflict' } },
+    { index: 3, status: 200, id: first[3].id, duplicate: true },
+  ]);
+  t.match(await send({ other: '' }), [{ index: 0, status: 400 }]);
+});
+
+t.test('idempotency: invalid keys, and keys for signed envelopes, are rejected', async (t) => {
+  const api = createTestApi(t);
+  for (const key of ['', '""', 'a b', 'a, b', 'ü', 'k'.repeat(257)]) {
+    t.match((await post(api, key, 'a')).json(), { code: 'schema' }, key);
+  }
+  const envelope = new Writer().envelope('a');
+  const mixed = [{ data: 'YQ==' }, { envelope: base64(envelope) }];
+  t.match((await post(api, 'k', mixed)).json(), { status: 400, detail: /same bytes/ });
+  const headers = { 'idempotency-key': 'k', 'content-type': 'application/octet-stream' };
+  const payload = Buffer.from(envelope);
+  const plain = await api.app.inject({ method: 'POST', url: '/v1/transactions', headers, payload });
+  t.equal(plain.statusCode, 400);
+  t.equal(api.port.main.signedCount, 0);
+  const unsigned = createTestApi(t, { signsForClients: false });
+  t.equal((await post(unsigned, 'k', 'a')).json().code, 'not-a-writer');
+});
+
+t.test('submission: data needs the role writer, and an envelope needs none', async (t) => {
+  const channel = new FakeChannel({});
+  const client: Client = { name: 'viewer', roles: new Set(['reader']) };
+  const read = (contentType: string, body: string) =>
+    readSubmission(channel, Buffer.from(body), {
+      client,
+      contentType,
+      isData: contentType === 'text/plain',
+      hasKey: false,
+      itemsMax: 9,
+    });
+  const refusal = { code: 'not-a-writer', extensions: { role: 'writer' } };
+  t.match(await read('text/plain', 'a'), refusal);
+  t.match(await read('application/json', '[{"envelope":"YQ=="},{"data":"YQ=="}]'), refusal);
+  t.equal(channel.signedCount, 0);
+  t.match(await read('application/json', '{"envelope":"YQ=="}'), { isSingle: true });
+});

@@ -1,0 +1,87 @@
+/** What applications use, against the orderers of a local network. The tests build on each other. */
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import type { ClusterJson, StatisticsJson } from '../../api/json-types.ts';
+import { findFreeBasePort } from '../../deploy/ports.ts';
+import type { Writer } from '../../deploy/writers.ts';
+import { verbatim } from '../support/command-line.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+import { until } from '../support/test-api.ts';
+
+const folder = await makeTempFolder(t);
+const basePort = await findFreeBasePort(4);
+const environment = { VERBATIM_HOME: join(folder, 'home'), VERBATIM_BASE_PORT: String(basePort) };
+const run = (words: string, input = '') => verbatim(words.split(' '), environment, input);
+const urlOf = (id: number): string => `http://127.0.0.1:${basePort + id - 1}`;
+const get = async <T>(id: number, path: string): Promise<T> =>
+  (await (await fetch(`${urlOf(id)}/v1/${path}`)).json()) as T;
+
+async function post(id: number, key: string, body: string): Promise<Record<string, unknown>> {
+  const headers = { 'content-type': 'text/plain', 'idempotency-key': key };
+  const url = `${urlOf(id)}/v1/transactions?wait=certified`;
+  return (await (await fetch(url, { method: 'POST', headers, body })).json()) as never;
+}
+
+t.teardown(() => run('network down'));
+t.equal((await run('network up')).code, 0);
+
+const data = `\x1b${'ü'.repeat(200_000)}`;
+let firstId: unknown;
+
+t.test('idempotency: concurrent requests with one key make one transaction', async (t) => {
+  const results = await Promise.all(Array.from({ length: 8 }, () => post(1, 'k', data)));
+  firstId = results[0]?.['id'];
+  for (const result of results) t.has(result, { id: firstId, status: 'certified' });
+  t.equal(results.filter(({ duplicate }) => !duplicate).length, 1);
+  await get(2, 'chain?minHeight=2');
+  t.has(await post(2, 'k', data), { id: firstId, duplicate: true }, 'at another orderer');
+  t.has(await post(2, 'k', 'other'), { id: firstId, code: 'idempotency-conflict' });
+  t.equal((await run(`get tx ${firstId} --data`)).stdout, data);
+});
+
+t.test('statistics: every orderer has the second of a transaction, with a latency', async (t) => {
+  for (const id of [1, 2]) {
+    const busySamples = async () =>
+      (await get<StatisticsJson>(id, 'statistics')).samples.filter((s) => s.transactions > 0);
+    await until(async () => (await busySamples()).length > 0);
+    t.match(await busySamples(), [{ transactions: 1, latencyP50Ms: Number }]);
+  }
+});
+
+t.test('network writers: a key can write after add, and not after remove', async (t) => {
+  const key = join(folder, 'shop.pem');
+  const clients = async (): Promise<Writer[]> =>
+    JSON.parse((await run('network writers --json')).stdout).writers.filter(
+      ({ orderer }: Writer) => orderer === null,
+    );
+  t.equal((await run(`network writers add --new ${key}`)).code, 0);
+  t.equal(statSync(key).mode & 0o777, 0o600);
+  t.equal((await run(`submit --key ${key}`, 'from the shop')).code, 0);
+  const [own, shop] = await clients();
+  const query = `transactions?creator=${shop?.fingerprint}&decode=text&minHeight=4`;
+  t.match(await get(3, query), [{ data: 'from the shop' }]);
+
+  t.equal((await run(`network writers remove ${own?.fingerprint.slice(0, 8)}`)).code, 0);
+  t.match(await run('submit', 'a'), { code: 7, stderr: /not a writer/ });
+  const ordererKey = join(environment.VERBATIM_HOME, 'orderer1/key.pem');
+  t.match(await run(`network writers remove ${key}`), { code: 1, stderr: /last writer/ });
+  t.match(await run(`network writers remove ${ordererKey}`), { code: 1, stderr: /orderer 1/ });
+  t.match(await run('network writers remove 00000000'), { code: 1, stderr: /No writer has/ });
+
+  t.match((await run('network settings writers=anyone')).stdout, /not who sent it/);
+  t.match(await run(`network writers add --new ${key}2`), { code: 1, stderr: /anyone/ });
+  t.notOk(existsSync(`${key}2`));
+  t.equal((await run('network rekey 1')).code, 0);
+  t.match((await run('network settings writers=listed')).stdout, /of the last list/);
+  t.strictSame(await clients(), [shop], 'no writer is lost, and none comes back');
+  t.has(await post(1, 'k', data), { id: firstId, duplicate: true }, 'under an earlier key');
+  t.has(await post(1, 'new', 'a'), { status: 'certified' }, 'the new key is a writer');
+});
+
+t.test('cluster: a stopped member is unreachable, with the reason', async (t) => {
+  await run('network kill 4');
+  const members = async () => (await get<ClusterJson>(1, 'cluster')).members;
+  await until(async () => (await members())[3]?.role === 'unreachable');
+  t.match((await members())[3], { provider: 'shm', notReady: [/no connection/] });
+});
