@@ -659,7 +659,7 @@ type ItemJson = {
     readonly duplicate?: boolean;
     readonly block?: PlaceJson;
     readonly problem?: {
-        readonly code: RejectionCode | 'schema';
+        readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
         readonly detail: string;
     };
 };
