@@ -214,11 +214,11 @@ t.test('routes: unsupported methods and media types get 405 and 406', async (t) 
   const wrongMethod = await app.inject({ method: 'DELETE', url: '/v1/blocks/0' });
   t.equal(wrongMethod.statusCode, 405);
   t.equal(wrongMethod.headers.allow, 'GET, HEAD, OPTIONS');
-  const read = await app.inject('/v1/transactions');
-  t.equal(read.headers.allow, 'POST, OPTIONS');
+  const read = await app.inject({ method: 'PUT', url: '/v1/transactions' });
+  t.equal(read.headers.allow, 'POST, GET, HEAD, OPTIONS');
   const options = await app.inject({ method: 'OPTIONS', url: '/v1/transactions' });
   t.equal(options.statusCode, 204);
-  t.equal(options.headers.allow, 'POST, OPTIONS');
+  t.equal(options.headers.allow, 'POST, GET, HEAD, OPTIONS');
   const accept = { accept: 'image/png, application/json;q=0' };
   const unacceptable = await app.inject({ url: '/v1/blocks/0', headers: accept });
   t.equal(unacceptable.statusCode, 406);
