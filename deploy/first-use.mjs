@@ -15,6 +15,7 @@ import {
 } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
+import { buildDashboard } from '../api/dashboard/build.mjs';
 import {
   acquireLock,
   addons,
@@ -53,7 +54,7 @@ export async function runProgram(file, { usesAddons, needsAddons }) {
   }
 }
 
-/** Compiles TypeScript by removing the types, unless there is JavaScript already. */
+/** Compiles TypeScript by removing the types, and bundles the dashboard, unless there is JavaScript already. */
 export function compileJavaScript() {
   const out = join(root, 'out');
   if (existsSync(join(out, 'api/package/node.js'))) return;
@@ -74,6 +75,7 @@ export function compileJavaScript() {
             removeTypes(join(root, folder, file), join(unfinished, folder, file));
         }
       }
+      tryToBuildDashboard(unfinished);
       renameSync(unfinished, out);
     } finally {
       rmSync(unfinished, { recursive: true, force: true });
@@ -81,6 +83,15 @@ export function compileJavaScript() {
   } catch (error) {
     if (existsSync(join(out, 'api/package/node.js'))) return; // another process was faster
     throw explain(error);
+  }
+}
+
+/** esbuild's program is an optional package. Everything but the dashboard works without it. */
+function tryToBuildDashboard(out) {
+  try {
+    buildDashboard(out);
+  } catch (error) {
+    console.error(`The dashboard was not built: ${error.message}`);
   }
 }
 

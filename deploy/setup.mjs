@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 /**
- * Installs packages and compiles the addons and TypeScript. `npm start` and `npm test` run it
- * first; it is plain JavaScript, because nothing is compiled yet. A step is skipped if its inputs
- * and results have not changed since it last succeeded.
+ * Installs packages and compiles the addons, TypeScript and the dashboard. `npm start` and
+ * `npm test` run it first; it is plain JavaScript, because nothing is compiled yet. A step is
+ * skipped if its inputs and results have not changed since it last succeeded.
  *
  *     node deploy/setup.mjs [packages] [runner] [native] [javascript] [packaged]
  *
@@ -12,6 +12,7 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
+import { assetsFolder, buildDashboard } from '../api/dashboard/build.mjs';
 import {
   acquireLock,
   addons,
@@ -205,9 +206,11 @@ async function javascript() {
     const sources = files.flat().filter((file) => file.endsWith('.ts') && file !== publicTypes);
     return [join(root, 'tsconfig.json'), ...sources];
   };
-  const results = async () => [...(await listFiles(out)), publicTypes];
+  const listCompiled = async () =>
+    (await listFiles(out)).filter((file) => !file.startsWith(`${assetsFolder(out)}/`));
+  const results = async () => [...(await listCompiled()), publicTypes];
   await runIfChanged('javascript', 'Compiling TypeScript', { inputs, results }, async () => {
-    for (const file of await listFiles(out)) {
+    for (const file of await listCompiled()) {
       const source = join(root, relative(out, file).replace(/\.js(\.map)?$/, '.ts'));
       if (!existsSync(source)) await rm(file, { force: true });
     }
@@ -218,6 +221,24 @@ async function javascript() {
     const types = await run(join(modules, '.bin/tsc'), ['-p', 'api/package']);
     if (types.code !== 0) throw toSetupError('tsc -p api/package', types);
     joinDeclarations(join(out, 'declarations'), 'api/package/node.d.ts', publicTypes);
+  });
+  await dashboard(out);
+}
+
+async function dashboard(out) {
+  const inputs = async () => {
+    const files = await Promise.all(['api', 'ledger'].map((name) => listFiles(join(root, name))));
+    const sources = files.flat().filter((file) => /\.(ts|mjs|css)$/.test(file));
+    return [join(root, 'package-lock.json'), ...sources];
+  };
+  const results = () => listFiles(assetsFolder(out));
+  await runIfChanged('dashboard', 'Bundling the dashboard', { inputs, results }, async () => {
+    try {
+      buildDashboard(out);
+    } catch (error) {
+      // Orderers work without it.
+      return `The dashboard was not built: ${error.message}\n`;
+    }
   });
 }
 

@@ -1,16 +1,23 @@
-/** Routes that document the interface: the links at `/`, and a page for each problem code. */
+/**
+ * Routes that lead into the interface: at `/` the links for programs and the dashboard for browsers,
+ * and a page for each problem code.
+ */
+import { writeDashboard } from '../../dashboard/html.ts';
+import { writeProblem } from '../../dashboard/reference/page.ts';
 import { problem, problems } from '../errors.ts';
 import { htmlType, jsonType, textType } from '../media-types.ts';
 import { httpResponse, noCache, type OrdererRoute } from '../route.ts';
 import { plainText } from '../schemas.ts';
+import { assetRoute, pageResponse, referenceRoute } from './pages.ts';
 
 const indexRoute: OrdererRoute = {
   scope: 'orderer',
   method: 'GET',
   path: '/',
-  summary: 'Links to the main resources',
-  produces: { [jsonType]: { type: 'object' } },
-  handler({ port, prefix }) {
+  summary: 'Links to the main resources; for browsers, the dashboard',
+  produces: { [jsonType]: { type: 'object' }, [htmlType]: plainText },
+  handler({ port, prefix, accept }) {
+    if (accept === htmlType) return pageResponse(writeDashboard);
     const links = {
       transactions: `${prefix}/v1/transactions`,
       blocks: `${prefix}/v1/blocks`,
@@ -20,6 +27,7 @@ const indexRoute: OrdererRoute = {
       cluster: `${prefix}/v1/cluster`,
       ready: `${prefix}/readyz`,
       reference: `${prefix}/openapi.json`,
+      docs: `${prefix}/docs`,
     };
     const body = { name: 'verbatim', version: port.version, channel: port.defaultChannel, links };
     return httpResponse(jsonType, JSON.stringify(body), noCache);
@@ -37,13 +45,12 @@ const problemRoute: OrdererRoute = {
     const code = path['code'] ?? '';
     const problemType = Object.entries(problems).find(([knownCode]) => knownCode === code)?.[1];
     if (problemType === undefined) return problem('not-found', `Unknown problem code "${code}".`);
+    if (accept === htmlType)
+      return pageResponse((assets) => writeProblem(assets, code, problemType));
     const { status, title, remedy } = problemType;
-    const body =
-      accept === htmlType
-        ? `<!doctype html><title>${code}</title><h1>${status} ${code}</h1><p>${title}.<p>${remedy}\n`
-        : `${status} ${code}\n\n${title}.\n${remedy}\n`;
+    const body = `${status} ${code}\n\n${title}.\n${remedy}\n`;
     return httpResponse(`${accept}; charset=utf-8`, body, noCache);
   },
 };
 
-export const guideRoutes = [problemRoute, indexRoute];
+export const guideRoutes = [problemRoute, indexRoute, assetRoute, referenceRoute];

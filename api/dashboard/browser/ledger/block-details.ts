@@ -1,0 +1,124 @@
+/**
+ * What the page of a block shows besides its JSON: the orderers that could sign it, and the config that
+ * it contains. Nothing is verified here; `verify.ts` derives the same from verified blocks.
+ */
+import { parseBlock } from '../../../../ledger/block.ts';
+import { isSignerHeader, quorumSize } from '../../../../ledger/certificate.ts';
+import { type ChannelConfig, channelConfig } from '../../../../ledger/channel/config.ts';
+import {
+  isOperatorRestart,
+  restartSignerSet,
+} from '../../../../ledger/channel/operator-restart.ts';
+import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
+import { empty } from '../../../../ledger/protobuf.ts';
+import { fromBase64 } from '../../../../ledger/text.ts';
+import type { CreatorJson, HeaderJson } from '../../../json-types.ts';
+import { getBytes, getJson } from '../api.ts';
+import { describeIdentity } from './decode-transaction.ts';
+
+export type Signer = { readonly name: string; readonly mspId: string; readonly hasSigned: boolean };
+
+export type ConfigDetails = Pick<ChannelConfig, 'channel' | 'sequence' | 'settings'> & {
+  readonly hasFabricRules: boolean;
+  readonly consenters: readonly {
+    readonly id: number;
+    readonly address: string;
+    readonly mspId: string;
+    readonly algorithm: string;
+  }[];
+  readonly writers: readonly CreatorJson[];
+  readonly administrators: readonly CreatorJson[];
+};
+
+export type BlockDetails = {
+  /** Empty for block 0. */
+  readonly signers: readonly Signer[];
+  /** 0 where a policy of Fabric decides. */
+  readonly quorum: number;
+  readonly config: ConfigDetails | undefined;
+};
+
+export async function readBlockDetails(
+  header: HeaderJson,
+  signal: AbortSignal,
+): Promise<BlockDetails> {
+  const bytes =
+    header.kind === 'config' ? await getBlockBytes(Number(header.number), signal) : undefined;
+  if (header.number === '0') return describeBlock(header, undefined, bytes);
+  const configBytes = await getBlockBytes(await findConfigBefore(header, signal), signal);
+  return describeBlock(header, channelConfig(portableCrypto, configBytes), bytes);
+}
+
+export const getBlockBytes = (number: number, signal: AbortSignal): Promise<Uint8Array> =>
+  getBytes(`v1/blocks/${number}`, signal);
+
+/** The number of the config block whose consenters sign this block, as the orderer tells it. */
+export async function findConfigBefore(header: HeaderJson, signal: AbortSignal): Promise<number> {
+  const number = Number(header.number);
+  const lastConfig = Number(header.certificate.lastConfig);
+  return lastConfig < number ? lastConfig : findConfigBelow(number, signal);
+}
+
+/** Orderers that prune keep the block before each config block. */
+export async function findConfigBelow(number: number, signal: AbortSignal): Promise<number> {
+  const { certificate } = await getJson<HeaderJson>(`v1/blocks/${number - 1}/header`, signal);
+  const lastConfig = Number(certificate.lastConfig);
+  if (Number.isInteger(lastConfig) && lastConfig >= 0 && lastConfig < number) return lastConfig;
+  throw new Error(`block ${number - 1} names no earlier config block`);
+}
+
+/** `before`: the config in force before the block. `configBytes`: the block, if it is a config block. */
+export function describeBlock(
+  header: HeaderJson,
+  before: ChannelConfig | undefined,
+  configBytes: Uint8Array | undefined,
+): BlockDetails {
+  const config = configBytes && describeConfig(channelConfig(portableCrypto, configBytes));
+  if (before === undefined) return { signers: [], quorum: 0, config };
+  const block = configBytes && parseBlock(configBytes);
+  const isRestart = block !== undefined && isOperatorRestart(portableCrypto, before, block);
+  const { members, quorum } = isRestart
+    ? restartSignerSet(portableCrypto, before)
+    : { members: before.consenters, quorum: quorumSize(before.consenters.length) };
+  const headers = header.certificate.signatures.map(
+    ({ identifierHeader }) => fromBase64(identifierHeader) ?? empty,
+  );
+  const signers = members.map((member) => ({
+    name: `${isRestart ? 'Administrator' : 'Orderer'} ${member.id}`,
+    mspId: 'mspId' in member ? `${member.mspId}` : '',
+    hasSigned: headers.some((bytes) => isSignerHeader(member, bytes)),
+  }));
+  // A Raft orderer of Fabric signs with an identity that the config does not list.
+  const others = headers.filter(
+    (bytes) => !members.some((member) => isSignerHeader(member, bytes)),
+  );
+  if (others.length === 0) return { signers, quorum, config };
+  const unlisted = others.map(() => ({
+    name: 'Signer that the config does not list',
+    mspId: '',
+    hasSigned: true,
+  }));
+  return {
+    signers: [...signers.filter(({ hasSigned }) => hasSigned), ...unlisted],
+    quorum: 0,
+    config,
+  };
+}
+
+function describeConfig(config: ChannelConfig): ConfigDetails {
+  const { channel, sequence, settings } = config;
+  return {
+    channel,
+    sequence,
+    settings,
+    hasFabricRules: config.fabricConfig !== undefined,
+    consenters: config.consenters.map(({ id, host, port, mspId, key }) => ({
+      id,
+      address: `${host}:${port}`,
+      mspId,
+      algorithm: key.algorithm,
+    })),
+    writers: config.writers.map(describeIdentity),
+    administrators: config.administrators.map(describeIdentity),
+  };
+}

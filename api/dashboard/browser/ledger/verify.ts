@@ -1,0 +1,226 @@
+/**
+ * Verifies what a page shows, step by step, with the code that audits chains and receipts. Only the
+ * genesis hash is trusted. Each value on the page is compared with one derived from verified bytes.
+ */
+import { auditBlock, readGenesis } from '../../../../ledger/audit.ts';
+import {
+  type Block,
+  encodeBlock,
+  hashData,
+  headerHash,
+  parseBlock,
+  parseRawDataBlock,
+} from '../../../../ledger/block.ts';
+import {
+  certificateMetadata,
+  parseCertificate,
+  parseConsenterMetadata,
+} from '../../../../ledger/certificate.ts';
+import type { ChannelConfig } from '../../../../ledger/channel/config.ts';
+import { portableCrypto as crypto } from '../../../../ledger/crypto/portable.ts';
+import { isConfigEnvelope } from '../../../../ledger/envelope.ts';
+import { empty, equalBytes } from '../../../../ledger/protobuf.ts';
+import { fromBase64, fromHex, toHex } from '../../../../ledger/text.ts';
+import type { BlockJson, HeaderJson } from '../../../json-types.ts';
+import { getJson, hasCode, RequestError } from '../api.ts';
+import { formatCount, plural, shorten } from '../format.ts';
+import type { StepName, StepResult } from '../steps.ts';
+import {
+  type BlockDetails,
+  describeBlock,
+  findConfigBefore,
+  getBlockBytes,
+} from './block-details.ts';
+import {
+  checkCreator,
+  checkRows,
+  checkTransaction,
+  expectSame,
+  passed,
+  type ShownRows,
+  type ShownTransaction,
+} from './inclusion.ts';
+import { followConfigs } from './trusted-config.ts';
+
+/** All that a page shows of the chain. */
+export type Shown = {
+  readonly block: BlockJson;
+  /** The number or hash under which the block was requested. */
+  readonly name: string;
+  readonly details?: BlockDetails | undefined;
+  readonly rows?: ShownRows | undefined;
+  readonly transaction?: ShownTransaction;
+};
+
+export type Trust = {
+  readonly genesisHash: string;
+  /** False if the hash comes from the orderer. */
+  readonly isPasted: boolean;
+};
+
+/** Reports the beginning and the result of each step, and stops at the first one that fails. */
+export async function verify(
+  shown: Shown,
+  trust: Trust,
+  signal: AbortSignal,
+  report: (step: StepName, result: StepResult) => void,
+): Promise<void> {
+  let current: StepName = 'genesis';
+  const begin = async (step: StepName): Promise<void> => {
+    current = step;
+    report(step, { state: 'running', text: '' });
+    // The browser paints before the next computation.
+    await new Promise((resolve) => setTimeout(resolve));
+  };
+  const end = (result: StepResult): void => report(current, result);
+  try {
+    await begin('genesis');
+    const genesisBytes = await getBlockBytes(0, signal);
+    const { config: first, hash } = readGenesis(crypto, genesisBytes);
+    end(checkGenesis(toHex(hash), trust));
+
+    await begin('configs');
+    const isGenesis = shown.block.number === '0';
+    const configNumber = isGenesis ? 0 : await findConfigBefore(shown.block, signal);
+    const config = await followConfigs({ hash: toHex(hash), config: first }, configNumber, signal);
+    const changes = plural(config.sequence - first.sequence, 'config change');
+    end(
+      passed(
+        `Block ${formatCount(config.block)} names ${plural(config.consenters.length, 'orderer')}, after ${changes}.`,
+      ),
+    );
+
+    await begin('hash');
+    const block = parseBlock(
+      isGenesis ? genesisBytes : await getBlockBytes(Number(shown.block.number), signal),
+    );
+    if (block === undefined) throw new Error('the block is not canonically encoded');
+    end(checkHashes(shown, block));
+
+    await begin('link');
+    end(isGenesis ? passed('Block 0 has no previous block.') : await checkLink(block, signal));
+
+    await begin('certificate');
+    end(checkCertificate(shown, block, config));
+
+    await begin('inclusion');
+    const { transaction, rows } = shown;
+    end(transaction ? checkTransaction(transaction, shown.block, block) : checkRows(rows, block));
+    if (transaction === undefined) return;
+
+    await begin('creator');
+    end(checkCreator(transaction.envelope));
+  } catch (error) {
+    const { message } = error as Error;
+    const text = `${message.charAt(0).toUpperCase()}${message.slice(1).replace(/\.?$/, '.')}`;
+    end({ state: error instanceof RequestError ? 'interrupted' : 'failed', text });
+  }
+}
+
+function checkGenesis(hash: string, { genesisHash, isPasted }: Trust): StepResult {
+  if (hash !== genesisHash) {
+    const source = isPasted ? 'that you pasted' : 'that the orderer names';
+    throw new Error(`block 0 of this orderer has the hash ${hash}, and not the one ${source}`);
+  }
+  return isPasted
+    ? passed(`Block 0 has the hash that you pasted, ${shorten(hash)}.`)
+    : { state: 'unproven', text: `No hash was pasted. ${shorten(hash)} comes from this orderer.` };
+}
+
+function checkHashes({ block: json, name }: Shown, { header, data }: Block): StepResult {
+  const hash = toHex(headerHash(crypto.sha256, header));
+  expectSame('the number', json.number, `${header.number}`);
+  expectSame('the previous hash', json.previousHash, toHex(header.previousHash));
+  expectSame('the data hash', json.dataHash, toHex(header.dataHash));
+  expectSame('the hash', json.hash, hash);
+  if (![hash, json.number, 'latest', 'oldest'].includes(name)) {
+    throw new Error(`block ${name} was requested, but this is block ${json.number}`);
+  }
+  if (!equalBytes(hashData(crypto.sha256, data), header.dataHash)) {
+    throw new Error('the transactions do not have the data hash of the header');
+  }
+  expectSame('the number of transactions', json.count, data.length);
+  return passed(
+    `SHA-256 of ${plural(data.length, 'transaction')} gives the data hash, and that of the header ${shorten(hash)}.`,
+  );
+}
+
+async function checkLink({ header }: Block, signal: AbortSignal): Promise<StepResult> {
+  const number = header.number - 1;
+  const name = `block ${formatCount(number)}`;
+  try {
+    const json = await getJson<HeaderJson>(`v1/blocks/${number}/header`, signal);
+    const previousHash = fromHex(json.previousHash) ?? empty;
+    const hash = headerHash(crypto.sha256, {
+      number,
+      previousHash,
+      dataHash: fromHex(json.dataHash) ?? empty,
+    });
+    if (!equalBytes(hash, header.previousHash))
+      throw new Error(`the header of ${name} does not have the previous hash of this block`);
+    return passed(`The header of ${name} has the hash ${shorten(toHex(hash))}.`);
+  } catch (error) {
+    if (!hasCode(error, 'pruned')) throw error;
+    return {
+      state: 'unproven',
+      text: `This orderer has pruned ${name}. The certificate covers its hash.`,
+    };
+  }
+}
+
+/**
+ * Verifies the certificate on the page, and not that in the stored block: behind a load balancer, they
+ * may come from orderers with different signatures.
+ */
+function checkCertificate(
+  { block: json, details }: Shown,
+  block: Block,
+  config: ChannelConfig,
+): StepResult {
+  const isGenesis = block.header.number === 0;
+  const metadata = metadataOf(json);
+  const bytes = encodeBlock({ ...block, metadata });
+  const rawBlock = parseRawDataBlock(bytes);
+  const certificate = parseCertificate(metadata);
+  if (!rawBlock || !certificate) throw new Error('the certificate is not canonically encoded');
+  const audited = isGenesis ? readGenesis(crypto, bytes) : auditBlock(crypto, config, rawBlock);
+  if (typeof audited === 'string') throw new Error(audited);
+  const agreed = parseConsenterMetadata(certificate.consenterMetadata);
+  const isConfig =
+    isGenesis || (block.data.length === 1 && isConfigEnvelope(block.data[0] ?? empty));
+  expectSame('the time', json.time, agreed ? new Date(agreed.timeMs).toISOString() : null);
+  expectSame('the sequence', json.sequence, agreed ? `${agreed.sequence}` : null);
+  expectSame('the kind', json.kind, isConfig ? 'config' : 'transactions');
+  expectSame('the size', json.bytes, `${bytes.length}`);
+  if (!isConfig)
+    expectSame(
+      'the rule for writers',
+      json.writers ?? config.settings.writers,
+      config.settings.writers,
+    );
+  const derived = describeBlock(json, isGenesis ? undefined : config, isConfig ? bytes : undefined);
+  if (details !== undefined && JSON.stringify(details) !== JSON.stringify(derived)) {
+    throw new Error('the signers or the config on this page are not those of the verified blocks');
+  }
+  if (isGenesis) return passed('Block 0 needs no signatures: its hash is trusted.');
+  if (derived.quorum === 0)
+    return passed('A Raft orderer of Fabric signed it, as the policy of the channel requires.');
+  const names = derived.signers.filter(({ hasSigned }) => hasSigned).map(({ name }) => name);
+  return passed(
+    `Valid signatures: ${names.join(', ')}. Required: ${derived.quorum} of ${derived.signers.length}.`,
+  );
+}
+
+function metadataOf({ certificate }: HeaderJson): Uint8Array[] {
+  const decode = (text: string) => fromBase64(text) ?? empty;
+  const signatures = certificate.signatures.map(({ consenter, identifierHeader, signature }) => ({
+    consenter,
+    identifierHeader: decode(identifierHeader),
+    signature: decode(signature),
+  }));
+  return certificateMetadata(
+    decode(certificate.metadataValue),
+    signatures,
+    Number(certificate.lastConfig),
+  );
+}

@@ -1,0 +1,114 @@
+/** The orderers of the channel, the readiness of this one, evidence, and changes as they happen. */
+import type { Evidence } from '../../../../ledger/evidence.ts';
+import type { CheckJson, HealthJson } from '../../../json-types.ts';
+import { badge, type Column, card, table } from '../../layout.ts';
+import { type Child, element, h, prose } from '../../markup.ts';
+import { curlLine, getJson } from '../api.ts';
+import { saveFile } from '../dom.ts';
+import { formatClock } from '../format.ts';
+import type { Change, Status } from '../monitor.ts';
+import { Loaded, type Page, type PageContext } from '../page.ts';
+import { drawMember, drawTolerance } from '../parts/member.ts';
+
+/** Evidence is rare, and comes with all config blocks. */
+const evidenceIntervalMs = 10_000;
+
+export function createOrderersPage({ monitor, signal }: PageContext): Page {
+  const health = new Loaded<HealthJson>();
+  const evidence = new Loaded<readonly Evidence[]>();
+  const countEvidence = (id: number) =>
+    evidence.value?.filter(({ consenter }) => consenter === id).length ?? 0;
+  return {
+    section: 'orderers',
+    getTitle: () => 'Orderers',
+    async refresh(status) {
+      const nowMs = performance.now();
+      await health.update(`${nowMs}`, status, () => getJson('readyz', signal));
+      const period = `${Math.floor(nowMs / evidenceIntervalMs)}`;
+      await evidence.update(period, status, () => getJson('v1/evidence', signal));
+    },
+    drawAside: ({ cluster }) => drawTolerance(cluster),
+    draw: (status) => [
+      drawSummary(status),
+      h(
+        'div.members',
+        status.cluster.members.map((member) =>
+          drawMember(member, status.cluster, countEvidence(member.id)),
+        ),
+      ),
+      h(
+        'div.columns',
+        card(
+          `Readiness of orderer ${status.cluster.self}`,
+          health.value &&
+            (health.value.status === 'pass' ? badge('good', 'ready') : badge('bad', 'not ready')),
+          health.draw(status, ({ checks }) =>
+            table('Readiness checks', checkColumns, Object.entries(checks)),
+          ),
+        ),
+        h(
+          'div.stack',
+          drawChanges(monitor.changes),
+          card('Evidence', undefined, evidence.draw(status, drawEvidence)),
+        ),
+      ),
+    ],
+    getCommands: () => ['v1/cluster', 'readyz', 'v1/evidence'].map((path) => curlLine(path)),
+  };
+}
+
+function drawSummary({ cluster }: Status): Child {
+  const { view, primary, role, quorum, n, f, durability } = cluster;
+  const figures = [
+    ['View', view],
+    ['Primary', role === 'changing' ? 'changing …' : `Orderer ${primary}`],
+    ['Quorum', `${quorum} of ${n}`],
+    ['Faults tolerated', f],
+    ['Durability', durability],
+  ] as const;
+  return h(
+    'dl.card.summary',
+    figures.map(([name, value]) => h('div', h('dt', name), h('dd', value))),
+  );
+}
+
+const checkColumns: readonly Column<readonly [string, CheckJson]>[] = [
+  ['Check', ([name]) => name],
+  [
+    'Observed',
+    ([, { status, observed, limit, hint }]) => [
+      observed,
+      limit !== undefined && h('span.note', ` (limit: ${limit})`),
+      status === 'fail' && hint !== undefined && h('p.note', prose(`${hint}`)),
+    ],
+  ],
+  ['Result', ([, { status }]) => badge(status === 'pass' ? 'good' : 'bad', status), '.number'],
+];
+
+function drawChanges(changes: readonly Change[]): Child {
+  const item = ({ timeMs, tone, text }: Change) =>
+    h('li', h(`span.dot.${tone}`), h('span', text), h('time.note', formatClock(timeMs)));
+  return card(
+    'Changes',
+    changes.length > 0 && h('span.note', 'UTC'),
+    changes.length === 0
+      ? h('p.note', 'No change of view or connection since this tab was opened.')
+      : h('ol.rows.changes', changes.map(item)),
+  );
+}
+
+function drawEvidence(items: readonly Evidence[]): Child {
+  if (items.length === 0)
+    return h('p.note', 'This orderer knows of none that signed contradictory messages.');
+  const onclick = () => saveFile('evidence.json', new TextEncoder().encode(JSON.stringify(items)));
+  return [
+    items.map(({ consenter, kind }) =>
+      h(
+        'p.notice.bad',
+        `Orderer ${consenter} signed two contradictory statements of the kind ${kind}.`,
+      ),
+    ),
+    h('p.note', prose('`verbatim verify evidence evidence.json` checks the proof offline.')),
+    element('button', { type: 'button', onclick }, 'Download evidence'),
+  ];
+}

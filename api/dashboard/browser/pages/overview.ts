@@ -1,0 +1,69 @@
+/** The first page: charts, the orderers at a glance, and the newest blocks. */
+import { card, copyable, facts } from '../../layout.ts';
+import { type Child, h, link } from '../../markup.ts';
+import { curlLine } from '../api.ts';
+import { formatCount } from '../format.ts';
+import type { Status } from '../monitor.ts';
+import type { Page, PageContext } from '../page.ts';
+import { createBlockList } from '../parts/block-list.ts';
+import { drawRole, drawTolerance } from '../parts/member.ts';
+import { createStatistics, statisticsPath } from '../parts/statistics.ts';
+import { blockLink } from '../parts/values.ts';
+
+export function createOverviewPage(context: PageContext): Page {
+  const statistics = createStatistics(context);
+  const blocks = createBlockList(context);
+  return {
+    section: 'overview',
+    getTitle: () => 'Overview',
+    async refresh(status) {
+      await blocks.refresh(status);
+      await statistics.refresh(status);
+    },
+    drawAside: statistics.drawPeriods,
+    draw: (status) => [
+      statistics.draw(status),
+      h(
+        'div.columns',
+        blocks.draw(status),
+        h('div.stack', drawOrderers(status), drawChain(status)),
+      ),
+    ],
+    getCommands: () => [
+      curlLine('v1/chain'),
+      curlLine('v1/cluster'),
+      curlLine(statisticsPath()),
+      blocks.getCommand(),
+    ],
+  };
+}
+
+function drawOrderers({ cluster }: Status): Child {
+  const rows = cluster.members.map((member) =>
+    h(
+      'li',
+      h('span', `Orderer ${member.id}`, member.id === cluster.self && h('span.note', ' this one')),
+      member.connected && member.lag !== '0' && h('span.note', `${formatCount(member.lag)} behind`),
+      drawRole(member),
+    ),
+  );
+  return card(
+    'Orderers',
+    link('#/orderers', `View ${cluster.view}`),
+    h('ul.rows', rows),
+    drawTolerance(cluster),
+  );
+}
+
+function drawChain({ chain }: Status): Child {
+  return card(
+    'Chain',
+    undefined,
+    facts(
+      ['Channel', chain.channel],
+      ['Config', blockLink(chain.lastConfigBlock)],
+      chain.oldest !== '0' && ['Oldest', blockLink(chain.oldest)],
+      ['Genesis', copyable('the genesis hash', chain.genesis)],
+    ),
+  );
+}

@@ -1,0 +1,87 @@
+/** Shows one orderer as the orderer that serves the page sees it. */
+import type { ClusterJson, MemberJson } from '../../../json-types.ts';
+import { badge, facts, type Tone } from '../../layout.ts';
+import { type Child, h, prose } from '../../markup.ts';
+import { formatCount, plural } from '../format.ts';
+
+const roleTones: Readonly<Record<MemberJson['role'], Tone>> = {
+  primary: 'accent',
+  backup: 'plain',
+  changing: 'warning',
+  recovering: 'warning',
+  unreachable: 'bad',
+};
+
+export function drawRole({ role }: MemberJson): Child {
+  return badge(roleTones[role] ?? 'plain', role === 'changing' ? 'changing view' : role);
+}
+
+/** How many more orderers may fail. */
+export function drawTolerance({ members, n, quorum, role }: ClusterJson): Child {
+  if (role === 'following') {
+    return h(
+      'p.state',
+      h('span.dot.plain'),
+      'This orderer is not a consenter. It follows the chain.',
+    );
+  }
+  const voting = members.filter(
+    ({ role }) => role !== 'unreachable' && role !== 'recovering',
+  ).length;
+  const spare = voting - quorum;
+  const [tone, margin] =
+    spare < 0
+      ? ['bad', `No quorum: ${quorum} are needed.`]
+      : spare === 0
+        ? ['warning', 'One more failure stops the ordering.']
+        : ['good', `${spare} may fail.`];
+  return h('p.state', h(`span.dot.${tone}`), `${voting} of ${n} take part. ${margin}`);
+}
+
+export function drawMember(
+  member: MemberJson,
+  { self }: ClusterJson,
+  evidenceCount: number,
+): Child {
+  const { id, role, connected, isSuspected, suspicions, notReady } = member;
+  const last = (text: Child) => (connected ? text : [text, h('span.note', ' last known')]);
+  return h(
+    `section.card.member.${roleTones[role] ?? 'plain'}`,
+    h(
+      'div.card-head',
+      h('h2', `Orderer ${id}`, id === self && h('span.note', ' this one')),
+      drawRole(member),
+    ),
+    facts(
+      ['View', last(member.view)],
+      ['Height', last(formatCount(member.height))],
+      ['Lag', plural(member.lag, 'block')],
+      ['Provider', member.provider || '–'],
+      ['Version', member.version || 'unknown'],
+      ['MSP', member.mspId || '–'],
+      member.endpoint !== '' && ['Address', member.endpoint],
+      [
+        'Suspicions',
+        suspicions.length === 0
+          ? 'none'
+          : h(
+              'ul',
+              suspicions.map(({ reason, count }) => h('li', `${formatCount(count)} × ${reason}`)),
+            ),
+      ],
+    ),
+    isSuspected &&
+      h('p.notice.warning', h('strong', 'Suspected.'), ' This orderer asks for another primary.'),
+    evidenceCount > 0 &&
+      h('p.notice.bad', h('strong', 'Proven faulty.'), ' It signed contradictory messages.'),
+    notReady.length > 0 &&
+      h(
+        'div.notice.bad',
+        h('strong', 'Not ready'),
+        h(
+          'ul',
+          notReady.map((reason) => h('li', prose(`${reason}`))),
+        ),
+      ),
+  );
+}

@@ -1,0 +1,124 @@
+/** Shows the data of a transaction: as JSON, text or hex, and as a call of a chaincode. */
+import { card, facts, table } from '../../layout.ts';
+import { type Child, element, h, type Markup } from '../../markup.ts';
+import { saveFile } from '../dom.ts';
+import { formatSize } from '../format.ts';
+import type { ChaincodeAction } from '../ledger/endorsement.ts';
+import { findForms, formatBriefly, formatPayload, type PayloadForm } from '../payload-text.ts';
+import { drawIdentity } from './values.ts';
+
+/** Bounds the size of the page, whatever a client has submitted. */
+const itemsMax = 100;
+
+/** The bytes are formatted once for each form, and not at each redraw. */
+export function createPayloadView(
+  fileName: string,
+  bytes: Uint8Array,
+  redraw: () => void,
+): () => Child {
+  const forms = findForms(bytes);
+  let chosen = forms[0] ?? 'Hex';
+  let content = drawBytes('Data', bytes, chosen);
+  const button = (form: PayloadForm) => {
+    const onclick = () => {
+      chosen = form;
+      content = drawBytes('Data', bytes, form);
+      redraw();
+    };
+    return element(
+      'button',
+      { type: 'button', 'aria-pressed': `${form === chosen}`, onclick },
+      form,
+    );
+  };
+  const save = element(
+    'button',
+    { type: 'button', onclick: () => saveFile(fileName, bytes) },
+    `Download data (${formatSize(bytes.length)})`,
+  );
+  return () =>
+    bytes.length === 0
+      ? card('Data', undefined, h('p.note', 'The transaction has no data.'))
+      : card(
+          'Data',
+          forms.length > 1 &&
+            element(
+              'div.segments',
+              { role: 'group', 'aria-label': 'Form of the data' },
+              forms.map(button),
+            ),
+          content,
+          h('div.actions', save),
+        );
+}
+
+export function drawBytes(label: string, bytes: Uint8Array, form: PayloadForm): Markup {
+  const { text, isCut } = formatPayload(bytes, form);
+  return h(
+    'div',
+    element(
+      form === 'Hex' ? 'pre.hex' : 'pre',
+      { tabindex: 0, role: 'group', 'aria-label': label },
+      text,
+    ),
+    isCut && h('p.note', 'Only the beginning is shown. The download is complete.'),
+  );
+}
+
+export function drawChaincodeActions(actions: readonly ChaincodeAction[]): Child {
+  const shown = actions.slice(0, 10);
+  return [
+    shown.map(drawAction),
+    actions.length > shown.length &&
+      h('p.note', `${actions.length - shown.length} more calls are not shown.`),
+  ];
+}
+
+function drawAction({
+  chaincode,
+  inputs,
+  status,
+  result,
+  event,
+  endorsers,
+  keys,
+}: ChaincodeAction): Child {
+  const [name, ...values] = inputs;
+  const code = (bytes: Uint8Array) => h('code', formatBriefly(bytes));
+  const list = <T>(items: readonly T[], draw: (item: T) => Child) =>
+    h(
+      'ul',
+      items.slice(0, itemsMax).map((item) => h('li', draw(item))),
+    );
+  const isCut = [values, endorsers, keys].some(({ length }) => length > itemsMax);
+  return card(
+    'Chaincode call',
+    undefined,
+    facts(
+      ['Chaincode', chaincode],
+      name !== undefined && ['Function', code(name)],
+      values.length > 0 && ['Arguments', list(values, code)],
+      ['Response', [status, ' ', result.length > 0 && code(result)]],
+      event !== '' && ['Event', event],
+      ['Endorsers', list(endorsers, drawIdentity)],
+    ),
+    keys.length > 0 &&
+      table(
+        'Keys that were read and written',
+        [
+          ['Access', ({ kind }) => kind],
+          ['Key', ({ namespace, key }) => [h('bdi.note', namespace), ' ', h('code', key)]],
+          [
+            'Value',
+            ({ value }) => (typeof value === 'string' ? h('span.note', value) : code(value)),
+          ],
+        ],
+        keys.slice(0, itemsMax),
+      ),
+    h(
+      'p.note',
+      isCut && `Lists end after ${itemsMax} items. `,
+      'Orderers check neither the endorsements nor the versions. Peers decide whether the transaction is valid.',
+    ),
+  );
+}

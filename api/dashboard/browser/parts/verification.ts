@@ -1,0 +1,164 @@
+/** The card that verifies a block or a transaction in the browser, and shows each step. */
+import { badge, card, icon, type Tone } from '../../layout.ts';
+import { type Child, element, h, prose } from '../../markup.ts';
+import { baseUrl } from '../api.ts';
+import { onSubmitted } from '../dom.ts';
+import { cleanPasted, isDigest } from '../format.ts';
+import type { Shown } from '../ledger/verify.ts';
+import { loadLedger } from '../load-ledger.ts';
+import type { Status } from '../monitor.ts';
+import { describeError, type PageContext } from '../page.ts';
+import { type StepName, type StepResult, steps } from '../steps.ts';
+import { readStored, writeStored } from '../storage.ts';
+
+const storedName = `genesis ${baseUrl.pathname}`;
+
+/** One verification. It holds only for what the page showed, and the hash that was pasted then. */
+type Run = {
+  readonly shown: Shown;
+  readonly results: Map<StepName, StepResult>;
+  isFinished: boolean;
+};
+
+export function createVerification({ signal, redraw }: PageContext) {
+  let run: Run | undefined;
+  let isInvalid = false;
+
+  async function start(text: string, shown: Shown, { chain }: Status): Promise<void> {
+    const pasted = cleanPasted(text);
+    const isPasted = text.trim() !== '';
+    isInvalid = isPasted && !isDigest(pasted);
+    run = undefined;
+    if (isInvalid) return redraw();
+    writeStored('localStorage', storedName, isPasted ? pasted : undefined);
+    const own: Run = { shown, results: new Map(), isFinished: false };
+    const report = (step: StepName, result: StepResult) => {
+      own.results.set(step, result);
+      redraw();
+    };
+    run = own;
+    report('genesis', { state: 'running', text: '' });
+    try {
+      const { verify } = await loadLedger();
+      await verify(
+        shown,
+        { genesisHash: isPasted ? pasted : chain.genesis, isPasted },
+        signal,
+        report,
+      );
+    } catch (error) {
+      report('genesis', { state: 'interrupted', text: describeError(error) });
+    }
+    own.isFinished = true;
+    redraw();
+  }
+
+  function draw(shown: Shown, status: Status): Child {
+    const isCurrent = (['block', 'details', 'rows', 'transaction'] as const).every(
+      (name) => run?.shown[name] === shown[name],
+    );
+    const current = isCurrent ? run : undefined;
+    const names = (Object.keys(steps) as StepName[]).filter(
+      (name) => name !== 'creator' || shown.transaction,
+    );
+    const oninput = () => {
+      run = undefined;
+      isInvalid = false;
+      redraw();
+    };
+    const field = element('input.hash', {
+      id: 'genesis',
+      value: readStored('localStorage', storedName),
+      placeholder: '64 hexadecimal digits',
+      autocomplete: 'off',
+      autocapitalize: 'off',
+      spellcheck: 'false',
+      'aria-invalid': `${isInvalid}`,
+      'aria-describedby': 'verdict',
+      oninput,
+    });
+    return card(
+      'Verify in this browser',
+      undefined,
+      element(
+        'form',
+        { onsubmit: onSubmitted((text) => void start(text, shown, status)) },
+        element(
+          'label',
+          { for: 'genesis' },
+          'Genesis hash from a source that you trust ',
+          h('span.note', '(optional)'),
+        ),
+        h('div.field', field, element('button.primary', { type: 'submit' }, 'Verify')),
+      ),
+      element(
+        'div',
+        { id: 'verdict', role: 'status' },
+        isInvalid && h('p.notice.bad', 'A genesis hash has 64 hexadecimal digits.'),
+        current?.isFinished && drawVerdict(current.results),
+      ),
+      h(
+        'ol.steps',
+        names.map((name) => drawStep(name, current?.results.get(name))),
+      ),
+      h(
+        'p.note',
+        prose(
+          'This page and its code came from the same orderer, which could have changed them. For a proof that does not depend on it, check a receipt with `verbatim verify receipt`.',
+        ),
+      ),
+    );
+  }
+
+  return { draw };
+}
+
+function drawVerdict(results: Run['results']): Child {
+  const notice = (tone: Tone, title: string, text: string) =>
+    h(`p.notice.${tone}`, h('strong', title), ' ', text);
+  const [name = 'genesis', { state, text } = { state: 'failed', text: '' }] =
+    [...results].at(-1) ?? [];
+  if (state === 'failed')
+    return notice('bad', `Failed at the step ${steps[name][0]}.`, 'Do not trust this page.');
+  if (state === 'interrupted') return notice('warning', 'Not verified.', text);
+  if (results.get('genesis')?.state !== 'passed') {
+    return notice(
+      'warning',
+      'Consistent, but not proven.',
+      'No genesis hash was pasted, so the orderer could have made up the whole chain.',
+    );
+  }
+  const isUnsigned = results.get('creator')?.state === 'unproven';
+  return notice(
+    'good',
+    'Verified.',
+    `This is part of the chain with your genesis hash.${isUnsigned ? ' Its creator is not proven.' : ''}`,
+  );
+}
+
+const looks: Readonly<Record<StepResult['state'] | 'waiting', readonly [Tone, path: string]>> = {
+  waiting: ['plain', ''],
+  running: ['accent', 'M4 8h0M8 8h0M12 8h0'],
+  passed: ['good', 'M3.5 8.5l3 3 6-7'],
+  unproven: ['warning', 'M8 3.5v5.5M8 12.5h0'],
+  interrupted: ['warning', 'M4 8h8'],
+  failed: ['bad', 'M4.5 4.5l7 7M11.5 4.5l-7 7'],
+};
+
+function drawStep(name: StepName, result: StepResult | undefined): Child {
+  const [title, description] = steps[name];
+  const state = result?.state ?? 'waiting';
+  const [tone, path] = looks[state];
+  return element(
+    'li',
+    { 'data-step': name, 'data-state': state },
+    h(`span.marker.${tone}`, icon(path)),
+    h(
+      'div',
+      h('strong', title),
+      ' ',
+      result && (state === 'passed' ? h('span.unseen', state) : badge(tone, state)),
+      h('p.note', result?.text || description),
+    ),
+  );
+}

@@ -1,0 +1,48 @@
+/** Maps the fragment of the URL to a page. The path stays the same, so that any proxy prefix works. */
+import { h, link } from '../markup.ts';
+import { isBlockNumber, isDigest } from './format.ts';
+import { emptyState, type Page, type PageContext } from './page.ts';
+import { createBlockPage } from './pages/block.ts';
+import { createOrderersPage } from './pages/orderers.ts';
+import { createOverviewPage } from './pages/overview.ts';
+import { createSearchPage } from './pages/search.ts';
+import { createTransactionPage } from './pages/transaction.ts';
+
+export type Place = { readonly path: string; readonly query: URLSearchParams };
+
+export function readPlace(): Place {
+  const [path = '', query = ''] = location.hash.replace(/^#\/?/, '').split('?', 2);
+  return { path, query: new URLSearchParams(query) };
+}
+
+export function createPage(path: string, context: PageContext): Page {
+  const [, section = '', name = ''] = /^([^/]*)\/?(.*)$/.exec(path) ?? [];
+  if (path === '') return createOverviewPage(context);
+  if (path === 'orderers') return createOrderersPage(context);
+  if (section === 'search') return createSearchPage(decode(name), context);
+  if (section === 'transactions' && isDigest(name)) return createTransactionPage(name, context);
+  const isBlockName = isBlockNumber(name) || isDigest(name) || ['latest', 'oldest'].includes(name);
+  return section === 'blocks' && isBlockName ? createBlockPage(name, context) : unknownPage;
+}
+
+function decode(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+const unknownPage: Page = {
+  getTitle: () => 'Page not found',
+  refresh: async () => {},
+  draw: () =>
+    h(
+      'div.card',
+      emptyState(
+        'The dashboard has no page at this address',
+        h('p', link('#/', 'Go to the overview')),
+      ),
+    ),
+  getCommands: () => [],
+};

@@ -1,0 +1,238 @@
+/** Tests the verification in the browser, with correct orderers and with ones that lie. */
+import type { Page } from 'playwright-core';
+import t from 'tap';
+import { fabricChain, fabricGenesis, flipped } from '../ledger/vectors.ts';
+import { raftChain } from '../support/raft-chain.ts';
+import { SignedChain } from '../support/signed-chain.ts';
+import { startTestApi } from '../support/test-api.ts';
+import { createTabOpener, see, skipReason, verify } from './browser.ts';
+import { serveChain } from './served-chain.ts';
+
+const openTab = createTabOpener(t);
+
+/** Blocks 2 and 4 replace all orderers. */
+const chain = new SignedChain(4);
+chain.extend('first');
+chain.reconfigure(7);
+chain.extend('second');
+chain.reconfigure(4);
+chain.extend('third');
+chain.extend('pay 10', 'pay 20');
+const { port, hashes, ids } = serveChain(chain.blocks);
+const genesis = hashes[0]!;
+const { url } = await startTestApi(t, port);
+const blockPage = `${url}/#/blocks/6`;
+const transactionPage = `${url}/#/transactions/${ids[6]![1]}`;
+const otherHash = 'ab'.repeat(32);
+
+/** Loads the page anew, so that it has verified nothing yet. */
+async function open(page: Page, address: string): Promise<void> {
+  await page.goto('about:blank');
+  await page.goto(address);
+}
+
+t.test(
+  'verification: blocks and transactions pass, across config changes',
+  { skip: skipReason() },
+  async (t) => {
+    const { page, errors } = await openTab(t);
+    for (const number of [6, 4, 3, 0]) {
+      await page.goto(`${url}/#/blocks/${number}`);
+      await see(page, `Block ${number}`, 'h1');
+      const { verdict, states } = await verify(page, ` 0x${genesis.toUpperCase()}`);
+      t.match(verdict, /^Verified/);
+      t.strictSame(Object.values(states), Array(6).fill('passed'), `block ${number}`);
+    }
+    await open(page, transactionPage);
+    t.equal(await page.getByLabel('Genesis hash from').inputValue(), genesis, 'it is remembered');
+    t.match(await verify(page, genesis), {
+      verdict: /^Verified.*creator is not proven/,
+      states: { inclusion: 'passed', creator: 'unproven' },
+    });
+    await see(page, 'after 2 config changes');
+    t.strictSame(errors, []);
+  },
+);
+
+t.test(
+  'verification: needs the right genesis hash to prove anything',
+  { skip: skipReason() },
+  async (t) => {
+    const { page } = await openTab(t);
+    await page.goto(blockPage);
+    t.match(await verify(page, ''), {
+      verdict: 'No genesis hash was pasted',
+      states: { genesis: 'unproven', inclusion: 'passed' },
+    });
+    t.match(await verify(page, otherHash), {
+      verdict: 'Failed at the step Genesis',
+      states: { genesis: 'failed', configs: 'waiting' },
+    });
+    t.match(await verify(page, 'abc'), {
+      verdict: '64 hexadecimal digits',
+      states: { genesis: 'waiting' },
+    });
+  },
+);
+
+type Lie = {
+  readonly title: string;
+  readonly step: string;
+  readonly address?: string;
+  /** The end of the URL whose response is changed. */
+  readonly path: string;
+  readonly change: (body: Buffer) => Uint8Array | string;
+};
+
+// biome-ignore lint/suspicious/noExplicitAny: the responses are changed against their types
+const inJson = (edit: (json: any) => unknown) => (body: Buffer) => {
+  const json = JSON.parse(body.toString());
+  edit(json);
+  return JSON.stringify(json);
+};
+const withMembers = (members: object) => inJson((json) => Object.assign(json, members));
+const replacing = (text: string, other: string) => (body: Buffer) =>
+  Buffer.from(body.toString('latin1').replace(text, other), 'latin1');
+
+const shownBlock = '/blocks/6?transactions=none';
+const rows = '/blocks/6/transactions?from=0&limit=20';
+const ofTransaction = { address: transactionPage, path: `/transactions/${ids[6]![1]}` };
+const lies: readonly Lie[] = [
+  {
+    title: 'another block 0',
+    step: 'genesis',
+    path: '/blocks/0',
+    change: () => new SignedChain(4).blocks[0]!,
+  },
+  {
+    title: 'a forged config',
+    step: 'configs',
+    path: '/blocks/2',
+    change: (body) => flipped(body, body.length - 60),
+  },
+  {
+    title: 'an omitted config',
+    step: 'configs',
+    path: '/blocks/3/header',
+    change: inJson((json) => Object.assign(json.certificate, { lastConfig: '0' })),
+  },
+  {
+    title: 'a wrong hash',
+    step: 'hash',
+    path: shownBlock,
+    change: withMembers({ hash: otherHash }),
+  },
+  { title: 'a wrong count', step: 'hash', path: shownBlock, change: withMembers({ count: 3 }) },
+  { title: 'changed data', step: 'hash', path: '/blocks/6', change: replacing('pay 10', 'pay 99') },
+  {
+    title: 'another previous block',
+    step: 'link',
+    path: '/blocks/5/header',
+    change: withMembers({ dataHash: otherHash }),
+  },
+  {
+    title: 'too few signatures',
+    step: 'certificate',
+    path: shownBlock,
+    change: inJson((json) => json.certificate.signatures.pop()),
+  },
+  {
+    title: 'a forged signature',
+    step: 'certificate',
+    path: shownBlock,
+    change: inJson(({ certificate: { signatures } }) =>
+      Object.assign(signatures[0], { signature: signatures[1].signature }),
+    ),
+  },
+  {
+    title: 'a wrong time',
+    step: 'certificate',
+    path: shownBlock,
+    change: withMembers({ time: '2030-01-01T00:00:00.000Z' }),
+  },
+  {
+    title: 'checked writers',
+    step: 'certificate',
+    path: shownBlock,
+    change: withMembers({ writers: 'listed' }),
+  },
+  { title: 'an omitted row', step: 'inclusion', path: rows, change: inJson((json) => json.pop()) },
+  {
+    title: 'another creator',
+    step: 'inclusion',
+    path: rows,
+    change: inJson(([{ creator }]) => Object.assign(creator, { mspId: 'Bank' })),
+  },
+  {
+    title: 'a changed payload',
+    step: 'inclusion',
+    ...ofTransaction,
+    change: replacing('pay 20', 'pay 99'),
+  },
+  {
+    title: 'a wrong index',
+    step: 'inclusion',
+    ...ofTransaction,
+    change: replacing('"index":1', '"index":0'),
+  },
+];
+
+t.test('verification: each lie fails at its step', { skip: skipReason() }, async (t) => {
+  const { page, errors } = await openTab(t);
+  for (const { title, step, address = blockPage, path, change } of lies) {
+    await page.route(
+      ({ href }) => href.endsWith(path),
+      async (route) => {
+        const response = await route.fetch();
+        await route.fulfill({ response, body: Buffer.from(change(await response.body())) });
+      },
+    );
+    await open(page, address);
+    const { verdict, states } = await verify(page, genesis);
+    const firstFault = Object.entries(states).find(([, state]) => state !== 'passed');
+    t.strictSame(firstFault, [step, 'failed'], title);
+    t.match(verdict, /^Failed/);
+    await page.unrouteAll();
+  }
+  t.strictSame(errors, []);
+});
+
+t.test(
+  'verification: a pruned previous block leaves only the link unproven',
+  { skip: skipReason() },
+  async (t) => {
+    const pruned = serveChain(chain.blocks).port;
+    pruned.main.oldest = 6;
+    pruned.main.blockOverrides.set(5, { missing: true });
+    const { page } = await openTab(t);
+    await page.goto(`${(await startTestApi(t, pruned)).url}/#/blocks/6`);
+    t.match(await verify(page, genesis), {
+      verdict: /^Verified/,
+      states: { link: 'unproven', certificate: 'passed' },
+    });
+    await page.getByRole('link', { name: 'Previous block' }).click();
+    await see(page, 'Block 5 was pruned');
+    await see(page, 'Go to block 6');
+  },
+);
+
+t.test(
+  'verification: chains of Fabric pass, and their calls are decoded',
+  { skip: skipReason() },
+  async (t) => {
+    const { page, errors } = await openTab(t);
+    const bft = serveChain([fabricGenesis, ...fabricChain(1)], 'listed');
+    await page.goto(`${(await startTestApi(t, bft.port)).url}/#/transactions/${bft.ids[1]![0]}`);
+    await see(page, 'Chaincode call');
+    await see(page, 'Org1MSP');
+    t.match(await verify(page, bft.hashes[0]!), {
+      verdict: /^Verified/,
+      states: { creator: 'passed' },
+    });
+    const raft = serveChain(raftChain, 'listed');
+    await page.goto(`${(await startTestApi(t, raft.port)).url}/#/blocks/latest`);
+    await see(page, 'Hyperledger Fabric');
+    t.match(await verify(page, raft.hashes[0]!), { verdict: /^Verified/ });
+    t.strictSame(errors, []);
+  },
+);
