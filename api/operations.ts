@@ -61,7 +61,8 @@ export function formatMetrics(metrics: readonly Metric[]): string {
     `# HELP ${metricPrefix}${name} ${help}`,
     `# TYPE ${metricPrefix}${name} ${kind}`,
     ...values.map(
-      ({ labels = {}, value }) => `${metricPrefix}${name}${formatLabels(labels)} ${value}`,
+      ({ suffix = '', labels = {}, value }) =>
+        `${metricPrefix}${name}${suffix}${formatLabels(labels)} ${value}`,
     ),
   ]);
   return `${lines.join('\n')}\n`;
