@@ -57,7 +57,7 @@ t.test(title, { skip: skipReason() }, async (t) => {
       .filter(({ role }) => role === 'primary')
       .sort((a, b) => Number(b.view) - Number(a.view))[0]!.id;
 
-  await run('network init --provider tcp');
+  await run('network init --provider tcp --access clients');
   const orderers = new Map<number, ChildProcess>();
   const start = (id: number): void => {
     const args = [process.execPath, program, '--home', join(home, `orderer${id}`)];
@@ -75,7 +75,7 @@ t.test(title, { skip: skipReason() }, async (t) => {
     );
     const settings = {
       ...JSON.parse(readFileSync(file, 'utf8')),
-      api: { listen: apiOf(id), signForClients: true, endpoints },
+      api: { access: 'clients', listen: apiOf(id), signForClients: true, endpoints },
       transport: { provider: 'tcp', addresses },
     };
     writeFileSync(file, JSON.stringify(settings));
@@ -100,7 +100,9 @@ t.test(title, { skip: skipReason() }, async (t) => {
 
   hostOf(4).loseLargePackets();
   const readiness = (): string => {
-    const script = `fetch('http://${apiOf(4)}/readyz').then((r) => r.text()).then(console.log)`;
+    const token = readFileSync(join(home, 'client/token'), 'utf8').trim();
+    const options = JSON.stringify({ headers: { authorization: `Bearer ${token}` } });
+    const script = `fetch('http://${apiOf(4)}/readyz', ${options}).then((r) => r.text()).then(console.log)`;
     const [first, ...rest] = [...client.commandPrefix, process.execPath, '--eval', script];
     return spawnSync(first!, rest, { encoding: 'utf8' }).stdout;
   };

@@ -22,7 +22,8 @@ t.test('network init --hosts: the folder left behind starts no second chain', as
   for (const id of [1, 2, 3, 4]) {
     const machine = join(folder, `machine${id}`);
     mkdirSync(machine);
-    cpSync(join(home, 'genesis.block'), join(machine, 'genesis.block'));
+    for (const name of ['genesis.block', 'clients.json', 'orderers.token'])
+      cpSync(join(home, name), join(machine, name));
     cpSync(join(home, `orderer${id}`), join(machine, `orderer${id}`), { recursive: true });
     const args = [ordererProgram, '--home', join(machine, `orderer${id}`)];
     const orderer = spawn(process.execPath, args, { stdio: 'ignore' });

@@ -44,7 +44,8 @@ t.test('moved orderer: takes part again at its new address', async (t) => {
   await once(moved, 'exit');
   const newFolder = join(home, 'moved', 'orderer4');
   cpSync(folderOf(4), newFolder, { recursive: true });
-  cpSync(join(home, 'genesis.block'), join(home, 'moved', 'genesis.block'));
+  for (const name of ['genesis.block', 'clients.json', 'orderers.token'])
+    cpSync(join(home, name), join(home, 'moved', name));
   rmSync(folderOf(4), { recursive: true });
   for (const folder of [folderOf(1), folderOf(2), folderOf(3), newFolder]) {
     const file = join(folder, 'orderer.json');
