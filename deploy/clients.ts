@@ -18,7 +18,7 @@ import { Failure } from './failure.ts';
 import { clientsFile, orderersTokenFile, tokenFile } from './home.ts';
 
 /** The entry with which orderers read each other's chain. */
-export const orderersName = 'orderers';
+const orderersName = 'orderers';
 const commandLineName = 'command-line';
 
 /** 256 random bits. The prefix lets scanners find tokens that were published by mistake. */
@@ -40,11 +40,19 @@ export async function writeClients(file: string, entries: ClientEntries): Promis
   await writeDurably(file, text);
 }
 
+/** False if the orderers have a token that no client has. */
+export function hasOrderersEntry(home: string): boolean {
+  if (!existsSync(orderersTokenFile(home))) return true;
+  const hash = hashToken(readTextFile(orderersTokenFile(home)).trim());
+  return [...readClients(clientsFile(home)).values()].some(
+    ({ tokenSha256 }) => tokenSha256 === hash,
+  );
+}
+
 /** Gives the orderers and the command line a token and an entry, unless they have them. */
 export async function createOwnClients(home: string): Promise<void> {
   const entries = readClients(clientsFile(home));
   const own = [
-    // A limit would slow down an orderer that copies the chain.
     [orderersName, orderersTokenFile(home), ['reader']],
     [commandLineName, tokenFile(home), roles],
   ] as const;
@@ -57,6 +65,7 @@ export async function createOwnClients(home: string): Promise<void> {
     }
     const tokenSha256 = hashToken(readToken(file));
     if ([...entries.values()].some((entry) => entry.tokenSha256 === tokenSha256)) continue;
+    // Without a limit, which would slow down copying and verifying the chain.
     entries.set(name, { roles, requestsPerSecond: 0, ...entries.get(name), tokenSha256 });
   }
   await writeClients(clientsFile(home), entries);

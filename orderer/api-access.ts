@@ -60,7 +60,8 @@ function isOwner(socket: Socket): boolean {
 }
 
 function readClients(file: string): ClientList {
-  const remedy = 'copy it from the machine on which `verbatim network clients add` was run';
+  const remedy =
+    'api.access is "clients", so copy it and orderers.token from the folder of the network, or create both with `verbatim network access clients`';
   const entries = parseClients(readTextFile(file, remedy));
   if (typeof entries === 'string') throw new FileError(`${file} is invalid: ${entries}`);
   return new ClientList(entries);

@@ -6,7 +6,7 @@ import { Argument, Command, InvalidArgumentError } from 'commander';
 import { anyoneName, type ClientEntry, hashToken } from '../../api/rest/access/client-list.ts';
 import { type Role, roles } from '../../api/rest/access/roles.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/runtime/live-files.ts';
-import { createToken, orderersName, readClients, writeClients } from '../clients.ts';
+import { createToken, hasOrderersEntry, readClients, writeClients } from '../clients.ts';
 import { Failure } from '../failure.ts';
 import { apiUrl, clientsFile, type Network, networkHome, openNetwork } from '../home.ts';
 import { readSettings } from '../network.ts';
@@ -164,7 +164,7 @@ const remove = new Command('remove')
       throw new Failure('failed', `There is no client ${JSON.stringify(name)}. Clients: ${names}.`);
     });
     console.log(`Client "${name}" was removed.`);
-    if (name === orderersName)
+    if (flags.file === undefined && !hasOrderersEntry(networkHome()))
       console.error(
         "The orderers cannot read each other's API now. docs/access.md shows how to replace their token.",
       );
