@@ -1,8 +1,8 @@
 /**
- * Follows the chain over `/blocks/stream`. When a stream ends, stalls or fails, it continues with
+ * Follows the chain over `/blocks/stream` or `/headers/stream`. When a stream ends, stalls or fails, it continues with
  * the next block at another orderer, or at the same one after a pause.
  */
-import type { BlockJson } from '../json-types.ts';
+import type { HeaderJson } from '../json-types.ts';
 import { readEvents } from './event-reader.ts';
 import { isBlockElsewhere } from './lag-check.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
@@ -29,6 +29,12 @@ export type StreamOptions = {
   readonly signal?: AbortSignal;
 };
 
+export type StreamSource = {
+  readonly ranking: OrdererRanking;
+  readonly fetch: Fetch;
+  readonly firstRetryMs: number;
+};
+
 const eventStreamType = 'text/event-stream';
 const defaultStallMs = 40_000;
 const defaultRetryMs = 600_000;
@@ -37,13 +43,12 @@ const defaultRetryMs = 600_000;
  * Yields the blocks from `first` on. Throws an AggregateError when no orderer has responded for the
  * time limit, or when each fails for a reason that will not pass.
  */
-export async function* followBlocks(
-  ranking: OrdererRanking,
-  fetch: Fetch,
+export async function* followChain<T extends HeaderJson>(
+  { ranking, fetch, firstRetryMs }: StreamSource,
+  kind: 'blocks' | 'headers',
   first: number | 'oldest',
-  firstRetryMs: number,
   options: StreamOptions,
-): AsyncGenerator<BlockJson, void, void> {
+): AsyncGenerator<T, void, void> {
   const { until = Infinity, transactions = 'ids', stallMs = defaultStallMs, signal } = options;
   const getRetryMs = (): number =>
     options.retryMs ?? (ranking.hasResponded ? defaultRetryMs : firstRetryMs);
@@ -51,7 +56,8 @@ export async function* followBlocks(
   let next = first;
   while (next === 'oldest' || next <= until) {
     const orderer = await attempts.next();
-    const query = `from=${next}&transactions=${transactions}${until === Infinity ? '' : `&until=${until}`}`;
+    const detail = kind === 'blocks' ? `&transactions=${transactions}` : '';
+    const query = `from=${next}${detail}${until === Infinity ? '' : `&until=${until}`}`;
     const isBehind = async (signal: AbortSignal): Promise<boolean> => {
       const awaited = next;
       if (typeof awaited === 'string') return false;
@@ -60,7 +66,7 @@ export async function* followBlocks(
     const firstByteMs = Math.min(stallMs, attempts.firstByteTimeoutMs);
     const timeouts = { firstByteMs, silenceMs: ranking.defaultSilenceMs, stallMs };
     try {
-      const url = `${orderer}/blocks/stream?${query}`;
+      const url = `${orderer}/${kind}/stream?${query}`;
       for await (const event of readStream(fetch, url, timeouts, isBehind, signal)) {
         if (event === 'open') ranking.hasResponded = true;
         else if (event === 'end' && next === 'oldest') return;
@@ -69,7 +75,7 @@ export async function* followBlocks(
         else {
           next = followingNumber(event, next);
           attempts.onResponse(orderer);
-          yield event;
+          yield event as T;
           if (next > until) return;
         }
       }
@@ -85,7 +91,7 @@ export const isBlockNumber = (number: string | undefined): boolean =>
   number !== undefined && /^\d{1,15}$/.test(number);
 
 /** The number after this block. Throws if the block is not the expected one. */
-function followingNumber({ number }: BlockJson, expected: number | 'oldest'): number {
+function followingNumber({ number }: HeaderJson, expected: number | 'oldest'): number {
   const isExpected = expected === 'oldest' ? isBlockNumber(number) : number === `${expected}`;
   if (isExpected) return Number(number) + 1;
   throw new ResponseError(`received block ${number} instead of ${expected}`);
@@ -109,7 +115,7 @@ async function* readStream(
   { firstByteMs, silenceMs, stallMs }: Timeouts,
   isBehind: (signal: AbortSignal) => Promise<boolean>,
   signal: AbortSignal | undefined,
-): AsyncGenerator<BlockJson | 'open' | 'idle' | 'end', void, void> {
+): AsyncGenerator<HeaderJson | 'open' | 'idle' | 'end', void, void> {
   const stall = new StallTimer(signal);
   const abortIfBehind = async (signal: AbortSignal): Promise<void> => {
     if (await isBehind(signal)) stall.abort('another orderer has newer blocks');
@@ -143,7 +149,7 @@ async function* readStream(
     if (body === null) throw new ResponseError('the response has no body');
     yield 'open';
     for await (const { event, data } of readEvents(body, readChunk)) {
-      if (event === 'block') yield JSON.parse(data) as BlockJson;
+      if (event === 'block' || event === 'header') yield JSON.parse(data) as HeaderJson;
       else if (event === 'end') yield 'end';
       else if (event === 'comment') {
         void abortIfBehind(stall.signal);

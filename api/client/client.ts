@@ -11,26 +11,23 @@ import type {
   BlockJson,
   ChainJson,
   ClusterJson,
+  HeaderEventJson,
   HeaderJson,
   ItemJson,
   TransactionJson,
 } from '../json-types.ts';
 import type { TransactionStage } from '../port.ts';
 import { requireBytes, requireUrls } from './arguments.ts';
-import { followBlocks, isBlockNumber, type StreamOptions } from './block-stream.ts';
+import { followChain, isBlockNumber, type StreamOptions } from './block-stream.ts';
+import { submitToOne } from './data-submission.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import { OrdererRanking } from './orderer-ranking.ts';
 import {
   type Fetch,
   fetchBody,
-  isRejection,
-  isSafeToRetry,
-  isTemporary,
   isTemporaryProblem,
-  ProblemError,
   parseJson,
   ResponseError,
-  totalFailure,
   withToken,
 } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
@@ -66,6 +63,11 @@ export type SubmitOptions = {
   /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
   readonly timeoutSeconds?: number;
   readonly signal?: AbortSignal;
+};
+
+export type DataOptions = SubmitOptions & {
+  /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
+  readonly idempotencyKey?: string;
 };
 
 type RequestContent = {
@@ -161,46 +163,22 @@ export class Client {
   /**
    * Submits data that the orderer wraps in an envelope and signs. Each orderer would create a
    * different envelope, so the data goes to one that responds, and to the next one only if it was
-   * certainly not accepted. Throws after a timeout, because then the data may have been accepted.
+   * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
+   * because then the data may have been accepted.
    */
-  async submitData(data: Uint8Array, options: SubmitOptions = {}): Promise<TransactionJson> {
+  async submitData(data: Uint8Array, options: DataOptions = {}): Promise<TransactionJson> {
     // `fetch` encodes a text correctly, but not other objects.
     if (typeof data === 'object' && !((data as unknown) instanceof ArrayBuffer)) requireBytes(data);
-    const { timeoutSeconds = 30, signal } = options;
+    const { timeoutSeconds = 30, signal, idempotencyKey } = options;
     const path = `transactions?sign=orderer&${submitQuery(options)}`;
-    const silenceMs = this.#ranking.defaultSilenceMs;
-    const common = { fetch: this.#fetch, signal, bytesMax: responseBytesMax };
-    const content = { ...common, type: octetStreamType, body: data };
-    const retryUntil = performance.now() + this.#retryMs;
-    for (let round = 1; ; round++) {
-      const errors: unknown[] = [];
-      for (const orderer of this.#ranking.list()) {
-        let isSent = false;
-        try {
-          const timeoutMs = silenceMs * 2 ** (round - 1);
-          await fetchBody(`${orderer}/chain`, { ...common, timeoutMs });
-          isSent = true;
-          const options = { ...content, timeoutMs: 1000 * timeoutSeconds + silenceMs };
-          const { body } = await fetchBody(`${orderer}/${path}`, options);
-          this.#ranking.onResponse(orderer);
-          return parseJson(body);
-        } catch (error) {
-          signal?.throwIfAborted();
-          if (isRejection(error)) throw error;
-          if (isSent && !isSafeToRetry(error)) throw unconfirmedError(error);
-          this.#ranking.onFailure(orderer);
-          errors.push(error);
-        }
-      }
-      if (!errors.some(isTemporary) || performance.now() >= retryUntil) {
-        throw totalFailure('no orderer accepted the data', errors);
-      }
-      await pause(retryPauseMs(round), signal);
-    }
+    const request = { fetch: this.#fetch, signal, bytesMax: responseBytesMax };
+    const submission = { path, data, idempotencyKey, waitMs: 1000 * timeoutSeconds };
+    return submitToOne(this.#ranking, request, submission, this.#retryMs);
   }
 
-  transaction(id: string): Promise<TransactionJson> {
-    return this.#getJson(`transactions/${id}`);
+  /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
+  transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson> {
+    return this.#getJson(`transactions/${id}${decode === undefined ? '' : `?decode=${decode}`}`);
   }
 
   envelope(id: string): Promise<Uint8Array> {
@@ -252,11 +230,31 @@ export class Client {
    * Yields blocks in order without gaps, then new ones as they are certified. Continues at another
    * orderer when a stream ends or stalls, and after a pause when none responds.
    */
-  async *blocks(options: StreamOptions = {}): AsyncGenerator<BlockJson, void, void> {
+  blocks(options: StreamOptions = {}): AsyncGenerator<BlockJson, void, void> {
+    return this.#follow('blocks', options);
+  }
+
+  /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
+  headers(
+    options: Omit<StreamOptions, 'transactions'> = {},
+  ): AsyncGenerator<HeaderEventJson, void, void> {
+    return this.#follow('headers', options);
+  }
+
+  async *#follow<T extends HeaderJson>(
+    kind: 'blocks' | 'headers',
+    options: StreamOptions,
+  ): AsyncGenerator<T, void, void> {
     const { from = 'latest' } = options;
     // The number is fixed at the start: after an interruption, `latest` would be a later block.
     const first = from === 'latest' ? await this.#latestNumber(options) : from;
-    yield* followBlocks(this.#ranking, this.#fetch, first, this.#limits.firstRetryMs, options);
+    const { firstRetryMs } = this.#limits;
+    yield* followChain<T>(
+      { ranking: this.#ranking, fetch: this.#fetch, firstRetryMs },
+      kind,
+      first,
+      options,
+    );
   }
 
   #latestNumber({ signal, retryMs }: StreamOptions): Promise<number> {
@@ -340,14 +338,6 @@ export class Client {
     };
     return hedgedRequest(this.#ranking, attempt, retryMs, signal);
   }
-}
-
-/** The data may have been accepted. Responses and timeouts keep their type or name. */
-function unconfirmedError(error: unknown): unknown {
-  if (error instanceof ProblemError || error instanceof ResponseError) return error;
-  const message =
-    'The connection failed after the data was sent, which may have been accepted: look for it in the chain before you submit it again';
-  return Object.assign(new Error(message, { cause: error }), { name: (error as Error).name });
 }
 
 const isTemporaryItem = ({ status, problem }: ItemJson): boolean =>

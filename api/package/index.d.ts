@@ -553,6 +553,11 @@ type ClientOptions = {
     };
 };
 
+type DataOptions = SubmitOptions & {
+    /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
+    readonly idempotencyKey?: string;
+};
+
 type SubmitOptions = {
     readonly wait?: TransactionStage;
     /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
@@ -580,10 +585,12 @@ declare class Client {
     /**
      * Submits data that the orderer wraps in an envelope and signs. Each orderer would create a
      * different envelope, so the data goes to one that responds, and to the next one only if it was
-     * certainly not accepted. Throws after a timeout, because then the data may have been accepted.
+     * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
+     * because then the data may have been accepted.
      */
-    submitData(data: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
-    transaction(id: string): Promise<TransactionJson>;
+    submitData(data: Uint8Array, options?: DataOptions): Promise<TransactionJson>;
+    /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
+    transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
     envelope(id: string): Promise<Uint8Array>;
     /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
     receipt(id: string): Promise<Receipt>;
@@ -603,6 +610,8 @@ declare class Client {
      * orderer when a stream ends or stalls, and after a pause when none responds.
      */
     blocks(options?: StreamOptions): AsyncGenerator<BlockJson, void, void>;
+    /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
+    headers(options?: Omit<StreamOptions, 'transactions'>): AsyncGenerator<HeaderEventJson, void, void>;
     chain(): Promise<ChainJson>;
     cluster(): Promise<ClusterJson>;
 }
@@ -739,6 +748,11 @@ type FullTransactionJson = {
     readonly envelope: string;
 };
 
+/** An event of the stream of headers. `configBlock`: common.Block, if it is of the kind `config`. */
+type HeaderEventJson = HeaderJson & {
+    readonly configBlock?: string;
+};
+
 type ChainJson = {
     readonly channel: string;
     readonly height: string;
@@ -861,7 +875,7 @@ export { generateSigner, nodeCrypto as defaultCrypto, signerFromPem };
 export type { Receipt, ReceiptVerdict };
 export { verifyReceipt };
 export type { StreamOptions };
-export type { ClientOptions, SubmitOptions };
+export type { ClientOptions, DataOptions, SubmitOptions };
 export { Client };
 export type { EnvelopeOptions };
 export { createEnvelope };
@@ -869,4 +883,4 @@ export type { Credentials };
 export { createFetch };
 export type { Fetch };
 export { ProblemError };
-export type { BlockJson, ChainJson, ClusterJson, ItemJson, ProblemJson, TransactionJson };
+export type { BlockJson, ChainJson, ClusterJson, HeaderEventJson, ItemJson, ProblemJson, TransactionJson };

@@ -25,7 +25,7 @@ export {
 export type { Receipt, ReceiptVerdict } from '../../ledger/receipt.ts';
 export { verifyReceipt } from '../../ledger/receipt.ts';
 export type { StreamOptions } from '../client/block-stream.ts';
-export type { ClientOptions, SubmitOptions } from '../client/client.ts';
+export type { ClientOptions, DataOptions, SubmitOptions } from '../client/client.ts';
 export { Client } from '../client/client.ts';
 export type { EnvelopeOptions } from '../client/create-envelope.ts';
 export { createEnvelope } from '../client/create-envelope.ts';
@@ -37,6 +37,7 @@ export type {
   BlockJson,
   ChainJson,
   ClusterJson,
+  HeaderEventJson,
   ItemJson,
   ProblemJson,
   TransactionJson,

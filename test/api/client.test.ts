@@ -313,3 +313,37 @@ t.test('remote chain: rejects responses above the requested size or block count'
     /not a list of 1 to 9 blocks/,
   );
 });
+
+t.test('client: follows headers, and reads the data of a transaction', async (t) => {
+  const { url } = await startTestApi(t, { signsForClients: true });
+  const client = new Client({ orderers: [url] });
+  const { id } = await client.submitData(Buffer.from('{"a":1}'));
+  t.strictSame((await client.transaction(id, 'json')).data, { a: 1 });
+  const headers = [];
+  for await (const header of client.headers({ from: 0, until: 1 })) headers.push(header);
+  t.match(headers, [
+    { number: '0', configBlock: String },
+    { number: '1', certificate: Object },
+  ]);
+});
+
+t.test('client: data with a key is repeated at the orderer whose response was lost', async (t) => {
+  const orderers = await Promise.all([1, 2].map(() => startTestApi(t, { signsForClients: true })));
+  let postCount = 0;
+  const client = new Client({
+    orderers: orderers.map(({ url }) => url),
+    async fetch(url, init) {
+      const response = await fetch(url, init as RequestInit);
+      if (init.method === 'POST' && postCount++ === 0) throw new TypeError('connection lost');
+      return response;
+    },
+  });
+  t.match(await client.submitData(Buffer.from('a'), { idempotencyKey: '"k\\' }), {
+    duplicate: true,
+  });
+  t.strictSame(
+    orderers.map(({ port }) => port.main.height),
+    [2, 1],
+  );
+  await t.rejects(client.submitData(Buffer.from('a'), { idempotencyKey: 'a b' }), TypeError);
+});

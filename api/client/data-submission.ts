@@ -1,0 +1,88 @@
+/** Submits data that an orderer signs. Two orderers would make two transactions of it. */
+import type { TransactionJson } from '../json-types.ts';
+import type { OrdererRanking } from './orderer-ranking.ts';
+import {
+  type FetchOptions,
+  fetchBody,
+  isRejection,
+  isSafeToRetry,
+  isTemporary,
+  ProblemError,
+  parseJson,
+  ResponseError,
+  totalFailure,
+} from './request.ts';
+import { pause, retryPauseMs } from './retry-pause.ts';
+
+export type DataSubmission = {
+  readonly path: string;
+  readonly data: Uint8Array;
+  readonly idempotencyKey: string | undefined;
+  /** Time that the orderer may wait before it responds. */
+  readonly waitMs: number;
+};
+
+/**
+ * Sends the data to an orderer that responds, and to the next one only if it was certainly not
+ * accepted. With a key, it is repeated at an orderer that may have accepted it.
+ */
+export async function submitToOne(
+  ranking: OrdererRanking,
+  request: Pick<FetchOptions, 'fetch' | 'signal' | 'bytesMax'>,
+  { path, data, idempotencyKey, waitMs }: DataSubmission,
+  retryMs: number,
+): Promise<TransactionJson> {
+  const { signal } = request;
+  if (idempotencyKey !== undefined && !/^[!-~]{1,256}$/.test(idempotencyKey))
+    throw new TypeError('an idempotency key has 1 to 256 visible ASCII characters, without spaces');
+  const silenceMs = ranking.defaultSilenceMs;
+  const headers =
+    idempotencyKey === undefined ? {} : { 'idempotency-key': JSON.stringify(idempotencyKey) };
+  const content = { ...request, type: 'application/octet-stream', body: data, headers };
+  const retryUntil = performance.now() + retryMs;
+  /** The orderer that may have accepted the data. */
+  let unconfirmed: { readonly orderer: string; readonly error: unknown } | undefined;
+  for (let round = 1; ; round++) {
+    const errors: unknown[] = [];
+    for (const orderer of unconfirmed ? [unconfirmed.orderer] : ranking.list()) {
+      let isSent = false;
+      try {
+        await fetchBody(`${orderer}/chain`, {
+          ...request,
+          timeoutMs: silenceMs * 2 ** (round - 1),
+        });
+        isSent = true;
+        const { body } = await fetchBody(`${orderer}/${path}`, {
+          ...content,
+          timeoutMs: waitMs + silenceMs,
+        });
+        ranking.onResponse(orderer);
+        return parseJson(body);
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (isRejection(error)) throw error;
+        errors.push(error);
+        if (isSent && !isSafeToRetry(error)) {
+          if (idempotencyKey === undefined) throw unconfirmedError(error);
+          unconfirmed = { orderer, error };
+          break;
+        }
+        ranking.onFailure(orderer);
+      }
+    }
+    if (!errors.some(isTemporary) || performance.now() >= retryUntil) {
+      throw unconfirmed
+        ? unconfirmedError(unconfirmed.error)
+        : totalFailure('no orderer accepted the data', errors);
+    }
+    await pause(retryPauseMs(round, errors.at(-1)), signal);
+  }
+}
+
+/** The data may have been accepted. Responses and timeouts keep their type or name. */
+function unconfirmedError(error: unknown): unknown {
+  if (error instanceof ProblemError || error instanceof ResponseError) return error;
+  const message =
+    'The connection failed after the data was sent, which may have been accepted: look for it in the chain before you submit it again';
+  return Object.assign(new Error(message, { cause: error }), { name: (error as Error).name });
+}
