@@ -103,7 +103,10 @@ function ownHostNames({ api, operations }: OrdererConfig): string[] {
   ];
 }
 
-function accessMetrics({ deniedCounts }: AccessControl, tls: ServerTls | undefined): Metric[] {
+export function accessMetrics(
+  { deniedCounts }: AccessControl,
+  tls: ServerTls | undefined,
+): Metric[] {
   return [
     {
       name: 'requests_denied_total',

@@ -2,7 +2,7 @@
  * The composition root: opens the channel (`open-channel.ts`) with the connections that the settings
  * name, and serves the REST API and the metrics (`api-servers.ts`).
  */
-import { existsSync } from 'node:fs';
+import { existsSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { RemoteChain } from '../api/client/remote-chain.ts';
 import { readGenesis } from '../ledger/audit.ts';
@@ -91,6 +91,7 @@ export async function openOrderer(
     signForClients: config.api.signForClients,
     random: randomNonce,
     clock: Date.now,
+    diskFreeBytes: () => findFreeBytes(config.home),
     endpoints: () => settings.get().api.endpoints,
   });
   const servers = await openApiServers(config, port, { getPolicy, getTls, log, onFatal });
@@ -113,6 +114,16 @@ export async function openOrderer(
       await channel.close();
     },
   };
+}
+
+/** Undefined if the disk fails. */
+function findFreeBytes(folder: string): number | undefined {
+  try {
+    const { bavail, bsize } = statfsSync(folder);
+    return bavail * bsize;
+  } catch {
+    return undefined;
+  }
 }
 
 /** With TLS, an orderer expects it of the others, too: it must not send its token unencrypted. */

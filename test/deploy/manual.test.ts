@@ -2,11 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { AccessControl } from '../../api/rest/access/access-control.ts';
 import { exitCodes } from '../../deploy/failure.ts';
 import {
   collectMetrics,
   type MetricsSources,
 } from '../../orderer/api-adapter/prometheus-metrics.ts';
+import { accessMetrics } from '../../orderer/api-servers.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';
 import { root } from '../support/sources.ts';
 
@@ -36,7 +38,9 @@ t.test('deploy/README.md: the table of metrics has every metric of an orderer', 
   const documented = [...manual.matchAll(/^\| `verbatim_(\w+)` \| \S/gm)].map(([, name]) => name);
   t.strictSame(
     documented,
-    collectMetrics(sources).map(({ name }) => name),
+    [...collectMetrics(sources), ...accessMetrics(new AccessControl(), undefined)].map(
+      ({ name }) => name,
+    ),
   );
 });
 
