@@ -43,10 +43,10 @@ async function until(condition: () => boolean | Promise<boolean>): Promise<void>
   while (!(await condition())) await sleep(20);
 }
 
-const skip = process.geteuid?.() !== 0 && 'needs root';
+const skipReason = () => process.geteuid?.() !== 0 && 'needs root';
 t.test(
   'local network: another user of the machine is rejected at both ports',
-  { skip },
+  { skip: skipReason() },
   async (t) => {
     for (const [port, path] of [
       [apiPort(network, 1), '/v1/chain'],

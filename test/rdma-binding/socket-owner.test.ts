@@ -29,30 +29,31 @@ for (const [host, target] of [
   ['127.0.0.1', '::ffff:127.0.0.1'],
   ['::1', '::1'],
 ] as const) {
-  const skip = target.includes(':') && !hasIpv6 && 'no IPv6';
-  t.test(`socket owner: a closed socket has none, not root (${target})`, { skip }, async (t) => {
-    let client: Socket | undefined;
-    const socket = await accept(t, host, (port) => {
-      client = connect(port, target);
-    });
-    t.strictSame(usersOf(socket), [user, user]);
-    client?.destroy();
-    await once(socket.resume(), 'end');
-    t.strictSame(usersOf(socket), [undefined, undefined]);
-  });
+  const skipReason = () => target.includes(':') && !hasIpv6 && 'no IPv6';
+  t.test(
+    `socket owner: a closed socket has none, not root (${target})`,
+    { skip: skipReason() },
+    async (t) => {
+      let client: Socket | undefined;
+      const socket = await accept(t, host, (port) => {
+        client = connect(port, target);
+      });
+      t.strictSame(usersOf(socket), [user, user]);
+      client?.destroy();
+      await once(socket.resume(), 'end');
+      t.strictSame(usersOf(socket), [undefined, undefined]);
+    },
+  );
 }
 
-t.test(
-  'socket owner: another user is recognised',
-  { skip: user !== 0 && 'needs root' },
-  async (t) => {
-    const socket = await accept(t, '127.0.0.1', (port) => {
-      const child = spawn('bash', ['-c', `exec cat < /dev/tcp/127.0.0.1/${port}`], {
-        uid: 12_345,
-        cwd: '/',
-      });
-      t.teardown(() => child.kill());
+const skipReason = () => user !== 0 && 'needs root';
+t.test('socket owner: another user is recognised', { skip: skipReason() }, async (t) => {
+  const socket = await accept(t, '127.0.0.1', (port) => {
+    const child = spawn('bash', ['-c', `exec cat < /dev/tcp/127.0.0.1/${port}`], {
+      uid: 12_345,
+      cwd: '/',
     });
-    t.strictSame(usersOf(socket), [12_345, 12_345]);
-  },
-);
+    t.teardown(() => child.kill());
+  });
+  t.strictSame(usersOf(socket), [12_345, 12_345]);
+});
