@@ -7,6 +7,13 @@ type Content = { readonly [mediaType: string]: { readonly schema: Schema } };
 const contentOf = (schemas: Readonly<Record<string, Schema>>): Content =>
   Object.fromEntries(Object.entries(schemas).map(([type, schema]) => [type, { schema }]));
 
+const idempotencyKey = {
+  name: 'Idempotency-Key',
+  in: 'header',
+  description: 'Makes it safe to repeat data that the orderer signs',
+  schema: { type: 'string', minLength: 1, maxLength: 256 },
+};
+
 const securitySchemes = {
   token: {
     type: 'http',
@@ -69,7 +76,7 @@ function createOperation(route: Route, path: string): object {
   return {
     summary: route.summary,
     security: securityOf(route),
-    parameters: [...pathParameters, ...queryParameters],
+    parameters: [...pathParameters, ...queryParameters, ...(consumes ? [idempotencyKey] : [])],
     ...(consumes && { requestBody: { required: true, content: contentOf(consumes) } }),
     responses: {
       ...Object.fromEntries(responses),
