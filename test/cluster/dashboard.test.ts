@@ -26,7 +26,7 @@ t.test('dashboard: shows how a killed primary is replaced', { skip: skipReason()
   const url = apiUrl(network, (primary % 4) + 1);
   const { page, errors } = await openTab(t);
   await page.goto(`${url}/#/orderers`);
-  await see(page, '4 of 4 take part');
+  await see(page, '4 of 4 orderers take part');
 
   killOrderer(network, primary);
   const submission = { method: 'POST', body: 'after the crash' };

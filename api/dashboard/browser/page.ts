@@ -62,7 +62,7 @@ export class Loaded<T> {
    */
   async update(key: string, { chain }: Status, load: () => Promise<T>): Promise<void> {
     const isMissing = hasCode(this.error, 'no-such-block', 'no-such-transaction');
-    const isFinal = this.error === undefined || hasCode(this.error, 'pruned');
+    const isFinal = !(this.error instanceof RequestError) || this.error.code === 'pruned';
     if (key === this.#key && (isFinal || (isMissing && this.#failedAtHeight === chain.height)))
       return;
     try {

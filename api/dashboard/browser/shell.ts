@@ -81,7 +81,7 @@ function drawTools({ failure, isPaused, onPause, onToken }: Shell): Child {
       element('input', {
         id: 'search',
         type: 'search',
-        placeholder: 'Block number, hash or id',
+        placeholder: 'Number, hash or id',
         'aria-label': 'Search for a block number, a block hash or a transaction id',
         'aria-keyshortcuts': '/',
         autocomplete: 'off',
@@ -96,6 +96,7 @@ function drawTools({ failure, isPaused, onPause, onToken }: Shell): Child {
         { type: 'button', title: label, 'aria-label': label, onclick: onPause },
         h(`span.dot.${tone}`),
         h('span.wide', state),
+        icon(isPaused ? 'M5 3.5v9L12 8z' : 'M6 4v8M10 4v8'),
       ),
     getToken() !== undefined &&
       element('button.sign-out', { type: 'button', onclick: () => onToken(undefined) }, 'Sign out'),

@@ -83,10 +83,11 @@ export async function verify(
     const isGenesis = shown.block.number === '0';
     const configNumber = isGenesis ? 0 : await findConfigBefore(shown.block, signal);
     const config = await followConfigs({ hash: toHex(hash), config: first }, configNumber, signal);
-    const changes = plural(config.sequence - first.sequence, 'config change');
+    const count = config.sequence - first.sequence;
+    const changes = count === 0 ? '' : `, after ${plural(count, 'config change')}`;
     end(
       passed(
-        `Block ${formatCount(config.block)} names ${plural(config.consenters.length, 'orderer')}, after ${changes}.`,
+        `Block ${formatCount(config.block)} names ${plural(config.consenters.length, 'orderer')}${changes}.`,
       ),
     );
 
@@ -133,7 +134,7 @@ function checkHashes({ block: json, name }: Shown, { header, data }: Block): Ste
   expectSame('the previous hash', json.previousHash, toHex(header.previousHash));
   expectSame('the data hash', json.dataHash, toHex(header.dataHash));
   expectSame('the hash', json.hash, hash);
-  if (![hash, json.number, 'latest', 'oldest'].includes(name)) {
+  if (name !== hash && name !== json.number) {
     throw new Error(`block ${name} was requested, but this is block ${json.number}`);
   }
   if (!equalBytes(hashData(crypto.sha256, data), header.dataHash)) {
@@ -141,7 +142,7 @@ function checkHashes({ block: json, name }: Shown, { header, data }: Block): Ste
   }
   expectSame('the number of transactions', json.count, data.length);
   return passed(
-    `SHA-256 of ${plural(data.length, 'transaction')} gives the data hash, and that of the header ${shorten(hash)}.`,
+    `SHA-256 of ${plural(data.length, 'transaction')} gives the data hash. The header has the hash ${shorten(hash)}.`,
   );
 }
 
@@ -192,12 +193,7 @@ function checkCertificate(
   expectSame('the sequence', json.sequence, agreed ? `${agreed.sequence}` : null);
   expectSame('the kind', json.kind, isConfig ? 'config' : 'transactions');
   expectSame('the size', json.bytes, `${bytes.length}`);
-  if (!isConfig)
-    expectSame(
-      'the rule for writers',
-      json.writers ?? config.settings.writers,
-      config.settings.writers,
-    );
+  if (!isConfig) expectSame('the rule for writers', json.writers, config.settings.writers);
   const derived = describeBlock(json, isGenesis ? undefined : config, isConfig ? bytes : undefined);
   if (details !== undefined && JSON.stringify(details) !== JSON.stringify(derived)) {
     throw new Error('the signers or the config on this page are not those of the verified blocks');

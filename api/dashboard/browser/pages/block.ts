@@ -35,6 +35,8 @@ export function createBlockPage(name: string, context: PageContext): Page {
     );
     const json = block.value;
     if (json === undefined) return;
+    // The URL must name the same block later.
+    if (name === 'latest' || name === 'oldest') return location.replace(`#/blocks/${json.number}`);
     redraw();
     const [from, path] = [getFrom(), rowsPath(json.number)];
     await rows.update(path, status, async () => ({
@@ -48,7 +50,7 @@ export function createBlockPage(name: string, context: PageContext): Page {
     );
   }
 
-  function drawTransactions({ count }: BlockJson, status: Status): Child {
+  function drawTransactions({ number, count }: BlockJson, status: Status): Child {
     const from = rows.value?.from ?? 0;
     const url = (index: number) => `#/blocks/${name}?from=${index}`;
     const pager = drawPager(
@@ -61,7 +63,7 @@ export function createBlockPage(name: string, context: PageContext): Page {
     return card(
       'Transactions',
       count > pageLength && pager,
-      rows.draw(status, ({ items }) => table('Transactions', transactionColumns, items)),
+      rows.draw(status, ({ items }) => table('Transactions', transactionColumns(number), items)),
     );
   }
 
@@ -70,12 +72,7 @@ export function createBlockPage(name: string, context: PageContext): Page {
     const config = details.value?.config;
     return h(
       'div.columns.even',
-      h(
-        'div.stack',
-        drawHeader(json, status),
-        config && drawConfig(config),
-        drawTransactions(json, status),
-      ),
+      h('div.stack', drawHeader(json, status), config && drawConfig(config)),
       h(
         'div.stack',
         card(
@@ -85,6 +82,7 @@ export function createBlockPage(name: string, context: PageContext): Page {
         ),
         details.isSettled && verification.draw(shown, status),
       ),
+      drawTransactions(json, status),
     );
   }
 
@@ -171,9 +169,14 @@ function drawSigners({ number }: BlockJson, { signers, quorum }: BlockDetails): 
   ];
 }
 
-const transactionColumns: readonly Column<ListedTransactionJson>[] = [
+/** The envelope of block 0 was not submitted, and cannot be found by its id. */
+const transactionColumns = (block: string): readonly Column<ListedTransactionJson>[] => [
   ['Index', ({ index }) => index],
-  ['Id', ({ id }) => link(`#/transactions/${id}`, h('code', shorten(id)))],
+  [
+    'Id',
+    ({ id }) =>
+      block === '0' ? h('code', shorten(id)) : link(`#/transactions/${id}`, h('code', shorten(id))),
+  ],
   ['Type', ({ type }) => type, '.wide'],
   ['Creator', ({ creator }) => drawIdentity(creator), '.wide'],
   ['Size', ({ size }) => formatSize(size), '.number'],

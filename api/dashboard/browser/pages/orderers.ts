@@ -99,7 +99,7 @@ function drawChanges(changes: readonly Change[]): Child {
 
 function drawEvidence(items: readonly Evidence[]): Child {
   if (items.length === 0)
-    return h('p.note', 'This orderer knows of none that signed contradictory messages.');
+    return h('p.note', 'No orderer is known to have signed contradictory messages.');
   const onclick = () => saveFile('evidence.json', new TextEncoder().encode(JSON.stringify(items)));
   return [
     items.map(({ consenter, kind }) =>

@@ -20,7 +20,7 @@ export function createOverviewPage(context: PageContext): Page {
       await blocks.refresh(status);
       await statistics.refresh(status);
     },
-    drawAside: statistics.drawPeriods,
+    drawAside: ({ cluster }) => [drawTolerance(cluster), statistics.drawPeriods()],
     draw: (status) => [
       statistics.draw(status),
       h(
@@ -47,12 +47,7 @@ function drawOrderers({ cluster }: Status): Child {
       drawRole(member),
     ),
   );
-  return card(
-    'Orderers',
-    link('#/orderers', `View ${cluster.view}`),
-    h('ul.rows', rows),
-    drawTolerance(cluster),
-  );
+  return card('Orderers', link('#/orderers', `View ${cluster.view}`), h('ul.rows', rows));
 }
 
 function drawChain({ chain }: Status): Child {

@@ -14,6 +14,7 @@ const pageLength = 10;
  * that a tab causes no more than this.
  */
 const blockBytesPerSecondMax = 2_000_000;
+const pauseMsMax = 15_000;
 
 const rangePath = (from: number | undefined, limit: number): string =>
   `v1/blocks?order=desc${from === undefined ? '' : `&from=${from}`}&limit=${limit}&transactions=none`;
@@ -29,7 +30,8 @@ export function createBlockList({ signal, getNumber }: PageContext) {
     const limit = missing > 0 ? Math.min(pageLength, missing) : pageLength;
     const added = await getJson<BlockJson[]>(rangePath(newest, limit), signal);
     const bytes = added.reduce((sum, block) => sum + Number(block.bytes), 0);
-    nextUpdateAtMs = performance.now() + (1000 * bytes) / blockBytesPerSecondMax;
+    nextUpdateAtMs =
+      performance.now() + Math.min(pauseMsMax, (1000 * bytes) / blockBytesPerSecondMax);
     const isConnected = added.at(-1)?.previousHash === known[0]?.hash;
     return [...added, ...(isConnected ? known : [])].slice(0, pageLength);
   }

@@ -35,7 +35,7 @@ export function drawTolerance({ members, n, quorum, role }: ClusterJson): Child 
       : spare === 0
         ? ['warning', 'One more failure stops the ordering.']
         : ['good', `${spare} may fail.`];
-  return h('p.state', h(`span.dot.${tone}`), `${voting} of ${n} take part. ${margin}`);
+  return h('p.state', h(`span.dot.${tone}`), `${voting} of ${n} orderers take part. ${margin}`);
 }
 
 export function drawMember(
@@ -52,6 +52,7 @@ export function drawMember(
       h('h2', `Orderer ${id}`, id === self && h('span.note', ' this one')),
       drawRole(member),
     ),
+    h('p.note.address', member.endpoint),
     facts(
       ['View', last(member.view)],
       ['Height', last(formatCount(member.height))],
@@ -59,7 +60,7 @@ export function drawMember(
       ['Provider', member.provider || '–'],
       ['Version', member.version || 'unknown'],
       ['MSP', member.mspId || '–'],
-      member.endpoint !== '' && ['Address', member.endpoint],
+
       [
         'Suspicions',
         suspicions.length === 0
@@ -71,13 +72,17 @@ export function drawMember(
       ],
     ),
     isSuspected &&
-      h('p.notice.warning', h('strong', 'Suspected.'), ' This orderer asks for another primary.'),
+      h(
+        'p.notice.warning',
+        h('strong', 'Suspected.'),
+        ` Orderer ${self} asks for another primary.`,
+      ),
     evidenceCount > 0 &&
       h('p.notice.bad', h('strong', 'Proven faulty.'), ' It signed contradictory messages.'),
     notReady.length > 0 &&
       h(
         'div.notice.bad',
-        h('strong', 'Not ready'),
+        h('strong', id === self ? 'Not ready' : `Not ready, says orderer ${self}`),
         h(
           'ul',
           notReady.map((reason) => h('li', prose(`${reason}`))),

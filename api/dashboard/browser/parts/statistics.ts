@@ -113,10 +113,10 @@ function createCharts(samples: readonly SampleJson[], { chain, cluster }: Status
       format: formatCount,
     },
     {
-      title: 'Latency',
+      title: 'Latency to the certificate',
       figure: measured ? formatMs(measured.latencyP50Ms ?? 0) : '–',
       caption: measured
-        ? `p99 ${formatMs(measured.latencyP99Ms ?? 0)}, from admission to certificate`
+        ? `p50; p99 ${formatMs(measured.latencyP99Ms ?? 0)}`
         : 'no recent transactions',
       times,
       series: [
