@@ -122,6 +122,8 @@ async function tryPackage(title, source, nodeFolder) {
     const url = `http://127.0.0.1:${env.VERBATIM_BASE_PORT}`;
     expect(use('node', ['application.mjs', url, network]), 'verified: block');
     expect(use('node', ['application.cjs']), 'Client');
+    copyFileSync(join(here, 'dashboard.mjs'), join(app, 'dashboard.mjs'));
+    expect(use('node', ['dashboard.mjs', url]), 'the dashboard has its script');
     // For a browser. Fails if the package needs Node there.
     const bundlerArgs = ['--bundle', '--platform=browser', '--format=esm'];
     const page = "import { Client } from '@verbatim-bft/verbatim'; new Client({ orderers: [] });";

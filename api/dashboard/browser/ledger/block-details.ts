@@ -5,6 +5,7 @@
 import { parseBlock } from '../../../../ledger/block.ts';
 import { isSignerHeader, quorumSize } from '../../../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../../../ledger/channel/config.ts';
+import { fabricConfigInUse } from '../../../../ledger/channel/fabric/config.ts';
 import {
   isOperatorRestart,
   restartSignerSet,
@@ -19,7 +20,8 @@ import { describeIdentity } from './decode-transaction.ts';
 export type Signer = { readonly name: string; readonly mspId: string; readonly hasSigned: boolean };
 
 export type ConfigDetails = Pick<ChannelConfig, 'channel' | 'sequence' | 'settings'> & {
-  readonly hasFabricRules: boolean;
+  /** Undefined unless the channel has Fabric's rules. */
+  readonly fabric: { readonly mspIds: readonly string[]; readonly consensus: string } | undefined;
   readonly consenters: readonly {
     readonly id: number;
     readonly address: string;
@@ -106,12 +108,16 @@ export function describeBlock(
 }
 
 function describeConfig(config: ChannelConfig): ConfigDetails {
-  const { channel, sequence, settings } = config;
+  const { channel, sequence, settings, fabricConfig } = config;
+  const fabric = fabricConfig && fabricConfigInUse(portableCrypto, channel, fabricConfig);
   return {
     channel,
     sequence,
     settings,
-    hasFabricRules: config.fabricConfig !== undefined,
+    fabric: fabric && {
+      mspIds: [...new Set(fabric.msps.msps.map(({ id }) => id))],
+      consensus: `${fabric.consensus.type}, ${fabric.consensus.state}`,
+    },
     consenters: config.consenters.map(({ id, host, port, mspId, key }) => ({
       id,
       address: `${host}:${port}`,

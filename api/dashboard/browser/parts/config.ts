@@ -8,9 +8,9 @@ import type { ConfigDetails } from '../ledger/block-details.ts';
 import { drawIdentity } from './values.ts';
 
 export function drawConfig(config: ConfigDetails): Child {
-  const { channel, sequence, settings, hasFabricRules, consenters } = config;
+  const { channel, sequence, settings, fabric, consenters } = config;
   const list = (identities: readonly CreatorJson[], otherwise: string) =>
-    hasFabricRules
+    fabric
       ? 'as the policies of the channel say'
       : identities.length === 0
         ? otherwise
@@ -27,7 +27,9 @@ export function drawConfig(config: ConfigDetails): Child {
     facts(
       ['Channel', channel],
       ['Sequence', sequence],
-      ['Rules', hasFabricRules ? 'Hyperledger Fabric' : 'Verbatim'],
+      ['Rules', fabric ? 'Hyperledger Fabric' : 'Verbatim'],
+      fabric !== undefined && ['Consensus', fabric.consensus],
+      fabric !== undefined && ['Organisations', fabric.mspIds.join(', ')],
       ['Writers', list(config.writers, settings.writers === 'anyone' ? 'anyone' : 'none')],
       ['Administrators', list(config.administrators, 'none')],
     ),

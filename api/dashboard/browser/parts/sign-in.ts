@@ -1,5 +1,5 @@
 /** The form for a bearer token, shown if the orderer wants the role `reader`. */
-import { card } from '../../layout.ts';
+import { card, command } from '../../layout.ts';
 import { type Child, element, h, prose } from '../../markup.ts';
 import { getToken, type RequestError } from '../api.ts';
 import { onSubmitted } from '../dom.ts';
@@ -34,10 +34,9 @@ export function drawSignIn(problem: RequestError, onToken: (token: string) => vo
       element(
         'p.note',
         { id: 'token-help' },
-        prose(
-          'An operator creates one with `verbatim network clients add <name> --role reader`. This tab keeps it until you sign out or close the tab.',
-        ),
+        'This tab keeps it until you sign out or close the tab. An operator creates one with:',
       ),
+      command('verbatim network clients add viewer --role reader'),
       location.protocol === 'http:' &&
         !isLoopback &&
         h(

@@ -15,7 +15,11 @@ export function drawTime(time: string): Child {
   ];
 }
 
+/** SHA-256 of no bytes: an envelope such as that of block 0 has no creator. */
+const noFingerprint = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
+
 export function drawIdentity({ mspId, fingerprint }: CreatorJson): Child {
+  if (fingerprint === noFingerprint) return h('span.note', 'none');
   return [
     h('bdi', mspId),
     ' ',
