@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 
 type Group = () => Promise<{ readonly commands: readonly Command[] }>;
 
+const container: Group = () => import('./commands/container.ts');
 const orderer: Group = () => import('./commands/orderer.ts');
 const read: Group = () => import('./commands/read.ts');
 const write: Group = () => import('./commands/write.ts');
@@ -20,6 +21,8 @@ export const commandGroups: Readonly<Record<string, Group>> = {
   verify: () => import('./commands/verify.ts'),
   start: orderer,
   scrub: orderer,
+  seed: container,
+  probe: container,
   coordination: () => import('./commands/coordination.ts'),
   fabric: () => import('./commands/fabric.ts'),
   rdma: () => import('./commands/rdma.ts'),

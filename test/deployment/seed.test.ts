@@ -1,0 +1,63 @@
+/** `verbatim seed`: which folders get a journal, and what is left after a failure. */
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { initNetwork } from '../../deploy/network.ts';
+import { type SeedOptions, seedOrderer } from '../../deploy/seed.ts';
+import { folderRecords, kubernetesRecords } from '../../deploy/seed-records.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+async function prepare(t: Test) {
+  const folder = await makeTempFolder(t);
+  const network = join(folder, 'network');
+  const defaults = { channel: 'main', writers: 'listed', durability: 'sync' } as const;
+  await initNetwork(network, { ...defaults, orderers: 1, basePort: 8001 });
+  const [home, records] = [join(folder, 'orderer'), join(folder, 'records')];
+  mkdirSync(records);
+  const warnings: string[] = [];
+  const options: SeedOptions = {
+    home,
+    settings: join(network, 'orderer1/orderer.json'),
+    key: join(network, 'orderer1/key.pem'),
+    records: folderRecords(records),
+    environment: { VERBATIM_GENESIS: join(network, 'genesis.block') },
+    onWarning: (message) => warnings.push(message),
+  };
+  const seed = async (changes: Partial<SeedOptions> = {}) =>
+    (await seedOrderer({ ...options, ...changes })).kind;
+  return { folder, home, records, options, seed, warnings };
+}
+
+t.test('seed: only the first folder of an orderer has a journal', async (t) => {
+  const { home, records, options, seed, warnings } = await prepare(t);
+  t.equal(await seed(), 'first');
+  t.equal(await seed(), 'kept');
+  t.ok(existsSync(join(home, 'journal')));
+  t.equal(statSync(join(home, 'key.pem')).mode & 0o777, 0o600);
+
+  writeFileSync(`${options.key}.next`, 'next');
+  rmSync(records, { recursive: true });
+  t.equal(await seed(), 'kept', 'an existing folder needs no record');
+  t.match(warnings, [/records.* is missing/]);
+  t.ok(existsSync(join(home, 'key.pem.next')));
+
+  rmSync(`${options.key}.next`);
+  mkdirSync(records);
+  t.equal(await seed(), 'kept', 'a missing record is added');
+  t.notOk(existsSync(join(home, 'key.pem.next')));
+  rmSync(home, { recursive: true });
+  t.equal(await seed(), 'again');
+  t.notOk(existsSync(join(home, 'journal')));
+});
+
+t.test('seed: a failure leaves no folder, and does not use up the first one', async (t) => {
+  const { folder, records, options, seed } = await prepare(t);
+  const missing = join(folder, 'missing');
+  await t.rejects(seed({ key: missing }), /missing/);
+  await t.rejects(seed({ environment: { VERBATIM_GENESIS: options.settings } }), /not a block 0/);
+  await t.rejects(seed({ environment: { VERBATIM_ID: 'x' } }), /VERBATIM_ID must be/);
+  await t.rejects(seed({ records: folderRecords(missing) }), /records.* is missing/);
+  t.throws(() => kubernetesRecords({}), /only in a pod/);
+  t.strictSame([readdirSync(folder).sort(), readdirSync(records)], [['network', 'records'], []]);
+  t.equal(await seed(), 'first');
+});
