@@ -1,0 +1,40 @@
+# The image of an orderer and of the command line: Node, Verbatim, the libraries for RDMA and BusyBox.
+# docs/containers.md describes it.
+#
+#     docker build --tag verbatim:0.2.0 .
+
+# Any image of Debian 12 with Node.js 20.19 or newer, and npm.
+ARG BUILD_IMAGE=docker.io/library/node:20-bookworm-slim
+
+FROM ${BUILD_IMAGE} AS build
+RUN apt-get update && apt-get install --yes --no-install-recommends g++ libibverbs-dev librdmacm-dev
+COPY deploy/container/add-system.sh /tmp/
+RUN sh /tmp/add-system.sh /image
+WORKDIR /source
+COPY package.json package-lock.json .npmrc ./
+RUN npm ci --ignore-scripts --include=dev
+COPY . .
+RUN node deploy/setup.mjs native javascript && sh deploy/container/add-verbatim.sh /application
+
+FROM scratch
+LABEL org.opencontainers.image.title="Verbatim" \
+      org.opencontainers.image.description="A Byzantine fault-tolerant ordering service" \
+      org.opencontainers.image.licenses="Apache-2.0"
+COPY --from=build /image /
+ENV PATH=/usr/local/bin:/usr/bin:/bin:/sbin \
+    HOME=/home/verbatim \
+    VERBATIM_HOME=/home/verbatim/network \
+    VERBATIM_ORDERER_HOME=/var/lib/verbatim/orderer
+# A new volume gets the owner of its mount point. For with-ipc-lock, see add-system.sh.
+RUN mkdir -p /var/lib/verbatim /etc/verbatim /run/verbatim /home/verbatim \
+    && chown 10001:10001 /var/lib/verbatim /etc/verbatim /run/verbatim /home/verbatim \
+    && setcap cap_ipc_lock=ep /usr/local/bin/with-ipc-lock
+COPY --from=build /application /opt/verbatim
+USER 10001:10001
+WORKDIR /home/verbatim
+# API, other orderers, metrics
+EXPOSE 8001 7001 8101
+# Not readiness: an engine that restarts unhealthy containers would do so while there is no quorum.
+HEALTHCHECK --interval=30s --timeout=10s --start-period=5m CMD ["verbatim", "probe", "--live"]
+# The options are those of deploy/launch.ts.
+CMD ["node", "--enable-source-maps", "--max-semi-space-size=4", "/opt/verbatim/out/orderer/main.js"]

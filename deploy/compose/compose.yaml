@@ -1,0 +1,164 @@
+# Four orderers, Prometheus and Grafana on one machine. docs/containers.md describes it.
+#
+#     docker compose up --detach
+name: verbatim
+
+x-hardened: &hardened
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  logging:
+    driver: json-file
+    options: {max-size: 10m, max-file: "3"}
+
+x-job: &job
+  <<: *hardened
+  image: ${VERBATIM_IMAGE:-verbatim:0.2.0}
+  # `init` builds it. A registry may have another project's image under this name.
+  pull_policy: never
+  network_mode: none
+  healthcheck: {disable: true}
+
+x-seed: &seed
+  <<: *job
+  command:
+    - sh
+    - -c
+    - >-
+      exec verbatim seed --settings /etc/verbatim/orderer.json --records "$$HOME/records"
+      --key "$$VERBATIM_HOME/orderer$$VERBATIM_ID/key.pem"
+  depends_on:
+    init: {condition: service_completed_successfully}
+
+x-orderer: &orderer
+  <<: *hardened
+  image: ${VERBATIM_IMAGE:-verbatim:0.2.0}
+  pull_policy: never
+  restart: unless-stopped
+  # An orderer exits within 9 s after drainSeconds.
+  stop_grace_period: 30s
+  healthcheck:
+    test: [CMD, verbatim, probe]
+    interval: 10s
+    timeout: 10s
+    start_period: 1m
+
+services:
+  # Creates the keys and block 0 once. Each run copies orderer.json and clients.json to the orderers.
+  init:
+    <<: *job
+    build: ../..
+    command: [sh, /compose/init.sh]
+    volumes:
+      - admin:/home/verbatim
+      - shared:/etc/verbatim
+      - metrics-token:/run/verbatim
+      - ./init.sh:/compose/init.sh:ro,z
+      - ./orderer.json:/compose/orderer.json:ro,z
+
+  seed1:
+    <<: *seed
+    environment: {VERBATIM_ID: "1"}
+    volumes: ["orderer1:/var/lib/verbatim", "shared:/etc/verbatim:ro", "admin:/home/verbatim"]
+  orderer1:
+    <<: *orderer
+    environment: {VERBATIM_ID: "1"}
+    volumes: ["orderer1:/var/lib/verbatim", "shared:/etc/verbatim:ro"]
+    ports: ["127.0.0.1:${VERBATIM_PORT_1:-8001}:8001"]
+    depends_on:
+      seed1: {condition: service_completed_successfully}
+
+  seed2:
+    <<: *seed
+    environment: {VERBATIM_ID: "2"}
+    volumes: ["orderer2:/var/lib/verbatim", "shared:/etc/verbatim:ro", "admin:/home/verbatim"]
+  orderer2:
+    <<: *orderer
+    environment: {VERBATIM_ID: "2"}
+    volumes: ["orderer2:/var/lib/verbatim", "shared:/etc/verbatim:ro"]
+    ports: ["127.0.0.1:${VERBATIM_PORT_2:-8002}:8001"]
+    depends_on:
+      seed2: {condition: service_completed_successfully}
+
+  seed3:
+    <<: *seed
+    environment: {VERBATIM_ID: "3"}
+    volumes: ["orderer3:/var/lib/verbatim", "shared:/etc/verbatim:ro", "admin:/home/verbatim"]
+  orderer3:
+    <<: *orderer
+    environment: {VERBATIM_ID: "3"}
+    volumes: ["orderer3:/var/lib/verbatim", "shared:/etc/verbatim:ro"]
+    ports: ["127.0.0.1:${VERBATIM_PORT_3:-8003}:8001"]
+    depends_on:
+      seed3: {condition: service_completed_successfully}
+
+  seed4:
+    <<: *seed
+    environment: {VERBATIM_ID: "4"}
+    volumes: ["orderer4:/var/lib/verbatim", "shared:/etc/verbatim:ro", "admin:/home/verbatim"]
+  orderer4:
+    <<: *orderer
+    environment: {VERBATIM_ID: "4"}
+    volumes: ["orderer4:/var/lib/verbatim", "shared:/etc/verbatim:ro"]
+    ports: ["127.0.0.1:${VERBATIM_PORT_4:-8004}:8001"]
+    depends_on:
+      seed4: {condition: service_completed_successfully}
+
+  # The command line, with all keys: docker compose run --rm verbatim status
+  verbatim:
+    <<: *hardened
+    image: ${VERBATIM_IMAGE:-verbatim:0.2.0}
+    pull_policy: never
+    profiles: [tools]
+    entrypoint: [verbatim]
+    healthcheck: {disable: true}
+    volumes: ["admin:/home/verbatim"]
+
+  prometheus:
+    <<: *hardened
+    image: docker.io/prom/prometheus:v3.5.0
+    restart: unless-stopped
+    command: [--config.file=/etc/prometheus/prometheus.yaml, --storage.tsdb.path=/prometheus]
+    ports: ["127.0.0.1:${PROMETHEUS_PORT:-9090}:9090"]
+    volumes:
+      - prometheus:/prometheus
+      - metrics-token:/run/verbatim:ro
+      - ./prometheus.yaml:/etc/prometheus/prometheus.yaml:ro,z
+      - ../monitoring/alerts.yaml:/etc/prometheus/alerts.yaml:ro,z
+    depends_on:
+      init: {condition: service_completed_successfully}
+
+  grafana:
+    <<: *hardened
+    image: docker.io/grafana/grafana:12.1.0
+    restart: unless-stopped
+    environment:
+      # Viewers need no login, and there is no administrator with a default password.
+      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      GF_AUTH_DISABLE_LOGIN_FORM: "true"
+      GF_SECURITY_DISABLE_INITIAL_ADMIN_CREATION: "true"
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/verbatim.json
+      GF_ANALYTICS_REPORTING_ENABLED: "false"
+      GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
+      GF_PLUGINS_PREINSTALL_DISABLED: "true"
+    ports: ["127.0.0.1:${GRAFANA_PORT:-3000}:3000"]
+    tmpfs: [/tmp]
+    volumes:
+      - grafana:/var/lib/grafana
+      - ./grafana-datasource.yaml:/etc/grafana/provisioning/datasources/verbatim.yaml:ro,z
+      - ./grafana-dashboards.yaml:/etc/grafana/provisioning/dashboards/verbatim.yaml:ro,z
+      - ../monitoring/grafana-dashboard.json:/etc/grafana/dashboards/verbatim.json:ro,z
+    depends_on: [prometheus]
+
+volumes:
+  # All private keys, and the records of `verbatim seed`. No orderer mounts it.
+  admin:
+  # genesis.block, clients.json, orderers.token, orderer.json
+  shared:
+  metrics-token:
+  orderer1:
+  orderer2:
+  orderer3:
+  orderer4:
+  prometheus:
+  grafana:

@@ -1,0 +1,24 @@
+#!/bin/sh
+# Copies what runs from a built checkout, the current folder, to the new folder $1.
+set -eu
+target=$1
+mkdir "$target"
+# Without the tools for development, and those that compile an installed package.
+packages=$(node -p '
+  const tools = /\/(@swc|@?esbuild|node-addon-api|node-api-headers)(\/|$)/;
+  Object.entries(require("./package-lock.json").packages)
+    .filter(([path, { dev }]) => path !== "" && !dev && !tools.test(path) && fs.existsSync(path))
+    .map(([path]) => path)
+    .join(" ")')
+# shellcheck disable=SC2086
+cp --parents -R $packages LICENSE package.json deploy/container/verbatim.sh \
+  out/api out/coordination out/deploy out/fabric out/ledger out/orderer out/rdma-binding \
+  rdma-binding/build/rdma.node ledger/bulk/build/bulk.node "$target"
+
+cd "$target"
+# Sources and types of packages, and their addons for other systems.
+rm -rf node_modules/classic-level/deps
+find node_modules -path '*/prebuilds/*' -prune ! -name "linux-$(node -p process.arch)" -exec rm -rf {} +
+find node_modules -type f \( -name '*.ts' -o -name '*.map' -o -name '*.musl.node' -o -name '*.bare' \) -delete
+chmod -R u=rwX,go=rX .
+chmod 755 deploy/container/verbatim.sh

@@ -1,0 +1,126 @@
+# Alerts for Prometheus. docs/monitoring.md has the remedy for each.
+# One job is one network, and its name begins with "verbatim".
+groups:
+  - name: verbatim-ordering
+    rules:
+      - alert: VerbatimNoOrderer
+        expr: max by (job) (up{job=~"verbatim.*"}) == 0 or absent(up{job=~"verbatim.*"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus reaches no orderer.
+      - alert: VerbatimNoQuorum
+        expr: max by (job) (verbatim_check_passes{check="quorum"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Too few orderers vote, and nothing is ordered.
+      - alert: VerbatimOrderingStalled
+        expr: min_over_time(verbatim_pool_envelopes[1m]) > 0 and changes(verbatim_height[1m]) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Transactions wait at {{ $labels.instance }}, and its chain does not grow.
+      - alert: VerbatimOrdererDown
+        expr: up{job=~"verbatim.*"} == 0 and on (job) max by (job) (up{job=~"verbatim.*"}) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus does not reach {{ $labels.instance }}.
+      # Also reports an orderer that is no target of Prometheus, such as a pod without a node.
+      - alert: VerbatimPeerDisconnected
+        expr: min by (job, peer) (verbatim_peer_connected) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: An orderer has no connection to orderer {{ $labels.peer }}.
+      - alert: VerbatimOrdererNotReady
+        expr: verbatim_check_passes{check!="history"} == 0 unless on (job) max by (job) (verbatim_check_passes{check="quorum"}) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The check {{ $labels.check }} fails at {{ $labels.instance }}.
+      - alert: VerbatimFrequentViewChanges
+        expr: max by (job) (changes(verbatim_view[10m])) > 8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The primary was replaced {{ $value }} times in ten minutes.
+      - alert: VerbatimHighLatency
+        expr: histogram_quantile(0.99, sum by (job, le) (rate(verbatim_certify_seconds_bucket[5m]))) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: More than one in a hundred transactions takes over a second to be certified.
+
+  - name: verbatim-faults
+    rules:
+      - alert: VerbatimConflictingChains
+        expr: verbatim_check_passes{check="history"} == 0
+        labels: {severity: critical}
+        annotations:
+          summary: The chain of {{ $labels.instance }} differs from that of the others.
+      - alert: VerbatimEvidence
+        expr: max by (job) (verbatim_evidence) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: There is proof that an orderer signed contradictory messages.
+      # These counters appear with their first event, which `increase` does not see.
+      - alert: VerbatimProtocolViolation
+        expr: |-
+          count by (job, peer) (
+            increase(verbatim_offences_total[15m]) > 0
+            or (verbatim_offences_total > 0 unless verbatim_offences_total offset 15m)
+          )
+        labels: {severity: warning}
+        annotations:
+          summary: Orderer {{ $labels.peer }} was disconnected for a violation of the protocol.
+      - alert: VerbatimRejectedConnections
+        expr: rate(verbatim_strangers_refused_total[5m]) > 0.2
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Connections to {{ $labels.instance }} fail to authenticate as an orderer.
+      - alert: VerbatimRdmaAlarm
+        expr: increase(verbatim_card_alarms_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The RDMA device of {{ $labels.instance }} counts {{ $labels.kind }}.
+      - alert: VerbatimRequestsDenied
+        expr: sum by (job, code) (rate(verbatim_requests_denied_total[5m])) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: More than one request a second is rejected with {{ $labels.code }}.
+
+  - name: verbatim-machines
+    rules:
+      - alert: VerbatimDiskAlmostFull
+        expr: verbatim_disk_free_bytes < 1e9
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of {{ $labels.instance }} has less than 1 GB free.
+      - alert: VerbatimDiskFillsUp
+        expr: predict_linear(verbatim_disk_free_bytes[6h], 3 * 86400) < 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} will be full within three days.
+      - alert: VerbatimSlowDisk
+        expr: quantile_over_time(0.5, verbatim_disk_wait_seconds[5m]) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Durable writes of {{ $labels.instance }} take more than 50 ms.
+      - alert: VerbatimCertificateExpiresSoon
+        expr: verbatim_certificate_expiry_timestamp_seconds - time() < 14 * 86400 >= 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The TLS certificate of {{ $labels.instance }} expires within two weeks.
+      - alert: VerbatimCertificateExpires
+        expr: verbatim_certificate_expiry_timestamp_seconds - time() < 86400
+        labels: {severity: critical}
+        annotations:
+          summary: The TLS certificate of {{ $labels.instance }} expires within a day, or has expired.

@@ -1,0 +1,102 @@
+{{/* The name of the release is in the host names of block 0, so nothing is added to it. */}}
+{{- define "verbatim.name" -}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,49}$" .Release.Name) }}
+{{- fail "The name of the release must begin with a letter, and have at most 50 letters, digits and dashes." }}
+{{- end }}
+{{- .Release.Name }}
+{{- end }}
+
+{{- define "verbatim.selector" -}}
+app.kubernetes.io/name: verbatim
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "verbatim.labels" -}}
+{{ include "verbatim.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+{{- end }}
+
+{{/* The domain of the pods' host names. */}}
+{{- define "verbatim.domain" -}}
+{{ include "verbatim.name" . }}-orderers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* f: the number of orderers that may fail. */}}
+{{- define "verbatim.faults" -}}
+{{ div (sub .Values.replicas 1) 3 }}
+{{- end }}
+
+{{- define "verbatim.image" -}}
+{{- $repository := required "image.repository is missing: build the Dockerfile, push the image, and name it here." .Values.image.repository }}
+{{- printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+{{- end }}
+
+{{/* orderer.json of all orderers. Each has its id in VERBATIM_ID. */}}
+{{- define "verbatim.settings" -}}
+{{- $values := .Values }}
+{{- $name := include "verbatim.name" . }}
+{{- if and $values.rdma.enabled (ne (len $values.rdma.addresses) (int $values.replicas)) }}
+{{- fail "rdma.addresses must have one address for each orderer." }}
+{{- end }}
+{{- if and $values.tls.clientCaSecret (or (not $values.tls.secret) (ne $values.access "clients")) }}
+{{- fail "tls.clientCaSecret needs tls.secret, and access: clients." }}
+{{- end }}
+{{- $endpoints := dict }}
+{{- $tcp := dict }}
+{{- $verbs := dict }}
+{{- range $index := until (int $values.replicas) }}
+{{- $id := add1 $index | toString }}
+{{- $host := printf "%s-%s.%s" $name $id (include "verbatim.domain" $) }}
+{{- $_ := set $endpoints $id (printf "%s://%s:8001" (empty $values.tls.secret | ternary "http" "https") $host) }}
+{{- $_ := set $tcp $id (printf "%s:7001" $host) }}
+{{- if $values.rdma.enabled }}
+{{- $_ := set $verbs $id (printf "%s:7002" (index $values.rdma.addresses $index)) }}
+{{- end }}
+{{- end }}
+{{- /* "::" accepts IPv4, too, but not every node has IPv6. */}}
+{{- $any := $values.ipv6 | ternary "[::]" "0.0.0.0" }}
+{{- $settings := dict
+  "genesis" "/etc/verbatim/network/genesis.block"
+  "key" "/run/verbatim/key.pem"
+  "drainSeconds" $values.drainSeconds
+  "api" (dict
+    "listen" (printf "%s:8001" $any)
+    "access" $values.access
+    "clientsFile" "/etc/verbatim/network/clients.json"
+    "tokenFile" "/etc/verbatim/network/orderers.token"
+    "signForClients" (eq $values.access "clients")
+    "endpoints" $endpoints)
+  "operations" (dict "listen" (printf "%s:8101" $any))
+  "transport" ($values.rdma.enabled | ternary
+    (dict "provider" "verbs" "addresses" $verbs "fallback" $tcp)
+    (dict "provider" "tcp" "addresses" $tcp)) }}
+{{- if $values.tls.secret }}
+{{- $_ := set $settings "tls" (dict
+  "certificateFile" "/etc/verbatim/tls/tls.crt"
+  "keyFile" "/etc/verbatim/tls/tls.key"
+  "caFile" ($values.tls.hasCa | ternary "/etc/verbatim/tls/ca.crt" "")
+  "clientCaFile" (empty $values.tls.clientCaSecret | ternary "" "/etc/verbatim/client-ca/ca.crt")) }}
+{{- end }}
+{{- range $key := list "id" "copiedFolder" "drainSeconds" }}
+{{- if hasKey $values.settings $key }}
+{{- fail (printf "settings.%s cannot be set: see docs/kubernetes.md." $key) }}
+{{- end }}
+{{- end }}
+{{- mustMergeOverwrite $settings (deepCopy $values.settings) | toPrettyJson }}
+{{- end }}
+
+{{- define "verbatim.environment" -}}
+- name: VERBATIM_ID
+  valueFrom:
+    fieldRef:
+      fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+{{- end }}
+
+{{- define "verbatim.probe" -}}
+httpGet:
+  path: {{ .path }}
+  port: api
+  scheme: {{ empty .Values.tls.secret | ternary "HTTP" "HTTPS" }}
+{{- end }}

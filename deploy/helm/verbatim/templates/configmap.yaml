@@ -1,0 +1,8 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "verbatim.name" . }}-settings
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "verbatim.labels" . | nindent 4 }}
+data:
+  orderer.json: | {{- include "verbatim.settings" . | nindent 4 }}

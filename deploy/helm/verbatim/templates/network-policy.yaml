@@ -1,0 +1,25 @@
+{{- if .Values.networkPolicy.enabled }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "verbatim.name" . }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "verbatim.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: {{- include "verbatim.selector" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 7001}, {port: 8001}]
+      from:
+        - podSelector:
+            matchLabels: {{- include "verbatim.selector" . | nindent 14 }}
+    - ports: [{port: 8001}]
+      {{- with .Values.networkPolicy.apiFrom }}
+      from: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    - ports: [{port: 8101}]
+      {{- with .Values.networkPolicy.metricsFrom }}
+      from: {{- toYaml . | nindent 8 }}
+      {{- end }}
+{{- end }}

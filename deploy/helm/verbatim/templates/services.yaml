@@ -1,0 +1,38 @@
+{{- $name := include "verbatim.name" . }}
+# For clients: the orderers that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "verbatim.labels" . | nindent 4 }}
+  {{- with .Values.service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ .Values.service.type }}
+  sessionAffinity: {{ .Values.service.sessionAffinity }}
+  selector: {{- include "verbatim.selector" . | nindent 4 }}
+  ports:
+    - name: api
+      port: {{ .Values.service.port }}
+      targetPort: api
+      appProtocol: {{ empty .Values.tls.secret | ternary "http" "https" }}
+---
+# The host names of the orderers. They must resolve before a pod is ready, which needs a quorum.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-orderers
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "verbatim.labels" . | nindent 4 }}
+    app.kubernetes.io/component: orderers
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "verbatim.selector" . | nindent 4 }}
+  ports:
+    - {name: api, port: 8001, targetPort: api}
+    - {name: orderers, port: 7001, targetPort: orderers}
+    - {name: metrics, port: 8101, targetPort: metrics}

@@ -1,0 +1,211 @@
+{{- $name := include "verbatim.name" . }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "verbatim.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  ordinals: {start: 1}
+  serviceName: {{ $name }}-orderers
+  # No orderer is ready before a quorum runs, so none may wait for another one.
+  podManagementPolicy: Parallel
+  # An upgrade replaces one pod at a time, when the previous one has been ready for this long.
+  updateStrategy: {type: RollingUpdate}
+  minReadySeconds: 10
+  selector:
+    matchLabels: {{- include "verbatim.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "verbatim.labels" . | nindent 8 }}
+        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+      annotations:
+        checksum/settings: {{ include "verbatim.settings" . | sha256sum | quote }}
+        kubectl.kubernetes.io/default-container: orderer
+        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      serviceAccountName: {{ $name }}
+      # Only the container `seed` gets a token.
+      automountServiceAccountToken: false
+      # The variables of a Service, such as one named verbatim-api, would be read as settings.
+      enableServiceLinks: false
+      # An orderer exits within 9 s after drainSeconds.
+      terminationGracePeriodSeconds: {{ add .Values.drainSeconds 15 }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      {{- if .Values.hostNetwork }}
+      hostNetwork: true
+      dnsPolicy: ClusterFirstWithHostNet
+      {{- end }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ . | quote }}
+        {{- end }}
+      {{- end }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ . | quote }}
+      {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity.mode "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: {{ .Values.antiAffinity.topologyKey | quote }}
+              labelSelector:
+                matchLabels: {{- include "verbatim.selector" . | nindent 18 }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ .Values.antiAffinity.topologyKey | quote }}
+                labelSelector:
+                  matchLabels: {{- include "verbatim.selector" . | nindent 20 }}
+          {{- end }}
+      {{- if .Values.antiAffinity.spreadOverZones }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "verbatim.selector" . | nindent 14 }}
+      {{- end }}
+      initContainers:
+        # Creates the folder in an empty volume, and gives the orderer its own key and no other one.
+        - name: seed
+          image: {{ include "verbatim.image" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command:
+            - verbatim
+            - seed
+            - --settings=/etc/verbatim/settings/orderer.json
+            - --records=kubernetes
+            - --key=/etc/verbatim/keys/orderer$(VERBATIM_ID).pem
+          env: {{- include "verbatim.environment" . | nindent 12 }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/verbatim}
+            - {name: key, mountPath: /run/verbatim}
+            - {name: settings, mountPath: /etc/verbatim/settings, readOnly: true}
+            - {name: network, mountPath: /etc/verbatim/network, readOnly: true}
+            - {name: keys, mountPath: /etc/verbatim/keys, readOnly: true}
+            - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+      containers:
+        - name: orderer
+          image: {{ include "verbatim.image" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command:
+            {{- if .Values.rdma.enabled }}
+            # Replaces itself by Node, which keeps the capability.
+            - with-ipc-lock
+            - --inh-caps=+ipc_lock
+            - --ambient-caps=+ipc_lock
+            {{- end }}
+            - node
+            - --enable-source-maps
+            - --max-semi-space-size=4
+            - /opt/verbatim/out/orderer/main.js
+          env: {{- include "verbatim.environment" . | nindent 12 }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          ports:
+            - {name: api, containerPort: 8001}
+            - {name: orderers, containerPort: 7001}
+            - {name: metrics, containerPort: 8101}
+          # /livez needs no quorum. A start may read a long ledger after a crash: up to 30 minutes.
+          startupProbe:
+            {{- include "verbatim.probe" (dict "path" "/livez" "Values" .Values) | nindent 12 }}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 900
+          livenessProbe:
+            {{- include "verbatim.probe" (dict "path" "/livez" "Values" .Values) | nindent 12 }}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # A view change fails /readyz for a moment.
+          readinessProbe:
+            {{- include "verbatim.probe" (dict "path" "/readyz" "Values" .Values) | nindent 12 }}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          {{- $resources := deepCopy .Values.resources }}
+          {{- if .Values.rdma.enabled }}
+          {{- $resources = mustMerge $resources (dict "limits" (dict .Values.rdma.resource 1)) }}
+          {{- end }}
+          resources: {{- toYaml $resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+              {{- if .Values.rdma.enabled }}
+              add: [IPC_LOCK]
+              {{- end }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/verbatim}
+            - {name: key, mountPath: /run/verbatim, readOnly: true}
+            - {name: settings, mountPath: /etc/verbatim/settings, readOnly: true}
+            - {name: network, mountPath: /etc/verbatim/network, readOnly: true}
+            {{- if .Values.tls.secret }}
+            - {name: tls, mountPath: /etc/verbatim/tls, readOnly: true}
+            {{- end }}
+            {{- if .Values.tls.clientCaSecret }}
+            - {name: client-ca, mountPath: /etc/verbatim/client-ca, readOnly: true}
+            {{- end }}
+      volumes:
+        - name: key
+          emptyDir: {medium: Memory, sizeLimit: 1Mi}
+        - name: settings
+          configMap: {name: {{ $name }}-settings}
+        # The mode is 0440.
+        - name: network
+          secret: {secretName: {{ .Values.secrets.network | default (printf "%s-network" $name) | quote }}, defaultMode: 288}
+        - name: keys
+          secret: {secretName: {{ .Values.secrets.keys | default (printf "%s-keys" $name) | quote }}, defaultMode: 288}
+        {{- with .Values.tls.secret }}
+        - name: tls
+          secret: {secretName: {{ . | quote }}, defaultMode: 288}
+        {{- end }}
+        {{- with .Values.tls.clientCaSecret }}
+        - name: client-ca
+          secret:
+            secretName: {{ . | quote }}
+            defaultMode: 288
+            items: [{key: ca.crt, path: ca.crt}]
+        {{- end }}
+        - name: service-account
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, expirationSeconds: 600}
+              - configMap:
+                  name: kube-root-ca.crt
+                  items: [{key: ca.crt, path: ca.crt}]
+              - downwardAPI:
+                  items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.persistence.size }}}

@@ -1,0 +1,95 @@
+# docs/kubernetes.md describes the installation.
+
+# Number of orderers, as in the channel config. 3f+1 tolerate f faulty ones. Pod i is orderer i.
+replicas: 4
+
+image:
+  # Required: the registry and name under which you have pushed the image of the Dockerfile.
+  repository: ""
+  # Default: the version of the chart's application.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+secrets:
+  # With genesis.block, clients.json and orderers.token. Default: <release>-network.
+  network: ""
+  # With orderer1.pem, orderer2.pem, … Default: <release>-keys.
+  keys: ""
+
+# clients: those in clients.json. anyone: all that reach a pod may read, write and see the metrics.
+access: clients
+
+tls:
+  # A Secret with tls.crt and tls.key, such as cert-manager writes. Empty: no TLS.
+  secret: ""
+  # False if the certificate is from a public CA, and the Secret has no ca.crt.
+  hasCa: true
+  # A Secret with ca.crt, the CA of client certificates. Empty: tokens only.
+  clientCaSecret: ""
+
+# After SIGTERM, a pod serves on for this time, while Services and ingresses take it out.
+drainSeconds: 5
+
+# More settings, as in orderer.json, such as {api: {requestsPerSecond: 1000}, ledger: {keepDays: 30}}.
+settings: {}
+
+persistence:
+  size: 100Gi
+  # Empty: the default class. Each vote waits for a durable write, so use fast disks.
+  storageClass: ""
+
+resources:
+  requests: {cpu: "1", memory: 1Gi}
+  # No limit for the CPU: a throttled primary is replaced.
+  limits: {memory: 2Gi}
+
+service:
+  type: ClusterIP
+  port: 8001
+  annotations: {}
+  # ClientIP keeps a client with one orderer, which Idempotency-Key needs.
+  sessionAffinity: ClientIP
+
+antiAffinity:
+  # required: at most one orderer on a node. preferred: also for clusters with fewer nodes.
+  mode: required
+  topologyKey: kubernetes.io/hostname
+  # Spreads the orderers over the zones, as far as possible.
+  spreadOverZones: true
+
+rdma:
+  enabled: false
+  # The resource of the RDMA device plugin.
+  resource: rdma/hca_shared_devices_a
+  # IPv4 address or host name of each orderer's RDMA device, in the order of the orderers.
+  addresses: []
+
+networkPolicy:
+  # Lets only orderers connect to the port for orderers.
+  enabled: true
+  # Peers of a NetworkPolicy that may reach the API, and the metrics. Empty: all.
+  apiFrom: []
+  metricsFrom: []
+
+monitoring:
+  # Labels by which Prometheus selects both objects, such as {release: kube-prometheus-stack}.
+  labels: {}
+  serviceMonitor:
+    enabled: false
+    interval: 15s
+    # A Secret whose key `token` has the token of a client with the role operator.
+    tokenSecret: ""
+  prometheusRule:
+    # The rules cover all networks in a Prometheus: enable them in one release.
+    enabled: false
+
+clusterDomain: cluster.local
+# True in clusters whose pods have IPv6 addresses.
+ipv6: false
+hostNetwork: false
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}

@@ -1,0 +1,121 @@
+/**
+ * Runs commands as the containers of the image would, without a container engine: with the user,
+ * environment and paths of the Dockerfile, a read-only root, no capabilities, and namespaces of their
+ * own. The system is that of this machine.
+ */
+import { spawn } from 'node:child_process';
+import { chownSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Test } from 'tap';
+import type { Host } from '../support/network-namespaces.ts';
+import { root } from '../support/sources.ts';
+import { readProjectFile, run } from './tools.ts';
+
+/** The instructions of the Dockerfile's last stage. */
+function readImage() {
+  const stage = readProjectFile('Dockerfile')
+    .split(/^FROM /m)
+    .at(-1)!
+    .replaceAll('\\\n', '');
+  const argument = (name: string): string => new RegExp(`^${name} (.*)`, 'm').exec(stage)![1]!;
+  const variables = argument('ENV').split(/\s+/);
+  return {
+    environment: Object.fromEntries(variables.map((item) => item.split('='))) as Variables,
+    user: Number(argument('USER').split(':')[0]),
+    command: JSON.parse(argument('CMD')) as string[],
+    healthCheck: JSON.parse(argument('HEALTHCHECK').split(' CMD ')[1]!) as string[],
+    /** Mount points that belong to the user. */
+    ownFolders: /chown \S+ ([^&]*)/.exec(argument('RUN'))![1]!.trim().split(' '),
+  };
+}
+
+export const image = readImage();
+
+export type Variables = Readonly<Record<string, string>>;
+export type Mount = {
+  readonly source: string;
+  readonly target: string;
+  readonly isReadOnly?: boolean | undefined;
+};
+
+export type Container = {
+  /** Undefined: no network. */
+  readonly host?: Host | undefined;
+  readonly command: readonly string[];
+  readonly environment?: Variables | undefined;
+  readonly mounts: readonly Mount[];
+  /** The files of /opt/verbatim. Default: this checkout. */
+  readonly application?: string;
+  /** Default: that of the image. */
+  readonly user?: number | undefined;
+};
+
+function toCommand(container: Container): string[] {
+  const { host, command, environment, mounts, user = image.user, application = root } = container;
+  const system = ['/usr', '/bin', '/lib', '/lib64', '/etc/ld.so.cache'];
+  const all: Mount[] = [
+    { source: realpathSync(process.execPath), target: '/usr/local/bin/node', isReadOnly: true },
+    { source: application, target: '/opt/verbatim', isReadOnly: true },
+    ...mounts.toSorted((a, b) => a.target.length - b.target.length),
+  ];
+  return [
+    ...(host?.commandPrefix ?? ['unshare', '--net']),
+    ...'bwrap --unshare-pid --unshare-ipc --unshare-uts --as-pid-1 --clearenv'.split(' '),
+    ...system.flatMap((path) => ['--ro-bind-try', path, path]),
+    ...'--proc /proc --dev /dev --tmpfs /usr/local'.split(' '),
+    // Folders that bwrap creates by itself are for root only.
+    ...all.flatMap(({ source, target, isReadOnly }) => [
+      ...parentsOf(target).flatMap((folder) => ['--dir', folder]),
+      ...[isReadOnly ? '--ro-bind' : '--bind', source, target],
+    ]),
+    ...'--chmod 755 /etc --remount-ro / --chdir /'.split(' '),
+    ...['--symlink', '/opt/verbatim/deploy/container/verbatim.sh', '/usr/local/bin/verbatim'],
+    ...Object.entries({ ...image.environment, ...environment }).flatMap((pair) => [
+      '--setenv',
+      ...pair,
+    ]),
+    ...['setpriv', `--reuid=${user}`, `--regid=${user}`, '--clear-groups', '--no-new-privs'],
+    ...['--inh-caps=-all', '--bounding-set=-all', ...command],
+  ];
+}
+
+/** `/a/b/c` → `/a`, `/a/b` */
+function parentsOf(path: string): string[] {
+  const names = path.split('/').slice(1, -1);
+  return names.map((_, index) => `/${names.slice(0, index + 1).join('/')}`);
+}
+
+export const runContainer = (container: Container, input?: string) =>
+  run(toCommand(container), input);
+
+export type RunningContainer = {
+  log(): string;
+  /** Sends SIGTERM to its first process, and returns the exit code. */
+  stop(): Promise<number | null>;
+};
+
+export function startContainer(t: Test, container: Container): RunningContainer {
+  const [program, ...args] = toCommand(container);
+  const child = spawn(program!, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+  let log = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (log += data));
+  const exit = new Promise<number | null>((resolve) => child.on('close', resolve));
+  let isStopped = false;
+  const signal = (name: NodeJS.Signals): Promise<number | null> => {
+    isStopped = true;
+    if (child.exitCode !== null) return exit;
+    const first = readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, 'utf8');
+    if (first === '') child.kill(name);
+    else process.kill(Number(first), name);
+    return exit;
+  };
+  void exit.then((code) => isStopped || t.fail(`a container exited with ${code}: ${log}`));
+  t.teardown(() => signal('SIGKILL'));
+  return { log: () => log, stop: () => signal('SIGTERM') };
+}
+
+export function makeVolume(parent: string, name: string, owner: number, group = owner): string {
+  const folder = join(parent, name);
+  if (mkdirSync(folder, { recursive: true }) !== undefined) chownSync(folder, owner, group);
+  return folder;
+}

@@ -1,0 +1,67 @@
+/** The alerts and the Grafana dashboard, against promtool and the metrics of a running orderer. */
+import t from 'tap';
+import { createOrderers, hostOf, metricsPort } from './orderers.ts';
+import { dashboardQueries, readAlerts, readDashboardTargets } from './queries.ts';
+import { readProjectFile, run, skipReason, until } from './tools.ts';
+
+t.test('alerts: each fires in a unit test', { skip: skipReason('promtool') }, async (t) => {
+  const tests = 'test/deployment/alerts-test.yaml';
+  t.match(await run(['promtool', 'test', 'rules', tests]), { code: 0 });
+  const firing = readProjectFile(tests).match(/(?<=alertname: )\w+$/gm);
+  t.strictSame(new Set(firing), new Set(readAlerts().map(({ alert }) => alert)));
+});
+
+t.test('alerts: docs/monitoring.md has a row for each, and the chart a copy', async (t) => {
+  t.strictSame(
+    readProjectFile('docs/monitoring.md').match(/^\| `Verbatim\w+` \| \w+/gm),
+    readAlerts().map(({ alert, labels }) => `| \`${alert}\` | ${labels.severity}`),
+  );
+  t.equal(
+    readProjectFile('deploy/helm/verbatim/files/alerts.yaml'),
+    readProjectFile('deploy/monitoring/alerts.yaml'),
+  );
+});
+
+t.test('dashboard: the queries are valid PromQL', { skip: skipReason('promtool') }, async (t) => {
+  const rules = dashboardQueries().map((expr, index) => ({ record: `query${index}`, expr }));
+  const file = JSON.stringify({ groups: [{ name: 'dashboard', rules }] });
+  t.match(await run(['sh', '-c', 'cat | promtool check rules /dev/stdin'], file), { code: 0 });
+});
+
+/** Series that an orderer has only after a fault. `deploy/README.md` names their labels. */
+const faultSeries = [
+  'verbatim_check_passes{check="history"}',
+  'verbatim_suspicions_total{reason="",peer=""}',
+  'verbatim_offences_total{peer=""}',
+];
+
+t.test('alerts and dashboard: an orderer has every metric, label and value in them', async (t) => {
+  const orderers = await createOrderers(t);
+  orderers.start(1);
+  const scrape = () => orderers.send({ host: hostOf(1), port: metricsPort, path: '/metrics' });
+  await until(async () => (await scrape()).status === 200);
+  const { body } = await scrape();
+  for (const line of faultSeries) t.match(body, `# TYPE ${line.split('{')[0]} `);
+  const series = [...body.match(/^verbatim_\S+/gm)!, ...faultSeries];
+
+  const uses = [
+    ...readAlerts().map(({ expr, annotations }) => ({ expr, text: annotations.summary })),
+    ...readDashboardTargets().map(({ expr, legendFormat }) => ({ expr, text: legendFormat })),
+  ];
+  for (const { expr, text } of uses) {
+    const names = expr.match(/\bverbatim_\w+/g) ?? [];
+    const seriesOf = (name: string) => series.filter((line) => line.split('{')[0] === name);
+    const own = names.flatMap(seriesOf).join();
+    const labels = [
+      ...(expr.match(/(?<=\b(?:by|on) \()[^)]+/g) ?? []).flatMap((list) => list.split(', ')),
+      ...(text.match(/(?<=\{\{(?: \$labels\.)?)\w+/g) ?? []),
+    ].filter((label) => !['job', 'instance'].includes(label));
+    const matchers = (expr.match(/\w+!?="[^"]*"/g) ?? []).filter((text) => !/^job/.test(text));
+    const missing = [
+      ...names.filter((name) => seriesOf(name).length === 0),
+      ...labels.filter((label) => !new RegExp(`[{,]${label}="`).test(own)),
+      ...matchers.filter((matcher) => !own.includes(matcher.replace('!', ''))),
+    ];
+    t.strictSame(missing, [], expr);
+  }
+});

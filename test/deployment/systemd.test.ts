@@ -1,0 +1,72 @@
+/** The files of `deploy/systemd/`, against systemd's own checks and the real logrotate. */
+import { spawn } from 'node:child_process';
+import { existsSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import t from 'tap';
+import { ordererProgram } from '../../deploy/cluster.ts';
+import { ordererHome } from '../../deploy/home.ts';
+import { nodeOptions } from '../../deploy/launch.ts';
+import { version } from '../../orderer/runtime/version.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+import { image } from './containers.ts';
+import { createOrderers, hostOf, metricsPort } from './orderers.ts';
+import { readProjectFile, run, skipReason, until } from './tools.ts';
+
+const unit = readProjectFile('deploy/systemd/verbatim-orderer@.service');
+
+t.test('unit and image: they start Node with the options of launch.ts', async (t) => {
+  // Not every supported version of Node has this one.
+  const options = nodeOptions.filter((option) => option !== '--disable-sigusr1');
+  t.strictSame(image.command, ['node', ...options, '/opt/verbatim/out/orderer/main.js']);
+  t.match(unit, `\nExecStart=${image.command.join(' ')} --home `);
+});
+
+t.test('chart and compose file: they name this version', async (t) => {
+  t.match(readProjectFile('deploy/helm/verbatim/Chart.yaml'), `\nappVersion: ${version}\n`);
+  const tags = readProjectFile('deploy/compose/compose.yaml').match(/(?<=:-verbatim:)[^}]+/g);
+  t.strictSame(new Set(tags), new Set([version]));
+});
+
+t.test('unit: it is valid and confined', { skip: skipReason('systemd-analyze') }, async (t) => {
+  const file = join(await makeTempFolder(t), 'verbatim-orderer@2.service');
+  writeFileSync(file, unit.replace('ExecStart=node', `ExecStart=${process.execPath}`));
+  mkdirSync(`${file}.d`);
+  writeFileSync(`${file}.d/log-file.conf`, readProjectFile('deploy/systemd/log-file.conf'));
+  const verified = await run(['systemd-analyze', 'verify', '--man=no', file]);
+  t.equal(verified.code, 0);
+  t.notMatch(verified.stderr, dirname(file));
+  const security = ['systemd-analyze', 'security', '--offline=true', '--threshold=20', file];
+  t.match(await run(security), { code: 0 }, 'exposure of at most 2.0');
+});
+
+t.test(
+  'logrotate: the log continues in a new file',
+  { skip: skipReason('logrotate') },
+  async (t) => {
+    const { folder, home } = await createOrderers(t);
+    const logs = join(folder, 'logs');
+    mkdirSync(logs, { mode: 0o750 });
+    const log = join(logs, 'orderer1.log');
+    const output = openSync(log, 'a');
+    const orderer = spawn(process.execPath, [ordererProgram, '--home', ordererHome(home, 1)], {
+      env: { VERBATIM_OPERATIONS_LISTEN: `${hostOf(1)}:${metricsPort}` },
+      stdio: ['ignore', output, output],
+    });
+    t.teardown(() => orderer.kill('SIGKILL'));
+    const hasLine = (text: string) => existsSync(log) && readFileSync(log, 'utf8').includes(text);
+    await until(() => hasLine('ready for clients'));
+
+    const config = join(folder, 'logrotate.conf');
+    const adapted = readProjectFile('deploy/systemd/logrotate.conf')
+      .replace('/var/log/verbatim', logs)
+      .replace(' verbatim verbatim', '')
+      .replace(/systemctl kill --signal=HUP .*/, `kill -HUP ${orderer.pid}`);
+    writeFileSync(config, adapted, { mode: 0o644 });
+    for (const _ of [1, 2]) {
+      const result = await run(['logrotate', '--force', '--state', join(folder, 'state'), config]);
+      t.match(result, { code: 0, stderr: /^$/ });
+      await until(() => hasLine('log opened again'));
+    }
+    t.strictSame(readdirSync(logs).sort(), ['orderer1.log', 'orderer1.log.1', 'orderer1.log.2.gz']);
+  },
+);
