@@ -19,7 +19,7 @@ export function buildDashboard(out) {
     absWorkingDir: import.meta.dirname,
     bundle: true,
     minify: true,
-    target: ['es2023', 'chrome123', 'firefox120', 'safari17.5'],
+    target: ['es2023', 'chrome123', 'firefox124', 'safari17.5'],
     tsconfigRaw: {},
     logLevel: 'silent',
     write: false,

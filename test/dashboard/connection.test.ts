@@ -124,9 +124,15 @@ t.test(
     );
     await page.getByRole('button', { name: 'pause the updates' }).click();
     t.equal(await countPolls(), 0);
-    await page.evaluate("void Object.defineProperty(document, 'hidden', { value: true })");
+    await page.evaluate(
+      "void Object.defineProperty(document, 'hidden', { value: true, writable: true })",
+    );
     await page.getByRole('button', { name: 'resume the updates' }).click();
     t.equal(await countPolls(), 0);
+    const continued = page.waitForResponse(/statistics\?seconds=[1-5]\d\d$/);
+    await page.evaluate('document.hidden = false');
+    await continued;
+    t.pass('it continues, and requests the seconds that it missed');
   },
 );
 

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import { makeEvidence } from '../../ledger/evidence.ts';
 import { verifyReceipt } from '../../ledger/receipt.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
 import { startTestApi } from '../support/test-api.ts';
@@ -101,13 +102,22 @@ t.test('pages: text of clients and peers stays text', { skip: skipReason() }, as
   await page.goto(pageOf(hostile));
   await see(page, `${markup} ⟨U+202E⟩gnp.exe⟨U+001B⟩`);
   await see(page, `${markup}⟨U+2066⟩`, 'dd');
-  const members = main
-    .cluster()
-    .members.map((member) => ({ ...member, version: `\u202e${markup}`, notReady: [markup] }));
+  const members = main.cluster().members.map((member) => ({
+    ...member,
+    version: `\u202e${markup}`,
+    notReady: [markup],
+    isSuspected: member.id === 2,
+    suspicions: [{ reason: markup, count: 3 }],
+  }));
   main.clusterOverrides = { members };
+  const statement = { signed: Uint8Array.of(1), signature: Uint8Array.of(2) };
+  main.evidence = () => [makeEvidence(3, 'block', [statement, statement], 0)];
   t.teardown(() => Object.assign(main, { clusterOverrides: {} }));
   await page.getByRole('link', { name: 'Orderers' }).click();
   await see(page, `⟨U+202E⟩${markup}`);
+  await see(page, `3 × ${markup}`);
+  await see(page, 'Suspected', '.member:nth-child(2)');
+  await see(page, 'Proven faulty', '.member:nth-child(3)');
   t.equal(await page.locator('img').count(), 0);
   t.strictSame(errors, []);
 });

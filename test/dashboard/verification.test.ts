@@ -25,9 +25,10 @@ const blockPage = `${url}/#/blocks/6`;
 const transactionPage = `${url}/#/transactions/${ids[6]![1]}`;
 const otherHash = 'ab'.repeat(32);
 
-/** Loads the page anew, so that it has verified nothing yet. */
+/** Leaves the page first, so that it requests its data again. */
 async function open(page: Page, address: string): Promise<void> {
-  await page.goto('about:blank');
+  await page.goto(`${url}/#/nothing`);
+  await see(page, 'Page not found', 'h1');
   await page.goto(address);
 }
 
@@ -44,6 +45,7 @@ t.test(
       t.strictSame(Object.values(states), Array(6).fill('passed'), `block ${number}`);
     }
     await open(page, transactionPage);
+    await page.reload();
     t.equal(await page.getByLabel('Genesis hash from').inputValue(), genesis, 'it is remembered');
     t.match(await verify(page, genesis), {
       verdict: /^Verified.*creator is not proven/,
@@ -97,6 +99,7 @@ const replacing = (text: string, other: string) => (body: Buffer) =>
 const shownBlock = '/blocks/6?transactions=none';
 const rows = '/blocks/6/transactions?from=0&limit=20';
 const ofTransaction = { address: transactionPage, path: `/transactions/${ids[6]![1]}` };
+/** Lies about configs come first: a tab keeps the configs that it has verified. */
 const lies: readonly Lie[] = [
   {
     title: 'another block 0',

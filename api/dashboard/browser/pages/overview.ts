@@ -39,11 +39,14 @@ export function createOverviewPage(context: PageContext): Page {
 }
 
 function drawOrderers({ cluster }: Status): Child {
+  // A lag of one block is normal while blocks are made.
   const rows = cluster.members.map((member) =>
     h(
       'li',
       h('span', `Orderer ${member.id}`, member.id === cluster.self && h('span.note', ' this one')),
-      member.connected && member.lag !== '0' && h('span.note', `${formatCount(member.lag)} behind`),
+      member.connected &&
+        Number(member.lag) > 1 &&
+        h('span.note', `${formatCount(member.lag)} behind`),
       drawRole(member),
     ),
   );
