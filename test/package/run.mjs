@@ -105,6 +105,9 @@ async function tryPackage(title, source, nodeFolder) {
   try {
     expect(verbatim('network', 'up'), 'Ready: 1, 2, 3, 4');
     expect(verbatim('network', 'status'), 'ready');
+    const url = `http://127.0.0.1:${env.VERBATIM_BASE_PORT}`;
+    copyFileSync(join(here, 'dashboard.mjs'), join(app, 'dashboard.mjs'));
+    expect(use('node', ['dashboard.mjs', url]), 'the dashboard has its script');
     const network = join(home, '.local/share/verbatim');
     for (const file of ['application.mts', 'application.cjs'])
       copyFileSync(join(here, file), join(app, file));
@@ -119,11 +122,8 @@ async function tryPackage(title, source, nodeFolder) {
       typeRoots,
       'application.mts',
     ]);
-    const url = `http://127.0.0.1:${env.VERBATIM_BASE_PORT}`;
     expect(use('node', ['application.mjs', url, network]), 'verified: block');
     expect(use('node', ['application.cjs']), 'Client');
-    copyFileSync(join(here, 'dashboard.mjs'), join(app, 'dashboard.mjs'));
-    expect(use('node', ['dashboard.mjs', url]), 'the dashboard has its script');
     // For a browser. Fails if the package needs Node there.
     const bundlerArgs = ['--bundle', '--platform=browser', '--format=esm'];
     const page = "import { Client } from '@verbatim-bft/verbatim'; new Client({ orderers: [] });";
