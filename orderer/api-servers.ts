@@ -50,6 +50,7 @@ export async function openApiServers(
     browsers,
     access,
     getTls,
+    isDraining: () => isDraining,
     logger: { error: (details, message) => log({ level: 'error', message, ...details }) },
   });
   const plainUrl = await server.listen({ ...config.api.listen });

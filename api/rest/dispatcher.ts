@@ -56,6 +56,7 @@ export type DispatcherOptions = {
   readonly logger: Logger | undefined;
   readonly browsers: BrowserAccessOptions;
   readonly access: AccessControl;
+  readonly isDraining: () => boolean;
 };
 
 /** A routed request. `path` has the path parameters, `query` the text after the question mark. */
@@ -94,6 +95,7 @@ export class Dispatcher {
   readonly #largeResponses: ConcurrencyLimit;
   readonly #browserAccess: BrowserAccess;
   readonly #access: AccessControl;
+  readonly #isDraining: () => boolean;
   readonly #retryAfter = new RetryAfterScheduler();
   readonly #channels = new Map<string, ChannelContext>();
   /** One for each request that waits for a block or a transaction. */
@@ -101,7 +103,10 @@ export class Dispatcher {
   #streamCount = 0;
   #isStopping = false;
 
-  constructor(port: Port, { crypto, limits, logger, browsers, access }: DispatcherOptions) {
+  constructor(
+    port: Port,
+    { crypto, limits, logger, browsers, access, isDraining }: DispatcherOptions,
+  ) {
     this.#port = port;
     this.#crypto = crypto;
     this.#limits = limits;
@@ -111,6 +116,7 @@ export class Dispatcher {
     this.#largeResponses = new ConcurrencyLimit(limits.largeResponsesMax);
     this.#browserAccess = new BrowserAccess(browsers);
     this.#access = access;
+    this.#isDraining = isDraining;
   }
 
   /**
@@ -119,6 +125,11 @@ export class Dispatcher {
   abortWaits(): void {
     this.#isStopping = true;
     for (const signal of [...this.#pendingWaits]) signal.abort();
+  }
+
+  /** True if clients should not keep their connections: a request could meet the closing port. */
+  get #isClosing(): boolean {
+    return this.#isStopping || this.#isDraining();
   }
 
   /** Serves one request to its end. The promise never rejects. */
@@ -133,7 +144,7 @@ export class Dispatcher {
         authorise(this.#access, route, channel, request, common);
       const result = isProblem(client) ? client : await this.#handle(prepared, exchange, client);
       if (result === undefined) return;
-      if (this.#isStopping) common['connection'] = 'close';
+      if (this.#isClosing) common['connection'] = 'close';
       if (channel !== undefined && !isProblem(client) && client.roles.has('reader')) {
         common['verbatim-height'] = String(channel.height);
       }
@@ -205,8 +216,9 @@ export class Dispatcher {
         common['verbatim-height'] = String(port.height);
       }
       if (result.kind === 'problem') this.#access.onProblem(result);
-      common['connection'] = this.#isStopping ? 'close' : 'keep-alive';
-      if (!this.#isStopping) common['keep-alive'] = `timeout=${timeoutSeconds}`;
+      const isClosing = this.#isClosing;
+      common['connection'] = isClosing ? 'close' : 'keep-alive';
+      if (!isClosing) common['keep-alive'] = `timeout=${timeoutSeconds}`;
       if (result.kind === 'problem') return formatProblem(result, { ...corsHeaders, ...common });
       assert(result.kind === 'response' && typeof result.body === 'string', 'submissions get JSON');
       const { status, type, body: text } = result;
@@ -252,7 +264,7 @@ export class Dispatcher {
   #commonHeaders({ id, request }: HttpExchange): CommonHeaders {
     const headers: CommonHeaders = this.#browserAccess.corsHeaders(request);
     headers['x-request-id'] = id;
-    if (this.#isStopping) headers['connection'] = 'close';
+    if (this.#isClosing) headers['connection'] = 'close';
     return headers;
   }
 

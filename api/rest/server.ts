@@ -31,6 +31,8 @@ export type ServerOptions = {
   readonly browsers?: BrowserAccessOptions;
   /** Default: every client has all roles. */
   readonly access?: AccessControl;
+  /** True while the port is about to close. Responses then end their connections. */
+  readonly isDraining?: () => boolean;
   /** Default: plain HTTP. */
   readonly getTls?: HttpServerOptions['getTls'];
 };
@@ -42,7 +44,8 @@ export type ServerOptions = {
 export function buildServer(port: Port, options: ServerOptions): FastifyInstance {
   const limits = { ...defaultLimits, ...options.limits };
   const { crypto, logger, browsers = {}, access = new AccessControl(), getTls } = options;
-  const dispatcher = new Dispatcher(port, { crypto, limits, logger, browsers, access });
+  const { isDraining = () => false } = options;
+  const dispatcher = new Dispatcher(port, { crypto, limits, logger, browsers, access, isDraining });
   const nextId = createIdGenerator();
   const prepared = routes.map(prepareRoute);
   const submissions = new SubmissionServer(

@@ -176,7 +176,8 @@ t.test('drain: after SIGTERM, an orderer is not ready and serves on', async (t) 
   await until(async () => (await statusOf(`${urlOf(4)}/readyz`)) === 503);
   const client = new Client({ orderers: [urlOf(4)], token, fetch: createFetch({ ca }) });
   t.match(await client.submitData(Buffer.from('a')), { status: 'certified' });
-  t.equal(await statusOf(`${urlOf(4)}/livez`), 200);
+  const { status, headers } = await createFetch({ ca })(`${urlOf(4)}/livez`, {});
+  t.strictSame([status, headers.get('connection')], [200, 'close']);
   t.match(await run('network down'), { stdout: /^All orderers are stopped.\n$/ });
   t.notOk(isRunning(network, 4));
 });
