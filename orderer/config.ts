@@ -7,30 +7,28 @@
  */
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
-
-/** What to do if `orderer.json` is lost or damaged. */
-export const settingsRemedy =
-  'copy it from another orderer, and change id, api.listen and operations.listen';
+import {
+  addressRanges,
+  decimal,
+  hostNames,
+  integer,
+  nonEmptyString,
+  oneOf,
+  optionalAddress,
+  parseAddress,
+  parseBoolean,
+  perConsenter,
+  urlPerConsenter,
+} from './settings/parsers.ts';
+import {
+  ConfigError,
+  type ConfigSources,
+  parseSetting,
+  SettingsReader,
+} from './settings/settings-reader.ts';
 
 /** A file in the folder of each orderer with the number of its stored format, from format 6 on. */
 export const formatFileName = 'format';
-
-/** A missing, unknown or invalid setting. */
-export class ConfigError extends Error {
-  override readonly name = 'ConfigError';
-}
-
-export type ConfigSources = {
-  /** The orderer's folder. Relative paths start here. */
-  readonly home: string;
-  /** Content of `orderer.json`. */
-  readonly file: string;
-  readonly environment: Readonly<Record<string, string | undefined>>;
-  /** By name, without dashes: `{ 'api.listen': '127.0.0.1:8001' }`. */
-  readonly flags: Readonly<Record<string, string>>;
-  /** True if a version without access control has created the folder. */
-  readonly isEarlierFolder?: boolean;
-};
 
 export type OrdererConfig = ReturnType<typeof loadConfig>;
 
@@ -231,206 +229,4 @@ function checkAccess({ api, operations, tls }: OrdererConfig): void {
     throw new ConfigError('tls.clientCaFile needs tls.certificateFile and tls.keyFile');
   if (api.access !== 'clients')
     throw new ConfigError('tls.clientCaFile has no effect unless api.access is "clients"');
-}
-
-type Parser<T> = (value: unknown) => T;
-
-function parseSetting<T>(source: string, parse: Parser<T>, value: unknown): T {
-  try {
-    return parse(value);
-  } catch (error) {
-    throw new ConfigError(`${source} ${(error as Error).message}, not ${JSON.stringify(value)}`);
-  }
-}
-
-/** Reads settings from their sources, and remembers which names exist. */
-class SettingsReader {
-  readonly #file: ReadonlyMap<string, unknown>;
-  readonly #sources: ConfigSources;
-  readonly #knownNames = new Set<string>();
-
-  constructor(sources: ConfigSources) {
-    this.#sources = sources;
-    this.#file = new Map(flatten(parseObject(sources.file)));
-  }
-
-  read<T>(name: string, read: Parser<T>, defaultValue?: unknown): T {
-    this.#knownNames.add(name);
-    const { flags, environment } = this.#sources;
-    const environmentVariable = environmentVariableOf(name);
-    const [value, source] = [
-      [flags[name], `--${name}`],
-      [environment[environmentVariable], environmentVariable],
-      [this.#file.get(name), `${name} in orderer.json`],
-      [defaultValue, name],
-    ].find(([found]) => found !== undefined) ?? [undefined, name];
-    if (value === undefined) throw new ConfigError(`${name} is missing in orderer.json`);
-    return parseSetting(String(source), read, value);
-  }
-
-  /**
-   * Throws if the file or the flags have unknown names. Unknown environment variables are ignored.
-   */
-  rejectUnknown(): void {
-    for (const name of [...Object.keys(this.#sources.flags), ...this.#file.keys()]) {
-      if (this.#knownNames.has(name)) continue;
-      throw new ConfigError(
-        `unknown setting "${name}"; did you mean "${closestName(name, this.#knownNames)}"?`,
-      );
-    }
-  }
-}
-
-/** `api.signForClients` → `VERBATIM_API_SIGN_FOR_CLIENTS` */
-function environmentVariableOf(name: string): string {
-  return `VERBATIM_${name.replace('.', '_').replace(/[A-Z]/g, '_$&').toUpperCase()}`;
-}
-
-function parseObject(json: string): object {
-  let value: unknown;
-  try {
-    value = JSON.parse(json);
-  } catch (error) {
-    throw new ConfigError(
-      `orderer.json is not valid JSON (${(error as Error).message}): ${settingsRemedy}`,
-    );
-  }
-  if (!isObject(value)) throw new ConfigError('orderer.json must be an object');
-  return value;
-}
-
-/** Settings by their dotted names. Sections have one level. */
-function flatten(file: object): [string, unknown][] {
-  return Object.entries(file).flatMap(([name, value]): [string, unknown][] =>
-    isObject(value)
-      ? Object.entries(value).map(([key, inner]) => [`${name}.${key}`, inner])
-      : [[name, value]],
-  );
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function nonEmptyString(value: unknown): string {
-  if (typeof value !== 'string' || value === '') throw new Error('must be a string');
-  return value;
-}
-
-function integer(min: number, max: number): Parser<number> {
-  return (value) => {
-    const number = typeof value === 'string' && /^\d{1,15}$/.test(value) ? Number(value) : value;
-    if (typeof number === 'number' && Number.isInteger(number) && number >= min && number <= max) {
-      return number;
-    }
-    throw new Error(`must be a whole number from ${min} to ${max}`);
-  };
-}
-
-function decimal(max: number): Parser<number> {
-  return (value) => {
-    const number = typeof value === 'string' && /^\d+(\.\d+)?$/.test(value) ? Number(value) : value;
-    if (typeof number === 'number' && number >= 0 && number <= max) return number;
-    throw new Error(`must be a number from 0 to ${max}`);
-  };
-}
-
-function parseBoolean(value: unknown): boolean {
-  if (value === true || value === 'true') return true;
-  if (value === false || value === 'false') return false;
-  throw new Error('must be true or false');
-}
-
-function oneOf<const T extends string>(...options: readonly T[]): Parser<T> {
-  return (value) => {
-    const option = options.find((candidate) => candidate === value);
-    if (option === undefined) throw new Error(`must be ${options.join(' or ')}`);
-    return option;
-  };
-}
-
-/** `host:port`, with an IPv6 host in brackets. Port 0 selects a free port. */
-function parseAddress(value: unknown): { readonly host: string; readonly port: number } {
-  const [, host, port] = String(value).match(/^(\[[0-9a-fA-F:.]+\]|[^:\s]+):(\d{1,5})$/) ?? [];
-  if (host === undefined || Number(port) > 65_535) throw new Error('must be host:port');
-  return Object.freeze({ host: host.replace(/^\[|\]$/g, ''), port: Number(port) });
-}
-
-/** The text of an address; undefined if it is empty. */
-function optionalAddress(value: unknown): string | undefined {
-  if (value === '') return undefined;
-  if (parseAddress(value).port === 0) throw new Error('must have a port');
-  return String(value);
-}
-
-/** An array of host names, each with or without a port, or a string with commas. */
-function hostNames(value: unknown): readonly string[] {
-  const items = typeof value === 'string' ? value.split(',').filter(Boolean) : value;
-  const isHost = (item: unknown): boolean =>
-    typeof item === 'string' && /^(\*|([\w.-]+|\[[0-9a-f:.]+\])(:\d{1,5})?)$/i.test(item);
-  if (!Array.isArray(items) || !items.every(isHost)) {
-    throw new Error('must be host names such as ["ledger.example.com", "localhost:3000"]');
-  }
-  return Object.freeze(items.map((item: string) => item.toLowerCase()));
-}
-
-/** An array of IP addresses, each with or without the length of a prefix, or a string with commas. */
-function addressRanges(value: unknown): readonly string[] {
-  const items = typeof value === 'string' ? value.split(',').filter(Boolean) : value;
-  const isRange = (item: unknown): boolean => {
-    const [, address = '', prefix = '0'] = /^([^/%]+)(?:\/(\d{1,3}))?$/.exec(String(item)) ?? [];
-    const bits = { 4: 32, 6: 128 }[isIP(address)];
-    return typeof item === 'string' && bits !== undefined && Number(prefix) <= bits;
-  };
-  if (!Array.isArray(items) || !items.every(isRange)) {
-    throw new Error('must be IP addresses or ranges such as ["10.0.0.9", "10.1.0.0/16"]');
-  }
-  return Object.freeze([...items]);
-}
-
-/** An object with consenter ids as keys, or a string `1=…,2=…`. */
-function perConsenter(value: unknown): Readonly<Record<number, string>> {
-  const entries =
-    typeof value === 'string'
-      ? value.split(',').map((item) => item.split(/=(.*)/s, 2))
-      : Object.entries(isObject(value) ? value : { '': '' });
-  if (
-    !entries.every(
-      ([id, item]) => /^[1-9]\d{0,9}$/.test(id ?? '') && typeof item === 'string' && item,
-    )
-  ) {
-    throw new Error('must have a value for each consenter id');
-  }
-  return Object.freeze(Object.fromEntries(entries));
-}
-
-/** The same for URLs. `host:port` stands for a URL with this scheme. */
-function urlPerConsenter(scheme: string): Parser<Readonly<Record<number, string>>> {
-  return (value) => {
-    const urls = Object.entries(perConsenter(value)).map(([id, url]) => [
-      id,
-      /^https?:\/\//i.test(url) ? url : `${scheme}://${url}`,
-    ]);
-    return Object.freeze(Object.fromEntries(urls));
-  };
-}
-
-/** The known name with the smallest edit distance. */
-function closestName(name: string, known: Iterable<string>): string {
-  const distances = [...known].map(
-    (candidate) => [editDistance(name, candidate), candidate] as const,
-  );
-  return distances.sort(([a], [b]) => a - b)[0]?.[1] ?? '';
-}
-
-function editDistance(from: string, to: string): number {
-  let row = Array.from({ length: to.length + 1 }, (_, i) => i);
-  for (const [i, a] of [...from].entries()) {
-    const next = [i + 1];
-    for (const [j, b] of [...to].entries()) {
-      next.push(Math.min(next[j]! + 1, row[j + 1]! + 1, row[j]! + (a === b ? 0 : 1)));
-    }
-    row = next;
-  }
-  return row[to.length]!;
 }

@@ -3,12 +3,13 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
-import { ConfigError, formatFileName, loadConfig, settingsRemedy } from './config.ts';
+import { formatFileName, loadConfig } from './config.ts';
 import { jsonLog, type Log } from './observability/log.ts';
 import { type Orderer, openOrderer } from './orderer.ts';
 import { describeError, LogOutput } from './runtime/log-output.ts';
 import { FileError } from './runtime/stored-file.ts';
 import { readTextFile } from './runtime/text-file.ts';
+import { ConfigError, settingsRemedy } from './settings/settings-reader.ts';
 
 /**
  * Runs a full garbage collection only when the heap has grown to three times the live size. By

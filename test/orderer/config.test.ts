@@ -1,5 +1,6 @@
 import t, { type Test } from 'tap';
-import { ConfigError, type ConfigSources, loadConfig } from '../../orderer/config.ts';
+import { loadConfig } from '../../orderer/config.ts';
+import { ConfigError, type ConfigSources } from '../../orderer/settings/settings-reader.ts';
 
 const minimal = { id: 2, transport: { addresses: { 1: '/run/v/1', 2: '/run/v/2' } } };
 const load = (file: object, overrides: Partial<ConfigSources> = {}) =>

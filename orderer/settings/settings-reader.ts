@@ -1,0 +1,116 @@
+/** Reads each setting from the flags, the environment or `orderer.json`, and rejects unknown ones. */
+import { isObject, type Parser } from './parsers.ts';
+
+/** What to do if `orderer.json` is lost or damaged. */
+export const settingsRemedy =
+  'copy it from another orderer, and change id, api.listen and operations.listen';
+
+/** A missing, unknown or invalid setting. */
+export class ConfigError extends Error {
+  override readonly name = 'ConfigError';
+}
+
+export type ConfigSources = {
+  /** The orderer's folder. Relative paths start here. */
+  readonly home: string;
+  /** Content of `orderer.json`. */
+  readonly file: string;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** By name, without dashes: `{ 'api.listen': '127.0.0.1:8001' }`. */
+  readonly flags: Readonly<Record<string, string>>;
+  /** True if a version without access control has created the folder. */
+  readonly isEarlierFolder?: boolean;
+};
+
+export function parseSetting<T>(source: string, parse: Parser<T>, value: unknown): T {
+  try {
+    return parse(value);
+  } catch (error) {
+    throw new ConfigError(`${source} ${(error as Error).message}, not ${JSON.stringify(value)}`);
+  }
+}
+
+/** Reads settings from their sources, and remembers which names exist. */
+export class SettingsReader {
+  readonly #file: ReadonlyMap<string, unknown>;
+  readonly #sources: ConfigSources;
+  readonly #knownNames = new Set<string>();
+
+  constructor(sources: ConfigSources) {
+    this.#sources = sources;
+    this.#file = new Map(flatten(parseObject(sources.file)));
+  }
+
+  read<T>(name: string, read: Parser<T>, defaultValue?: unknown): T {
+    this.#knownNames.add(name);
+    const { flags, environment } = this.#sources;
+    const environmentVariable = environmentVariableOf(name);
+    const [value, source] = [
+      [flags[name], `--${name}`],
+      [environment[environmentVariable], environmentVariable],
+      [this.#file.get(name), `${name} in orderer.json`],
+      [defaultValue, name],
+    ].find(([found]) => found !== undefined) ?? [undefined, name];
+    if (value === undefined) throw new ConfigError(`${name} is missing in orderer.json`);
+    return parseSetting(String(source), read, value);
+  }
+
+  /**
+   * Throws if the file or the flags have unknown names. Unknown environment variables are ignored.
+   */
+  rejectUnknown(): void {
+    for (const name of [...Object.keys(this.#sources.flags), ...this.#file.keys()]) {
+      if (this.#knownNames.has(name)) continue;
+      throw new ConfigError(
+        `unknown setting "${name}"; did you mean "${closestName(name, this.#knownNames)}"?`,
+      );
+    }
+  }
+}
+
+/** `api.signForClients` → `VERBATIM_API_SIGN_FOR_CLIENTS` */
+function environmentVariableOf(name: string): string {
+  return `VERBATIM_${name.replace('.', '_').replace(/[A-Z]/g, '_$&').toUpperCase()}`;
+}
+
+function parseObject(json: string): object {
+  let value: unknown;
+  try {
+    value = JSON.parse(json);
+  } catch (error) {
+    throw new ConfigError(
+      `orderer.json is not valid JSON (${(error as Error).message}): ${settingsRemedy}`,
+    );
+  }
+  if (!isObject(value)) throw new ConfigError('orderer.json must be an object');
+  return value;
+}
+
+/** Settings by their dotted names. Sections have one level. */
+function flatten(file: object): [string, unknown][] {
+  return Object.entries(file).flatMap(([name, value]): [string, unknown][] =>
+    isObject(value)
+      ? Object.entries(value).map(([key, inner]) => [`${name}.${key}`, inner])
+      : [[name, value]],
+  );
+}
+
+/** The known name with the smallest edit distance. */
+function closestName(name: string, known: Iterable<string>): string {
+  const distances = [...known].map(
+    (candidate) => [editDistance(name, candidate), candidate] as const,
+  );
+  return distances.sort(([a], [b]) => a - b)[0]?.[1] ?? '';
+}
+
+function editDistance(from: string, to: string): number {
+  let row = Array.from({ length: to.length + 1 }, (_, i) => i);
+  for (const [i, a] of [...from].entries()) {
+    const next = [i + 1];
+    for (const [j, b] of [...to].entries()) {
+      next.push(Math.min(next[j]! + 1, row[j + 1]! + 1, row[j]! + (a === b ? 0 : 1)));
+    }
+    row = next;
+  }
+  return row[to.length]!;
+}
