@@ -465,8 +465,6 @@ t.test('layers: no circular imports, type imports included', async (t) => {
     if (importers.includes(path)) return [...importers.slice(importers.indexOf(path)), path];
     if (finished.has(path)) return [];
     for (const { to, kind } of sourceByPath.get(path)?.imports ?? []) {
-      // The reference page is a route, and reads the table of routes when it is requested.
-      if (path === 'api/rest/routes/pages.ts' && to === 'api/rest/routes.ts') continue;
       const cycle = kind === 'start' ? [] : findCycle(to, [...importers, path]);
       if (cycle.length > 0) return cycle;
     }

@@ -7,13 +7,14 @@ import { chainRoute, clusterRoute, statisticsRoute } from './routes/chain.ts';
 import { evidenceRoute } from './routes/evidence.ts';
 import { guideRoutes } from './routes/guide.ts';
 import { livenessRoute, readinessRoute } from './routes/health.ts';
+import { createReferenceRoute } from './routes/pages.ts';
 import { storedBlocksRoute, storedStreamRoute } from './routes/stored-blocks.ts';
 import { blockStreamRoute, headerStreamRoute, transactionStreamRoute } from './routes/stream.ts';
 import { submitRoute } from './routes/submit.ts';
 import { blockTransactionsRoute, transactionListRoute } from './routes/transaction-lists.ts';
 import { receiptRoute, transactionRoute } from './routes/transactions.ts';
 
-const apiRoutes = [
+const apiRoutes: readonly Route[] = [
   submitRoute,
   transactionListRoute,
   transactionStreamRoute,
@@ -34,6 +35,7 @@ const apiRoutes = [
   livenessRoute,
   readinessRoute,
   ...guideRoutes,
+  createReferenceRoute((version) => createOpenApi(routes, version, '')),
 ];
 
 export const routes: readonly Route[] = [

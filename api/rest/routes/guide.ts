@@ -8,7 +8,7 @@ import { problem, problems } from '../errors.ts';
 import { htmlType, jsonType, textType } from '../media-types.ts';
 import { httpResponse, noCache, type OrdererRoute } from '../route.ts';
 import { plainText } from '../schemas.ts';
-import { assetRoute, pageResponse, referenceRoute } from './pages.ts';
+import { assetRoute, pageResponse } from './pages.ts';
 
 const indexRoute: OrdererRoute = {
   scope: 'orderer',
@@ -53,4 +53,4 @@ const problemRoute: OrdererRoute = {
   },
 };
 
-export const guideRoutes = [problemRoute, indexRoute, assetRoute, referenceRoute];
+export const guideRoutes = [problemRoute, indexRoute, assetRoute];

@@ -7,7 +7,6 @@ import type { OpenApiDocument } from '../../dashboard/reference/document.ts';
 import { writeReference } from '../../dashboard/reference/page.ts';
 import { problem, problems } from '../errors.ts';
 import { htmlType } from '../media-types.ts';
-import { createOpenApi } from '../openapi.ts';
 import {
   type HttpResponse,
   httpResponse,
@@ -16,7 +15,6 @@ import {
   type OrdererRequest,
   type OrdererRoute,
 } from '../route.ts';
-import { routes } from '../routes.ts';
 import { plainText } from '../schemas.ts';
 
 const pageType = `${htmlType}; charset=utf-8`;
@@ -71,16 +69,16 @@ type Reference = {
 /** Made at the first request, and kept: it needs no role, and takes milliseconds of the only thread. */
 let reference: Reference | undefined;
 
-function makeReference(version: string, assets: Assets | undefined): Reference {
-  const document = createOpenApi(routes, version, '') as OpenApiDocument;
-  const identity = Buffer.from(writeReference(assets, document, problems));
+function makeReference(version: string, assets: Assets | undefined, document: object): Reference {
+  const identity = Buffer.from(writeReference(assets, document as OpenApiDocument, problems));
   const br = brotliCompressSync(identity, { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } });
   const content = { type: pageType, identity, br, gzip: gzipSync(identity) };
   const tag = createHash('sha256').update(identity).digest('hex').slice(0, 32);
   return { version, assets, content, tag };
 }
 
-export const referenceRoute: OrdererRoute = {
+/** `getDocument` returns the OpenAPI document, which describes this route, too. */
+export const createReferenceRoute = (getDocument: (version: string) => object): OrdererRoute => ({
   scope: 'orderer',
   method: 'GET',
   path: '/docs',
@@ -90,8 +88,8 @@ export const referenceRoute: OrdererRoute = {
     const { version } = request.port;
     const assets = getAssets();
     if (reference?.version !== version || reference.assets !== assets)
-      reference = makeReference(version, assets);
+      reference = makeReference(version, assets, getDocument(version));
     const headers = { ...noCache, ...securityHeaders(assets) };
     return encodedResponse(request, reference.content, reference.tag, headers);
   },
-};
+});
