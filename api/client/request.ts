@@ -37,16 +37,15 @@ export class ResponseError extends Error {
   }
 }
 
+export type FetchInit = {
+  readonly method?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: Uint8Array;
+  readonly signal?: AbortSignal;
+};
+
 /** The part of `fetch` that the client uses. */
-export type Fetch = (
-  url: string,
-  init: {
-    readonly method?: string;
-    readonly headers?: Readonly<Record<string, string>>;
-    readonly body?: Uint8Array;
-    readonly signal?: AbortSignal;
-  },
-) => Promise<Response>;
+export type Fetch = (url: string, init: FetchInit) => Promise<Response>;
 
 /** Looks `fetch` up for each request, and calls it as a browser requires: not as a method. */
 const globalFetch: Fetch = (url, init) => fetch(url, init as RequestInit);

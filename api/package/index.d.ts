@@ -553,6 +553,16 @@ type ClientOptions = {
     };
 };
 
+/** The part of `fetch` that the client uses. */
+type Fetch = (url: string, init: FetchInit) => Promise<Response>;
+
+type FetchInit = {
+    readonly method?: string;
+    readonly headers?: Readonly<Record<string, string>>;
+    readonly body?: Uint8Array;
+    readonly signal?: AbortSignal;
+};
+
 type DataOptions = SubmitOptions & {
     /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
     readonly idempotencyKey?: string;
