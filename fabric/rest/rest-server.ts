@@ -111,7 +111,7 @@ function findTarget(url: string, names: readonly string[]): Target | undefined {
   }
   const [first] = names;
   if (first === undefined || base !== '') return undefined;
-  const isExplanation = /^\/(problems\/|openapi\.json|livez)/.test(url);
+  const isExplanation = /^\/(problems\/|assets\/|docs|openapi\.json|livez)/.test(url);
   return names.length === 1 || isExplanation
     ? { channel: first, path: url, prefix: '' }
     : undefined;

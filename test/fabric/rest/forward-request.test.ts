@@ -66,7 +66,8 @@ t.test('REST: each channel has a base URL, and the only one needs none', async (
     t.match([status, headers['content-type']], [404, 'application/problem+json'], path);
     t.match(JSON.parse(text), { code: 'no-such-channel', detail: /\/channels\/a, \/channels\/b/ });
   }
-  t.equal((await ask('GET', '/problems/no-such-channel')).status, 200);
+  for (const path of ['/problems/no-such-channel', '/docs'])
+    t.equal((await ask('GET', path)).status, 200, path);
   channels.delete('b');
   t.strictSame(await linksAt('/'), [200, '/v1/blocks']);
   t.equal((await ask('GET', '/v1/chain')).status, 200);
