@@ -5,11 +5,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type { BlockJson } from '../../api/json-types.ts';
+import { readGenesis } from '../../ledger/audit.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
 import { toHex } from '../../ledger/text.ts';
-import { createClient, ordererUrls } from '../connection.ts';
+import { createClient, ordererUrls, readTrustedGenesis } from '../connection.ts';
 import { Failure } from '../failure.ts';
 import { fetchOrdererStates, type OrdererState } from '../health.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../output.ts';
@@ -84,12 +85,23 @@ const getEvidence = new Command('evidence')
   .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
   .action(async () => printJson(await createClient().evidence()));
 
+const getGenesis = new Command('genesis')
+  .description('print the hash of block 0 from its file, for the verification in the dashboard')
+  .option('--genesis <file>', 'file with block 0 (default: that of the local network)')
+  .addHelpText('after', exampleHelp('verbatim get genesis'))
+  .action(({ genesis }: { readonly genesis?: string }) =>
+    console.log(toHex(readGenesis(nodeCrypto, readTrustedGenesis(genesis)).hash)),
+  );
+
 const get = new Command('get')
-  .description('print a block, a transaction, a receipt, or evidence against orderers')
+  .description(
+    'print a block, a transaction, a receipt, evidence against orderers, or the genesis hash',
+  )
   .addCommand(getBlock)
   .addCommand(getTransaction)
   .addCommand(getReceipt)
-  .addCommand(getEvidence);
+  .addCommand(getEvidence)
+  .addCommand(getGenesis);
 
 type TailFlags = {
   readonly number: number;

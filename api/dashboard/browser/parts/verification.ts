@@ -87,7 +87,7 @@ export function createVerification({ signal, redraw }: PageContext) {
           'label',
           { for: 'genesis' },
           'Genesis hash from a source that you trust ',
-          h('span.note', '(optional)'),
+          h('span.note', '(optional; verbatim get genesis prints it)'),
         ),
         h('div.field', field, element('button.primary', { type: 'submit' }, 'Verify')),
       ),
