@@ -90,6 +90,7 @@ export class Channel implements Receiver {
   readonly #trace: Trace | undefined;
   readonly #reporter: ConsensusReporter;
   readonly #batchTimer: BatchTimer;
+  readonly #heightAtStart: number;
   readonly #equivocationDetector: EquivocationDetector;
   readonly #epochHandover: EpochHandover;
   readonly admission: Admission;
@@ -141,6 +142,7 @@ export class Channel implements Receiver {
       afterTrim: (sequence) => this.#blocks.forgetStatesBelow(sequence + 1),
     });
     this.#reporter = new ConsensusReporter(consenters, replica, dependencies);
+    this.#heightAtStart = dependencies.store.height;
     this.#batchTimer = new BatchTimer(options.self, dependencies.metrics);
     this.#pool = new EnvelopePool(
       bulk,
@@ -620,14 +622,13 @@ export class Channel implements Receiver {
     });
   }
 
-  #onCertified({ sequence, effective }: AssembledSequence): void {
+  #onCertified({ sequence, height, effective }: AssembledSequence): void {
     this.#payload.settle(effective, sequence);
-    let ordered = 0;
-    for (const { count } of effective) ordered += count;
-    this.#dependencies.metrics.count('envelopes', ordered);
     this.#ownBatches.onCertified(effective);
     this.#advanceStatistics();
-    this.#batchTimer.onCertified(effective);
+    // After a start, the sequences of the journal are certified again.
+    if (height <= this.#heightAtStart) this.#batchTimer.onDropped(effective);
+    else this.#batchTimer.onCertified(effective);
     this.deliver.notifySubscribers();
   }
 

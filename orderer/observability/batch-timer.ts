@@ -1,6 +1,7 @@
 /**
- * Measures the time until the batches of one epoch are certified: own ones from the admission of
- * their first envelope, those of other orderers from the moment when they are ready here.
+ * Counts the certified transactions of one epoch, and measures the time until their batches are
+ * certified: own ones from the admission of their first envelope, those of other orderers from the
+ * moment when they are ready here.
  */
 import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { Metrics } from './metrics.ts';
@@ -35,7 +36,7 @@ export class BatchTimer {
     this.#start(digest, this.#metrics.clockMs());
   }
 
-  /** These batches will not be certified here. */
+  /** These batches will not be certified here, or were before the start. */
   onDropped(references: readonly Reference[]): void {
     for (const { digest } of references) this.#startsMs.delete(digest);
   }
@@ -45,6 +46,7 @@ export class BatchTimer {
     const nowMs = this.#metrics.clockMs();
     for (const { origin, digest, count } of references) {
       statistics.countTransactions(count);
+      this.#metrics.count('envelopes', count);
       const startMs = this.#startsMs.get(digest);
       if (startMs === undefined) continue;
       this.#startsMs.delete(digest);

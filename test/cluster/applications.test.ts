@@ -85,3 +85,23 @@ t.test('cluster: a stopped member is unreachable, with the reason', async (t) =>
   await until(async () => (await members())[3]?.role === 'unreachable');
   t.match((await members())[3], { provider: 'shm', notReady: [/no connection/] });
 });
+
+t.test('statistics: a restart does not count the transactions of its journal again', async (t) => {
+  t.has(await post(2, 'before the restart', 'a'), { status: 'certified' });
+  await run('network down');
+  t.match(await run('network up'), { code: 0 });
+  const samples = async () => (await get<StatisticsJson>(2, 'statistics')).samples;
+  const { length } = await samples();
+  await until(async () => (await samples()).length > length + 1);
+  t.strictSame(
+    (await samples()).filter(({ transactions }) => transactions > 0),
+    [],
+  );
+  t.equal((await get<ClusterJson>(2, 'cluster')).transactionsPerSecond, 0);
+});
+
+t.test('get genesis: prints the hash of the file, without an orderer', async (t) => {
+  const { genesis } = await get<{ genesis: string }>(1, 'chain');
+  await run('network down');
+  t.match(await run('get genesis'), { code: 0, stdout: `${genesis}\n` });
+});
