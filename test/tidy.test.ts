@@ -60,6 +60,7 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: [
       'orderer/orderer.ts',
       'orderer/config.ts',
+      'orderer/settings/settings-reader.ts',
       'orderer/observability/',
       'orderer/runtime/log-output.ts',
       'orderer/runtime/stored-file.ts',
@@ -161,6 +162,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'orderer/runtime/text-file.ts',
       'orderer/runtime/tls-files.ts',
       'orderer/runtime/version.ts',
+      'orderer/settings/settings-reader.ts',
       'rdma-binding/nic.ts',
       'fabric/grpc/http2/',
       'fabric/network/',
@@ -352,7 +354,8 @@ const layers: Readonly<Record<string, Rule>> = {
   'rdma-binding/': { imports: ['node:'] },
 
   // Base
-  'orderer/config.ts': { imports: ['node:net', 'node:path'] },
+  'orderer/config.ts': { imports: ['orderer/settings/', 'node:net', 'node:path'] },
+  'orderer/settings/': { imports: ['node:net'] },
   'orderer/dependencies.ts': { imports: [], types: [...pureLedger, ...services] },
   'orderer/types.ts': { imports: [], types: ['orderer/consensus/types.ts'] },
   'orderer/encoding/': { imports: [], types: ['orderer/consensus/'] },
