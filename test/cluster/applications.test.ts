@@ -87,7 +87,7 @@ t.test('cluster: a stopped member is unreachable, with the reason', async (t) =>
 });
 
 t.test('statistics: a restart does not count the transactions of its journal again', async (t) => {
-  t.has(await post(2, 'before the restart', 'a'), { status: 'certified' });
+  t.has(await post(2, 'before-restart', 'a'), { status: 'certified' });
   await run('network down');
   t.match(await run('network up'), { code: 0 });
   const samples = async () => (await get<StatisticsJson>(2, 'statistics')).samples;
