@@ -18,8 +18,10 @@ const jobsPerCore = 1.5;
 /** Tests that need the native addons. `npm run test:portable` skips them. */
 const nativeTests = /^(rdma-binding|cluster|ledger\/bulk)\/|transport-(shm|tcp)|p256-verifier/;
 
-/** These take about ten minutes together. */
+/** These take about twelve minutes together. */
 const longTests = [
+  'cluster/access',
+  'cluster/applications',
   'cluster/bench',
   'cluster/bench-coordination',
   'cluster/coordination-clients',
@@ -37,7 +39,13 @@ const longTests = [
   'cluster/restored-copies',
   'cluster/two-chains',
   'cluster/upgrade',
+  'dashboard/connection',
+  'dashboard/pages',
+  'dashboard/verification',
   'deploy/bench-fabric',
+  'deployment/compose',
+  'deployment/helm',
+  'deployment/proxies',
   'fabric/channels/registrar',
 ].map((name) => `${name}.test.js`);
 
