@@ -35,12 +35,12 @@ export function describeWriters({ writers, consenters }: ChannelConfig): Writer[
   });
 }
 
-/** Throws a Failure if Fabric's policies decide who may write. */
+/** Throws a Failure if Fabric's policies decide which clients may write. */
 export function requireOwnRules({ fabricConfig }: ChannelConfig): void {
   if (fabricConfig === undefined) return;
   throw new Failure(
     'failed',
-    "The channel has Fabric's rules: its policy Writers decides who may submit, not a list of keys.",
+    "The channel has Fabric's rules: its policy Writers decides which clients may submit, not a list of keys.",
   );
 }
 
