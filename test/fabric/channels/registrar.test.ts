@@ -48,6 +48,23 @@ async function orderFrom(channel: Channel, envelope: Uint8Array): Promise<void> 
   }
 }
 
+/** A signed update that sets one value of the config. */
+function createUpdate(
+  network: FabricOrderers,
+  channel: Channel,
+  path: string,
+  bytes: Uint8Array,
+): Uint8Array {
+  const { channelGroup } = parseConfig(channel.config.bytes);
+  const sets = computeUpdate(channelGroup, changed(channelGroup, path, value(bytes)));
+  const update = concat([
+    textField(1, 'mychannel'),
+    messageField(2, encodeGroup(sets.readSet)),
+    messageField(3, encodeGroup(sets.writeSet)),
+  ]);
+  return signConfigUpdate('mychannel', update, [network.administrator()]);
+}
+
 /** Four orderers with one block, which peers of such a channel accept. */
 async function orderFirstBlock(t: Test, kind: ChannelKind) {
   const network = await FabricOrderers.start(t, kind);
@@ -121,20 +138,13 @@ t.test(
   'registrar: of two updates sent to all orderers at once, each makes one block',
   async (t) => {
     const { network, channels } = await orderFirstBlock(t, '3');
-    const { channelGroup } = parseConfig(channels[0]!.config.bytes);
     const changes = [
       ['Orderer/values/BatchSize', batchSize(77)],
       ['Orderer/values/BatchTimeout', textField(1, '7s')],
     ] as const;
-    const updates = changes.map(([path, bytes]) => {
-      const sets = computeUpdate(channelGroup, changed(channelGroup, path, value(bytes)));
-      const update = concat([
-        textField(1, 'mychannel'),
-        messageField(2, encodeGroup(sets.readSet)),
-        messageField(3, encodeGroup(sets.writeSet)),
-      ]);
-      return signConfigUpdate('mychannel', update, [network.administrator()]);
-    });
+    const updates = changes.map(([path, bytes]) =>
+      createUpdate(network, channels[0]!, path, bytes),
+    );
     const dropped: unknown[] = [];
     const log = (entry: unknown): number => dropped.push(entry);
     const options = { crypto: nodeCrypto, nowMs: Date.now(), hasExpirationChecks: true, log };
@@ -191,4 +201,19 @@ t.test('registrar: an orderer that lost its votes restarts with a config block',
   await network.stop(network.orderers[0]!);
   await orderFrom(channels[1]!, network.envelope('after'));
   await untilHeight(restarted, 5);
+});
+
+t.test('registrar: an orderer that missed the end of an epoch reads it by Deliver', async (t) => {
+  const { network, channels } = await orderFirstBlock(t, 'raft');
+  await network.stop(network.orderers[3]!);
+  const update = createUpdate(network, channels[0]!, 'Orderer/values/BatchSize', batchSize(77));
+  const options = { crypto: nodeCrypto, nowMs: Date.now(), hasExpirationChecks: true };
+  t.match(await submitConfigUpdate(channels[0]!, update, network.identity(1), options), {
+    status: 200,
+  });
+  await Promise.all(channels.slice(0, 3).map((channel) => untilHeight(channel, 3)));
+  const restarted = (await network.startOrderer(4)).registrar.find('mychannel')!;
+  await untilHeight(restarted, 3);
+  while (restarted.config.sequence === 0) await new Promise((done) => setTimeout(done, 50));
+  t.match(restarted.config, { batchSize: { maxMessageCount: 77 } });
 });

@@ -1,4 +1,5 @@
-/** Orderers with real channels in one process: registrars with their shared ports, and no servers. */
+/** Orderers with real channels in one process: registrars with their shared ports and gRPC servers. */
+
 import { readFileSync } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import type { Server } from 'node:net';
@@ -10,6 +11,7 @@ import { findFreeBasePort } from '../../../deploy/ports.ts';
 import type { LocalIdentity } from '../../../fabric/channels/channel.ts';
 import { openRegistrar, type ThreadRegistrar } from '../../../fabric/channels/registrar.ts';
 import { createSharedPort } from '../../../fabric/channels/shared-port.ts';
+import { createGrpcServer, type GrpcServer } from '../../../fabric/grpc/server.ts';
 import { metaPolicy } from '../../../fabric/network/config-group.ts';
 import { createFabricNetwork } from '../../../fabric/network/create-network.ts';
 import {
@@ -24,6 +26,7 @@ import {
 import { parseOrganisations } from '../../../fabric/network/options.ts';
 import { createIdentity, identityFolder } from '../../../fabric/network/organisation.ts';
 import { portsOf } from '../../../fabric/network/run-orderers.ts';
+import { Metrics } from '../../../fabric/operations/metrics.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { certificateMetadata, metadataValue } from '../../../ledger/certificate.ts';
@@ -33,8 +36,13 @@ import { encodePayload, parseHeaders } from '../../../ledger/envelope.ts';
 import { bytesField, empty, getBytes, messageField } from '../../../ledger/protobuf.ts';
 import type { LogEntry } from '../../../orderer/observability/log.ts';
 import { changed, policy } from '../../ledger/fabric/test-channel.ts';
+import { settings } from './grpc-fixture.ts';
 
-export type Orderer = { readonly registrar: ThreadRegistrar; readonly port: Server };
+export type Orderer = {
+  readonly registrar: ThreadRegistrar;
+  readonly port: Server;
+  readonly grpc: GrpcServer;
+};
 
 /**
  * For peers of this version. `raft`: the channel lists the TLS certificates of the orderers only, as
@@ -93,15 +101,30 @@ export class FabricOrderers {
       onStored: (_, seconds) =>
         this.storageTimes.set(id, [...(this.storageTimes.get(id) ?? []), ...seconds]),
     });
+    // An orderer that misses the last block of an epoch gets it from Deliver only.
+    const grpc = createGrpcServer({
+      registrar,
+      identity: this.identity(id),
+      crypto: nodeCrypto,
+      tls: {
+        certificate: Buffer.from(tls('server.crt')),
+        privateKey: Buffer.from(tls('server.key')),
+        clientAuthRequired: false,
+        clientRoots: [],
+      },
+      settings,
+      metrics: new Metrics(),
+      log: (entry) => this.lines.push(entry),
+    });
     const port = createSharedPort({
       channels: () => registrar.channels,
-      onClient: (socket) => socket.destroy(),
+      onClient: (socket) => grpc.accept(socket),
       timeoutMs: 5_000,
     });
     await new Promise<void>((resolve) =>
       port.listen(ordererPort({ basePort: this.#basePort }, id), '127.0.0.1', resolve),
     );
-    const orderer = { registrar, port };
+    const orderer = { registrar, port, grpc };
     this.orderers[id - 1] = orderer;
     return orderer;
   }
@@ -138,8 +161,9 @@ export class FabricOrderers {
     return createEnvelope({ channel: 'mychannel', msp, certificate, signer, data });
   }
 
-  async stop({ registrar, port }: Orderer): Promise<void> {
+  async stop({ registrar, port, grpc }: Orderer): Promise<void> {
     port.close();
+    await grpc.close();
     await registrar.close();
   }
 }
