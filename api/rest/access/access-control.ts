@@ -70,7 +70,10 @@ export class AccessControl {
 
   /** A problem if the request has invalid credentials, or comes from another user. */
   identify(request: AccessRequest): Client | Problem {
-    const rule = this.#getPolicy()?.rule;
+    return this.#identify(request, this.#getPolicy()?.rule);
+  }
+
+  #identify(request: AccessRequest, rule: AccessRule | undefined): Client | Problem {
     if (rule === undefined || rule.kind === 'anyone') return unrestrictedClient;
     return rule.kind === 'owner'
       ? this.#identifyOwner(request, rule.isOwner)
@@ -82,8 +85,8 @@ export class AccessControl {
    * limit to `responseHeaders`.
    */
   admit(request: AccessRequest, responseHeaders: Record<string, string>): Client | Problem {
-    const client = this.identify(request);
     const policy = this.#getPolicy();
+    const client = this.#identify(request, policy?.rule);
     if (policy === undefined) return client;
     const known = isProblem(client) ? undefined : client;
     const limit = known?.requestsPerSecond ?? policy.requestsPerSecond;

@@ -43,8 +43,7 @@ export function createAddressList(ranges: readonly string[]): BlockList {
 }
 
 /** A socket that listens on IPv6 reports an IPv4 address with a prefix. */
-export const withoutMapping = (address: string): string =>
-  address.replace(/^::ffff:(?=\d+\.)/i, '');
+const withoutMapping = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/i, '');
 
 /**
  * The address that a limit applies to: that of the connection, or the one that a trusted proxy has
