@@ -182,8 +182,8 @@ export interface ChannelPort {
    */
   signForClient(data: Uint8Array, nonce?: Uint8Array): Uint8Array | undefined;
   /**
-   * Finds a transaction with this nonce whose creator is a consenter, with its present key or an
-   * earlier one: in the chain, or else in the pool of this orderer.
+   * Finds a transaction with this nonce that a consenter has signed, with a present or an earlier key.
+   * It searches the chain first, then the pool of this orderer.
    */
   findSignedForClient(nonce: Uint8Array): Promise<SignedForClient | undefined>;
   transaction(id: Digest): Promise<TransactionStatus | undefined>;

@@ -1,6 +1,6 @@
 /**
  * Creates the folder of an orderer in an empty volume. An empty volume is either new, or replaces one
- * that was lost with the orderer's votes, and only a record outside of it can tell which. The first
+ * that was lost with the orderer's votes, and only a record outside of it distinguishes the two. The first
  * folder of an orderer gets an empty journal. Each later one gets none, so the orderer does not vote
  * until a new epoch begins (protocol.md §9).
  */

@@ -98,7 +98,7 @@ export async function* streamChain(
     formatEvent('resume', { from: String(next), ...(index > 0 && { index }), reason });
   while (inTime && !signal.aborted) {
     if (until !== undefined && next > until) {
-      // An EventSource reconnects after the end. The position tells that it needs nothing more.
+      // An EventSource reconnects after the end. With this position, that request gets 204.
       yield (next === first ? formatPosition(next - 1) : '') + formatEvent('end', {});
       return;
     }

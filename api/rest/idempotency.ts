@@ -1,7 +1,7 @@
 /**
  * Submits data under an `Idempotency-Key`. Nothing is stored for it: the nonce of the transaction is
- * derived from the key, so the pool and the index of the ledger find the first submission, and a key
- * whose transaction was rejected or lost is free again.
+ * derived from the key, so the pool and the index of the ledger find the first submission. After a
+ * rejected or lost transaction, the key can be used again.
  */
 import { encodeList, parseHeaders, splitList } from '../../ledger/envelope.ts';
 import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
@@ -101,7 +101,7 @@ class KeyedSubmission {
     return Math.max(0, this.#deadlineMs - performance.now());
   }
 
-  /** Returns the items whose id another envelope took between the lookup and admission. */
+  /** Returns the items with an id conflict: another envelope was admitted after the lookup. */
   async submit(inputs: readonly Input[]): Promise<Input[]> {
     const sent: Input[] = [];
     const envelopes: Uint8Array[] = [];

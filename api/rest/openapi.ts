@@ -22,7 +22,7 @@ const securitySchemes = {
   },
   certificate: {
     type: 'mutualTLS',
-    description: 'A client certificate whose common name is in `clients.json`',
+    description: 'A client certificate with a common name that `clients.json` lists',
   },
 };
 

@@ -1,4 +1,4 @@
-/** The orderers of the channel, as this one sees them. What another one reports is its own word. */
+/** The orderers of the channel, as this one sees them. The status of a peer is not verified. */
 import type { Check, ClusterStatus, Member, MemberRole } from '../../api/port.ts';
 import { faultsTolerated, quorumSize } from '../../ledger/certificate.ts';
 import type { Status } from '../consensus/message.ts';

@@ -1,7 +1,7 @@
 /** Parsers for the values of settings. A value is JSON from the file, or the text of a flag or variable. */
 import { isIP } from 'node:net';
 
-/** Throws an Error whose message continues the name of the setting, such as `must be host:port`. */
+/** Throws an Error. Its message follows the name of the setting, such as `must be host:port`. */
 export type Parser<T> = (value: unknown) => T;
 
 export function isObject(value: unknown): value is object {

@@ -9,7 +9,7 @@ const svgNamespace = 'http://www.w3.org/2000/svg';
 /** The markup that each element was last drawn from. */
 const drawn = new WeakMap<Node, Markup>();
 
-/** An element whose attribute `key` has changed is replaced, and so loses its state. */
+/** A changed attribute `key` replaces the element, which resets its state. */
 export function drawChildren(parent: Element, children: Markup['children']): void {
   let node: ChildNode | null = parent.firstChild;
   for (const child of children) {

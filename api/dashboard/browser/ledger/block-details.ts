@@ -54,7 +54,7 @@ export async function readBlockDetails(
 export const getBlockBytes = (number: number, signal: AbortSignal): Promise<Uint8Array> =>
   getBytes(`v1/blocks/${number}`, signal);
 
-/** The number of the config block whose consenters sign this block, as the orderer tells it. */
+/** The number of the config block that applies to this block. From the orderer, not verified. */
 export async function findConfigBefore(header: HeaderJson, signal: AbortSignal): Promise<number> {
   const number = Number(header.number);
   const lastConfig = Number(header.certificate.lastConfig);

@@ -76,7 +76,7 @@ export function createBlockList({ signal, getNumber }: PageContext) {
   return { refresh, draw, getCommand: () => curlLine(rangePath(getNumber('from'), pageLength)) };
 }
 
-/** True while the user aims at a link of the list, whose rows must then stay in place. */
+/** True while a link of the list has the pointer or the focus. The rows are not updated then. */
 function isInUse(): boolean {
   return (
     document.querySelector('#blocks a:focus-visible') !== null ||

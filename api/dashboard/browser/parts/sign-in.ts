@@ -1,4 +1,4 @@
-/** The form for a bearer token, shown if the orderer wants the role `reader`. */
+/** The form for a bearer token, shown if the orderer requires the role `reader`. */
 import { card, command } from '../../layout.ts';
 import { type Child, element, h, prose } from '../../markup.ts';
 import { getToken, type RequestError } from '../api.ts';
