@@ -3,8 +3,8 @@
  * queued by source and served by start-time fair queueing (Goyal et al., SIGCOMM 1996), weighted by
  * bytes, so that a source with many requests delays only its own.
  *
- * A worker uses 30 MiB. A quiet channel has none: its few signatures are verified in the calling
- * thread, which is also faster for a lone transaction.
+ * Under light load, small requests are verified in the calling thread: the way to a worker and back
+ * takes longer than a signature. A quiet channel so needs no worker, which uses 30 MiB.
  */
 import { Worker } from 'node:worker_threads';
 import type { EnvelopeRule } from '../../ledger/bulk/bulk.ts';
@@ -42,8 +42,8 @@ type PendingRequest = {
 
 /** Bytes sent to workers in advance, so that they do not wait for the main thread. */
 const dispatchedBytesMax = 2 ** 18;
-/** Requests that the calling thread verifies: at most so large, and so many in a second. */
-const local = { bytesMax: 8_192, rowsMax: 256, perSecondMax: 20 } as const;
+/** Requests that the calling thread verifies: at most so large, and for so long in each second. */
+const local = { bytesMax: 32_768, rowsMax: 32, msPerSecondMax: 100 } as const;
 /** Idle workers are stopped after this time. */
 const idleTimeoutMs = 30_000;
 
@@ -51,9 +51,11 @@ export class SignatureVerifierPool {
   readonly #count: number;
   #setup: VerifierSetup;
   readonly #onFatal: (error: Error) => void;
+  readonly #clock: () => number;
   readonly #workers: Worker[] = [];
   #localCheck: SignatureCheck | undefined;
-  #localRequests = { second: 0, count: 0 };
+  /** Time that the calling thread has spent in this second of the clock. */
+  #localTime = { second: 0, ms: 0 };
   #idleTimer: NodeJS.Timeout | undefined;
   readonly #queueBytesMax: number;
   readonly #queues = new Map<RequestSource, SourceQueue>();
@@ -68,11 +70,13 @@ export class SignatureVerifierPool {
     setup: VerifierSetup,
     queueBytesMax: number,
     onFatal: (error: Error) => void,
+    clock = () => performance.now(),
   ) {
     this.#count = count;
     this.#setup = setup;
     this.#queueBytesMax = queueBytesMax;
     this.#onFatal = onFatal;
+    this.#clock = clock;
   }
 
   /** Sets the envelope rule for all later requests. */
@@ -93,14 +97,17 @@ export class SignatureVerifierPool {
     }
   }
 
-  /** The result, if the channel is quiet and the request small. */
+  /** The result, if the load is light and the request small. */
   #verifyHere(bytes: Uint8Array, lengths: Uint8Array | undefined): Uint8Array | undefined {
-    if (this.#workers.length > 0 || bytes.length > local.bytesMax) return undefined;
-    const second = Math.floor(performance.now() / 1000);
-    if (this.#localRequests.second !== second) this.#localRequests = { second, count: 0 };
-    if (this.#localRequests.count++ >= local.perSecondMax) return undefined;
+    if (this.#pending.size > 0 || bytes.length > local.bytesMax) return undefined;
     this.#localCheck ??= new SignatureCheck({ ...this.#setup, rowsMax: local.rowsMax });
-    return this.#localCheck.verify(bytes, lengths);
+    const startMs = this.#clock();
+    const second = Math.floor(startMs / 1000);
+    if (this.#localTime.second !== second) this.#localTime = { second, ms: 0 };
+    if (this.#localTime.ms >= local.msPerSecondMax) return undefined;
+    const validity = this.#localCheck.verify(bytes, lengths);
+    this.#localTime.ms += this.#clock() - startMs;
+    return validity;
   }
 
   /**

@@ -28,6 +28,7 @@ function writeEnvelope(): Uint8Array {
 function createVerifiers(
   t: { teardown(callback: () => unknown): void },
   bytesMax: number,
+  clock?: () => number,
 ): SignatureVerifierPool {
   const verifiers = new SignatureVerifierPool(
     1,
@@ -36,6 +37,7 @@ function createVerifiers(
     (error) => {
       throw error;
     },
+    clock,
   );
   // Worker threads alone do not keep the process alive.
   const keepAlive = setInterval(() => {}, 1000);
@@ -46,8 +48,10 @@ function createVerifiers(
   return verifiers;
 }
 
-t.test('signature verifiers: few small requests are verified without a worker', async (t) => {
-  const verifiers = createVerifiers(t, 2 ** 24);
+t.test('signature verifiers: a light load is verified without a worker', async (t) => {
+  // Each request takes 5 ms.
+  let nowMs = 0;
+  const verifiers = createVerifiers(t, 2 ** 24, () => (nowMs += 5));
   const envelope = writeEnvelope();
   const forged = envelope.map((byte, at) => (at === envelope.length - 1 ? byte ^ 1 : byte));
   const results: string[] = [];
@@ -62,8 +66,11 @@ t.test('signature verifiers: few small requests are verified without a worker', 
   await verify(20);
   await new Promise(setImmediate);
   t.equal(workers, 0);
-  // More than a quiet channel has: the last ones go to a worker, with the same verdicts.
   await verify(20);
+  t.equal(workers, 1, 'after 100 ms in one second');
+  nowMs = 1000;
+  await verify(1);
+  t.equal(nowMs, 1010, 'in the next second the calling thread verifies again');
   t.strictSame(new Set(results), new Set(['1,0']));
 });
 
