@@ -2,14 +2,17 @@
  * Stores the batches of all origins, by digest. *Waiting* batches are limited per origin, so that
  * an origin that floods the store crowds out only its own. *Settled* batches are certified or can
  * never take effect. They are kept for peers that lack them: until all peers have passed their
- * sequence, and beyond that while there is room.
+ * sequence, and beyond that while there is room and the sequence is recent.
  */
 import type { Digest, ReplicaId } from '../consensus/types.ts';
 import type { BufferPool } from '../runtime/buffer-pool.ts';
 import type { Batch } from '../types.ts';
+import { isConfigBatch } from './batch.ts';
 
 export type StoredBatch = {
   readonly batch: Batch;
+  /** True if the batch consists of one config envelope. */
+  readonly isConfig: boolean;
   /** True if the batch was verified here, or f+1 replicas attest it. */
   isValid: boolean;
   /** True if the batch took effect in a decided sequence. */
@@ -39,6 +42,7 @@ export class BatchStore {
   readonly #bytesMaxPerOrigin: number;
   readonly #batchesMaxPerOrigin: number;
   readonly #settledBytesMax: number;
+  readonly #settledSequencesMax: number;
   readonly #lowestPeerSequence: () => number;
   readonly #byDigest = new Map<Digest, StoredBatch>();
   readonly #waiting = new Set<StoredBatch>();
@@ -56,6 +60,7 @@ export class BatchStore {
       readonly bytesPerOrigin: number;
       readonly batchesPerOrigin: number;
       readonly settledBytes: number;
+      readonly settledSequences: number;
     },
     /** The highest sequence that all peers have passed, or can pass without payload. */
     lowestPeerSequence: () => number,
@@ -64,6 +69,7 @@ export class BatchStore {
     this.#bytesMaxPerOrigin = limits.bytesPerOrigin;
     this.#batchesMaxPerOrigin = limits.batchesPerOrigin;
     this.#settledBytesMax = limits.settledBytes;
+    this.#settledSequencesMax = limits.settledSequences;
     this.#lowestPeerSequence = lowestPeerSequence;
     this.#waitingBytes = Array.from({ length: n }, () => 0);
     this.#waitingBatches = Array.from({ length: n }, () => 0);
@@ -97,6 +103,7 @@ export class BatchStore {
   add(batch: Batch, journalled: number): StoredBatch {
     const stored = {
       batch,
+      isConfig: isConfigBatch(batch),
       isValid: false,
       isOrdered: false,
       journalled,
@@ -138,14 +145,10 @@ export class BatchStore {
     stored.settledSequence = sequence;
     this.#settled.add(stored);
     this.#settledBytes += stored.batch.buffer.length;
-    if (this.#settledBytes <= this.#settledBytesMax) return;
-    const lowestPeerSequence = this.#lowestPeerSequence();
     for (const oldest of this.#settled) {
-      if (
-        this.#settledBytes <= this.#settledBytesMax ||
-        oldest.settledSequence > lowestPeerSequence
-      )
-        break;
+      const isRecent = oldest.settledSequence > sequence - this.#settledSequencesMax;
+      if (isRecent && this.#settledBytes <= this.#settledBytesMax) break;
+      if (oldest.settledSequence > this.#lowestPeerSequence()) break;
       this.#settled.delete(oldest);
       this.#settledBytes -= oldest.batch.buffer.length;
       this.#delete(oldest);

@@ -6,7 +6,6 @@
 import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { Attestation } from '../types.ts';
 import { Attestations } from './attestations.ts';
-import { isConfigBatch } from './batch.ts';
 import type { BatchStore, StoredBatch } from './batch-store.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 import type { Provenance } from './provenance.ts';
@@ -71,7 +70,7 @@ export class BatchValidator {
     this.updateValidity(stored);
     if (
       !stored.isValid &&
-      !isConfigBatch(stored.batch) &&
+      !stored.isConfig &&
       this.#schedule.isDueAtOnce(stored.batch.reference.origin)
     )
       this.#verify(stored);
@@ -82,16 +81,20 @@ export class BatchValidator {
    */
   updateValidity(stored: StoredBatch): void {
     if (stored.isValid) return;
-    if (isConfigBatch(stored.batch)) {
+    if (stored.isConfig) {
       this.#validateConfig(stored);
       return;
     }
-    const { digest, origin } = stored.batch.reference;
-    const attesters = new Set([origin, ...this.attestersOf(digest)]);
-    const { verify, f } = this.#options;
-    if (verify === 'none' || (verify === 'weak-quorum' && attesters.size > f))
+    const { verify } = this.#options;
+    if (verify === 'none' || (verify === 'weak-quorum' && this.#hasWeakQuorum(stored)))
       this.markValid(stored);
     else this.#explain('batch not ready', 'too few replicas attest it', stored);
+  }
+
+  #hasWeakQuorum({ batch }: StoredBatch): boolean {
+    const { digest, origin } = batch.reference;
+    const others = this.attestersOf(digest).filter((replica) => replica !== origin);
+    return 1 + others.length > this.#options.f;
   }
 
   #explain(message: string, reason: string, { batch }: StoredBatch): void {
@@ -105,8 +108,8 @@ export class BatchValidator {
    */
   #validateConfig(stored: StoredBatch): void {
     const { reference, envelopes } = stored.batch;
-    const { origin, digest } = reference;
-    if (new Set([origin, ...this.attestersOf(digest)]).size > this.#options.f) {
+    const { origin } = reference;
+    if (this.#hasWeakQuorum(stored)) {
       this.markValid(stored);
       return;
     }
@@ -128,8 +131,8 @@ export class BatchValidator {
     this.reportReady(stored);
   }
 
-  reportReady({ batch }: StoredBatch): void {
-    this.#dependencies.port.onReady(batch.reference, isConfigBatch(batch));
+  reportReady({ batch, isConfig }: StoredBatch): void {
+    this.#dependencies.port.onReady(batch.reference, isConfig);
   }
 
   tick(): void {
@@ -155,7 +158,7 @@ export class BatchValidator {
 
   #verify(stored: StoredBatch): void {
     const { reference, envelopes, lengths } = stored.batch;
-    if (isConfigBatch(stored.batch)) {
+    if (stored.isConfig) {
       this.updateValidity(stored);
       return;
     }

@@ -52,6 +52,8 @@ export class PayloadStage {
         // forever.
         batchesPerOrigin: 4 * options.window,
         settledBytes: options.settledBytesMax,
+        // The core has forgotten older decisions: a peer that lacks them needs a state transfer.
+        settledSequences: 2 * options.window,
       },
       () => dependencies.port.lowestPeerSequence(),
     );

@@ -131,8 +131,8 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M18',
     bug: 'accepts a batch with f attestations instead of f+1',
     file: 'orderer/payload/batch-validator',
-    was: 'attesters.size > f',
-    becomes: 'attesters.size >= f',
+    was: '1 + others.length > this.#options.f',
+    becomes: '1 + others.length >= this.#options.f',
   },
   {
     id: 'M19',

@@ -7,6 +7,7 @@ const limitsOf = (bytesPerOrigin: number, settledBytes: number) => ({
   bytesPerOrigin,
   batchesPerOrigin: 8,
   settledBytes,
+  settledSequences: 10,
 });
 
 function createBatch(
@@ -77,4 +78,21 @@ t.test('batch store: a rejected batch is removed at once', async (t) => {
   store.reject('a');
   t.equal(store.get('a'), undefined);
   t.equal(bufferPool.usedBytes, 0);
+});
+
+t.test('batch store: an old batch is dropped when all peers have passed it', async (t) => {
+  const bufferPool = new BufferPool(2 ** 20);
+  let lowestPeerSequence = 2;
+  const store = new BatchStore(4, bufferPool, limitsOf(2 ** 20, 2 ** 20), () => lowestPeerSequence);
+  const settle = (sequence: number): void => {
+    store.add(createBatch(bufferPool, 1, sequence, `${sequence}`), 0);
+    store.settle(`${sequence}`, sequence);
+  };
+  const oldest = (): number => [...store.neededAbove(0)][0]!.settledSequence;
+  for (let sequence = 1; sequence <= 19; sequence++) settle(sequence);
+  t.equal(oldest(), 3, 'a peer may still need it');
+  lowestPeerSequence = 19;
+  settle(20);
+  t.equal(oldest(), 11, 'the last ten sequences stay');
+  t.equal(bufferPool.usedBytes, 10 * 4096);
 });
