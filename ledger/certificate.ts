@@ -11,6 +11,7 @@ import {
   empty,
   equalBytes,
   FieldReader,
+  fieldParts,
   messageField,
   uintField,
   wireTypes,
@@ -101,13 +102,14 @@ export function isSignerHeader({ id, creator }: SignerName, header: Uint8Array):
   return creator === undefined ? reader.uint(1) === id : equalBytes(reader.bytes(1), creator);
 }
 
-/** The bytes that a consenter signs for a block. */
+/** The bytes that a consenter signs for a block. `join` allocates the result. */
 export function signedBytes(
   value: Uint8Array,
   identifierHeader: Uint8Array,
   headerDer: Uint8Array,
+  join = concat,
 ): Uint8Array {
-  return concat([value, identifierHeader, headerDer]);
+  return join([value, identifierHeader, headerDer]);
 }
 
 /** Signs a block as a consenter. The signature also covers the identifier header. */
@@ -132,12 +134,15 @@ export function certificateMetadata(
   signatures: readonly BlockSignature[],
   lastConfig: BlockNumber,
 ): Uint8Array[] {
-  const signatureFields = signatures.map(({ signature, identifierHeader: header }) =>
-    namesIdentity(header)
-      ? messageField(2, bytesField(1, header), bytesField(2, signature))
-      : messageField(2, bytesField(2, signature), bytesField(3, header)),
-  );
-  return [concat([bytesField(1, value), ...signatureFields]), ...unsignedSlots(lastConfig)];
+  const parts = [bytesField(1, value)];
+  for (const { signature, identifierHeader: header } of signatures) {
+    const signatureField = signature.length === 0 ? [] : fieldParts(2, [signature]);
+    const fields = namesIdentity(header)
+      ? [bytesField(1, header), ...signatureField]
+      : [...signatureField, bytesField(3, header)];
+    parts.push(...fieldParts(2, fields));
+  }
+  return [concat(parts), ...unsignedSlots(lastConfig)];
 }
 
 function unsignedSlots(lastConfig: BlockNumber): Uint8Array[] {

@@ -206,9 +206,13 @@ export function writeVarint(into: Uint8Array, at: number, value: number): number
   return place;
 }
 
-export function varint(value: number): Uint8Array {
+function assertUint(value: number): void {
   if (!Number.isSafeInteger(value) || value < 0)
     throw new RangeError(`${value} is not an unsigned 53-bit integer`);
+}
+
+export function varint(value: number): Uint8Array {
+  assertUint(value);
   const bytes = new Uint8Array(varintLength(value));
   writeVarint(bytes, 0, value);
   return bytes;
@@ -228,7 +232,12 @@ export function concat(parts: readonly Uint8Array[]): Uint8Array {
 
 /** Encodes an integer field; empty if the value is 0. */
 export function uintField(number: number, value: number): Uint8Array {
-  return value === 0 ? empty : concat([varint(number * 8 + wireTypes.varint), varint(value)]);
+  if (value === 0) return empty;
+  assertUint(value);
+  const tag = number * 8 + wireTypes.varint;
+  const bytes = new Uint8Array(varintLength(tag) + varintLength(value));
+  writeVarint(bytes, writeVarint(bytes, 0, tag), value);
+  return bytes;
 }
 
 /** Encodes a bytes field; empty if the value is empty. */
@@ -252,6 +261,19 @@ export function messageField(number: number, ...parts: readonly Uint8Array[]): U
     at += part.length;
   }
   return bytes;
+}
+
+/**
+ * As `messageField`, but not copied: tag and length, then the parts. Saves an allocation for each
+ * level of a nested message.
+ */
+export function fieldParts(number: number, parts: readonly Uint8Array[]): Uint8Array[] {
+  let length = 0;
+  for (const part of parts) length += part.length;
+  const tag = number * 8 + wireTypes.bytes;
+  const head = new Uint8Array(varintLength(tag) + varintLength(length));
+  writeVarint(head, writeVarint(head, 0, tag), length);
+  return [head, ...parts];
 }
 
 export function toUtf8(text: string): Uint8Array {

@@ -78,6 +78,7 @@ export class Channel implements Receiver {
   readonly config: ChannelConfig;
   readonly #options: NodeOptions;
   readonly #dependencies: ChannelDependencies;
+  readonly #otherPeers: readonly ReplicaId[];
   readonly #clock: LedgerClock;
   readonly #pool: EnvelopePool;
   readonly #ownBatches: OwnBatches;
@@ -112,6 +113,7 @@ export class Channel implements Receiver {
     this.config = epoch.config;
     this.#options = options;
     this.#dependencies = dependencies;
+    this.#otherPeers = [...consenters.keys()].filter((peer) => peer !== options.self);
     this.#clock = new LedgerClock(dependencies.clock);
     this.#codecContext = codecContext(epoch, bulk);
     this.#trace = createTrace(consenters, dependencies.log);
@@ -272,7 +274,7 @@ export class Channel implements Receiver {
         validateConfig: (envelope, timeMs) => this.#checkConfigUpdate(envelope, timeMs)?.code,
         port: {
           getBatch: (digest) => this.#payload.get(digest),
-          onMissing: (references) => this.#payload.fetch(references, this.#otherPeers(), true),
+          onMissing: (references) => this.#payload.fetch(references, this.#otherPeers, true),
           onAssembled: (sequence) => this.#onAssembled(sequence),
           onCertified: (sequence) => this.#onCertified(sequence),
           onDurable: (sequence) => this.#consenter.input({ kind: 'certified', sequence }),
@@ -293,7 +295,7 @@ export class Channel implements Receiver {
       blockVerifier,
       store,
       transport,
-      peers: this.#otherPeers(),
+      peers: this.#otherPeers,
       log,
       trace: this.#trace,
       port: {
@@ -374,7 +376,7 @@ export class Channel implements Receiver {
       const { stableCheckpoint } = this.replica;
       this.#catchUp.start(
         stableCheckpoint,
-        this.#otherPeers(),
+        this.#otherPeers,
         this.#blocks.stateAt(stableCheckpoint.sequence),
       );
     } else {
@@ -654,7 +656,7 @@ export class Channel implements Receiver {
    */
   #sequenceCertifiedByAll(): number {
     const { lowWatermark, peers } = this.#consenter.replica;
-    const certified = this.#otherPeers().map((peer) => peers[peer]?.status?.certified ?? 0);
+    const certified = this.#otherPeers.map((peer) => peers[peer]?.status?.certified ?? 0);
     return Math.max(lowWatermark, Math.min(...certified));
   }
 
@@ -677,14 +679,8 @@ export class Channel implements Receiver {
 
   // Other orderers
 
-  #otherPeers(): ReplicaId[] {
-    return this.config.consenters
-      .map((_, peer) => peer)
-      .filter((peer) => peer !== this.#options.self);
-  }
-
   #broadcast(kind: number, bytes: Uint8Array): void {
-    for (const peer of this.#otherPeers()) this.#dependencies.transport.send(peer, kind, bytes);
+    for (const peer of this.#otherPeers) this.#dependencies.transport.send(peer, kind, bytes);
   }
 
   #onEquivocation(equivocation: Equivocation): void {

@@ -50,6 +50,7 @@ export type AssembledSequence = {
   readonly sequence: Sequence;
   readonly height: number;
   readonly tip: Digest;
+  /** Digest of the channel state; empty unless the sequence can become a checkpoint. */
   readonly state: Digest;
   /** Batches that took effect. */
   readonly effective: readonly Reference[];
@@ -234,7 +235,7 @@ export class BlocksStage {
   }
 
   #assemble(): void {
-    const { port, store, bufferPool, bulk, trace } = this.#dependencies;
+    const { port, store, bufferPool, trace } = this.#dependencies;
     for (
       let next = this.#assembler.assembleNext();
       next !== undefined;
@@ -244,13 +245,11 @@ export class BlocksStage {
       const { sequence, proposal } = decision;
       const { chain } = this.#state;
       this.#heights[sequence % this.#heights.length] = chain.height;
-      const encoded = this.#state.encode();
-      if (sequence % this.#options.checkpointInterval === 0) this.#states.set(sequence, encoded);
       const assembled: AssembledSequence = {
         sequence,
         height: chain.height,
         tip: chain.tip,
-        state: toHex(bulk.sha256(encoded)),
+        state: this.#recordCheckpointState(),
         effective,
         obsolete: proposal.references.filter(
           (reference) =>
@@ -294,12 +293,23 @@ export class BlocksStage {
     port.onMissing(missing);
   }
 
+  /** Keeps the current state and returns its digest, if its sequence can become a checkpoint. */
+  #recordCheckpointState(): Digest {
+    const { sequence } = this.#state;
+    if (sequence % this.#options.checkpointInterval !== 0) return '';
+    const encoded = this.#state.encode();
+    this.#states.set(sequence, encoded);
+    return toHex(this.#dependencies.bulk.sha256(encoded));
+  }
+
   #certify(): void {
     const { bufferPool, port, store } = this.#dependencies;
     for (let next = this.#certifier.takeCertified(); next; next = this.#certifier.takeCertified()) {
       const { block, signatures } = next;
       const metadata = certificateMetadata(block.metadataValue, signatures, block.lastConfigBlock);
-      store.append({ parts: [block.head, block.data, encodeBlockSuffix(metadata)], ...block });
+      const { number, headerHash, envelopeIds } = block;
+      const parts = [block.head, block.data, encodeBlockSuffix(metadata)];
+      store.append({ number, headerHash, envelopeIds, parts });
       if (block.buffer !== undefined) bufferPool.release(block.buffer);
     }
     while (this.#uncertified[0] !== undefined && this.#uncertified[0].height <= store.height) {

@@ -19,7 +19,7 @@ import type { BlockReadResult } from '../../ledger/store/store.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { ReplicaId } from '../consensus/types.ts';
-import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
+import { ByteReader, ByteWriter, concatPooled } from '../encoding/bytes.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { DecidedBlock } from '../types.ts';
 
@@ -27,7 +27,8 @@ export type Signatory = SignerName & { readonly key: PublicKey };
 
 type ReceivedSignature = {
   readonly replica: ReplicaId;
-  readonly block: SignedBlock;
+  /** The bytes that the sender claims were signed. */
+  readonly signed: Uint8Array;
   readonly signature: BlockSignature;
 };
 
@@ -183,10 +184,8 @@ export class Certifier {
     const prefix = identifier.subarray(0, -nonceBytes);
     const signer = this.#prefixes.findIndex((expected) => equalBytes(expected, prefix));
     if (signer < 0 && !isRequestOnly) return 'malformed';
-    if (!isRequestOnly) {
-      const signed = signedBytes(metadataValue, identifier, headerDer);
-      this.#equivocationDetector.observe(signer, signed, signature);
-    }
+    const signed = signedBytes(metadataValue, identifier, headerDer, concatPooled);
+    if (!isRequestOnly) this.#equivocationDetector.observe(signer, signed, signature);
     if (number < this.#nextNumber) {
       if (isRequest) return 'request';
       this.#explain('the block is certified', signer, number);
@@ -203,11 +202,11 @@ export class Certifier {
     // Copied, because the transport reuses the frame's memory.
     const received = {
       replica: signer,
-      block: { number, metadataValue: metadataValue.slice(), headerDer: headerDer.slice() },
+      signed,
       signature: {
         consenter: creator === undefined ? id : 0,
         identifierHeader: identifier.slice(),
-        signature: signature.slice(),
+        signature: concatPooled([signature]),
       },
     };
     const uncertified = this.#uncertified.get(number);
@@ -225,23 +224,21 @@ export class Certifier {
   /** False if the signature is invalid. */
   #addSignature(
     uncertified: UncertifiedBlock,
-    { replica, block, signature }: ReceivedSignature,
+    { replica, signed, signature }: ReceivedSignature,
   ): boolean {
     const { metadataValue, headerDer, number } = uncertified.block;
     if (uncertified.signers.has(replica) || this.#isComplete(uncertified)) {
       this.#explain('duplicate, or a quorum has signed', replica, number);
       return true;
     }
-    const isSameBlock =
-      equalBytes(headerDer, block.headerDer) && equalBytes(metadataValue, block.metadataValue);
+    const bytes = signedBytes(metadataValue, signature.identifierHeader, headerDer, concatPooled);
     // Either the signer is faulty or this replica is. In that case state transfer brings the right
     // block.
-    if (!isSameBlock) {
+    if (!equalBytes(bytes, signed)) {
       this.#explain('the signer has another block with this number', replica, number);
       return true;
     }
     const { key } = this.#signatories[replica] as Signatory;
-    const bytes = signedBytes(metadataValue, signature.identifierHeader, headerDer);
     if (!key.verify(bytes, signature.signature)) {
       this.#explain('invalid signature', replica, number);
       return false;

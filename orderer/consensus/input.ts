@@ -28,7 +28,10 @@ export type Input =
   | {
       readonly kind: 'assembled';
       readonly sequence: Sequence;
-      /** Height, hash of the newest header, and digest of the channel state after this sequence. */
+      /**
+       * Height, hash of the newest header, and digest of the channel state after this sequence. They
+       * are read only if it can become a checkpoint.
+       */
       readonly height: number;
       readonly tip: Digest;
       readonly state: Digest;

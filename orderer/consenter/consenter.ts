@@ -71,6 +71,7 @@ export class Consenter {
   readonly #context: CodecContext;
   readonly #replica: Replica;
   readonly #self: ReplicaId;
+  readonly #others: readonly ReplicaId[];
   readonly #transport: Transport;
   readonly #journal: Journal;
   readonly #authenticator: MessageAuthenticator;
@@ -101,6 +102,7 @@ export class Consenter {
   ) {
     this.#replica = replica;
     this.#self = self;
+    this.#others = [...Array(dependencies.context.n).keys()].filter((peer) => peer !== self);
     this.#context = dependencies.context;
     this.#transport = dependencies.transport;
     this.#journal = dependencies.journal;
@@ -305,11 +307,7 @@ export class Consenter {
     for (const peer of this.#recipients(to)) this.#transport.writeRegister(peer, index, bytes);
   }
 
-  *#recipients(to: ReplicaId | 'all'): Generator<ReplicaId> {
-    if (to !== 'all') {
-      yield to;
-      return;
-    }
-    for (let peer = 0; peer < this.#context.n; peer++) if (peer !== this.#self) yield peer;
+  #recipients(to: ReplicaId | 'all'): readonly ReplicaId[] {
+    return to === 'all' ? this.#others : [to];
   }
 }

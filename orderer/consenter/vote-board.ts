@@ -62,37 +62,33 @@ export function decodeRegister(
   return { kind: 'attest', origin: section - 2, incarnation: first, number: second, digest };
 }
 
-/** The latest version of each register of one board, to ignore writes that go back. */
+/**
+ * The latest version of each register of one board, to ignore writes that go back. A version is
+ * (sequence, view) for a vote, and (incarnation, number) for an attestation.
+ */
 export class RegisterVersions {
-  readonly #seconds: Float64Array;
-  readonly #firsts: Uint32Array;
+  readonly #highs: Float64Array;
+  readonly #lows: Float64Array;
 
   constructor(registers: number) {
-    this.#seconds = new Float64Array(registers);
-    this.#firsts = new Uint32Array(registers);
+    this.#highs = new Float64Array(registers);
+    this.#lows = new Float64Array(registers);
   }
 
   /** Call after a reconnect: the sender writes its current registers again. */
   reset(): void {
-    this.#seconds.fill(0);
-    this.#firsts.fill(0);
+    this.#highs.fill(0);
+    this.#lows.fill(0);
   }
 
-  /**
-   * Returns false if the register is older than the latest version. Votes are ordered by (sequence,
-   * view), attestations by (incarnation, number).
-   */
+  /** Returns false if the register is older than the latest version. */
   tryAdvance(index: number, register: Register): boolean {
-    const attest = register.kind === 'attest';
-    const [high, low] = attest
-      ? [register.incarnation, register.number]
-      : [register.sequence, register.view];
-    const [previousHigh, previousLow] = attest
-      ? [this.#firsts[index] as number, this.#seconds[index] as number]
-      : [this.#seconds[index] as number, this.#firsts[index] as number];
-    if (high < previousHigh || (high === previousHigh && low < previousLow)) return false;
-    this.#seconds[index] = attest ? low : high;
-    this.#firsts[index] = attest ? high : low;
+    const high = register.kind === 'attest' ? register.incarnation : register.sequence;
+    const low = register.kind === 'attest' ? register.number : register.view;
+    const previousHigh = this.#highs[index]!;
+    if (high < previousHigh || (high === previousHigh && low < this.#lows[index]!)) return false;
+    this.#highs[index] = high;
+    this.#lows[index] = low;
     return true;
   }
 }

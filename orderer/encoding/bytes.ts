@@ -4,6 +4,9 @@
  * u64 must be a safe integer.
  */
 
+/** The global is a getter, which each use would call. */
+const { Buffer } = globalThis;
+
 /** A view of the same memory as a Buffer: its hex conversion is native. */
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -29,7 +32,18 @@ export function parseDigest(text: string): Uint8Array | undefined {
   return /^[0-9a-f]{64}$/.test(text) ? fromHex(text) : undefined;
 }
 
-const utf8 = new TextEncoder();
+/**
+ * Concatenates the parts in Node's pool of buffers. An array with memory of its own costs a call of
+ * `malloc` and work of the garbage collector. The result keeps 8 KiB of the pool alive, so it should
+ * not be kept for long.
+ */
+export function concatPooled(parts: readonly Uint8Array[]): Uint8Array {
+  let length = 0;
+  for (const part of parts) length += part.length;
+  const writer = new ByteWriter(length);
+  for (const part of parts) writer.raw(part);
+  return writer.finish();
+}
 
 export class ByteWriter {
   #bytes: Buffer;
@@ -99,7 +113,9 @@ export class ByteWriter {
   }
 
   text(ascii: string): this {
-    return this.raw(utf8.encode(ascii));
+    this.#reserve(ascii.length);
+    for (let i = 0; i < ascii.length; i++) this.#bytes[this.#offset++] = ascii.charCodeAt(i);
+    return this;
   }
 
   finish(): Uint8Array {
@@ -109,14 +125,15 @@ export class ByteWriter {
 
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  readonly #view: DataView;
   #offset = 0;
   #isValid = true;
 
   constructor(bytes: Uint8Array) {
     // Not a Buffer: callers copy views by `slice`, which does not copy a Buffer.
-    this.#bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#bytes =
+      bytes instanceof Buffer
+        ? new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
+        : bytes;
   }
 
   #advance(count: number): number {
@@ -129,30 +146,32 @@ export class ByteReader {
     return offset;
   }
 
+  /** Without a DataView, which takes longer to create than a vote takes to read. */
+  #uint(count: number): number {
+    const offset = this.#advance(count);
+    if (offset < 0) return 0;
+    let value = 0;
+    for (let at = offset + count - 1; at >= offset; at--) value = 256 * value + this.#bytes[at]!;
+    return value;
+  }
+
   u8(): number {
-    const offset = this.#advance(1);
-    return offset < 0 ? 0 : this.#view.getUint8(offset);
+    return this.#uint(1);
   }
 
   u16(): number {
-    const offset = this.#advance(2);
-    return offset < 0 ? 0 : this.#view.getUint16(offset, true);
+    return this.#uint(2);
   }
 
   u32(): number {
-    const offset = this.#advance(4);
-    return offset < 0 ? 0 : this.#view.getUint32(offset, true);
+    return this.#uint(4);
   }
 
   u64(): number {
-    const offset = this.#advance(8);
-    if (offset < 0) return 0;
-    const high = this.#view.getUint32(offset + 4, true);
-    if (high >= 2 ** 21) {
-      this.#isValid = false;
-      return 0;
-    }
-    return high * 2 ** 32 + this.#view.getUint32(offset, true);
+    const value = this.#uint(8);
+    if (value <= Number.MAX_SAFE_INTEGER) return value;
+    this.#isValid = false;
+    return 0;
   }
 
   /** A view of the next bytes. Copy it to keep it. */

@@ -102,7 +102,7 @@ function readProposal(reader: ByteReader, context: CodecContext): Proposal {
 
 /** The digest of a proposal. It does not cover the view, so that it survives a view change. */
 export function proposalDigest(context: CodecContext, proposal: Proposal): Digest {
-  const writer = new ByteWriter(64 + referenceBytes * proposal.references.length);
+  const writer = new ByteWriter(72 + referenceBytes * proposal.references.length);
   writer.text('verbatim/proposal/1').raw(context.epoch);
   writeProposal(writer, proposal);
   return toHex(context.sha256(writer.finish()));

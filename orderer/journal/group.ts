@@ -114,6 +114,10 @@ export function stampSectors(bytes: Uint8Array, serial: number, group: number): 
   return mismatches;
 }
 
+/** The header of the record that is being appended. */
+const recordHeader = new Uint8Array(recordHeaderBytes);
+const recordHeaderView = new DataView(recordHeader.buffer);
+
 /** Collects records in memory until they are written. */
 export class Group {
   readonly marker: Marker;
@@ -125,8 +129,6 @@ export class Group {
   sequenceMax = 0;
   readonly #arena: Arena;
   readonly #chunks: Uint8Array[] = [];
-  readonly #recordHeader = new Uint8Array(recordHeaderBytes);
-  readonly #recordHeaderView = new DataView(this.#recordHeader.buffer);
   /** Offset of the next byte in the encoded group. */
   #offset = recordsOffset;
 
@@ -138,19 +140,20 @@ export class Group {
   append(kind: number, sequence: number, view: number, parts: readonly Uint8Array[]): void {
     let length = 0;
     for (const part of parts) length += part.length;
-    this.#recordHeaderView.setUint8(0, kind);
-    this.#recordHeaderView.setUint32(1, length, true);
-    this.#recordHeaderView.setUint32(5, sequence >>> 0, true);
-    this.#recordHeaderView.setUint32(9, Math.floor(sequence / 2 ** 32), true);
-    this.#recordHeaderView.setUint32(13, view, true);
-    this.#write(this.#recordHeader);
+    recordHeaderView.setUint8(0, kind);
+    recordHeaderView.setUint32(1, length, true);
+    recordHeaderView.setUint32(5, sequence >>> 0, true);
+    recordHeaderView.setUint32(9, Math.floor(sequence / 2 ** 32), true);
+    recordHeaderView.setUint32(13, view, true);
+    this.#write(recordHeader);
     for (const part of parts) this.#write(part);
     this.bytes += recordHeaderBytes + length;
     if (sequence > this.sequenceMax) this.sequenceMax = sequence;
   }
 
   /** Completes the encoding and returns it in pieces that are aligned to pages. */
-  seal(header: Omit<GroupHeader, 'bytes' | 'marker' | 'crc'>): readonly Uint8Array[] {
+  seal(place: Omit<GroupHeader, 'bytes' | 'marker' | 'crc'>): readonly Uint8Array[] {
+    const { serial, group, oldestSegment, previousGroups, owner } = place;
     const size = groupSize(this.bytes);
     if (this.#chunks.length === 0) this.#chunks.push(this.#arena.acquire());
     const pieces = this.#chunks.map((chunk, i) => chunk.subarray(0, size - i * chunkBytes));
@@ -158,10 +161,12 @@ export class Group {
     pieces.at(-1)!.fill(0, this.#offset - (pieces.length - 1) * chunkBytes);
     let crc = 0;
     pieces.forEach((piece, i) => {
-      stampSectors(piece, header.serial, header.group);
+      stampSectors(piece, serial, group);
       crc = crc32(i === 0 ? piece.subarray(recordsOffset) : piece, crc);
     });
-    encodeHeader({ bytes: this.bytes, marker: this.marker, crc, ...header }, pieces[0]!);
+    const { bytes, marker } = this;
+    const header = { serial, group, bytes, marker, oldestSegment, previousGroups, owner, crc };
+    encodeHeader(header, pieces[0]!);
     return pieces;
   }
 
