@@ -63,6 +63,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'orderer/settings/settings-reader.ts',
       'orderer/observability/',
       'orderer/runtime/log-output.ts',
+      'orderer/runtime/optimise-early.ts',
       'orderer/runtime/stored-file.ts',
       'orderer/runtime/text-file.ts',
       'node:',
@@ -158,6 +159,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'orderer/runtime/identity.ts',
       'orderer/runtime/incarnation.ts',
       'orderer/runtime/live-files.ts',
+      'orderer/runtime/optimise-early.ts',
       'orderer/runtime/stored-file.ts',
       'orderer/runtime/text-file.ts',
       'orderer/runtime/tls-files.ts',
@@ -191,7 +193,12 @@ const layers: Readonly<Record<string, Rule>> = {
     types: ['orderer/observability/log.ts'],
   },
   'fabric/main.ts': {
-    imports: ['fabric/', 'orderer/runtime/log-output.ts', 'node:'],
+    imports: [
+      'fabric/',
+      'orderer/runtime/log-output.ts',
+      'orderer/runtime/optimise-early.ts',
+      'node:',
+    ],
     types: ['orderer/observability/log.ts'],
   },
   'fabric/settings/': {
@@ -330,6 +337,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'node:module',
       'node:path',
       'node:tls',
+      'node:v8',
     ],
     types: ['ledger/disk.ts'],
   },

@@ -20,6 +20,7 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';
 import { jsonLog } from '../../orderer/observability/log.ts';
+import { optimiseEarly } from '../../orderer/runtime/optimise-early.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import { ordererUrls, readTrustedGenesis } from '../connection.ts';
 import { readCredentials } from '../credentials.ts';
@@ -128,6 +129,7 @@ async function start(flags: StartFlags): Promise<void> {
   process.stderr.on('error', () => {});
   const log = jsonLog('info', (line) => process.stderr.write(line));
   const tls = readTls(flags);
+  optimiseEarly();
   const options = followerOptions(flags, log);
   const stopped = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)));
   const gateway = await Gateway.start({
