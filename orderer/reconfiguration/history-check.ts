@@ -24,7 +24,8 @@ const timeoutTicks = 300;
 const shortTimeoutTicks = 50;
 /** Blocks to read: as many directly above the own ledger, and as many at the end of the chain. */
 const blocksMax = 64;
-const bytesMax = 4 * 2 ** 20;
+/** A response ends with the block that reaches 4 MiB, under a config that may not be known yet. */
+const bytesMax = 64 << 20;
 
 export type HistoryCheckDependencies = {
   /** This orderer. */

@@ -1,10 +1,15 @@
 import t from 'tap';
 import type { Consenter } from '../../ledger/channel/membership.ts';
+import { defaultSettings } from '../../ledger/channel/settings.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
 import { HistoryCheck } from '../../orderer/reconfiguration/history-check.ts';
 
 /** Ticks until an orderer votes if these others respond. */
-async function countTicks(responding: readonly number[], responsesMin: number): Promise<number> {
+async function countTicks(
+  responding: readonly number[],
+  responsesMin: number,
+  chain: Partial<RemoteChain> = {},
+): Promise<number> {
   const consenter = (id: number) => ({ id }) as Consenter;
   const open = (address: string): RemoteChain => ({
     name: address,
@@ -14,6 +19,7 @@ async function countTicks(responding: readonly number[], responsesMin: number): 
     },
     blocks: async () => [],
     close: () => {},
+    ...chain,
   });
   const results: boolean[] = [];
   const check = new HistoryCheck({
@@ -42,4 +48,13 @@ t.test('history check: waits briefly for silent orderers if enough others respon
   t.equal(await countTicks([2, 3], 4), 300);
   t.equal(await countTicks([2, 3], 2), 50);
   t.equal(await countTicks([2], 2), 300);
+});
+
+t.test('history check: accepts a response that ends with a block beyond 4 MiB', async (t) => {
+  const responseBytes = (4 << 20) + defaultSettings.blockBytesMax;
+  const blocks: RemoteChain['blocks'] = async (_from, _countMax, bytesMax) => {
+    if (bytesMax < responseBytes) throw new Error('the response is too long');
+    return [];
+  };
+  t.ok((await countTicks([2, 3, 4], 4, { height: async () => 1_000, blocks })) < 5);
 });
