@@ -137,7 +137,9 @@ export class BlockRepair {
     const verified: VerifiedBlock[] = [];
     for (const [i, bytes] of response.blocks.entries()) {
       if (!this.#damaged.has(response.from + i)) continue;
-      const block = verifyBlock(this.#dependencies.context, response.from + i, bytes);
+      // A copy, because the config in a block keeps views of it.
+      const copy = new Uint8Array(bytes);
+      const block = verifyBlock(this.#dependencies.context, response.from + i, copy);
       if (typeof block === 'string') {
         const { log } = this.#dependencies;
         log({

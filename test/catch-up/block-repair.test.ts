@@ -18,8 +18,9 @@ function createDamagedLedger() {
   store.append({ number: 0, headerHash: genesis, parts: [genesisBlock], envelopeIds: empty });
   const requestedPeers: number[] = [];
   const logged: string[] = [];
+  const configs = new ConfigHistory(config);
   const repair = new BlockRepair({
-    context: { crypto, configs: new ConfigHistory(config), genesis },
+    context: { crypto, configs, genesis },
     store,
     transport: {
       send: (to, _kind, wanted) => {
@@ -32,7 +33,7 @@ function createDamagedLedger() {
     log: ({ message }) => logged.push(message),
   });
   store.damage(0);
-  return { store, repair, requestedPeers, logged };
+  return { store, configs, repair, requestedPeers, logged };
 }
 
 const response = (...blocks: Uint8Array[]) => encodeBlocksResponse(0, blocks);
@@ -93,4 +94,21 @@ t.test('block repair: when no peer has a valid copy, it pauses and logs an error
   await repaired;
   await store.block(0);
   t.equal(requestedPeers.length, 4);
+});
+
+t.test('block repair: the config in a repaired block outlives the frame', async (t) => {
+  const { store, configs, repair } = createDamagedLedger();
+  const identities: Buffer[] = [];
+  configs.markRepaired = (_number, repaired) =>
+    void identities.push(...repaired!.consenters.map(({ identity }) => Buffer.from(identity)));
+  await store.block(0);
+  const repaired = repair.waitForRepair(0);
+  const frame = response(genesisBlock);
+  repair.onBlocksResponse(1, frame);
+  frame.fill(0);
+  await repaired;
+  t.strictSame(
+    identities,
+    config.consenters.map(({ identity }) => Buffer.from(identity)),
+  );
 });
