@@ -29,6 +29,10 @@ export interface BlockDatabase {
    * The blocks [from, to) with their records, in one read, which is faster than one read per block.
    */
   rows(from: BlockNumber, to: BlockNumber): Promise<readonly Row[]>;
+  /**
+   * The first rows of [from, to) that one read brings into `buffer`, as views of it; possibly none.
+   */
+  rowsInto?(from: BlockNumber, to: BlockNumber, buffer: Uint8Array): Promise<readonly Row[]>;
   /** The records of the blocks [from, to). */
   records(from: BlockNumber, to: BlockNumber): Promise<(Uint8Array | undefined)[]>;
   /** Blocks the event loop while it reads. For the rare caller that cannot wait for a promise. */

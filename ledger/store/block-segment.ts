@@ -176,6 +176,16 @@ export class BlockSegment {
     });
   }
 
+  /** The first rows of [from, to) that fit into `buffer`. None if the disk cannot read them. */
+  async rowsInto(from: BlockNumber, to: BlockNumber, buffer: Uint8Array): Promise<Row[]> {
+    const { first } = this.name;
+    const [start = 0, ...places] = this.#places.slice(from - first, to - first + 1);
+    const ends = places.map((place) => place - start).filter((end) => end <= buffer.length);
+    const bytes = await readIfIntact(this.#file, start, buffer.subarray(0, ends.at(-1) ?? 0));
+    if (bytes === undefined) return [];
+    return ends.map((end, i) => parseEntry(from + i, bytes.subarray(ends[i - 1] ?? 0, end)));
+  }
+
   async #row(number: BlockNumber): Promise<Row> {
     const entry = await this.#read(...this.placeOf(number));
     return entry === undefined ? missingRow : parseEntry(number, entry);

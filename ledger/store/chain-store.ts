@@ -224,6 +224,13 @@ export class ChainStore implements Store {
     return blocks;
   }
 
+  async blocksInto(from: BlockNumber, countMax: number, buffer: Uint8Array): Promise<Uint8Array[]> {
+    const to = Math.min(from + countMax, this.#durableHeight);
+    const isOnDisk = from >= this.oldest && from < to && !this.#recent.has(from);
+    const blocks = isOnDisk ? await this.#dependencies.database.blocksInto(from, to, buffer) : [];
+    return blocks.length > 0 ? blocks : this.blocks(from, countMax, buffer.length / 2);
+  }
+
   async #readConsecutive(from: BlockNumber, to: BlockNumber): Promise<readonly Uint8Array[]> {
     if (this.#isPruned(from)) return [];
     const recent = this.#fromMemory(from);

@@ -32,6 +32,10 @@ export class RecentBlocks {
     return bytes;
   }
 
+  has(number: BlockNumber): boolean {
+    return this.#blocks.has(number);
+  }
+
   /** A copy of the block, if it is still in the buffer. */
   get(number: BlockNumber): Uint8Array | undefined {
     const place = this.#blocks.get(number);

@@ -8,7 +8,7 @@ import { computeEnvelopeId } from '../envelope.ts';
 import { concat } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import type { BlockDatabase, NewRow, Row } from './block-database.ts';
-import { storedBlockError } from './block-integrity.ts';
+import { matchesChecksum, storedBlockError } from './block-integrity.ts';
 import { encodeRecord } from './record.ts';
 
 export class RepairableDatabase {
@@ -43,6 +43,15 @@ export class RepairableDatabase {
       found.push(bytes!);
     }
     return found;
+  }
+
+  /**
+   * The first blocks of [from, to) that one read brings into `buffer`. None if one of them does not
+   * match its checksum.
+   */
+  async blocksInto(from: BlockNumber, to: BlockNumber, buffer: Uint8Array): Promise<Uint8Array[]> {
+    const rows = (await this.#primary.rowsInto?.(from, to, buffer)) ?? [];
+    return rows.every(matchesChecksum) ? rows.map(({ bytes }) => bytes!) : [];
   }
 
   async #read(rows: BlockDatabase, number: BlockNumber): Promise<Uint8Array | string> {

@@ -98,6 +98,16 @@ export class SegmentBlockDatabase implements BlockDatabase {
     return this.#read(from, to, missingRow, (source, start, end) => source.rows(start, end));
   }
 
+  async rowsInto(from: BlockNumber, to: BlockNumber, buffer: Uint8Array): Promise<Row[]> {
+    const index = this.#indexOf(from);
+    if (index < 0) return [];
+    const end = Math.min(to, this.#names[index + 1]?.first ?? to);
+    const rows = await this.#open
+      .use(this.#names[index]!, (segment) => segment.rowsInto(from, end, buffer))
+      .catch(ignoreUnreadable);
+    return rows ?? [];
+  }
+
   records(from: BlockNumber, to: BlockNumber): Promise<(Uint8Array | undefined)[]> {
     return this.#read(from, to, undefined, (source, start, end) => source.records(start, end));
   }

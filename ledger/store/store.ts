@@ -88,6 +88,17 @@ export interface Store {
    * or before a block that is missing or damaged.
    */
   blocks(from: BlockNumber, countMax: number, bytes: number): Promise<readonly Uint8Array[]>;
+  /**
+   * Like `blocks`, for a reader that verifies the blocks itself: they are checked against their
+   * checksums, and not hashed. Returns as many as one read brings into `buffer`, as ascending
+   * views with at least 16 unused bytes before each. Where that is not possible, as for damaged, new
+   * and very large blocks, it is `blocks` with half the length of `buffer`.
+   */
+  blocksInto(
+    from: BlockNumber,
+    countMax: number,
+    buffer: Uint8Array,
+  ): Promise<readonly Uint8Array[]>;
   /** The number of the block with this header hash; undefined if there is none. */
   numberOf(headerHash: Digest): Promise<BlockNumber | undefined>;
   /**

@@ -100,6 +100,35 @@ export function storeSuite(t: Test, createSubject: (t: Test) => Promise<StoreUnd
     await store.close();
   });
 
+  t.test('store: blocks that are read into a buffer are the appended ones', async (t) => {
+    const subject = await createSubject(t);
+    const chain = makeChain(50);
+    const first = await subject.open();
+    for (const block of chain.slice(0, 20)) first.append(block);
+    await first.close();
+    const second = await subject.open();
+    for (const block of chain.slice(20, 40)) second.append(block);
+    await second.close();
+    const store = await subject.open();
+    for (const block of chain.slice(40)) store.append(block);
+    for (const bufferBytes of [2, 1_000, 2 ** 20]) {
+      const read: Buffer[] = [];
+      while (read.length < chain.length) {
+        const blocks = await store.blocksInto(read.length, 7, new Uint8Array(bufferBytes));
+        if (blocks.length < 1 || blocks.length > 7) return t.fail(`${blocks.length} blocks`);
+        read.push(...blocks.map((block) => Buffer.from(block)));
+      }
+      t.strictSame(read, chain.map(bytesOf));
+    }
+    for (const [from, countMax] of [
+      [50, 5],
+      [3, 0],
+      [3, -2],
+    ] as const)
+      t.strictSame(await store.blocksInto(from, countMax, new Uint8Array(1_000)), []);
+    return store.close();
+  });
+
   t.test('store: a clean shutdown loses no block', async (t) => {
     const subject = await createSubject(t);
     const chain = makeChain(4);

@@ -119,6 +119,9 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
       onDamage.add(callback);
       return () => onDamage.delete(callback);
     },
+    blocksInto(from, countMax, buffer) {
+      return this.blocks(from, countMax, buffer.length / 2);
+    },
     async block(number): Promise<BlockReadResult> {
       const kept = chain[number];
       if (kept === undefined) return { kind: 'missing' };

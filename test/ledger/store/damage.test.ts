@@ -47,6 +47,29 @@ t.test(
   },
 );
 
+t.test('damage: a read into a buffer ends before a damaged block, and names it', async (t) => {
+  const home = await createLedger(t);
+  await changeFile(await findSegment(home), (bytes) => damageBlocks(bytes, chain));
+  const store = await openLedger(home);
+  const reported: [number, string][] = [];
+  store.onDamage((number, why) => reported.push([number, why]));
+  const buffer = new Uint8Array(2 ** 20);
+  const intact = await store.blocksInto(0, 20, buffer);
+  t.ok(intact.length === 20 && intact.every((block) => block.buffer === buffer.buffer));
+  for (const from of [15, 25, 35]) t.equal((await store.blocksInto(from, 9, buffer)).length, 5);
+  t.strictSame(reported, [
+    [20, 'data hash mismatch'],
+    [30, 'malformed block'],
+    [40, 'the record is missing or damaged'],
+  ]);
+  await store.repair(chain[20]!);
+  t.strictSame(
+    (await store.blocksInto(15, 9, buffer)).map((block) => Buffer.from(block)),
+    chain.slice(15, 24).map(({ parts }) => Buffer.concat(parts)),
+  );
+  await store.close();
+});
+
 t.test('damage: a flipped bit in the header of an entry costs at most this block', async (t) => {
   const home = await createLedger(t);
   await changeFile(await findSegment(home), (bytes) => {

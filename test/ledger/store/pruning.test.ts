@@ -75,6 +75,8 @@ t.test('pruning: deletes segments, and keeps the named blocks across starts', as
     t.equal(filesIn(home, 'blocks', 'segment').length, 2);
     t.equal((await store.blocks(6, 10, 1e6)).length, 2);
     t.equal((await store.blocks(8, 10, 1e6)).length, 0);
+    t.equal((await store.blocksInto(6, 10, new Uint8Array(1e6))).length, 2);
+    t.equal((await store.blocksInto(8, 10, new Uint8Array(1e6))).length, 0);
     t.equal(await store.transaction(envelopeIdOfName('28/1')), undefined);
     t.strictSame(await store.transaction(envelopeIdOfName('30/1')), { block: 30, index: 1 });
     t.strictSame(await store.scrub(() => {}), { blocks: 24, damaged: 0 });
