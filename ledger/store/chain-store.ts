@@ -3,16 +3,14 @@
  * several in one synced write; the tip file is updated after each write. The newest blocks are read
  * from memory, all others from the database, and verified.
  */
-import { parseBlock } from '../block.ts';
 import type { Crypto } from '../crypto/crypto.ts';
-import { computeEnvelopeId } from '../envelope.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber, Digest, Place } from '../types.ts';
 import type { NewRow } from './block-database.ts';
 import { assertFollows, integrityError } from './block-integrity.ts';
 import type { DualSlotFile } from './dual-slot-file.ts';
 import type { HashIndex } from './hash-index.ts';
-import { hashKinds } from './index-entry.ts';
+import { Lookups } from './lookups.ts';
 import type { StoredRange } from './pruning-marks.ts';
 import type { ReadTrace } from './read-trace.ts';
 import { RecentBlocks } from './recent-blocks.ts';
@@ -20,7 +18,6 @@ import {
   encodeRecord,
   recordedEnvelopeIds,
   recordedHeaderHash,
-  recordedIndexes,
   shortEnvelopeIdBytes,
 } from './record.ts';
 import type { RepairableDatabase } from './repairable-database.ts';
@@ -73,6 +70,7 @@ export class ChainStore implements Store {
   readonly opened: OpenReport;
   readonly #dependencies: ChainStoreDependencies;
   readonly #recent: RecentBlocks;
+  readonly #lookups: Lookups;
   readonly #onDurable = new Set<(height: number) => void>();
   readonly #onDamage = new Set<(number: BlockNumber, why: string) => void>();
   /** Appended blocks that are not durable yet, in ascending order. */
@@ -99,6 +97,11 @@ export class ChainStore implements Store {
     this.#range = dependencies.range;
     this.#recent = new RecentBlocks(dependencies.recentBytes);
     this.#recent.markDurable(this.#height);
+    this.#lookups = new Lookups(dependencies, {
+      block: (number) => this.block(number),
+      fromMemory: (number) => this.#fromMemory(number),
+      waitingRecord: (number) => this.#waiting.get(number)?.record,
+    });
     dependencies.index.onMissingBlock = (number) => {
       this.block(number).catch(dependencies.onFatal); // reports the damage
     };
@@ -242,23 +245,12 @@ export class ChainStore implements Store {
     return found.kind === 'block' ? [found.bytes] : [];
   }
 
-  async numberOf(headerHash: Digest): Promise<BlockNumber | undefined> {
-    const hash = Buffer.from(headerHash, 'hex');
-    for (const number of await this.#dependencies.index.find(hash, hashKinds.block)) {
-      const record = await this.#record(number);
-      if (record !== undefined && equalBytes(recordedHeaderHash(record), hash)) return number;
-    }
-    return undefined;
+  numberOf(headerHash: Digest): Promise<BlockNumber | undefined> {
+    return this.#lookups.numberOf(headerHash);
   }
 
-  async transaction(envelopeId: Uint8Array): Promise<Place | undefined> {
-    for (const block of await this.#dependencies.index.find(envelopeId, hashKinds.transaction)) {
-      const record = await this.#record(block);
-      for (const index of record === undefined ? [] : recordedIndexes(record, envelopeId)) {
-        if (await this.#isTransactionAt(envelopeId, block, index)) return { block, index };
-      }
-    }
-    return undefined;
+  transaction(envelopeId: Uint8Array): Promise<Place | undefined> {
+    return this.#lookups.transaction(envelopeId);
   }
 
   mayHave(envelopeIds: Uint8Array, count: number, maybe: Uint8Array): number {
@@ -351,41 +343,9 @@ export class ChainStore implements Store {
     await this.#dependencies.reads.close();
   }
 
-  async #record(number: BlockNumber): Promise<Uint8Array | undefined> {
-    const { database } = this.#dependencies;
-    const record = this.#waiting.get(number)?.record ?? (await database.record(number));
-    if (record !== undefined) return record;
-    await this.block(number); // reports the damage
-    return database.rebuildRecord(number);
-  }
-
   /** A copy of a block, if it is still in memory. */
   #fromMemory(number: BlockNumber): Uint8Array | undefined {
     return this.#recent.get(number) ?? this.#waiting.get(number)?.bytes.slice();
-  }
-
-  /**
-   * The record contains only 8 bytes of each envelope ID, so the envelope itself is compared. If it
-   * cannot be read, the result is true: the transaction may be there.
-   */
-  async #isTransactionAt(
-    envelopeId: Uint8Array,
-    number: BlockNumber,
-    index: number,
-  ): Promise<boolean> {
-    const isAt = (bytes: Uint8Array | undefined): boolean | undefined => {
-      const envelope = bytes && parseBlock(bytes)?.data[index];
-      return (
-        envelope &&
-        equalBytes(computeEnvelopeId(this.#dependencies.crypto.sha256, envelope), envelopeId)
-      );
-    };
-    if (isAt(this.#fromMemory(number) ?? (await this.#dependencies.database.rawBlock(number))))
-      return true;
-    // Rare: another ID with the same first bytes, or a damaged block. Only an intact block can
-    // prove the transaction absent.
-    const found = await this.block(number);
-    return found.kind !== 'block' || isAt(found.bytes) === true;
   }
 
   #schedule(): void {
