@@ -294,6 +294,7 @@ export class Channel implements Receiver {
       context: { crypto, configs, genesis },
       blockVerifier,
       store,
+      bufferPool: this.#dependencies.bufferPool,
       transport,
       peers: this.#otherPeers,
       log,

@@ -3,6 +3,7 @@
  *
  * - state-transfer.ts fetches what this orderer missed
  * - block-repair.ts replaces damaged blocks
+ * - send-blocks.ts answers other orderers' requests for blocks
  * - request-throttle.ts limits the answers to other orderers' requests
  */
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
@@ -13,23 +14,21 @@ import type { ReplicaId, Sequence } from '../consensus/types.ts';
 import { ByteReader, toHex } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/codec.ts';
 import type { Log } from '../observability/log.ts';
+import type { BufferPool } from '../runtime/buffer-pool.ts';
 import type { PeerId, Transport } from '../transport/transport.ts';
 import type { BlockVerifier } from '../verification/block-verifier-pool.ts';
 import { appendRun, type VerificationContext } from '../verification/received-blocks.ts';
 import { BlockRepair } from './block-repair.ts';
-import {
-  blocksPerResponseMax,
-  decodeBlocksRequest,
-  encodeBlocksResponse,
-  responseBytes,
-} from './peer-source.ts';
+import { decodeBlocksRequest } from './peer-source.ts';
 import { RequestThrottle } from './request-throttle.ts';
+import { sendBlocks } from './send-blocks.ts';
 import { encodeStateResponse, StateTransfer } from './state-transfer.ts';
 
 export type CatchUpDependencies = {
   readonly context: VerificationContext;
   readonly blockVerifier: BlockVerifier;
   readonly store: Store;
+  readonly bufferPool: BufferPool;
   readonly transport: Transport;
   readonly peers: readonly ReplicaId[];
   readonly log: Log;
@@ -136,7 +135,9 @@ export class CatchUp {
    * Answers a peer's request for frames that must be read from disk, within the limit for blocks.
    */
   serve(peer: PeerId, kind: number, read: () => Promise<readonly Uint8Array[]>): void {
-    this.#blockRequests.serve(peer, kind, read);
+    this.#blockRequests.serve(peer, kind, async (send) => {
+      for (const frame of await read()) send(frame);
+    });
   }
 
   tick(): void {
@@ -171,9 +172,9 @@ export class CatchUp {
     const reader = new ByteReader(request);
     const sequence = reader.u64();
     if (!reader.isComplete()) return false;
-    this.#stateRequests.serve(peer, frameKinds.stateResponse, async () => {
+    this.#stateRequests.serve(peer, frameKinds.stateResponse, async (send) => {
       const state = this.#dependencies.port.stateAt(sequence);
-      return state === undefined ? [] : [encodeStateResponse(sequence, state)];
+      if (state !== undefined) send(encodeStateResponse(sequence, state));
     });
     return true;
   }
@@ -181,16 +182,9 @@ export class CatchUp {
   #serveBlocks(peer: PeerId, request: Uint8Array): boolean {
     const range = decodeBlocksRequest(request);
     if (range === undefined) return false;
-    const { from, to } = range;
-    this.#blockRequests.serve(peer, frameKinds.blocksResponse, async () => {
-      const count = Math.min(to - from, blocksPerResponseMax);
-      return [
-        encodeBlocksResponse(
-          from,
-          await this.#dependencies.store.blocks(from, count, responseBytes),
-        ),
-      ];
-    });
+    this.#blockRequests.serve(peer, frameKinds.blocksResponse, (send) =>
+      sendBlocks(this.#dependencies, range, send),
+    );
     return true;
   }
 }

@@ -39,8 +39,10 @@ export interface DownloadPort<S extends BlockSource> {
 /** Pieces that may be requested, or wait to be appended, at the same time. */
 const piecesAheadMax = 8;
 const pieceBlocksMax = 256;
-/** Target size of a piece, estimated from the last blocks. */
-const pieceBytes = 1 << 20;
+/** Target size of a piece, estimated from the last blocks. A little less than one response holds. */
+const pieceBytes = 15 << 17;
+/** A source whose last response took this long gets pieces of half the size, which are not late. */
+const slowResponseTicks = 10;
 /** Limit of appended bytes that are not yet on disk. Above it, appending pauses. */
 const waitingBytesMax = 8 << 20;
 /** A response may exceed the largest valid block by this. */
@@ -63,6 +65,7 @@ type Holder<S> = {
   requested: Piece<S> | undefined;
   /** Ticks since the last request. */
   requestTicks: number;
+  isSlow: boolean;
   /** Ticks until the source may be asked again. */
   waitTicks: number;
   /** Consecutive failures. */
@@ -80,14 +83,17 @@ type Piece<S> = {
 
 export class Download<S extends BlockSource> {
   readonly #port: DownloadPort<S>;
+  readonly #onAppended: (run: VerifiedBlocks) => void;
   readonly #holders = new Map<S, Holder<S>>();
   /** Contiguous, from the ledger's height on. */
   #pieces: Piece<S>[] = [];
   /** Mean size of the blocks that were appended last. */
   #blockBytes = 0;
 
-  constructor(port: DownloadPort<S>) {
+  /** `onAppended`: all blocks of a response are in the ledger, and their memory is not used again. */
+  constructor(port: DownloadPort<S>, onAppended: (run: VerifiedBlocks) => void = () => {}) {
     this.#port = port;
+    this.#onAppended = onAppended;
   }
 
   /** True if a source claims to have more blocks than the ledger. */
@@ -107,7 +113,7 @@ export class Download<S extends BlockSource> {
     if (holder !== undefined) holder.height = height;
     else {
       const idle = { requested: undefined, requestTicks: 0, waitTicks: 0, failures: 0 };
-      this.#holders.set(source, { source, height, ...idle });
+      this.#holders.set(source, { source, height, isSlow: false, ...idle });
     }
     this.#advance();
   }
@@ -152,15 +158,17 @@ export class Download<S extends BlockSource> {
       // Other components may have appended these blocks meanwhile.
       if (port.store.height < to) {
         if (response?.run === undefined || port.store.waitingBytes >= waitingBytesMax) return;
-        const why = port.append(response.run);
+        const { run } = response;
+        const why = port.append(run);
         // Blocks after a config block were verified under the previous config: request them again.
-        if (response.run.configBlocks.length > 0) this.#discardResponses(() => true);
+        if (run.configBlocks.length > 0) this.#discardResponses(() => true);
         if (why !== undefined) {
           this.#onInvalidBlocks(response.holder, why);
           return;
         }
         response.holder.failures = 0;
-        this.#blockBytes = meanBlockBytes(response.run);
+        this.#blockBytes = meanBlockBytes(run);
+        this.#onAppended(run);
       }
       this.#pieces.shift();
     }
@@ -196,7 +204,8 @@ export class Download<S extends BlockSource> {
           !response && ticksSinceRequest >= pieceTimeoutTicks && from < holder.height,
       );
     if (piece === undefined) return;
-    const expectedBlocks = Math.ceil(pieceBytes / this.#blockBytes);
+    const bytes = holder.isSlow ? pieceBytes / 2 : pieceBytes;
+    const expectedBlocks = Math.max(1, Math.floor(bytes / this.#blockBytes));
     this.#split(piece, piece.from + Math.min(expectedBlocks, pieceBlocksMax));
     piece.ticksSinceRequest = 0;
     holder.requested = piece;
@@ -214,6 +223,7 @@ export class Download<S extends BlockSource> {
     const { from, to } = piece;
     const isNeeded = piece.response === undefined && this.#pieces.includes(piece);
     if (blocks?.length === 0) holder.height = Math.min(holder.height, from);
+    holder.isSlow = holder.requestTicks >= slowResponseTicks;
     // Otherwise the request had timed out, and the source may be working on another piece.
     if (holder.requested === piece) {
       const isLate = !isNeeded && holder.requestTicks >= pieceTimeoutTicks;

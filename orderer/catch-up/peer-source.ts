@@ -1,27 +1,37 @@
 /** Fetches blocks from another orderer, by frames of the transport's control lane. */
 
+import { empty } from '../../ledger/protobuf.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/codec.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { BlockSource } from './download.ts';
+import type { ResponseBuffers } from './response-buffers.ts';
 
 /**
- * A response ends at the first of these limits, but contains at least one block if there is one.
+ * Limits of a response. Only its last block may exceed `responseBytes`, if it is larger than half
+ * of that. Earlier versions send half as many bytes.
  */
 export const blocksPerResponseMax = 256;
-export const responseBytes = 1 << 20;
+export const responseBytes = 2 << 20;
 
 export class PeerSource implements BlockSource {
   readonly peer: ReplicaId;
   readonly #send: Transport['send'];
+  readonly #buffers: ResponseBuffers;
   readonly #trace: Trace | undefined;
   #request: { readonly from: number; onBlocks(blocks: readonly Uint8Array[]): void } | undefined;
 
-  constructor(peer: ReplicaId, send: Transport['send'], trace: Trace | undefined) {
+  constructor(
+    peer: ReplicaId,
+    send: Transport['send'],
+    buffers: ResponseBuffers,
+    trace: Trace | undefined,
+  ) {
     this.peer = peer;
     this.#send = send;
+    this.#buffers = buffers;
     this.#trace = trace;
   }
 
@@ -41,7 +51,7 @@ export class PeerSource implements BlockSource {
 
   /** Frame `blocksResponse`; `bytes` is valid only during the call. False if it is malformed. */
   onResponse(bytes: Uint8Array): boolean {
-    const response = decodeBlocksResponse(this.#request ? new Uint8Array(bytes) : bytes);
+    const response = decodeBlocksResponse(bytes);
     if (response === undefined) return false;
     const { from } = response;
     if (from !== this.#request?.from) {
@@ -49,7 +59,7 @@ export class PeerSource implements BlockSource {
       this.#trace?.('blocks not used', { reason, replica: this.peer, block: from });
       return true;
     }
-    this.#request.onBlocks(response.blocks);
+    this.#request.onBlocks(this.#buffers.copy(response.blocks));
     this.#request = undefined;
     return true;
   }
@@ -64,12 +74,27 @@ export function decodeBlocksRequest(bytes: Uint8Array): BlockRange | undefined {
   return reader.isComplete() ? { from, to } : undefined;
 }
 
-/** Encodes a frame `blocksResponse`. */
-export function encodeBlocksResponse(from: number, blocks: readonly Uint8Array[]): Uint8Array {
-  const bytes = blocks.reduce((sum, { length }) => sum + 4 + length, 12);
-  const response = new ByteWriter(bytes).u64(from).u32(blocks.length);
-  for (const block of blocks) response.lengthPrefixed(block);
-  return response.finish();
+/**
+ * Encodes a frame `blocksResponse`, into `buffer` if it fits. The blocks may be those that
+ * `Store.blocksInto` read into this buffer: each one only moves towards its beginning.
+ */
+export function encodeBlocksResponse(
+  from: number,
+  blocks: readonly Uint8Array[],
+  buffer: Uint8Array = empty,
+): Uint8Array {
+  const head = new ByteWriter(12).u64(from).u32(blocks.length).finish();
+  const bytes = blocks.reduce((sum, { length }) => sum + 4 + length, head.length);
+  const response = bytes <= buffer.length ? buffer.subarray(0, bytes) : new Uint8Array(bytes);
+  const view = new DataView(response.buffer, response.byteOffset);
+  response.set(head);
+  let at = head.length;
+  for (const block of blocks) {
+    view.setUint32(at, block.length, true);
+    response.set(block, at + 4);
+    at += 4 + block.length;
+  }
+  return response;
 }
 
 type BlocksResponse = { readonly from: number; readonly blocks: readonly Uint8Array[] };

@@ -7,7 +7,10 @@ import type { Trace } from '../consensus/trace.ts';
 import type { Log } from '../observability/log.ts';
 import type { PeerId, Transport } from '../transport/transport.ts';
 
-type Request = { readonly kind: number; readonly read: () => Promise<readonly Uint8Array[]> };
+/** Reads the response and passes each of its frames to `send`, which copies it. */
+export type Respond = (send: (frame: Uint8Array) => void) => Promise<void>;
+
+type Request = { readonly kind: number; readonly respond: Respond };
 
 export class RequestThrottle {
   readonly #transport: Transport;
@@ -29,15 +32,15 @@ export class RequestThrottle {
     return this.#requests.size > 0;
   }
 
-  /** Sends the peer the frames that `read` returns, now or at the next tick. */
-  serve(peer: PeerId, kind: number, read: Request['read']): void {
+  /** Sends the peer the frames of `respond`, now or at the next tick. */
+  serve(peer: PeerId, kind: number, respond: Respond): void {
     if (this.#inProgress.has(peer) || this.#requests.has(peer)) {
       const reason = 'an earlier request of this peer is not answered yet';
       this.#trace?.('request ignored', { reason, replica: peer, kind });
       return;
     }
-    if (this.#served.has(peer)) this.#requests.set(peer, { kind, read });
-    else void this.#respond(peer, { kind, read });
+    if (this.#served.has(peer)) this.#requests.set(peer, { kind, respond });
+    else void this.#respond(peer, { kind, respond });
   }
 
   tick(): void {
@@ -46,11 +49,11 @@ export class RequestThrottle {
     this.#requests.clear();
   }
 
-  async #respond(peer: PeerId, { kind, read }: Request): Promise<void> {
+  async #respond(peer: PeerId, { kind, respond }: Request): Promise<void> {
     this.#inProgress.add(peer);
     this.#served.add(peer);
     try {
-      for (const response of await read()) this.#transport.send(peer, kind, response);
+      await respond((frame) => this.#transport.send(peer, kind, frame));
       this.#transport.flush();
     } catch (error) {
       const why = (error as Error).message;

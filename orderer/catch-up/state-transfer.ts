@@ -12,7 +12,8 @@ import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/codec.ts';
 import type { Transport } from '../transport/transport.ts';
 import { Download, type DownloadPort } from './download.ts';
-import { PeerSource } from './peer-source.ts';
+import { PeerSource, responseBytes } from './peer-source.ts';
+import { ResponseBuffers } from './response-buffers.ts';
 
 export interface StateTransferPort extends DownloadPort<PeerSource> {
   readonly send: Transport['send'];
@@ -28,6 +29,7 @@ const stateTimeoutTicks = 10;
 type Transfer = {
   certificate: CheckpointCertificate;
   readonly sources: PeerSource[];
+  readonly buffers: ResponseBuffers;
   readonly download: Download<PeerSource>;
   state: Uint8Array | undefined;
   stateRequests: number;
@@ -55,7 +57,9 @@ export class StateTransfer {
     const transfer = this.#transfer ?? this.#begin(certificate, state);
     for (const peer of from) {
       if (transfer.sources.some((source) => source.peer === peer)) continue;
-      transfer.sources.push(new PeerSource(peer, this.#port.send, this.#port.trace));
+      transfer.sources.push(
+        new PeerSource(peer, this.#port.send, transfer.buffers, this.#port.trace),
+      );
     }
     if (certificate.sequence > transfer.certificate.sequence) {
       transfer.certificate = certificate;
@@ -66,8 +70,17 @@ export class StateTransfer {
   }
 
   #begin(certificate: CheckpointCertificate, state: Uint8Array | undefined): Transfer {
-    const download = new Download(this.#port);
-    this.#transfer = { certificate, sources: [], download, state, stateRequests: 0, waitTicks: 0 };
+    const buffers = new ResponseBuffers(responseBytes);
+    const download = new Download(this.#port, (run) => buffers.release(run));
+    this.#transfer = {
+      certificate,
+      sources: [],
+      buffers,
+      download,
+      state,
+      stateRequests: 0,
+      waitTicks: 0,
+    };
     return this.#transfer;
   }
 

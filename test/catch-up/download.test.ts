@@ -36,7 +36,7 @@ class TestSource implements BlockSource {
 }
 
 /** Starts a download from one source per responder into a ledger of one block. */
-function startDownload(responders: readonly Respond[], height: number) {
+function startDownload(responders: readonly Respond[], height: number, blockBytes = 0) {
   const store = { height: 1, waitingBytes: 0 };
   /** Last blocks of the runs that were appended. */
   const appended: number[] = [];
@@ -50,7 +50,7 @@ function startDownload(responders: readonly Respond[], height: number) {
       const blocks = Array.from({ length: count }, (_, i) => ({
         number: from + i,
         headerHash: none,
-        parts: [],
+        parts: [new Uint8Array(blockBytes)],
         envelopeIds: none,
       }));
       const error = firstInvalid < 0 ? undefined : `block ${from + firstInvalid} is wrong`;
@@ -151,3 +151,20 @@ t.test(
     t.strictSame(appended, [512, 768, 999]);
   },
 );
+
+t.test('download: a piece fits into one response, and is halved for a slow source', async (t) => {
+  const counts: number[] = [];
+  let respond = (): void => {};
+  const delayed: Respond = (from, countMax) =>
+    new Promise((resolve) => {
+      counts.push(countMax);
+      respond = () => resolve(rangeOf(from, countMax));
+    });
+  const { download } = startDownload([delayed], 1_000, 150_000);
+  for (const ticks of [0, 0, 15, 0]) {
+    for (let tick = 0; tick < ticks; tick++) download.tick();
+    respond();
+    await new Promise(setImmediate);
+  }
+  t.strictSame(counts, [256, 256, 13, 6, 13], 'the first two precede any verified block');
+});
