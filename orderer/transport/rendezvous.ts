@@ -29,7 +29,7 @@ export type RendezvousTokens = { readonly local: RegionToken; readonly remote: R
 export type RendezvousPort = {
   /** Sends a small frame through the ring. False if its queue is full. */
   send(kind: number, bytes: Uint8Array): boolean;
-  /** A frame was read completely, and its hash is correct. */
+  /** A frame was read completely, and its hash is correct. `bytes` is valid during the call. */
   onFrame(kind: number, bytes: Uint8Array): void;
 };
 
@@ -48,6 +48,8 @@ export class RendezvousBuffer {
   readonly #port: RendezvousPort;
   #isFree = true;
   #incoming: IncomingFrame | undefined;
+  /** Holds each incoming frame in turn: a new buffer for each keeps the garbage collector busy. */
+  #frameBuffer: Uint8Array | undefined;
 
   constructor(
     device: Pick<Device, 'writeLocal' | 'read'>,
@@ -92,7 +94,8 @@ export class RendezvousBuffer {
     if (this.#incoming !== undefined || bytes.length !== 40) return false;
     const [kind, length] = [bytes.readUInt32LE(0), bytes.readUInt32LE(4)];
     if (length < frameBytesMin || length > rendezvousBufferBytes) return false;
-    const frame = Buffer.allocUnsafeSlow(length);
+    this.#frameBuffer ??= new Uint8Array(rendezvousBufferBytes);
+    const frame = this.#frameBuffer.subarray(0, length);
     this.#incoming = { kind, hash: bytes.subarray(8), frame, filledBytes: 0 };
     return this.#readNext(this.#incoming);
   }
