@@ -37,21 +37,33 @@ export type BlockVerificationRequest = {
 export type BlockVerificationResult = { readonly id: number; readonly verified: VerifiedBlocks };
 
 /** Leaves cores to other processes. */
-const threadsMax = Math.min(4, availableParallelism());
+const threadsMax = 4;
+/**
+ * A thread for the last core is started only if so many blocks wait for each other one, as small
+ * blocks do. With large ones that core is busy receiving and writing, and a thread costs half a
+ * second of CPU to start and to compile its code.
+ */
+const lastCoreBlocksMin = 256;
 /** Idle threads are stopped after this time: each uses about 30 MiB. */
 const idleTimeoutMs = 10_000;
 
-type Thread = { readonly worker: Worker; pendingRequests: number };
+type Thread = { readonly worker: Worker; pendingBlocks: number };
 
 export class BlockVerifierPool implements BlockVerifier {
   readonly #onFatal: (error: Error) => void;
+  readonly #cores: number;
   readonly #threads: Thread[] = [];
   readonly #pending = new Map<number, (verified: VerifiedBlocks) => void>();
   #nextId = 0;
   #idleTimer: NodeJS.Timeout | undefined;
 
-  constructor(onFatal: (error: Error) => void) {
+  constructor(onFatal: (error: Error) => void, cores = availableParallelism()) {
     this.#onFatal = onFatal;
+    this.#cores = cores;
+  }
+
+  get threadCount(): number {
+    return this.#threads.length;
   }
 
   verify(
@@ -61,7 +73,7 @@ export class BlockVerifierPool implements BlockVerifier {
   ): Promise<VerifiedBlocks> {
     clearTimeout(this.#idleTimer);
     const thread = this.#leastBusyThread();
-    thread.pendingRequests++;
+    thread.pendingBlocks += run.length;
     const id = this.#nextId++;
     const serializable = {
       ...config,
@@ -69,23 +81,28 @@ export class BlockVerifierPool implements BlockVerifier {
     };
     const request: BlockVerificationRequest = { id, config: serializable, from, run };
     thread.worker.postMessage(request, transferableBuffers(run));
-    return new Promise((resolve) => this.#pending.set(id, resolve));
+    return new Promise((resolve) =>
+      this.#pending.set(id, (verified) => {
+        thread.pendingBlocks -= run.length;
+        resolve(verified);
+      }),
+    );
   }
 
   /** Starts another thread only if all are busy. */
   #leastBusyThread(): Thread {
-    const [first] = this.#threads.toSorted((a, b) => a.pendingRequests - b.pendingRequests);
-    const isFull = this.#threads.length === threadsMax;
-    return first !== undefined && (isFull || first.pendingRequests === 0)
-      ? first
-      : this.#startThread();
+    const [first] = this.#threads.toSorted((a, b) => a.pendingBlocks - b.pendingBlocks);
+    if (first === undefined) return this.#startThread();
+    const { length } = this.#threads;
+    const blocksMin = length + 1 < this.#cores ? 1 : lastCoreBlocksMin;
+    const isFull = length === Math.min(threadsMax, this.#cores);
+    return isFull || first.pendingBlocks < blocksMin ? first : this.#startThread();
   }
 
   #startThread(): Thread {
     const worker = new Worker(new URL('./block-verifier-worker.js', import.meta.url));
-    const thread = { worker, pendingRequests: 0 };
+    const thread = { worker, pendingBlocks: 0 };
     worker.on('message', ({ id, verified }: BlockVerificationResult) => {
-      thread.pendingRequests--;
       this.#pending.get(id)?.(verified);
       this.#pending.delete(id);
       if (this.#pending.size === 0)

@@ -38,6 +38,24 @@ t.test('block verifier: stops at the first invalid block, and applies configs', 
   t.match(results, [{ blocks: { length: 2 }, error: /^block 3 / }, { blocks: { length: 1 } }]);
 });
 
+t.test('block verifier: the last core gets a thread only if many blocks wait', async (t) => {
+  const { config } = new SignedChain(4);
+  const keepAlive = setInterval(() => {}, 1000);
+  t.teardown(() => clearInterval(keepAlive));
+  const countThreads = async (cores: number, blocksPerRequest: number): Promise<number> => {
+    const pool = new BlockVerifierPool((error) => t.fail(error.message), cores);
+    const run = () => Array.from({ length: blocksPerRequest }, () => new Uint8Array(1));
+    await Promise.all(Array.from({ length: 8 }, () => pool.verify(config, 1, run())));
+    const { threadCount } = pool;
+    await pool.close();
+    return threadCount;
+  };
+  t.equal(await countThreads(1, 256), 1);
+  t.equal(await countThreads(2, 13), 1);
+  t.equal(await countThreads(2, 256), 2);
+  t.equal(await countThreads(3, 13), 2);
+});
+
 t.test('received blocks: each config of a run is put in force at its block', async (t) => {
   const chain = new SignedChain(4);
   chain.reconfigure(4);
