@@ -5,10 +5,11 @@
  *
  *     1  commit abe81dc, which does not tell its version
  *     2  tells it in the handshake (`transport/handshake.ts`)
+ *     3  authenticates the largest frames by a MAC instead of a hash (`transport/late-mac.ts`)
  */
 import { ByteReader, ByteWriter } from './bytes.ts';
 
-export const newestProtocol = 2;
+export const newestProtocol = 3;
 export const oldestProtocol = 1;
 
 /** What an orderer tells of itself. */

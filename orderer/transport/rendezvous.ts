@@ -5,6 +5,9 @@
  *    it by a small `ready` frame in the ring.
  * 2. The peer fetches the frame by RDMA READ, checks its hash, and answers `done`.
  *
+ * From protocol 3 on, the largest frames are announced by `readyForMac`, without a hash. The sender
+ * answers `done` with `mac`, and the peer checks the frame then (`late-mac.ts`).
+ *
  * The buffer holds one frame at a time. While it is in use, other large frames go through the ring
  * in parts.
  */
@@ -15,27 +18,39 @@ import {
   type RegionToken,
   readBytesMax,
 } from '../../rdma-binding/interface.ts';
+import { createLateMac, matchesLateMac } from './late-mac.ts';
 
 export const rendezvousBufferBytes = 2 << 20;
 /** For a smaller frame the ring is faster than the additional round trip. */
 const frameBytesMin = 64 << 10;
+/** For a smaller frame a hash is faster than the round trip for a MAC. */
+const macFrameBytesMin = 512 << 10;
+const macProtocolMin = 3;
 
 /** Frame kinds of this protocol. Those of `encoding/codec.ts` are small numbers. */
-export const rendezvousFrameKinds = { ready: 0xffff_fff0, done: 0xffff_fff1 } as const;
+export const rendezvousFrameKinds = {
+  ready: 0xffff_fff0,
+  done: 0xffff_fff1,
+  readyForMac: 0xffff_fff2,
+  mac: 0xffff_fff3,
+} as const;
 
 /** `local`: the buffer that the peer reads; `remote`: the peer's buffer. */
 export type RendezvousTokens = { readonly local: RegionToken; readonly remote: RegionToken };
 
 export type RendezvousPort = {
+  /** The protocol that is spoken with the peer (`encoding/protocol-versions.ts`). */
+  readonly protocol: number;
   /** Sends a small frame through the ring. False if its queue is full. */
   send(kind: number, bytes: Uint8Array): boolean;
-  /** A frame was read completely, and its hash is correct. `bytes` is valid during the call. */
+  /** A frame was read completely, and is authentic. `bytes` is valid during the call. */
   onFrame(kind: number, bytes: Uint8Array): void;
 };
 
 type IncomingFrame = {
   readonly kind: number;
-  readonly hash: Buffer;
+  /** Undefined if a MAC follows the read. */
+  readonly hash: Buffer | undefined;
   readonly frame: Uint8Array;
   filledBytes: number;
 };
@@ -47,6 +62,8 @@ export class RendezvousBuffer {
   readonly #tokens: RendezvousTokens;
   readonly #port: RendezvousPort;
   #isFree = true;
+  /** Of the frame in the buffer, if it has no hash. */
+  #mac: Uint8Array | undefined;
   #incoming: IncomingFrame | undefined;
   /** Holds each incoming frame in turn: a new buffer for each keeps the garbage collector busy. */
   #frameBuffer: Uint8Array | undefined;
@@ -71,11 +88,13 @@ export class RendezvousBuffer {
     const header = Buffer.alloc(8);
     header.writeUInt32LE(kind, 0);
     header.writeUInt32LE(bytes.length, 4);
-    this.#isFree = !this.#port.send(
-      rendezvousFrameKinds.ready,
-      Buffer.concat([header, sha256(bytes)]),
-    );
-    return !this.#isFree;
+    const hasMac = bytes.length >= macFrameBytesMin && this.#port.protocol >= macProtocolMin;
+    const isSent = hasMac
+      ? this.#port.send(rendezvousFrameKinds.readyForMac, header)
+      : this.#port.send(rendezvousFrameKinds.ready, Buffer.concat([header, sha256(bytes)]));
+    if (isSent && hasMac) this.#mac = createLateMac(bytes);
+    this.#isFree = !isSent;
+    return isSent;
   }
 
   /**
@@ -83,20 +102,45 @@ export class RendezvousBuffer {
    * no correct peer sends it.
    */
   onFrame(kind: number, bytes: Uint8Array): boolean | undefined {
-    if (kind === rendezvousFrameKinds.ready) return this.#onReady(Buffer.from(bytes));
-    if (kind !== rendezvousFrameKinds.done) return undefined;
-    const isExpected = !this.#isFree && bytes.length === 0;
+    switch (kind) {
+      case rendezvousFrameKinds.ready:
+        return bytes.length === 40 && this.#onReady(Buffer.from(bytes));
+      case rendezvousFrameKinds.readyForMac:
+        return bytes.length === 8 && this.#onReady(Buffer.from(bytes));
+      case rendezvousFrameKinds.done:
+        return bytes.length === 0 && this.#onDone();
+      case rendezvousFrameKinds.mac:
+        return this.#onMac(bytes);
+      default:
+        return undefined;
+    }
+  }
+
+  #onDone(): boolean {
+    if (this.#isFree) return false;
     this.#isFree = true;
-    return isExpected;
+    if (this.#mac !== undefined) this.#port.send(rendezvousFrameKinds.mac, this.#mac);
+    this.#mac = undefined;
+    return true;
+  }
+
+  #onMac(mac: Uint8Array): boolean {
+    const incoming = this.#incoming;
+    if (incoming === undefined || incoming.filledBytes < incoming.frame.length) return false;
+    this.#incoming = undefined;
+    if (!matchesLateMac(incoming.frame, mac)) return false;
+    this.#port.onFrame(incoming.kind, incoming.frame);
+    return true;
   }
 
   #onReady(bytes: Buffer): boolean {
-    if (this.#incoming !== undefined || bytes.length !== 40) return false;
+    if (this.#incoming !== undefined) return false;
     const [kind, length] = [bytes.readUInt32LE(0), bytes.readUInt32LE(4)];
     if (length < frameBytesMin || length > rendezvousBufferBytes) return false;
     this.#frameBuffer ??= new Uint8Array(rendezvousBufferBytes);
     const frame = this.#frameBuffer.subarray(0, length);
-    this.#incoming = { kind, hash: bytes.subarray(8), frame, filledBytes: 0 };
+    const hash = bytes.length > 8 ? bytes.subarray(8) : undefined;
+    this.#incoming = { kind, hash, frame, filledBytes: 0 };
     return this.#readNext(this.#incoming);
   }
 
@@ -114,6 +158,10 @@ export class RendezvousBuffer {
     incoming.frame.set(bytes, incoming.filledBytes);
     incoming.filledBytes += bytes.length;
     if (incoming.filledBytes < incoming.frame.length) return this.#readNext(incoming);
+    if (incoming.hash === undefined) {
+      this.#port.send(rendezvousFrameKinds.done, new Uint8Array(0));
+      return true;
+    }
     this.#incoming = undefined;
     if (!sha256(incoming.frame).equals(incoming.hash)) return false;
     this.#port.send(rendezvousFrameKinds.done, new Uint8Array(0));

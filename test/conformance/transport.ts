@@ -116,7 +116,7 @@ export function transportSuite(name: string, makeGroup: (n: number) => Transport
     async (t) => {
       const { members } = await connect(t, 2);
       const [{ transport }, { recorder }] = members as [Member, Member];
-      const sizes = [0, 1, 300_000, transport.frameBytesMax, 5];
+      const sizes = [0, 1, 1_500_000, 300_000, transport.frameBytesMax, 5];
       for (const [i, size] of sizes.entries())
         t.ok(transport.send(1, i, Buffer.alloc(size, i + 1)));
       transport.flush();
@@ -126,7 +126,7 @@ export function transportSuite(name: string, makeGroup: (n: number) => Transport
       const small = frames.filter(({ bytes }) => bytes.length < 100);
       t.strictSame(
         small.map(({ frame }) => frame),
-        [0, 1, 4],
+        [0, 1, 5],
       );
     },
   );

@@ -11,7 +11,7 @@ const token = Buffer.alloc(24);
 const tokens = { local: token, remote: token };
 
 /** One end of the protocol. The test plays the peer. */
-function createEnd({ answer = 'RDMA_OK' } = {}) {
+function createEnd({ answer = 'RDMA_OK', protocol = 2 } = {}) {
   const sent: { kind: number; bytes: Uint8Array }[] = [];
   const frames: typeof sent = [];
   const written: Uint8Array[] = [];
@@ -24,8 +24,9 @@ function createEnd({ answer = 'RDMA_OK' } = {}) {
     },
   };
   const rendezvous = new RendezvousBuffer(device, 1, tokens, {
+    protocol,
     send: (kind, bytes) => sent.push({ kind, bytes }) > 0,
-    onFrame: (kind, bytes) => frames.push({ kind, bytes }),
+    onFrame: (kind, bytes) => frames.push({ kind, bytes: Buffer.from(bytes) }),
   });
   return { rendezvous, sent, frames, written, reads };
 }
@@ -105,4 +106,59 @@ t.test('rendezvous: protocol violations of the peer are detected (X12)', async (
 t.test('rendezvous: the announcement contains the hash of the frame', async (t) => {
   const hash = createHash('sha256').update(large).digest();
   t.ok(Buffer.from(announcementOf(large)).subarray(8).equals(hash));
+});
+
+/** Both ends with protocol 3, after the reader has read `read` in place of `large`. */
+function readForMac(read: Buffer) {
+  const [sender, reader] = [createEnd({ protocol: 3 }), createEnd({ protocol: 3 })];
+  sender.rendezvous.trySend(16, large);
+  reader.rendezvous.onFrame(sender.sent[0]!.kind, sender.sent[0]!.bytes);
+  reader.rendezvous.onReadComplete(read.subarray(0, readBytesMax));
+  reader.rendezvous.onReadComplete(read.subarray(readBytesMax));
+  /** Passes `done` to the sender, and returns its MAC. */
+  const confirm = (): Uint8Array => {
+    sender.rendezvous.onFrame(reader.sent[0]!.kind, reader.sent[0]!.bytes);
+    return sender.sent[1]!.bytes;
+  };
+  return { sender, reader, confirm };
+}
+
+t.test(
+  'rendezvous: the MAC is disclosed after the read, and the frame reported then',
+  async (t) => {
+    const { sender, reader, confirm } = readForMac(large);
+    t.match(sender.sent, { length: 1, 0: { kind: rendezvousFrameKinds.readyForMac } });
+    t.equal(sender.sent[0]!.bytes.length, 8, 'kind and length only');
+    t.equal(reader.frames.length, 0);
+    const mac = confirm();
+    t.ok(reader.rendezvous.onFrame(sender.sent[1]!.kind, mac));
+    t.ok(reader.frames.length === 1 && large.equals(reader.frames[0]!.bytes));
+    t.notSame(readForMac(large).confirm(), mac, 'each frame has a key of its own');
+
+    sender.rendezvous.trySend(16, large.subarray(0, 100_000));
+    sender.rendezvous.onFrame(rendezvousFrameKinds.done, Buffer.alloc(0));
+    t.strictSame(
+      sender.sent.slice(2).map(({ kind }) => kind),
+      [rendezvousFrameKinds.ready],
+      'a smaller frame has a hash, and no MAC',
+    );
+  },
+);
+
+t.test('rendezvous: a changed frame and a misplaced MAC are detected (X12)', async (t) => {
+  const { mac: macKind, readyForMac } = rendezvousFrameKinds;
+  for (const at of [0, large.length - 1]) {
+    const { reader, confirm } = readForMac(Buffer.from(large).fill(0, at, at + 1));
+    t.equal(reader.rendezvous.onFrame(macKind, confirm()), false, 'a changed byte');
+    t.equal(reader.frames.length, 0);
+  }
+  const { sender, reader, confirm } = readForMac(large);
+  const [header, mac] = [sender.sent[0]!.bytes, confirm()];
+  t.equal(reader.rendezvous.onFrame(readyForMac, header), false, 'a frame before the MAC');
+  t.equal(reader.rendezvous.onFrame(macKind, mac.subarray(1)), false, 'a short MAC');
+  const { rendezvous } = createEnd();
+  t.equal(rendezvous.onFrame(macKind, mac), false, 'no frame was announced');
+  t.equal(rendezvous.onFrame(readyForMac, announcementOf(large)), false, 'a hash');
+  t.ok(rendezvous.onFrame(readyForMac, header));
+  t.equal(rendezvous.onFrame(macKind, mac), false, 'a MAC before the end of the read');
 });
