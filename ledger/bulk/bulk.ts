@@ -208,10 +208,24 @@ export interface P256Tables {
   ): boolean;
 }
 
+/**
+ * Tables of the multiples of points on Ed25519's curve. Points are encoded as in RFC 8032; factors
+ * have 32 bytes, little-endian, and are below 2^255. Other arguments cause a RangeError.
+ */
+export interface Ed25519Tables {
+  readonly tableBytes: number;
+  /** Fills a new array of `tableBytes`. False unless `point` is the canonical encoding of a point. */
+  fill(table: Uint8Array, point: Uint8Array): boolean;
+  /** True if `sum` is the canonical encoding of a·P + b·Q, where `p` and `q` are their tables. */
+  isSum(sum: Uint8Array, a: Uint8Array, p: Uint8Array, b: Uint8Array, q: Uint8Array): boolean;
+}
+
 export interface BulkOperations extends BlockDataReader {
   readonly name: 'native' | 'reference';
   /** Undefined in the reference, and where OpenSSL has no such tables. */
   readonly createP256Tables?: ((slots: number) => P256Tables) | undefined;
+  /** Undefined in the reference, and on processors of 32 bits. */
+  readonly ed25519Tables?: Ed25519Tables | undefined;
   scanner(rule: EnvelopeRule): Scanner;
   envelopeIdTable(capacity: number): EnvelopeIdTable;
   /**

@@ -7,6 +7,7 @@ import {
   type BulkOperations,
   blockDataBytesMax,
   type Columns,
+  type Ed25519Tables,
   type EnvelopeIdTable,
   type EnvelopeRule,
   type P256Tables,
@@ -71,6 +72,7 @@ type Addon = {
   readonly P256Tables?: new (
     slots: number,
   ) => P256Tables;
+  readonly ed25519Tables?: Ed25519Tables;
   readonly gather: BulkOperations['gather'];
   sha256(digest: Uint8Array, ...parts: readonly Uint8Array[]): void;
   dataHash(data: Uint8Array, digest: Uint8Array): boolean;
@@ -94,6 +96,7 @@ export function nativeBulk(): BulkOperations | string {
   return {
     name: 'native',
     createP256Tables: P256Tables && ((slots) => new P256Tables(slots)),
+    ed25519Tables: addon.ed25519Tables,
     scanner: (rule) => scanner(addon, rule),
     envelopeIdTable: (capacity) => new addon.EnvelopeIdTable(capacity),
     gather: addon.gather,

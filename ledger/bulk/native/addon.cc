@@ -15,6 +15,9 @@
 #include "sha256.h"
 #include "storage_wrap.h"
 #include "unreadable_pages.h"
+#ifdef __SIZEOF_INT128__
+#include "ed25519_wrap.h"
+#endif
 
 namespace bulk {
 namespace {
@@ -287,6 +290,9 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
   exports.Set("Scanner", ScannerWrap::define(env));
   exports.Set("EnvelopeIdTable", TableWrap::define(env));
   if (openssl::available()) exports.Set("P256Tables", P256TablesWrap::define(env));
+#ifdef __SIZEOF_INT128__
+  exports.Set("ed25519Tables", ed25519::define(env));
+#endif
   exports.Set("storage", storage::define(env));
   exports.Set("gather", Napi::Function::New<gather>(env, "gather"));
   exports.Set("sha256", Napi::Function::New<sha256>(env, "sha256"));
