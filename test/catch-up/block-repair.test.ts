@@ -98,17 +98,13 @@ t.test('block repair: when no peer has a valid copy, it pauses and logs an error
 
 t.test('block repair: the config in a repaired block outlives the frame', async (t) => {
   const { store, configs, repair } = createDamagedLedger();
-  const identities: Buffer[] = [];
-  configs.markRepaired = (_number, repaired) =>
-    void identities.push(...repaired!.consenters.map(({ identity }) => Buffer.from(identity)));
+  const administrators: Uint8Array[] = [];
+  configs.markRepaired = (_number, read) => void administrators.push(...read!.administrators);
   await store.block(0);
   const repaired = repair.waitForRepair(0);
   const frame = response(genesisBlock);
   repair.onBlocksResponse(1, frame);
   frame.fill(0);
   await repaired;
-  t.strictSame(
-    identities,
-    config.consenters.map(({ identity }) => Buffer.from(identity)),
-  );
+  t.strictSame(Buffer.concat(administrators), Buffer.concat(config.administrators));
 });
