@@ -8,6 +8,7 @@ import {
   bytesField,
   concat,
   FieldReader,
+  fieldParts,
   messageField,
   uintField,
   varint,
@@ -111,12 +112,11 @@ export function parseRawDataBlock(bytes: Uint8Array): RawDataBlock | undefined {
  */
 export function encodeBlockPrefix(header: BlockHeader, dataBytes: number): Uint8Array {
   return concat([
-    messageField(
-      1,
+    ...fieldParts(1, [
       uintField(1, header.number),
       bytesField(2, header.previousHash),
       bytesField(3, header.dataHash),
-    ),
+    ]),
     varint(2 * 8 + wireTypes.bytes),
     varint(dataBytes),
   ]);
@@ -124,7 +124,9 @@ export function encodeBlockPrefix(header: BlockHeader, dataBytes: number): Uint8
 
 /** The bytes of a block after its envelopes: the metadata slots. */
 export function encodeBlockSuffix(metadata: readonly Uint8Array[]): Uint8Array {
-  return messageField(3, ...metadata.map((slot) => messageField(1, slot)));
+  const slots: Uint8Array[] = [];
+  for (const slot of metadata) slots.push(...fieldParts(1, [slot]));
+  return messageField(3, ...slots);
 }
 
 /**
