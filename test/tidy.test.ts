@@ -346,7 +346,6 @@ const layers: Readonly<Record<string, Rule>> = {
       ...base,
       'ledger/bulk/native.ts',
       'ledger/crypto/sodium.ts',
-      'node:crypto',
       'node:os',
       'node:worker_threads',
     ],

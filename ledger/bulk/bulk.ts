@@ -218,6 +218,8 @@ export interface Ed25519Tables {
   fill(table: Uint8Array, point: Uint8Array): boolean;
   /** True if `sum` is the canonical encoding of a·P + b·Q, where `p` and `q` are their tables. */
   isSum(sum: Uint8Array, a: Uint8Array, p: Uint8Array, b: Uint8Array, q: Uint8Array): boolean;
+  /** Writes SHA-512 of the concatenated parts, modulo the order of the base point. */
+  hashToFactor(factor: Uint8Array, ...parts: readonly Uint8Array[]): void;
 }
 
 export interface BulkOperations extends BlockDataReader {

@@ -1,14 +1,13 @@
 /**
- * Decides which P-256 keys have a table of multiples (`P256Tables`): those that sign most. Making a
- * table takes as much time as it saves in 500 verifications. A key gets one after 500 verifications,
- * so the total time is at most twice the minimum.
+ * Decides which keys of one algorithm have a table of multiples: those that sign most. A key gets one
+ * after as many verifications as it takes to repay the making of the table, so the total time is at
+ * most twice the minimum.
  */
 import type { P256Tables } from '../bulk/bulk.ts';
 import { equalBytes } from '../protobuf.ts';
 
 /** A key and how often it was used. */
 export type KeyUse = {
-  /** 04 ‖ x ‖ y */
   readonly publicKey: Uint8Array;
   /** Halved in each period. */
   uses: number;
@@ -20,7 +19,7 @@ export type KeyUse = {
 };
 
 export type KeyTablesOptions = {
-  /** Maximum number of tables, of 150 KB each. */
+  /** Maximum number of tables. */
   readonly slots: number;
   /** A key with fewer uses gets no table. */
   readonly usesMin: number;
@@ -28,10 +27,13 @@ export type KeyTablesOptions = {
   readonly periodUses: number;
 };
 
+/** For P-256: a table has 150 KB. */
 export const defaultKeyTables: KeyTablesOptions = { slots: 64, usesMin: 500, periodUses: 65_536 };
 
+type TableSlots = Pick<P256Tables, 'make' | 'isReady'>;
+
 export class KeyTables {
-  readonly #tables: P256Tables;
+  readonly #tables: TableSlots;
   readonly #options: KeyTablesOptions;
   /** By slot. */
   readonly #owners: KeyUse[] = [];
@@ -39,7 +41,7 @@ export class KeyTables {
   #uses = 0;
 
   /** `tables` has as many slots as the options name. */
-  constructor(tables: P256Tables, options: KeyTablesOptions) {
+  constructor(tables: TableSlots, options: KeyTablesOptions) {
     this.#tables = tables;
     this.#options = options;
   }

@@ -2,13 +2,15 @@
  * The fastest available implementation. Ed25519 uses libsodium, which takes half the time of
  * `node:crypto`; libsodium itself enforces the rules in `strict-ed25519.ts`, so signatures need no
  * check beforehand. A version with other rules is not used. Hashes use the native addon of `bulk`,
- * which takes a fifth of the time for short inputs, and so do signatures of P-256 keys that sign
- * often (`p256-verifier.ts`). Where either cannot be loaded, `node:crypto` is used instead.
+ * which takes a fifth of the time for short inputs, and so do signatures of keys that sign often
+ * (`p256-verifier.ts`, `ed25519-table-keys.ts`). Where either cannot be loaded, `node:crypto` is used
+ * instead.
  */
 import { createRequire } from 'node:module';
 import { nativeBulk } from '../bulk/native.ts';
 import { ed25519Key } from './certificate-key.ts';
 import type { CertificateCrypto, Crypto, PublicKey, Signer, VerificationKey } from './crypto.ts';
+import { Ed25519TableKeys } from './ed25519-table-keys.ts';
 import { ed25519Seed, nodeCertificates, nodeCrypto, signerFromPem } from './node.ts';
 import { P256Verifier } from './p256-verifier.ts';
 import { parsePublicKey } from './public-key.ts';
@@ -46,13 +48,17 @@ const { sha256, dataHash, envelopeIds } = typeof bulk === 'string' ? nodeCrypto 
 const createP256Tables = typeof bulk === 'string' ? undefined : bulk.createP256Tables;
 const p256Verifier = createP256Tables && new P256Verifier(sha256, createP256Tables);
 
+const ed25519Tables = typeof bulk === 'string' ? undefined : bulk.ed25519Tables;
+const ed25519TableKeys = ed25519Tables && new Ed25519TableKeys(ed25519Tables);
+
 const certificates: CertificateCrypto = {
   ...nodeCertificates,
   key(algorithm, bytes) {
     const key = nodeCertificates.key(algorithm, bytes);
     if (key?.algorithm === 'p256') return p256Verifier?.key(bytes, key) ?? key;
     if (sodium === undefined || key?.algorithm !== 'ed25519') return key;
-    return ed25519Key(sodiumPublicKey(sodium, Uint8Array.from(bytes)));
+    const plainKey = sodiumPublicKey(sodium, Uint8Array.from(bytes));
+    return ed25519Key(ed25519TableKeys?.key(bytes, plainKey) ?? plainKey);
   },
 };
 

@@ -291,7 +291,7 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
   exports.Set("EnvelopeIdTable", TableWrap::define(env));
   if (openssl::available()) exports.Set("P256Tables", P256TablesWrap::define(env));
 #ifdef __SIZEOF_INT128__
-  exports.Set("ed25519Tables", ed25519::define(env));
+  if (ed25519::Hash::available()) exports.Set("ed25519Tables", ed25519::define(env));
 #endif
   exports.Set("storage", storage::define(env));
   exports.Set("gather", Napi::Function::New<gather>(env, "gather"));

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "arguments.h"
+#include "ed25519_hash.h"
 #include "ed25519_table.h"
 
 namespace bulk::ed25519 {
@@ -48,11 +49,22 @@ inline Napi::Value isSum(const Napi::CallbackInfo& info) {
   return Napi::Boolean::New(info.Env(), encodePoint(sum) == expected);
 }
 
+/// (factor, ...parts)
+inline void hashToFactor(const Napi::CallbackInfo& info) {
+  Arguments arguments(info);
+  const std::span<uint8_t> factor = arguments.bytes();
+  arguments.require(factor.size() == sizeof(Encoded), "a factor has 32 bytes");
+  Hash hash;
+  while (arguments.hasMore()) hash.update(arguments.bytes());
+  if (arguments.good()) copy(factor.data(), hash.finish());
+}
+
 inline Napi::Object define(Napi::Env env) {
   Napi::Object exports = Napi::Object::New(env);
   exports.Set("tableBytes", static_cast<double>(sizeof(Table)));
   exports.Set("fill", Napi::Function::New<fill>(env, "fill"));
   exports.Set("isSum", Napi::Function::New<isSum>(env, "isSum"));
+  exports.Set("hashToFactor", Napi::Function::New<hashToFactor>(env, "hashToFactor"));
   return exports;
 }
 

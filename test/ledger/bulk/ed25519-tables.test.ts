@@ -1,11 +1,12 @@
 /** The native arithmetic of Ed25519 against noble's, and the keys that use it against all others. */
+import { createHash } from 'node:crypto';
 import { Point } from '@noble/ed25519';
 import t from 'tap';
 import type { PublicKey } from '../../../ledger/crypto/crypto.ts';
+import { Ed25519TableKeys } from '../../../ledger/crypto/ed25519-table-keys.ts';
 import { generateSigner } from '../../../ledger/crypto/node.ts';
 import { parsePublicKey } from '../../../ledger/crypto/public-key.ts';
 import { fromHex } from '../../../ledger/text.ts';
-import { Ed25519TableKeys } from '../../../orderer/verification/ed25519-table-keys.ts';
 import { jsonVector } from '../vectors.ts';
 import { native, Random } from './fixtures.ts';
 
@@ -80,11 +81,24 @@ t.test('Ed25519 tables: a sum has one encoding only', async (t) => {
   );
 });
 
+t.test('Ed25519 tables: a hash is reduced as with BigInt', async (t) => {
+  const factor = new Uint8Array(32);
+  for (let round = 0; round < 5000; round++) {
+    const parts = [random.bytes(random.below(3) * 32), random.bytes(random.below(300))];
+    const digest = createHash('sha512').update(Buffer.concat(parts)).digest().reverse();
+    tables.hashToFactor(factor, ...parts);
+    const expected = encode(BigInt(`0x${digest.toString('hex')}`) % order);
+    if (Buffer.compare(factor, expected) !== 0) t.fail(digest.toString('hex'));
+  }
+  t.pass();
+});
+
 t.test('Ed25519 tables: invalid arguments cause a RangeError', async (t) => {
   const [point, one] = [Point.BASE.toBytes(), encode(1n)];
   const table = tableOf(point)!;
   const unaligned = new Uint8Array(tables.tableBytes + 1).subarray(1);
   for (const call of [
+    () => tables.hashToFactor(new Uint8Array(31), point),
     () => tables.fill(table.subarray(8), point),
     () => tables.fill(unaligned, point),
     () => tables.fill(table, point.subarray(1)),
@@ -95,15 +109,22 @@ t.test('Ed25519 tables: invalid arguments cause a RangeError', async (t) => {
     t.throws(call, RangeError);
 });
 
-const keys = new Ed25519TableKeys(tables);
 /** With it, the table alone decides. */
 const rejecting: PublicKey = { algorithm: 'ed25519', verify: () => false };
+
+/** A key that has its table already. */
+function keyWithTable(bytes: Uint8Array, plainKey = rejecting): PublicKey {
+  const keys = new Ed25519TableKeys(tables, { slots: 1, usesMin: 1, periodUses: 1000 });
+  const key = keys.key(bytes, plainKey);
+  key.verify(new Uint8Array(0), new Uint8Array(64));
+  return key;
+}
 
 t.test('Ed25519 table keys: edge cases are decided as by all orderers', async (t) => {
   type Case = { what: string; message: string; key: string; signature: string; accept: boolean };
   const { cases } = jsonVector('ed25519-speccheck.json') as { cases: Case[] };
   for (const { what, message, key, signature, accept } of cases) {
-    const tableKey = keys.key(fromHex(key)!, rejecting);
+    const tableKey = keyWithTable(fromHex(key)!);
     t.equal(tableKey.verify(fromHex(message)!, fromHex(signature)!), accept, what);
   }
 });
@@ -111,7 +132,7 @@ t.test('Ed25519 table keys: edge cases are decided as by all orderers', async (t
 t.test('Ed25519 table keys: accept valid signatures, and none with a changed bit', async (t) => {
   for (let keyCount = 0; keyCount < 8; keyCount++) {
     const { signer } = generateSigner('ed25519');
-    const key = keys.key(parsePublicKey(signer.publicKeyPem)!.bytes, rejecting);
+    const key = keyWithTable(parsePublicKey(signer.publicKeyPem)!.bytes);
     for (let bit = 0; bit < 512; bit++) {
       const message = random.bytes(1 + random.below(200));
       const signature = Uint8Array.from(signer.sign(message));
@@ -128,6 +149,23 @@ t.test('Ed25519 table keys: accept valid signatures, and none with a changed bit
 });
 
 t.test('Ed25519 table keys: the plain key decides what the table rejects', async (t) => {
-  const key = keys.key(Point.BASE.toBytes(), { algorithm: 'ed25519', verify: () => true });
+  const key = keyWithTable(Point.BASE.toBytes(), { algorithm: 'ed25519', verify: () => true });
   t.ok(key.verify(new Uint8Array(1), new Uint8Array(64)));
+});
+
+t.test('Ed25519 table keys: a table that another key takes over is not used', async (t) => {
+  const keys = new Ed25519TableKeys(tables, { slots: 1, usesMin: 3, periodUses: 1000 });
+  const message = new Uint8Array(1);
+  const [first, second] = [0, 1].map(() => {
+    const { signer } = generateSigner('ed25519');
+    const key = keys.key(parsePublicKey(signer.publicKeyPem)!.bytes, rejecting);
+    return { key, signature: signer.sign(message) };
+  });
+  /** 1 for each use with a table. */
+  const use = ({ key, signature } = first!, length = 1): string =>
+    Array.from({ length }, () => Number(key.verify(message, signature))).join('');
+  t.equal(use(first, 4), '0001');
+  t.equal(use(second, 10), '0000000001', 'after more than twice as many uses');
+  t.equal(use(first), '0');
+  t.notOk(first!.key.verify(message, second!.signature));
 });
