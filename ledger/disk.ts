@@ -20,6 +20,7 @@ import {
   writeSync,
   writev,
 } from 'node:fs';
+import { sharedUrgentWrites, type UrgentWrites } from './urgent-writes.ts';
 
 /**
  * `r` reads an existing file, `r+` also writes it, `w+` creates or truncates a file, `wx+` creates
@@ -41,8 +42,9 @@ export interface Folder {
   /**
    * Opens an existing file for durable writes: each write is on disk when its promise resolves.
    * Offsets and lengths must be multiples of 4 KiB, and the bytes must come from `allocateAligned`.
+   * `isUrgent`: the caller can do little until a write is done (`urgent-writes.ts`).
    */
-  openDurable(name: string): Promise<DiskFile>;
+  openDurable(name: string, options?: { readonly isUrgent: boolean }): Promise<DiskFile>;
   /**
    * Reads from a file that need not be open, like `DiskFile.read`, and blocks the event loop. A
    * negative offset counts from the end of the file.
@@ -214,7 +216,7 @@ class NodeFolder implements Folder {
    * Bypasses the page cache. If the file system does not support O_DIRECT, each write is followed
    * by a sync.
    */
-  async openDurable(name: string): Promise<DiskFile> {
+  async openDurable(name: string, { isUrgent = false } = {}): Promise<DiskFile> {
     const flags = constants.O_WRONLY | constants.O_DIRECT | constants.O_DSYNC;
     const direct = await openFile(this.#pathOf(name), flags).catch(
       (error: NodeJS.ErrnoException) => {
@@ -222,7 +224,8 @@ class NodeFolder implements Folder {
         return undefined;
       },
     );
-    return new NodeFile(direct ?? (await openFile(this.#pathOf(name), 'r+')), direct === undefined);
+    if (direct === undefined) return new NodeFile(await openFile(this.#pathOf(name), 'r+'), true);
+    return new NodeFile(direct, false, isUrgent ? sharedUrgentWrites() : undefined);
   }
 
   readSync(name: string, at: number, into: Uint8Array): Uint8Array {
@@ -268,10 +271,12 @@ function openFile(path: string, flags: string | number): Promise<number> {
 class NodeFile implements DiskFile {
   readonly #fd: number;
   readonly #syncsAfterWrite: boolean;
+  readonly #urgentWrites: UrgentWrites | undefined;
 
-  constructor(fd: number, syncsAfterWrite: boolean) {
+  constructor(fd: number, syncsAfterWrite: boolean, urgentWrites?: UrgentWrites) {
     this.#fd = fd;
     this.#syncsAfterWrite = syncsAfterWrite;
+    this.#urgentWrites = urgentWrites;
   }
 
   size(): Promise<number> {
@@ -322,14 +327,18 @@ class NodeFile implements DiskFile {
 
   async write(at: number, ...pieces: readonly Uint8Array[]): Promise<void> {
     const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
-    await new Promise<void>((resolve, reject) => {
-      writev(this.#fd, pieces, at, (error, written) => {
-        if (error) reject(error);
-        else if (written === bytes) resolve();
-        else reject(new Error(`only ${written} of ${bytes} bytes were written`));
-      });
-    });
+    const writeInPool = (): Promise<number> => this.#writeInPool(at, pieces);
+    const written = await (this.#urgentWrites !== undefined && pieces.length === 1
+      ? this.#urgentWrites.write(this.#fd, at, pieces[0]!, writeInPool)
+      : writeInPool());
+    if (written !== bytes) throw new Error(`only ${written} of ${bytes} bytes were written`);
     if (this.#syncsAfterWrite) await this.sync();
+  }
+
+  #writeInPool(at: number, pieces: readonly Uint8Array[]): Promise<number> {
+    return new Promise((resolve, reject) => {
+      writev(this.#fd, pieces, at, (error, written) => (error ? reject(error) : resolve(written)));
+    });
   }
 
   writeSync(at: number, bytes: Uint8Array): void {

@@ -60,6 +60,20 @@ export type NativeStorage = {
   readonly crc32?: (bytes: Uint8Array, crc: number) => number;
 };
 
+/** A thread for the writes of `urgent-writes.ts`. */
+export type WriteThread = {
+  /**
+   * Returns the number of bytes that were written, or the negative error number. A promise of that if
+   * the write takes longer than `waitMicros`. Undefined, with nothing written, if the thread is busy.
+   */
+  write(
+    descriptor: number,
+    offset: number,
+    bytes: Uint8Array,
+    waitMicros: number,
+  ): number | Promise<number> | undefined;
+};
+
 type Addon = {
   readonly storage: NativeStorage;
   readonly Scanner: new (
@@ -73,6 +87,7 @@ type Addon = {
     slots: number,
   ) => P256Tables;
   readonly ed25519Tables?: Ed25519Tables;
+  readonly WriteThread: new () => WriteThread;
   readonly gather: BulkOperations['gather'];
   sha256(digest: Uint8Array, ...parts: readonly Uint8Array[]): void;
   dataHash(data: Uint8Array, digest: Uint8Array): boolean;
@@ -145,6 +160,15 @@ export function nativeBulk(): BulkOperations | string {
 export function nativeStorage(): NativeStorage | undefined {
   try {
     return loadAddon().storage;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Starts a thread. Undefined if the addon cannot be loaded. */
+export function nativeWriteThread(): WriteThread | undefined {
+  try {
+    return new (loadAddon().WriteThread)();
   } catch {
     return undefined;
   }

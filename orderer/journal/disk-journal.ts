@@ -10,10 +10,10 @@ import { JournalWriter } from './journal-writer.ts';
 import { replayGroup } from './scan.ts';
 import {
   createSentinel,
+  openSegment,
   prepareSegment,
   quarantineSegments,
   readSegment,
-  segmentName,
 } from './segment-files.ts';
 import { createSegment, type FullSegment, SegmentLog } from './segment-log.ts';
 import {
@@ -120,7 +120,7 @@ async function startFreshJournal(location: JournalLocation, marker: Marker): Pro
   await quarantineSegments(folder);
   await prepareSegment(folder, 1, segmentBytes);
   await createSentinel(folder, 2);
-  const segment = createSegment(1, await folder.openDurable(segmentName(1)), segmentBytes, 0);
+  const segment = createSegment(1, await openSegment(folder, 1), segmentBytes, 0);
   const segmentLog = new SegmentLog({ folder, owner: getOwner(location), segmentBytes }, segment);
   await segmentLog.writeMarker(marker, new Arena(folder));
   await segmentLog.close();
@@ -168,7 +168,7 @@ async function openSegmentLog(
     .map(({ serial, scan }, i) => ({ serial, bytes: scan.end, sequenceMax: sequencesMax[i]! }));
   await rewriteLastGroup(folder, result.segments[newest]!, allocate, arena);
   const { serial, scan } = result.segments[newest]!;
-  const file = await folder.openDurable(segmentName(serial));
+  const file = await openSegment(folder, serial);
   const current = {
     serial,
     file,
@@ -219,7 +219,7 @@ async function overwrite(
   arena: Arena,
   fill: (piece: Uint8Array, at: number) => void,
 ): Promise<void> {
-  const file = await folder.openDurable(segmentName(serial));
+  const file = await openSegment(folder, serial);
   const chunk = arena.acquire();
   for (let at = from; at < to; at += chunk.length) {
     const piece = chunk.subarray(0, to - at);

@@ -5,7 +5,7 @@
 import type { DiskFile, Folder } from '../../ledger/disk.ts';
 import type { Arena } from './arena.ts';
 import { Group, groupSize, type Marker, type Owner } from './group.ts';
-import { createSentinel, prepareSegment, segmentName } from './segment-files.ts';
+import { createSentinel, openSegment, prepareSegment, segmentName } from './segment-files.ts';
 
 /** Unneeded files that are kept for reuse, besides the prepared one. */
 const sparesMax = 2;
@@ -150,6 +150,6 @@ export class SegmentLog {
     const { folder, segmentBytes } = this.#options;
     await prepareSegment(folder, serial, segmentBytes, this.#spares);
     await createSentinel(folder, serial + 1);
-    return folder.openDurable(segmentName(serial));
+    return openSegment(folder, serial);
   }
 }

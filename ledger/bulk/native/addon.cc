@@ -15,6 +15,7 @@
 #include "sha256.h"
 #include "storage_wrap.h"
 #include "unreadable_pages.h"
+#include "write_thread_wrap.h"
 #ifdef __SIZEOF_INT128__
 #include "ed25519_wrap.h"
 #endif
@@ -293,6 +294,7 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
 #ifdef __SIZEOF_INT128__
   if (ed25519::Hash::available()) exports.Set("ed25519Tables", ed25519::define(env));
 #endif
+  exports.Set("WriteThread", WriteThreadWrap::define(env));
   exports.Set("storage", storage::define(env));
   exports.Set("gather", Napi::Function::New<gather>(env, "gather"));
   exports.Set("sha256", Napi::Function::New<sha256>(env, "sha256"));
