@@ -239,7 +239,12 @@ export async function waitUntilReady(
       if (history?.status === 'fail') {
         throw new Failure('failed', `Orderer ${id} takes no part in the order: ${history.hint}.`);
       }
-      if (isRestartNeeded(health)) {
+      // An intact orderer only lacks a quorum. The others know the cause, perhaps only since they passed.
+      const witnesses =
+        health?.checks['quorum']?.status === 'fail'
+          ? await Promise.all(ids.map((other) => fetchHealth(apiUrl(network, other))))
+          : [health];
+      if (witnesses.some(isRestartNeeded)) {
         throw new Failure(
           'failed',
           'Too many orderers may have lost votes to continue by themselves: their folders were restored from copies, or their journals are lost. Nothing is ordered until `verbatim network restart`, which continues after the newest block that is left.',

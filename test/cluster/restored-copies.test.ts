@@ -1,5 +1,6 @@
 /** Folders of orderers that were copied while the network ran, and are put back later. */
 import { cpSync, renameSync, rmSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../deploy/bench/audit.ts';
@@ -67,6 +68,8 @@ t.test('restore: copies of all orderers, taken one after the other', async (t) =
   const before = [];
   for (const id of network.orderers) {
     before.push(...(await submit(3)));
+    // Blocks reach the ledger 100 ms after their certificate, and only the last copy has them all.
+    if (id === network.orderers.at(-1)) await sleep(1000);
     copyFolder(id);
   }
   await submit(10);
@@ -89,7 +92,9 @@ t.test('restore: snapshots of the disks of three orderers', async (t) => {
   for (const id of [1, 2, 3]) putBack(id);
   // With this setting, the orderers know as little of the copy as after a snapshot of a volume.
   const environment = { VERBATIM_HOME: network.home, VERBATIM_COPIED_FOLDER: 'vote' };
-  await verbatim(['network', 'up'], environment);
+  // An orderer can pass as ready before it has read the chains of the others.
+  const { stderr } = await verbatim(['network', 'up'], environment);
+  t.notMatch(stderr, /is not ready after/);
   await restartAfterRestore(t);
   t.strictSame(await placesOf([...before, ...after]), [...before, ...after]);
 });
