@@ -187,7 +187,7 @@ export class Channel implements Receiver {
         batchBytesMax: settings.batchBytesMax,
         verify: settings.writers === 'anyone' ? 'none' : settings.verify,
         perOriginBytesMax: 2 * poolBytesMax,
-        settledBytesMax: poolBytesMax,
+        settledBytesMax: poolBytesMax / 2,
       },
       {
         bulk,
