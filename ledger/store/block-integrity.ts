@@ -8,7 +8,6 @@ import { crc32 } from '../crc32.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { empty, equalBytes, FieldReader } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
-import type { Row } from './block-database.ts';
 import { recordedChecksum, recordedHeaderHash } from './record.ts';
 import type { NewBlock } from './store.ts';
 
@@ -26,15 +25,9 @@ export function storedBlockError(
   if (record === undefined) return 'the record is missing or damaged';
   const error = integrityError(crypto, bytes, number, recordedHeaderHash(record));
   if (error !== undefined) return error;
-  return matchesChecksum({ bytes, record }) ? undefined : 'checksum mismatch in the metadata';
-}
-
-/**
- * True if the block has the checksum in its record. That covers all its bytes, and the record's own
- * checksum ties it to the block number.
- */
-export function matchesChecksum({ bytes, record }: Row): boolean {
-  return bytes !== undefined && record !== undefined && crc32(bytes) === recordedChecksum(record);
+  return crc32(bytes) === recordedChecksum(record)
+    ? undefined
+    : 'checksum mismatch in the metadata';
 }
 
 /**

@@ -8,7 +8,7 @@ import { computeEnvelopeId } from '../envelope.ts';
 import { concat } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import type { BlockDatabase, NewRow, Row } from './block-database.ts';
-import { matchesChecksum, storedBlockError } from './block-integrity.ts';
+import { storedBlockError } from './block-integrity.ts';
 import { encodeRecord } from './record.ts';
 
 export class RepairableDatabase {
@@ -46,12 +46,16 @@ export class RepairableDatabase {
   }
 
   /**
-   * The first blocks of [from, to) that one read brings into `buffer`. None if one of them does not
-   * match its checksum.
+   * The first blocks of [from, to) that one read brings into `buffer`. None if one of them is
+   * damaged.
    */
   async blocksInto(from: BlockNumber, to: BlockNumber, buffer: Uint8Array): Promise<Uint8Array[]> {
     const rows = (await this.#primary.rowsInto?.(from, to, buffer)) ?? [];
-    return rows.every(matchesChecksum) ? rows.map(({ bytes }) => bytes!) : [];
+    const areIntact = rows.every(
+      ({ bytes, record }, i) =>
+        storedBlockError(this.#crypto, from + i, bytes, record) === undefined,
+    );
+    return areIntact ? rows.map(({ bytes }) => bytes!) : [];
   }
 
   async #read(rows: BlockDatabase, number: BlockNumber): Promise<Uint8Array | string> {

@@ -89,8 +89,7 @@ export interface Store {
    */
   blocks(from: BlockNumber, countMax: number, bytes: number): Promise<readonly Uint8Array[]>;
   /**
-   * Like `blocks`, for a reader that verifies the blocks itself: they are checked against their
-   * checksums, and not hashed. Returns as many as one read brings into `buffer`, as ascending
+   * Like `blocks`, without new memory. Returns as many as one read brings into `buffer`, as ascending
    * views with at least 16 unused bytes before each. Where that is not possible, as for damaged, new
    * and very large blocks, it is `blocks` with half the length of `buffer`.
    */
