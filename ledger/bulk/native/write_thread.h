@@ -75,7 +75,8 @@ class WriteThread {
   void run() {
     while (const std::optional<Write> write = nextWrite()) {
       Result result;
-      do result = ::pwrite(write->descriptor, write->bytes.data(), write->bytes.size(), write->offset);
+      const auto& [descriptor, offset, bytes] = *write;
+      do result = ::pwrite(descriptor, bytes.data(), bytes.size(), offset);
       while (result < 0 && errno == EINTR);
       if (result < 0) result = -errno;
       change([&] {
@@ -88,7 +89,8 @@ class WriteThread {
   /// Nothing if the thread must end.
   std::optional<Write> nextWrite() {
     std::unique_lock lock(mutex_);
-    changed_.wait(lock, [&] { return write_ || isStopping_; });
+    // Not `wait`: compiled by GCC 12, it needs a newer C++ library than RHEL 9 has.
+    while (!write_ && !isStopping_) changed_.wait_for(lock, std::chrono::hours(1));
     return write_;
   }
 
