@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net';
 import type { LogLevel } from '../orderer/observability/log.ts';
 import { describeError, LogOutput } from '../orderer/runtime/log-output.ts';
-import { optimiseEarly } from '../orderer/runtime/optimise-early.ts';
+import { prepareEarlyOptimisation } from '../orderer/runtime/optimise-early.ts';
 import { openRegistrar } from './channels/registrar.ts';
 import { createSharedPort } from './channels/shared-port.ts';
 import { createLogs } from './operations/log.ts';
@@ -39,7 +39,7 @@ function channelOpener(logLevel: LogLevel): OpenChannels {
 }
 
 async function start(): Promise<void> {
-  optimiseEarly();
+  prepareEarlyOptimisation();
   const output = new LogOutput(process.stderr.fd);
   const levels = new LogLevels();
   const metrics = new Metrics();

@@ -7,7 +7,7 @@ import { formatFileName, loadConfig } from './config.ts';
 import { jsonLog, type Log } from './observability/log.ts';
 import { type Orderer, openOrderer } from './orderer.ts';
 import { describeError, LogOutput } from './runtime/log-output.ts';
-import { optimiseEarly } from './runtime/optimise-early.ts';
+import { prepareEarlyOptimisation } from './runtime/optimise-early.ts';
 import { FileError } from './runtime/stored-file.ts';
 import { readTextFile } from './runtime/text-file.ts';
 import { ConfigError, settingsRemedy } from './settings/settings-reader.ts';
@@ -18,7 +18,7 @@ import { ConfigError, settingsRemedy } from './settings/settings-reader.ts';
  * the CPU time of an orderer that fetches a chain.
  */
 setFlagsFromString('--heap-growing-percent=200');
-optimiseEarly();
+prepareEarlyOptimisation();
 
 /** As `verbatim --help` documents them. */
 const exitCodes = { done: 0, failed: 1, usage: 2, configuration: 3 } as const;

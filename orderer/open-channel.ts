@@ -2,6 +2,7 @@
  * Opens one channel in a folder: its ledger and journal, and the components that order
  * transactions. `reconfiguration/epoch-manager.ts` creates the `Channel` of each epoch.
  */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -33,6 +34,7 @@ import {
   readMachineStart,
 } from './runtime/incarnation.ts';
 import { randomNonce } from './runtime/nonces.ts';
+import { optimiseEarly } from './runtime/optimise-early.ts';
 import { readStoredFile } from './runtime/stored-file.ts';
 import { Ticker } from './runtime/ticker.ts';
 import { BlockVerifierPool } from './verification/block-verifier-pool.ts';
@@ -81,6 +83,8 @@ const envelopesMax = 10_000;
 const mebibyte = 2 ** 20;
 /** How often an orderer checks that no other process has started in its folder. */
 const folderCheckMs = 2_000;
+/** After so many sequences, the compiler's work on their code will probably pay. */
+const sequencesUntilOptimised = 50;
 const pruningIntervalMs = 1_000;
 /** A block of the administrators that begins a new epoch at the next start. */
 const restartFile = 'restart.block';
@@ -183,7 +187,10 @@ export async function openChannel(
       random: randomNonce,
       onFatal,
       clock: Date.now,
-      onTurnEnd: () => ticker.onTurnEnd(),
+      onTurnEnd() {
+        ticker.onTurnEnd();
+        if (metrics.get('sequences') >= sequencesUntilOptimised) optimiseEarly();
+      },
       onEquivocation: ({ orderer, kind, statements }) => {
         const { consenters, block } = epochs.channel.config;
         const { id } = consenters[orderer] as Consenter;

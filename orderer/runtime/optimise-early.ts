@@ -1,12 +1,32 @@
-import { setFlagsFromString } from 'node:v8';
-
 /**
  * Lets V8 optimise a function after about a hundred calls, instead of several thousand. Most code of
  * a server runs once for each block, so that by default it would run unoptimised for minutes under
- * light load. Call it at the start of the process; it holds for all threads.
+ * light load.
  *
- * The flag is that of Node 20. Later versions have other ones, and keep their defaults.
+ * V8 optimises a function that has used up its *budget* of executed bytecode a number of times. The
+ * flags hold for all threads. They are those of Node 20: later versions keep their defaults.
  */
+import { setFlagsFromString } from 'node:v8';
+
+const hasFlags = process.versions.v8.startsWith('11.');
+let isEarly = false;
+
+function setFlags(budgetsPerFunction: number): void {
+  if (!hasFlags) return;
+  setFlagsFromString('--interrupt-budget=1500');
+  setFlagsFromString(`--ticks-before-optimization=${budgetsPerFunction}`);
+}
+
+/**
+ * Call at the start of a process: a function keeps the budget that it has. Until `optimiseEarly`, V8
+ * compiles about as much as by default, which suits a process that is idle or fetches a chain.
+ */
+export function prepareEarlyOptimisation(): void {
+  setFlags(135);
+}
+
+/** Call when there is load. Further calls do nothing. */
 export function optimiseEarly(): void {
-  if (process.versions.v8.startsWith('11.')) setFlagsFromString('--interrupt-budget=1500');
+  if (!isEarly) setFlags(3);
+  isEarly = true;
 }
