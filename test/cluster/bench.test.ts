@@ -56,8 +56,10 @@ t.test('bench --compare: measures two builds in turns and removes their networks
   t.match(results, [{ service: 'verbatim' }, { service: projectFolder }]);
   for (const { service, rounds, ...figures } of results) {
     t.equal(rounds.length, 1);
-    for (const [name, value] of Object.entries(figures))
-      t.ok(Number(value) > 0, `${name} ${value}`);
+    // Linux counts CPU time in steps of 10 ms, and the load generator may need less.
+    const { loadCpuMicrosPerTransaction, ...others } = figures;
+    t.ok(loadCpuMicrosPerTransaction >= 0);
+    for (const [name, value] of Object.entries(others)) t.ok(Number(value) > 0, `${name} ${value}`);
   }
   t.strictSame(readdirSync(tempFolder), []);
 });

@@ -307,8 +307,8 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M45',
     bug: 'rounds integers above 2^53',
     file: 'orderer/encoding/bytes',
-    was: 'if (high >= 2 ** 21)',
-    becomes: 'if (false)',
+    was: 'if (value <= Number.MAX_SAFE_INTEGER)',
+    becomes: 'if (true)',
   },
   {
     id: 'M46',

@@ -65,7 +65,7 @@ missing_openssl() {
 sanitized_suites() {
   CXXFLAGS="${sanitizers[*]}" CXX=g++ node deploy/setup.mjs native
   LD_PRELOAD=$(g++ -print-file-name=libasan.so) ASAN_OPTIONS=detect_leaks=0 \
-    node out/test/run.js rdma-binding/ transport/ ledger/bulk/
+    node out/test/run.js rdma-binding/ transport/ ledger/bulk/ ledger/urgent-writes
 }
 
 try 'double fetch: a register changes during 10^8 reads' double_fetch
