@@ -37,4 +37,4 @@ EXPOSE 8001 7001 8101
 # Not readiness: an engine that restarts unhealthy containers would do so while there is no quorum.
 HEALTHCHECK --interval=30s --timeout=10s --start-period=5m CMD ["verbatim", "probe", "--live"]
 # The options are those of deploy/launch.ts.
-CMD ["node", "--enable-source-maps", "--max-semi-space-size=4", "/opt/verbatim/out/orderer/main.js"]
+CMD ["node", "--enable-source-maps", "--max-semi-space-size=4", "--v8-pool-size=1", "/opt/verbatim/out/orderer/main.js"]

@@ -20,6 +20,8 @@ export const nodeOptions: readonly string[] = [
   '--enable-source-maps',
   // In MiB. The default of 16 takes more memory and saves no CPU.
   '--max-semi-space-size=4',
+  // Four threads that compile at once take the cores from the event loops in the first seconds of load.
+  '--v8-pool-size=1',
   // Otherwise SIGUSR1 opens the debugger on a port until the orderer has its own handler. Node 20
   // does not have this option.
   ...['--disable-sigusr1'].filter((option) => process.allowedNodeEnvironmentFlags.has(option)),

@@ -121,6 +121,7 @@ spec:
             - node
             - --enable-source-maps
             - --max-semi-space-size=4
+            - --v8-pool-size=1
             - /opt/verbatim/out/orderer/main.js
           env: {{- include "verbatim.environment" . | nindent 12 }}
           terminationMessagePolicy: FallbackToLogsOnError
