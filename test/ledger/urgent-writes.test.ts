@@ -113,7 +113,7 @@ t.test('write thread: a worker can end during a write', async (t) => {
     require('node:worker_threads').parentPort.postMessage('writing');
     for (;;) await thread.write(${descriptor}, 0, new Uint8Array(1 << 22), 0);
   })`;
-  for (let round = 0; round < 5; round++) {
+  for (let round = 0; round < 20; round++) {
     const worker = new Worker(program, { eval: true });
     await once(worker, 'message');
     t.equal(await worker.terminate(), 1);

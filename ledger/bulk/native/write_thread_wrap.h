@@ -22,17 +22,16 @@ class WriteThreadWrap : public Napi::ObjectWrap<WriteThreadWrap> {
   /// memory of a worker thread while such work is pending.
   class Waiter : public Napi::AsyncWorker {
    public:
-    Waiter(Napi::Value bytes, std::shared_ptr<WriteThread> thread)
+    Waiter(Napi::Value bytes, napi_deferred deferred, std::shared_ptr<WriteThread> thread)
         : AsyncWorker(bytes.Env()),
-          deferred(bytes.Env()),
+          deferred_(deferred),
           bytes_(Napi::Persistent(bytes)),
           thread_(std::move(thread)) {}
     void Execute() override { result_ = thread_->wait(); }
-    void OnOK() override { deferred.Resolve(toNumber(Env(), result_)); }
-
-    const Napi::Promise::Deferred deferred;
+    void OnOK() override { napi_resolve_deferred(Env(), deferred_, toNumber(Env(), result_)); }
 
    private:
+    napi_deferred deferred_;
     Napi::Reference<Napi::Value> bytes_;
     std::shared_ptr<WriteThread> thread_;
     WriteThread::Result result_ = 0;
@@ -54,10 +53,13 @@ class WriteThreadWrap : public Napi::ObjectWrap<WriteThreadWrap> {
     if (!thread_ || !thread_->start({static_cast<int>(descriptor), offset, bytes}))
       return info.Env().Undefined();
     if (const auto result = thread_->waitFor(timeout)) return toNumber(info.Env(), *result);
-    auto* waiter = new Waiter(info[2], thread_);
-    const Napi::Promise promise = waiter->deferred.Promise();
-    waiter->Queue();
-    return promise;
+    // Plain Node-API: in a worker that is being terminated this fails, which the C++ wrapper hides.
+    napi_deferred deferred;
+    napi_value promise;
+    if (napi_create_promise(info.Env(), &deferred, &promise) != napi_ok)
+      return toNumber(info.Env(), thread_->wait());
+    (new Waiter(info[2], deferred, thread_))->Queue();
+    return {info.Env(), promise};
   }
 
   std::shared_ptr<WriteThread> thread_;
