@@ -4,7 +4,7 @@
  * bytes, so that a source with many requests delays only its own.
  *
  * Under light load, small requests are verified in the calling thread: the way to a worker and back
- * takes longer than a signature. A quiet channel so needs no worker, which uses 30 MiB.
+ * takes longer than a signature. A quiet channel starts no worker, which would use 30 MiB.
  */
 import { Worker } from 'node:worker_threads';
 import type { EnvelopeRule } from '../../ledger/bulk/bulk.ts';
@@ -44,6 +44,11 @@ type PendingRequest = {
 const dispatchedBytesMax = 2 ** 18;
 /** Requests that the calling thread verifies: at most so large, and for so long in each second. */
 const local = { bytesMax: 32_768, rowsMax: 32, msPerSecondMax: 100 } as const;
+/**
+ * The same for requests that arrive together, as the batches of one turn do. Otherwise a Byzantine
+ * origin could have the time of a whole second spent at once, which is near the view timeout.
+ */
+const localMsPerBurstMax = 5;
 /** Idle workers are stopped after this time. */
 const idleTimeoutMs = 30_000;
 
@@ -56,6 +61,8 @@ export class SignatureVerifierPool {
   #localCheck: SignatureCheck | undefined;
   /** Time that the calling thread has spent in this second of the clock. */
   #localTime = { second: 0, ms: 0 };
+  /** The same since microtasks last ran. */
+  #localBurstMs = 0;
   #idleTimer: NodeJS.Timeout | undefined;
   readonly #queueBytesMax: number;
   readonly #queues = new Map<RequestSource, SourceQueue>();
@@ -100,13 +107,19 @@ export class SignatureVerifierPool {
   /** The result, if the load is light and the request small. */
   #verifyHere(bytes: Uint8Array, lengths: Uint8Array | undefined): Uint8Array | undefined {
     if (this.#pending.size > 0 || bytes.length > local.bytesMax) return undefined;
+    if (this.#localBurstMs >= localMsPerBurstMax) return undefined;
     this.#localCheck ??= new SignatureCheck({ ...this.#setup, rowsMax: local.rowsMax });
     const startMs = this.#clock();
     const second = Math.floor(startMs / 1000);
     if (this.#localTime.second !== second) this.#localTime = { second, ms: 0 };
     if (this.#localTime.ms >= local.msPerSecondMax) return undefined;
     const validity = this.#localCheck.verify(bytes, lengths);
-    this.#localTime.ms += this.#clock() - startMs;
+    const spentMs = this.#clock() - startMs;
+    this.#localTime.ms += spentMs;
+    this.#localBurstMs += spentMs;
+    queueMicrotask(() => {
+      this.#localBurstMs = 0;
+    });
     return validity;
   }
 

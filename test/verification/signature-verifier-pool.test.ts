@@ -94,3 +94,15 @@ t.test('signature verifiers: a full queue rejects requests of its own source onl
   t.notOk(verifiers.verify(3, list(1)));
   t.ok(verifiers.verify('clients', list(1)));
 });
+
+t.test('signature verifiers: a burst of small requests does not hold the thread', async (t) => {
+  // Each request takes 2 ms.
+  let nowMs = 0;
+  const verifiers = createVerifiers(t, 2 ** 24, () => (nowMs += 2));
+  const request = encodeList([writeEnvelope()]);
+  const burst = Array.from({ length: 64 }, () => verifiers.verify(3, request));
+  t.equal(nowMs, 3 * 2 * 2, 'three in this thread, each with two readings of the clock');
+  t.strictSame(new Set((await Promise.all(burst)).map(String)), new Set(['1']));
+  await verifiers.verify(3, request);
+  t.equal(nowMs, 4 * 2 * 2, 'the next burst begins in this thread again');
+});
