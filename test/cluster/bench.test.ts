@@ -47,7 +47,8 @@ t.test('bench: measures a temporary network and removes it', async (t) => {
 
 t.test('bench --compare: measures two builds in turns and removes their networks', async (t) => {
   const tempFolder = await makeTempFolder(t);
-  const load = ['--one-in-flight', '--warmup', '1', '--duration', '1', '--rounds', '1', '--json'];
+  // Long enough for the load generator to use 10 ms of CPU, the step in which Linux counts it.
+  const load = ['--one-in-flight', '--warmup', '1', '--duration', '4', '--rounds', '1', '--json'];
   const args = ['bench', '--compare', projectFolder, ...load];
   const { code, stdout, stderr } = await verbatim(args, { TMPDIR: tempFolder });
   t.equal(code, 0, stderr);
@@ -56,10 +57,8 @@ t.test('bench --compare: measures two builds in turns and removes their networks
   t.match(results, [{ service: 'verbatim' }, { service: projectFolder }]);
   for (const { service, rounds, ...figures } of results) {
     t.equal(rounds.length, 1);
-    // Linux counts CPU time in steps of 10 ms, and the load generator may need less.
-    const { loadCpuMicrosPerTransaction, ...others } = figures;
-    t.ok(loadCpuMicrosPerTransaction >= 0);
-    for (const [name, value] of Object.entries(others)) t.ok(Number(value) > 0, `${name} ${value}`);
+    for (const [name, value] of Object.entries(figures))
+      t.ok(Number(value) > 0, `${name} ${value}`);
   }
   t.strictSame(readdirSync(tempFolder), []);
 });
