@@ -239,12 +239,13 @@ export async function waitUntilReady(
       if (history?.status === 'fail') {
         throw new Failure('failed', `Orderer ${id} takes no part in the order: ${history.hint}.`);
       }
-      // An intact orderer only lacks a quorum. The others know the cause, perhaps only since they passed.
-      const witnesses =
+      // Only a restored orderer reports that a restart is needed, and it may have passed as ready
+      // before. An intact one reports no more than the missing quorum.
+      const reports =
         health?.checks['quorum']?.status === 'fail'
           ? await Promise.all(ids.map((other) => fetchHealth(apiUrl(network, other))))
           : [health];
-      if (witnesses.some(isRestartNeeded)) {
+      if (reports.some(isRestartNeeded)) {
         throw new Failure(
           'failed',
           'Too many orderers may have lost votes to continue by themselves: their folders were restored from copies, or their journals are lost. Nothing is ordered until `verbatim network restart`, which continues after the newest block that is left.',

@@ -2,7 +2,6 @@
  * Opens one channel in a folder: its ledger and journal, and the components that order
  * transactions. `reconfiguration/epoch-manager.ts` creates the `Channel` of each epoch.
  */
-
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
