@@ -246,7 +246,11 @@ export class Channel implements Receiver {
       ),
       trace: this.#trace,
       port: {
-        decide: (decision) => this.#blocks.addDecision(decision),
+        decide: (decision) => {
+          // Peers may wait for the COMMIT of this turn, which must not wait for the assembly.
+          transport.flush();
+          this.#blocks.addDecision(decision);
+        },
         fetch: (...wanted) => this.#payload.fetch(...wanted),
         catchUp: (certificate, from) => this.#catchUp.start(certificate, from),
         onAttestation: (from, attestation) => this.#payload.onAttestation(from, attestation),
@@ -258,7 +262,7 @@ export class Channel implements Receiver {
   }
 
   #makeBlocks(state: ChannelState): BlocksStage {
-    const { bulk, bufferPool, store, signer, random } = this.#dependencies;
+    const { bulk, bufferPool, store, signer, random, transport } = this.#dependencies;
     const { settings, consenters } = this.config;
     return new BlocksStage(
       { self: this.#options.self, n: consenters.length, ...settings },
@@ -278,7 +282,10 @@ export class Channel implements Receiver {
           onAssembled: (sequence) => this.#onAssembled(sequence),
           onCertified: (sequence) => this.#onCertified(sequence),
           onDurable: (sequence) => this.#consenter.input({ kind: 'certified', sequence }),
-          sendSignature: (frame) => this.#broadcast(frameKinds.blockSignature, frame),
+          sendSignature: (frame) => {
+            this.#broadcast(frameKinds.blockSignature, frame);
+            transport.flush();
+          },
           isRecovering: () => this.#consenter.replica.recovering,
           onConflict: (number) => this.onConflict(number),
           waitForRepair: (number) => this.#catchUp.waitForRepair(number),

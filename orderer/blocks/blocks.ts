@@ -73,7 +73,7 @@ export interface BlocksPort {
   onCertified(sequence: AssembledSequence): void;
   /** All blocks up to this sequence are certified and durable here. */
   onDurable(sequence: Sequence): void;
-  /** Sends a frame with this replica's signature to all others. */
+  /** Sends a frame with this replica's signature to all others, before the turn ends. */
   sendSignature(frame: Uint8Array): void;
   /** True if this replica may have forgotten what it signed. It then signs no blocks. */
   isRecovering(): boolean;

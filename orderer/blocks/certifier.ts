@@ -94,7 +94,8 @@ export class Certifier {
   readonly #trace: Trace | undefined;
   readonly #uncertified = new Map<number, UncertifiedBlock>();
   /**
-   * Signatures for blocks that are not decided here yet: at most one per replica and block number.
+   * Signatures that arrived before their block was decided here, and are not verified yet: at most
+   * one per replica and block number.
    */
   readonly #earlySignatures = new Map<number, ReceivedSignature[]>();
   /** The first block without a certificate. */
@@ -160,9 +161,6 @@ export class Certifier {
       uncertified.signers.add(this.#self);
       this.signedHeight = block.number + 1;
     }
-    for (const received of this.#earlySignatures.get(block.number) ?? [])
-      this.#addSignature(uncertified, received);
-    this.#earlySignatures.delete(block.number);
     return uncertified.ownSignature && signatureFrame(block, uncertified.ownSignature, false);
   }
 
@@ -262,7 +260,12 @@ export class Certifier {
    */
   takeCertified(): { block: DecidedBlock; signatures: readonly BlockSignature[] } | undefined {
     const uncertified = this.#uncertified.get(this.#nextNumber);
-    if (uncertified === undefined || !this.#isComplete(uncertified)) return undefined;
+    if (uncertified === undefined) return undefined;
+    // Not in `addBlock`: the other replicas wait for the signature that it returns.
+    for (const received of this.#earlySignatures.get(this.#nextNumber) ?? [])
+      this.#addSignature(uncertified, received);
+    this.#earlySignatures.delete(this.#nextNumber);
+    if (!this.#isComplete(uncertified)) return undefined;
     this.#uncertified.delete(this.#nextNumber);
     this.#nextNumber++;
     const signatures = uncertified.signatures.sort((a, b) => a.consenter - b.consenter);
