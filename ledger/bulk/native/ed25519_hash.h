@@ -31,7 +31,11 @@ class Hash {
     uint8_t digest[64];
     SHA512_Final(digest, context_);
     Half high = 0, low = 0;  // the remainder, which stays below L < 2^253
-    for (int bit = 511; bit >= 0; bit--) {
+    for (int i = 63; i >= 33; i--) {  // 248 bits are less than L
+      high = high << 8 | low >> 120;
+      low = low << 8 | digest[i];
+    }
+    for (int bit = 8 * 33 - 1; bit >= 0; bit--) {
       high = high << 1 | low >> 127;
       low = low << 1 | (digest[bit / 8] >> bit % 8 & 1);
       const Half highLessOrder = high - orderHigh - (low < orderLow);

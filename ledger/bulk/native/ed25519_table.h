@@ -1,5 +1,5 @@
 // Multiples of a point of Ed25519's curve, −x² + y² = 1 + d·x²·y² (RFC 8032, section 5.1). With a
-// table for each of two points, a·P + b·Q takes 102 additions and no doubling.
+// table for each of two points, a·P + b·Q takes 86 additions and no doubling.
 #pragma once
 
 #include <optional>
@@ -21,13 +21,23 @@ constexpr Number twiceD = d + d;
 /// 2^((p − 1) / 4), where (p − 1) / 4 = (2^250 − 1) · 8 + 3.
 constexpr Number rootOfMinusOne = squareTimes(powerOfOnes(Number{{2}}, 250), 3) * Number{{8}};
 
+/// A point with z = 1, as far as an addition can be computed from it alone.
+struct Term {
+  Number yMinusX, yPlusX, twiceDT;
+};
+
+/// `inverse` is that of the point's z.
+inline Term toTerm(const Point& point, const Number& inverse) {
+  const Number x = point.x * inverse, y = point.y * inverse;
+  return {y - x, y + x, x * y * twiceD};
+}
+
 /// RFC 8032, section 5.1.4. Correct for all points of the curve, also for equal ones.
-inline Point add(const Point& p, const Point& q) {
-  const Number a = (p.y - p.x) * (q.y - q.x);
-  const Number b = (p.y + p.x) * (q.y + q.x);
-  const Number c = p.t * twiceD * q.t;
-  const Number zz = p.z * q.z;
-  const Number e = b - a, f = zz + zz - c, g = zz + zz + c, h = b + a;
+inline Point add(const Point& p, const Term& q) {
+  const Number a = (p.y - p.x) * q.yMinusX;
+  const Number b = (p.y + p.x) * q.yPlusX;
+  const Number c = p.t * q.twiceDT;
+  const Number e = b - a, f = p.z + p.z - c, g = p.z + p.z + c, h = b + a;
   return {e * f, g * h, f * g, e * h};
 }
 
@@ -54,37 +64,51 @@ inline Encoded encodePoint(const Point& point) {
   return bytes;
 }
 
-/// A factor has 51 digits of 5 bits.
-constexpr int digitBits = 5;
-constexpr int digitCount = 51;
+/// A factor has 43 digits of 6 bits.
+constexpr int digitBits = 6;
+constexpr int digitCount = 43;
+constexpr int digitValues = 1 << digitBits;
 
 struct Table {
-  /// [i][digit] is digit · 32^i · P.
-  Point multiples[digitCount][1 << digitBits];
+  /// [i][digit] is digit · 64^i · P.
+  Term multiples[digitCount][digitValues];
 };
 
-inline void fillTable(Table& table, Point point) {
-  for (auto& row : table.multiples) {
-    Point multiple = neutral;
-    for (Point& entry : row) {
-      entry = multiple;
-      multiple = add(multiple, point);
-    }
-    point = multiple;
+/// Fills the row with 0 · P, 1 · P and so on. Returns the next multiple.
+inline Term fillRow(Term (&row)[digitValues], const Term& point) {
+  // One inversion serves all points: products[i] is that of the z of the points before i.
+  Point points[digitValues + 1] = {neutral};
+  Number products[digitValues + 1] = {one};
+  for (int i = 1; i <= digitValues; i++) {
+    points[i] = add(points[i - 1], point);
+    products[i] = products[i - 1] * points[i - 1].z;
   }
+  Number inverse = invert(products[digitValues] * points[digitValues].z);
+  Term next;
+  for (int i = digitValues; i >= 0; i--) {
+    (i < digitValues ? row[i] : next) = toTerm(points[i], inverse * products[i]);
+    inverse = inverse * points[i].z;
+  }
+  return next;
 }
 
-/// sum + factor · P. The factor is little-endian; its highest bit is ignored.
+inline void fillTable(Table& table, const Point& point) {
+  Term multiple = toTerm(point, invert(point.z));
+  for (auto& row : table.multiples) multiple = fillRow(row, multiple);
+}
+
+/// sum + factor · P. The factor is little-endian.
 inline Point addMultiple(Point sum, const Table& table, const Encoded& factor) {
-  const Point* terms[digitCount];
+  const Term* terms[digitCount];
   for (int i = 0; i < digitCount; i++) {
     const int byte = digitBits * i / 8;
     const unsigned bits = factor[byte] | (byte < 31 ? factor[byte + 1] << 8 : 0);
-    terms[i] = &table.multiples[i][(bits >> digitBits * i % 8) % (1 << digitBits)];
+    terms[i] = &table.multiples[i][(bits >> digitBits * i % 8) % digitValues];
     // The blocks that are hashed between two signatures push the tables out of the cache.
-    for (const Number* part : {&terms[i]->x, &terms[i]->z, &terms[i]->t}) __builtin_prefetch(part);
+    for (const size_t offset : {size_t{0}, sizeof(Term) / 2, sizeof(Term) - 1})
+      __builtin_prefetch(reinterpret_cast<const char*>(terms[i]) + offset);
   }
-  for (const Point* term : terms) sum = add(sum, *term);
+  for (const Term* term : terms) sum = add(sum, *term);
   return sum;
 }
 
