@@ -47,7 +47,9 @@ export class JuteReader {
 
   int(): number {
     const at = this.#advance(4);
-    return at < 0 ? 0 : this.#bytes.readInt32BE(at);
+    if (at < 0) return 0;
+    const bytes = this.#bytes;
+    return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
   }
 
   /** Rounded above 2⁵³. */
@@ -130,7 +132,11 @@ export class JuteWriter {
 
   /** Overwrites an integer, such as a length that was not known before. */
   intAt(at: number, value: number): this {
-    this.#bytes.writeInt32BE(value | 0, at);
+    const bytes = this.#bytes;
+    bytes[at] = value >> 24;
+    bytes[at + 1] = value >> 16;
+    bytes[at + 2] = value >> 8;
+    bytes[at + 3] = value;
     return this;
   }
 
