@@ -41,8 +41,11 @@ type SentBundle = {
 
 /** Larger bundles would save little, and keep other clients waiting. */
 const bundleBytesPreferred = 1 << 18;
-/** How long the next bundle waits for the clients that the last one has answered. */
-const lingerMs = 2;
+/**
+ * How long the next bundle waits for the clients that the last one has answered. Writing a reply and
+ * reading the next request takes time for each of them.
+ */
+const lingerMs = { min: 2, perLane: 0.04, max: 10 } as const;
 
 export class Sequencer {
   readonly gateway = randomInt(1, 2 ** 48);
@@ -193,11 +196,12 @@ export class Sequencer {
   #linger(): void {
     if (this.#lanes.size === 0 && this.#expectedLanes <= 1) return;
     if (this.#large !== undefined || [...this.#lanes].some(({ length }) => length > 1)) return;
+    const waitMs = Math.min(lingerMs.max, lingerMs.min + lingerMs.perLane * this.#expectedLanes);
     this.#expectedLanes += this.#lanes.size;
     this.#lingerTimer = setTimeout(() => {
       this.#stopLingering();
       this.#schedule();
-    }, lingerMs);
+    }, Math.round(waitMs));
   }
 
   #stopLingering(): void {

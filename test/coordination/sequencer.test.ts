@@ -1,0 +1,67 @@
+/** When the sequencer sends the next bundle. */
+import { mock } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import t from 'tap';
+import { type Lane, Sequencer } from '../../coordination/chain/sequencer.ts';
+import { parseBundle } from '../../coordination/state/operations.ts';
+
+/** A sequencer whose first bundle, with one write of each client, was confirmed just now. */
+async function afterFirstBundle(clients: number) {
+  /** Number of operations in each further bundle. */
+  const sent: number[] = [];
+  const sequencer = new Sequencer({
+    height: () => 1,
+    bytesMax: () => 1 << 20,
+    submit: (bundle) => sent.push([...parseBundle(bundle)!.operations].length),
+    confirm: () => {},
+    onConfirmed: () => {},
+  });
+  const lanes = Array.from({ length: clients }, (): Lane => []);
+  const write = async (from: number, to: number): Promise<void> => {
+    for (const lane of lanes.slice(from, to))
+      sequencer.submit(lane, { kind: 'request', session: 1, bytes: Buffer.alloc(4) }, () => {});
+    await nextTurn();
+  };
+  await write(0, clients);
+  const { gateway } = sequencer;
+  sequencer.onEvent({ kind: 'bundle', creator: '', gateway, number: 1, isAccepted: true });
+  sequencer.onBlockEnd();
+  sent.length = 0;
+  return { sent, write };
+}
+
+async function pass(ms: number): Promise<void> {
+  mock.timers.tick(ms);
+  await nextTurn();
+}
+
+t.beforeEach(() => mock.timers.enable({ apis: ['setTimeout'] }));
+t.afterEach(() => mock.timers.reset());
+
+t.test('sequencer: a lone client does not wait', async (t) => {
+  const { sent, write } = await afterFirstBundle(1);
+  await write(0, 1);
+  t.strictSame(sent, [1]);
+});
+
+t.test('sequencer: clients that were answered together share the next bundle', async (t) => {
+  const { sent, write } = await afterFirstBundle(64);
+  await write(0, 40);
+  await pass(3);
+  await write(40, 64);
+  t.strictSame(sent, [64]);
+});
+
+t.test('sequencer: the wait for clients that write nothing more has a bound', async (t) => {
+  for (const [clients, ms] of [
+    [2, 2],
+    [1000, 10],
+  ] as const) {
+    const { sent, write } = await afterFirstBundle(clients);
+    await write(0, 1);
+    await pass(ms - 1);
+    t.strictSame(sent, []);
+    await pass(1);
+    t.strictSame(sent, [1]);
+  }
+});
