@@ -1,7 +1,7 @@
 /**
  * Decides which stored batches are valid, so that this replica may vote for them: those that it
- * verified itself, and those that f+1 replicas attest. It attests the batches that it verified. An
- * attestation is also an offer: peers that lack the batch can request it here.
+ * verified itself, and those that f+1 replicas attest. It attests the batches that it verified for
+ * others. An attestation is also an offer: peers that lack the batch can request it here.
  */
 import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { Attestation } from '../types.ts';
@@ -21,6 +21,8 @@ const lateAttestationTicks = { fewAttesters: 5, always: 100 };
  * config costs nothing.
  */
 const configIntervalTicks = 10;
+/** Hashing a larger envelope at every replica takes longer than an attestation. */
+const loneEnvelopeBytesMax = 32 << 10;
 
 export class BatchValidator {
   readonly #options: Pick<PayloadOptions, 'self' | 'f' | 'verify'>;
@@ -68,12 +70,18 @@ export class BatchValidator {
   /** Validates a batch that arrived, or leaves that to `tick`. */
   onReceived(stored: StoredBatch): void {
     this.updateValidity(stored);
-    if (
-      !stored.isValid &&
-      !stored.isConfig &&
-      this.#schedule.isDueAtOnce(stored.batch.reference.origin)
-    )
+    if (stored.isValid || stored.isConfig) return;
+    if (this.#isLoneEnvelope(stored) || this.#schedule.isDueAtOnce(stored.batch.reference.origin))
       this.#verify(stored);
+  }
+
+  /**
+   * Every replica verifies a batch of one envelope for itself, which takes less time than waking it
+   * for an attestation. Such a batch is attested only when it is late, like one without signatures.
+   */
+  #isLoneEnvelope({ batch, isConfig }: StoredBatch): boolean {
+    const isSmall = batch.reference.count === 1 && batch.envelopes.length <= loneEnvelopeBytesMax;
+    return isSmall && !isConfig && this.#options.verify === 'weak-quorum';
   }
 
   /**
@@ -151,9 +159,10 @@ export class BatchValidator {
     }
   }
 
-  #isDue({ batch, ageTicks }: StoredBatch): boolean {
-    const { origin, digest } = batch.reference;
-    return this.#schedule.isDue(origin, this.attestersOf(digest), ageTicks);
+  #isDue(stored: StoredBatch): boolean {
+    if (this.#isLoneEnvelope(stored)) return true;
+    const { origin, digest } = stored.batch.reference;
+    return this.#schedule.isDue(origin, this.attestersOf(digest), stored.ageTicks);
   }
 
   #verify(stored: StoredBatch): void {
@@ -183,6 +192,8 @@ export class BatchValidator {
     if (verdicts.some((good) => good === 0)) {
       this.#explain('batch rejected', 'an envelope is not valid', stored);
       this.reject(batch.reference);
+    } else if (this.#isLoneEnvelope(stored)) {
+      this.markValid(stored);
     } else if (this.#provenance.hasValidSignature(batch)) {
       this.#attest(stored);
       this.markValid(stored);

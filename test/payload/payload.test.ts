@@ -1,4 +1,5 @@
 /** When the payload stage reports a batch as ready, and how it gets missing ones. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { allocateColumns, type Scanner } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
@@ -8,7 +9,11 @@ import type { EquivocationDetector } from '../../orderer/evidence/equivocation.t
 import type { Journal } from '../../orderer/journal/journal.ts';
 import { sealBatch } from '../../orderer/payload/batch.ts';
 import { PayloadStage } from '../../orderer/payload/payload.ts';
-import type { PayloadDependencies, PayloadPort } from '../../orderer/payload/port.ts';
+import type {
+  PayloadDependencies,
+  PayloadOptions,
+  PayloadPort,
+} from '../../orderer/payload/port.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 
@@ -18,6 +23,10 @@ const epoch = new Uint8Array(32).fill(9);
 function createReplica({
   validateConfig = (): ReturnType<PayloadPort['validateConfig']> => undefined,
   areAdmissible = true,
+  /** The verdict on each signature of a client. Default: the queue of the verifiers is full. */
+  getVerdict = (): number | undefined => undefined,
+  isOriginSigned = false,
+  verify = 'weak-quorum' as PayloadOptions['verify'],
 } = {}) {
   const ready: string[] = [];
   const attested: string[] = [];
@@ -50,6 +59,13 @@ function createReplica({
   const scanner: Partial<Scanner> = { scanBatch: ({ length }) => (areAdmissible ? length / 4 : 0) };
   const journal: Partial<Journal> = { append: () => undefined };
   const equivocationDetector: Partial<EquivocationDetector> = { observe: () => undefined };
+  const signatureVerifiers: PayloadDependencies['signatureVerifiers'] = {
+    verify(_source, _bytes, lengths) {
+      const verdict = getVerdict();
+      if (verdict === undefined) return undefined;
+      return Promise.resolve(new Uint8Array(lengths!.length / 4).fill(verdict));
+    },
+  };
   const trace: PayloadDependencies['trace'] = (message, { reason }) =>
     log.push(`${message}: ${reason}`);
   const payload = new PayloadStage(
@@ -62,7 +78,7 @@ function createReplica({
       configSequence: 2,
       batchEnvelopesMax: 10,
       batchBytesMax: 10_000,
-      verify: 'weak-quorum',
+      verify,
       perOriginBytesMax: 2 ** 16,
       settledBytesMax: 2 ** 16,
     },
@@ -70,8 +86,8 @@ function createReplica({
       bulk: referenceBulk,
       bufferPool: new BufferPool(2 ** 16),
       rows: allocateColumns(10),
-      signatureVerifiers: undefined,
-      keys: [],
+      signatureVerifiers,
+      keys: Array(4).fill({ verify: () => isOriginSigned }),
       port,
       transport,
       scanner,
@@ -88,13 +104,14 @@ function createBatch({
   configSequence = 2,
   origin = 3,
   number = 1,
+  count = 2,
   envelopes = Buffer.alloc(8, 'envelope') as Uint8Array,
 } = {}) {
   const unsealed = {
-    count: 1,
+    count,
     envelopes,
-    lengths: Uint32Array.of(envelopes.length),
-    envelopeIds: new Uint8Array(32),
+    lengths: new Uint32Array(count).fill(envelopes.length / count),
+    envelopeIds: new Uint8Array(32 * count),
   };
   const header = { origin, incarnation: 1, number, configSequence };
   const acquire = (bytes: number) => new Uint8Array(bytes);
@@ -144,6 +161,56 @@ t.test(
   },
 );
 
+t.test('payload: a lone envelope is verified by every replica, and attested late', async (t) => {
+  for (const origin of [0, 3]) {
+    const { payload, ready, attested } = createReplica({
+      getVerdict: () => 1,
+      isOriginSigned: true,
+    });
+    const { record, digest } = createBatch({ origin, count: 1 });
+    t.ok(payload.onPush(origin, record));
+    await nextTurn();
+    t.strictSame({ ready, attested }, { ready: [digest], attested: [] });
+    for (let tick = 0; tick < 5; tick++) payload.tick();
+    t.strictSame(attested, [digest]);
+  }
+});
+
+t.test('payload: a lone envelope with an invalid signature gets its origin banned', async (t) => {
+  let verdict: number | undefined;
+  const { payload, ready, banned } = createReplica({ getVerdict: () => verdict });
+  t.ok(payload.onPush(3, createBatch({ count: 1 }).record));
+  verdict = 0;
+  payload.tick();
+  await nextTurn();
+  t.strictSame({ ready, banned }, { ready: [], banned: [3] }, 'also after a full queue');
+});
+
+t.test(
+  'payload: a lone envelope that cannot be forwarded is withdrawn when it is late',
+  async (t) => {
+    const { payload, attested, withdrawn, banned } = createReplica({ getVerdict: () => 1 });
+    const { record, digest } = createBatch({ count: 1 });
+    t.ok(payload.onPush(3, record));
+    await nextTurn();
+    for (let tick = 0; tick < 5; tick++) payload.tick();
+    t.strictSame(
+      { attested, withdrawn, banned },
+      { attested: [], withdrawn: [digest], banned: [3] },
+    );
+  },
+);
+
+t.test(
+  'payload: with verify: all, a lone envelope needs the signature of its origin',
+  async (t) => {
+    const { payload, ready, banned } = createReplica({ getVerdict: () => 1, verify: 'all' });
+    t.ok(payload.onPush(3, createBatch({ count: 1 }).record));
+    await nextTurn();
+    t.strictSame({ ready, banned }, { ready: [], banned: [3] });
+  },
+);
+
 t.test('payload: config validations are rate-limited, however often one is attested', async (t) => {
   let validations = 0;
   const validateConfig = () => {
@@ -155,7 +222,7 @@ t.test('payload: config validations are rate-limited, however often one is attes
   const headers = { type: headerTypes.config, channel: 'main', timestampMs: 0 };
   const config = encodePayload({ ...headers, creator: empty, nonce: empty, data: empty });
   const batches = [1, 2, 3].map((number) =>
-    createBatch({ number, envelopes: encodeEnvelope(config, Uint8Array.of(number)) }),
+    createBatch({ number, count: 1, envelopes: encodeEnvelope(config, Uint8Array.of(number)) }),
   );
   for (const { record, attestation } of batches) {
     t.ok(payload.onPush(3, record));
