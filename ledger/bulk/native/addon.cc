@@ -273,11 +273,12 @@ Napi::Value envelopeIds(const Napi::CallbackInfo& info) {
 
 /// Keeps freed memory in the process, up to a limit, instead of returning it to the system. Blocks
 /// and batches allocate megabytes at a time, and a page fault on fresh memory takes ten times as
-/// long as writing to the page.
+/// long as writing to the page. The limit holds for the free end of each thread's heap: that of V8's
+/// compiler would otherwise keep 30 MiB.
 void keepPages() {
 #ifdef __GLIBC__
   mallopt(M_MMAP_THRESHOLD, 32 << 20);
-  mallopt(M_TRIM_THRESHOLD, 64 << 20);
+  mallopt(M_TRIM_THRESHOLD, 8 << 20);
 #endif
 }
 
