@@ -239,8 +239,8 @@ export async function waitUntilReady(
       if (history?.status === 'fail') {
         throw new Failure('failed', `Orderer ${id} takes no part in the order: ${history.hint}.`);
       }
-      // Only a restored orderer reports that a restart is needed, and it may have passed as ready
-      // before. An intact one reports no more than the missing quorum.
+      // Only a restored orderer reports that a restart is needed. An intact one reports no more than
+      // the missing quorum.
       const reports =
         health?.checks['quorum']?.status === 'fail'
           ? await Promise.all(ids.map((other) => fetchHealth(apiUrl(network, other))))

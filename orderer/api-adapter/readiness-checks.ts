@@ -46,8 +46,17 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
     observed: `another block ${conflict}`,
     hint: `the others have certified another block ${conflict}, because old copies of folders were started: see docs/operations.md`,
   };
+  // Otherwise a rolling restart would stop the next orderer before this one can take its place.
+  const isStarting = replica.isAwaitingPeerHistory && voters >= quorum;
+  const start = {
+    name: 'start',
+    pass: false,
+    observed: 'not voting yet',
+    hint: 'it votes when the others have confirmed that its folder is no old copy',
+  };
   return [
     ...(conflict === undefined ? [] : [history]),
+    ...(isStarting ? [start] : []),
     {
       name: 'quorum',
       pass: voters >= quorum,

@@ -1,0 +1,30 @@
+import t from 'tap';
+import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
+import { readinessChecks } from '../../orderer/api-adapter/readiness-checks.ts';
+import { restore } from '../../orderer/consensus/restore.ts';
+import { step } from '../../orderer/consensus/step.ts';
+import { config, genesis, initialStatus } from '../consensus/fixtures.ts';
+
+t.test('readiness: after a start, an orderer is not ready until it votes', async (t) => {
+  const replica = restore(config, [], { certificate: genesis, isCheckingChains: true });
+  const consenters = [1, 2, 3, 4].map((id) => ({ id }));
+  const dependencies = {
+    epochs: {
+      channel: { replica, config: { consenters } },
+      self: config.self,
+      transport: { isConnected: () => true },
+    },
+    readinessMonitor: { lagOf: () => 0 },
+    journal: { waitMs: 0 },
+  } as unknown as ApiDependencies;
+  const failed = (): string[] =>
+    readinessChecks(dependencies).flatMap(({ name, pass }) => (pass ? [] : [name]));
+  t.strictSame(failed(), ['quorum']);
+  const lastReceived = consenters.map(() => ({ view: 0, sequence: 0 }));
+  const message = { ...initialStatus, view: 0, requestedView: 0, lastReceived };
+  for (const from of consenters.keys())
+    if (from !== config.self) step(replica, { kind: 'message', from, message });
+  t.strictSame(failed(), ['start'], 'the chains of the others are still being read');
+  step(replica, { kind: 'chains-checked', isOldCopy: false });
+  t.strictSame(failed(), []);
+});
