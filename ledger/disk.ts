@@ -20,6 +20,7 @@ import {
   writeSync,
   writev,
 } from 'node:fs';
+import { allocateAligned, readUncached } from './direct-io.ts';
 import { sharedUrgentWrites, type UrgentWrites } from './urgent-writes.ts';
 
 /**
@@ -73,6 +74,11 @@ export interface DiskFile {
    * `into`.
    */
   read(at: number, into: Uint8Array): Promise<Uint8Array>;
+  /**
+   * Fills `into` past the page cache, for large ranges that are read once. Undefined if that is not
+   * possible, for any reason: then use `read`.
+   */
+  readUncached?(at: number, into: Uint8Array): Promise<Uint8Array | undefined>;
   /** Writes the pieces consecutively, starting at offset `at`. */
   write(at: number, ...pieces: readonly Uint8Array[]): Promise<void>;
   /**
@@ -164,19 +170,8 @@ export async function readIfIntact(
   });
 }
 
-const wasmPageBytes = 65536;
 /** Longer than the resolution of a file system's time stamps. */
 const timeStampMs = 20;
-
-/**
- * The part of WebAssembly used here: its memory begins at a page boundary, as O_DIRECT requires.
- */
-declare const WebAssembly: {
-  readonly Memory: new (pages: {
-    readonly initial: number;
-    readonly maximum: number;
-  }) => { readonly buffer: ArrayBuffer };
-};
 
 export function diskFolder(path: string): Folder {
   return new NodeFolder(path);
@@ -239,9 +234,7 @@ class NodeFolder implements Folder {
   }
 
   allocateAligned(bytes: number): Uint8Array {
-    const pages = Math.ceil(bytes / wasmPageBytes);
-    const { buffer } = new WebAssembly.Memory({ initial: pages, maximum: pages });
-    return new Uint8Array(buffer, 0, bytes);
+    return allocateAligned(bytes);
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -314,6 +307,10 @@ class NodeFile implements DiskFile {
       bytesRead += count;
     }
     return into.subarray(0, bytesRead);
+  }
+
+  readUncached(at: number, into: Uint8Array): Promise<Uint8Array | undefined> {
+    return readUncached(this.#fd, at, into);
   }
 
   #readSome(into: Uint8Array, from: number, at: number): Promise<number> {

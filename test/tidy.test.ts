@@ -15,6 +15,7 @@ const pureLedger: Paths = [
   'ledger/',
   '!ledger/crc32.ts',
   '!ledger/disk.ts',
+  '!ledger/direct-io.ts',
   '!ledger/urgent-writes.ts',
   '!ledger/store/',
   '!ledger/crypto/node.ts',
@@ -371,7 +372,8 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/consensus/': { imports: [], types: ['ledger/types.ts'] },
   'ledger/': { imports: pureLedger },
   'ledger/crc32.ts': { imports: ['ledger/bulk/native.ts', 'node:zlib'] },
-  'ledger/disk.ts': { imports: ['ledger/urgent-writes.ts', 'node:fs'] },
+  'ledger/disk.ts': { imports: ['ledger/direct-io.ts', 'ledger/urgent-writes.ts', 'node:fs'] },
+  'ledger/direct-io.ts': { imports: ['node:fs', 'node:fs/promises'] },
   'ledger/urgent-writes.ts': { imports: ['ledger/bulk/native.ts', 'node:perf_hooks', 'node:util'] },
   'ledger/bulk/native.ts': { imports: [...pureLedger, 'node:module'] },
   'ledger/crypto/node.ts': {

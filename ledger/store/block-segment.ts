@@ -181,7 +181,10 @@ export class BlockSegment {
     const { first } = this.name;
     const [start = 0, ...places] = this.#places.slice(from - first, to - first + 1);
     const ends = places.map((place) => place - start).filter((end) => end <= buffer.length);
-    const bytes = await readIfIntact(this.#file, start, buffer.subarray(0, ends.at(-1) ?? 0));
+    const into = buffer.subarray(0, ends.at(-1) ?? 0);
+    const bytes =
+      (await this.#file.readUncached?.(start, into)) ??
+      (await readIfIntact(this.#file, start, into));
     if (bytes === undefined) return [];
     return ends.map((end, i) => parseEntry(from + i, bytes.subarray(ends[i - 1] ?? 0, end)));
   }
