@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { cp } from 'node:fs/promises';
+import { cp, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readGenesis } from '../../ledger/audit.ts';
 import { encodeBlockPrefix, encodeBlockSuffix, hashData, headerDer } from '../../ledger/block.ts';
@@ -77,9 +77,18 @@ export async function writeLongChain(
     for (const name of ['ledger', 'tip']) {
       await cp(join(firstHome, name), join(home, name), { recursive: true });
     }
+    await syncFiles(join(home, 'ledger'));
   }
   await writeCheckpoint({ config, genesis, signers }, { height, tip }, homes, ids);
   return sample;
+}
+
+/** Otherwise the kernel would write the copies during the measurement. */
+async function syncFiles(folder: string): Promise<void> {
+  for (const name of await readdir(folder, { recursive: true })) {
+    const file = await open(join(folder, name));
+    await file.sync().finally(() => file.close());
+  }
 }
 
 function* collectSample(blocks: Iterable<NewBlock>, sample: NewBlock[]): Generator<NewBlock> {
