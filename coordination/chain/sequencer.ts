@@ -43,9 +43,9 @@ type SentBundle = {
 const bundleBytesPreferred = 1 << 18;
 /**
  * How long the next bundle waits for the clients that the last one has answered. Writing a reply and
- * reading the next request takes time for each of them.
+ * reading the next request takes time for each client that writes again at once.
  */
-const lingerMs = { min: 2, perLane: 0.04, max: 10 } as const;
+const lingerMs = { min: 2, perRepeatedLane: 0.04, max: 10 } as const;
 
 export class Sequencer {
   readonly gateway = randomInt(1, 2 ** 48);
@@ -64,6 +64,9 @@ export class Sequencer {
   #isScheduled = false;
   /** Number of lanes in the last bundle, and of those that have had to wait for it. */
   #expectedLanes = 0;
+  /** The lanes of the last bundle, and the number of them that were also in the one before. */
+  #lastLanes = new Set<Lane>();
+  #repeatedLanes = 0;
   #lingerTimer: NodeJS.Timeout | undefined;
 
   constructor(port: SequencerPort) {
@@ -110,6 +113,8 @@ export class Sequencer {
     if (this.#lanes.size === 0 && this.#large === undefined && !this.#isHeartbeatDue) return;
     this.#isHeartbeatDue = false;
     this.#expectedLanes = this.#lanes.size;
+    this.#repeatedLanes = [...this.#lanes].filter((lane) => this.#lastLanes.has(lane)).length;
+    this.#lastLanes = new Set(this.#lanes);
     const writer = new JuteWriter();
     const callbacks: (OnResult | undefined)[] = [];
     const bytesMax = this.#port.bytesMax();
@@ -196,7 +201,8 @@ export class Sequencer {
   #linger(): void {
     if (this.#lanes.size === 0 && this.#expectedLanes <= 1) return;
     if (this.#large !== undefined || [...this.#lanes].some(({ length }) => length > 1)) return;
-    const waitMs = Math.min(lingerMs.max, lingerMs.min + lingerMs.perLane * this.#expectedLanes);
+    const { min, perRepeatedLane, max } = lingerMs;
+    const waitMs = Math.min(max, min + perRepeatedLane * this.#repeatedLanes);
     this.#expectedLanes += this.#lanes.size;
     this.#lingerTimer = setTimeout(() => {
       this.#stopLingering();

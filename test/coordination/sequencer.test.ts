@@ -5,8 +5,8 @@ import t from 'tap';
 import { type Lane, Sequencer } from '../../coordination/chain/sequencer.ts';
 import { parseBundle } from '../../coordination/state/operations.ts';
 
-/** A sequencer whose first bundle, with one write of each client, was confirmed just now. */
-async function afterFirstBundle(clients: number) {
+/** A sequencer whose last bundle was confirmed just now. Each had one write of each client. */
+async function afterBundles(clients: number, bundles = 2) {
   /** Number of operations in each further bundle. */
   const sent: number[] = [];
   const sequencer = new Sequencer({
@@ -22,10 +22,12 @@ async function afterFirstBundle(clients: number) {
       sequencer.submit(lane, { kind: 'request', session: 1, bytes: Buffer.alloc(4) }, () => {});
     await nextTurn();
   };
-  await write(0, clients);
   const { gateway } = sequencer;
-  sequencer.onEvent({ kind: 'bundle', creator: '', gateway, number: 1, isAccepted: true });
-  sequencer.onBlockEnd();
+  for (let number = 1; number <= bundles; number++) {
+    await write(0, clients);
+    sequencer.onEvent({ kind: 'bundle', creator: '', gateway, number, isAccepted: true });
+    sequencer.onBlockEnd();
+  }
   sent.length = 0;
   return { sent, write };
 }
@@ -39,13 +41,13 @@ t.beforeEach(() => mock.timers.enable({ apis: ['setTimeout'] }));
 t.afterEach(() => mock.timers.reset());
 
 t.test('sequencer: a lone client does not wait', async (t) => {
-  const { sent, write } = await afterFirstBundle(1);
+  const { sent, write } = await afterBundles(1);
   await write(0, 1);
   t.strictSame(sent, [1]);
 });
 
 t.test('sequencer: clients that were answered together share the next bundle', async (t) => {
-  const { sent, write } = await afterFirstBundle(64);
+  const { sent, write } = await afterBundles(64);
   await write(0, 40);
   await pass(3);
   await write(40, 64);
@@ -53,11 +55,12 @@ t.test('sequencer: clients that were answered together share the next bundle', a
 });
 
 t.test('sequencer: the wait for clients that write nothing more has a bound', async (t) => {
-  for (const [clients, ms] of [
-    [2, 2],
-    [1000, 10],
+  for (const [clients, bundles, ms] of [
+    [2, 2, 2],
+    [1000, 1, 2], // none of them is known to write again at once
+    [1000, 2, 10],
   ] as const) {
-    const { sent, write } = await afterFirstBundle(clients);
+    const { sent, write } = await afterBundles(clients, bundles);
     await write(0, 1);
     await pass(ms - 1);
     t.strictSame(sent, []);
