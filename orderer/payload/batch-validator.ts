@@ -192,10 +192,8 @@ export class BatchValidator {
     if (verdicts.some((good) => good === 0)) {
       this.#explain('batch rejected', 'an envelope is not valid', stored);
       this.reject(batch.reference);
-    } else if (this.#isLoneEnvelope(stored)) {
-      this.markValid(stored);
     } else if (this.#provenance.hasValidSignature(batch)) {
-      this.#attest(stored);
+      if (!this.#isLoneEnvelope(stored)) this.#attest(stored);
       this.markValid(stored);
     } else if (!stored.isValid) {
       // Another replica may have the same batch with a valid signature: drop only this copy.

@@ -9,11 +9,7 @@ import type { EquivocationDetector } from '../../orderer/evidence/equivocation.t
 import type { Journal } from '../../orderer/journal/journal.ts';
 import { sealBatch } from '../../orderer/payload/batch.ts';
 import { PayloadStage } from '../../orderer/payload/payload.ts';
-import type {
-  PayloadDependencies,
-  PayloadOptions,
-  PayloadPort,
-} from '../../orderer/payload/port.ts';
+import type { PayloadDependencies, PayloadPort } from '../../orderer/payload/port.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 
@@ -26,7 +22,6 @@ function createReplica({
   /** The verdict on each signature of a client. Default: the queue of the verifiers is full. */
   getVerdict = (): number | undefined => undefined,
   isOriginSigned = false,
-  verify = 'weak-quorum' as PayloadOptions['verify'],
 } = {}) {
   const ready: string[] = [];
   const attested: string[] = [];
@@ -78,7 +73,7 @@ function createReplica({
       configSequence: 2,
       batchEnvelopesMax: 10,
       batchBytesMax: 10_000,
-      verify,
+      verify: 'weak-quorum',
       perOriginBytesMax: 2 ** 16,
       settledBytesMax: 2 ** 16,
     },
@@ -186,30 +181,12 @@ t.test('payload: a lone envelope with an invalid signature gets its origin banne
   t.strictSame({ ready, banned }, { ready: [], banned: [3] }, 'also after a full queue');
 });
 
-t.test(
-  'payload: a lone envelope that cannot be forwarded is withdrawn when it is late',
-  async (t) => {
-    const { payload, attested, withdrawn, banned } = createReplica({ getVerdict: () => 1 });
-    const { record, digest } = createBatch({ count: 1 });
-    t.ok(payload.onPush(3, record));
-    await nextTurn();
-    for (let tick = 0; tick < 5; tick++) payload.tick();
-    t.strictSame(
-      { attested, withdrawn, banned },
-      { attested: [], withdrawn: [digest], banned: [3] },
-    );
-  },
-);
-
-t.test(
-  'payload: with verify: all, a lone envelope needs the signature of its origin',
-  async (t) => {
-    const { payload, ready, banned } = createReplica({ getVerdict: () => 1, verify: 'all' });
-    t.ok(payload.onPush(3, createBatch({ count: 1 }).record));
-    await nextTurn();
-    t.strictSame({ ready, banned }, { ready: [], banned: [3] });
-  },
-);
+t.test('payload: a lone envelope needs the signature of its origin', async (t) => {
+  const { payload, ready, banned } = createReplica({ getVerdict: () => 1 });
+  t.ok(payload.onPush(3, createBatch({ count: 1 }).record));
+  await nextTurn();
+  t.strictSame({ ready, banned }, { ready: [], banned: [3] }, 'it could not be forwarded');
+});
 
 t.test('payload: config validations are rate-limited, however often one is attested', async (t) => {
   let validations = 0;
