@@ -489,7 +489,7 @@ type ChannelSettings = {
      * within this window.
      */
     readonly duplicateWindow: number;
-    /** Which orderers validate the envelopes of a batch: f+1 of them, or all. */
+    /** Which orderers validate the envelopes of a batch: at least f+1 of them, or all. */
     readonly verify: 'weak-quorum' | 'all';
     /** Whether anyone may write, or only the identities that the config lists. */
     readonly writers: 'anyone' | 'listed';
