@@ -47,9 +47,7 @@ export class JuteReader {
 
   int(): number {
     const at = this.#advance(4);
-    if (at < 0) return 0;
-    const bytes = this.#bytes;
-    return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
+    return at < 0 ? 0 : this.#bytes.readInt32BE(at);
   }
 
   /** Rounded above 2⁵³. */
@@ -132,11 +130,7 @@ export class JuteWriter {
 
   /** Overwrites an integer, such as a length that was not known before. */
   intAt(at: number, value: number): this {
-    const bytes = this.#bytes;
-    bytes[at] = value >> 24;
-    bytes[at + 1] = value >> 16;
-    bytes[at + 2] = value >> 8;
-    bytes[at + 3] = value;
+    this.#bytes.writeInt32BE(value | 0, at);
     return this;
   }
 
