@@ -52,7 +52,7 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
     name: 'start',
     pass: false,
     observed: 'not voting yet',
-    hint: 'it votes when the others have confirmed that its folder is no old copy',
+    hint: 'it votes when the others have confirmed that its folder is not an old copy',
   };
   return [
     ...(conflict === undefined ? [] : [history]),
