@@ -28,10 +28,12 @@ export function parseSimpleHead(text: string): SimpleHead | undefined {
   if (url === undefined) return undefined;
   const headers = new Map<string, string>();
   for (const line of lines) {
-    const [, name = '', value = ''] = /^([A-Za-z-]+):[ \t]*([ -~]*?)[ \t]*$/.exec(line) ?? [];
+    // No two parts of this pattern match the same character, so it takes linear time. A line with
+    // a tab is left to Node's parser, which accepts tabs around some values only.
+    const [, name = '', value = ''] = /^([A-Za-z-]+):([ -~]*)$/.exec(line) ?? [];
     const key = name.toLowerCase();
     if (!headerNames.includes(key) || headers.has(key)) return undefined;
-    headers.set(key, value);
+    headers.set(key, value.trim());
   }
   const { host, ...others } = Object.fromEntries(headers);
   const length = others['content-length'] ?? '';

@@ -151,6 +151,14 @@ t.test('submission connection: responses that clients do not read are limited', 
   for (const { socket } of clients) socket.destroy();
 });
 
+t.test('simple head: spaces before a byte that is not ASCII are read once', async (t) => {
+  // A parser that tries each split of the spaces does not finish this input.
+  const spaces = ' '.repeat(1_000_000);
+  t.equal(parseSimpleHead(`POST / HTTP/1.1\r\nA:${spaces}\xe9`), undefined);
+  const head = `POST / HTTP/1.1\r\nHost:${spaces}a${spaces}\r\nContent-Length: 1`;
+  t.equal(parseSimpleHead(head)?.headers.host, 'a');
+});
+
 /** A generator of random numbers with a seed (mulberry32). */
 function createRandom(seed: number): (below: number) => number {
   let state = seed;
