@@ -1,84 +1,21 @@
 /** `verbatim coordination start | import`: the commands that follow the chain and write to it. */
-
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { Command, InvalidArgumentError } from 'commander';
-import { NodeConnection } from '../../api/client/node-connection.ts';
+import { InvalidArgumentError } from 'commander';
 import type { FollowerOptions } from '../../coordination/chain/follower.ts';
-import { describeError, type Log } from '../../coordination/chain/log.ts';
+import { describeError } from '../../coordination/chain/log.ts';
 import { isListedGateway } from '../../coordination/chain/snapshot-file.ts';
 import { parseAddress } from '../../coordination/client/link.ts';
 import { Gateway, type GatewayOptions } from '../../coordination/gateway/gateway.ts';
 import { importZooKeeper } from '../../coordination/import/import.ts';
 import { ImportError, readZooKeeper } from '../../coordination/import/read-folder.ts';
-import { isOrdererIdentity } from '../../coordination/state/apply.ts';
-import { readGenesis } from '../../ledger/audit.ts';
-import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
-import { serializedIdentity } from '../../ledger/envelope.ts';
-import { toHex } from '../../ledger/text.ts';
 import { jsonLog } from '../../orderer/observability/log.ts';
 import { optimiseEarly } from '../../orderer/runtime/optimise-early.ts';
 import { version } from '../../orderer/runtime/version.ts';
-import { ordererUrls, readTrustedGenesis } from '../connection.ts';
-import { readCredentials } from '../credentials.ts';
-import { loadKey } from '../envelopes.ts';
 import { errorCode, Failure } from '../failure.ts';
-import { clientMsp, findNetwork, keyFile, networkHome } from '../home.ts';
 import { exampleHelp, integerParser } from '../output.ts';
-
-type ChainFlags = {
-  readonly genesis?: string;
-  readonly key?: string;
-  readonly msp: string;
-  readonly snapshots?: string;
-};
-
-const chainCommand = (name: string): Command =>
-  new Command(name)
-    .option('--genesis <file>', 'the trusted block 0 (default: that of the local network)')
-    .option(
-      '--key <file>',
-      'the private key of a writer of the channel (default: the local client)',
-    )
-    .option('--msp <id>', 'the organisation of that key', clientMsp)
-    .option(
-      '--snapshots <folder>',
-      'folder for snapshots (default: in that of the local network, or in ~/.cache)',
-    );
-
-/** Not in a home folder without a network: none could be created there afterwards. */
-function defaultSnapshots(): string {
-  if (findNetwork(networkHome()) !== undefined) return join(networkHome(), 'coordination');
-  return join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'verbatim-coordination');
-}
-
-function followerOptions(flags: ChainFlags, log: Log): FollowerOptions {
-  const urls = ordererUrls();
-  const genesis = readTrustedGenesis(flags.genesis);
-  const { config, hash } = readGenesis(fastestCrypto, genesis);
-  if (config.fabricConfig !== undefined)
-    throw new Failure(
-      'configuration',
-      "The coordination service needs a channel under Verbatim's own rules, not Fabric's.",
-    );
-  const signer = loadKey(flags.key ?? keyFile(networkHome(), 'client'));
-  const creator = serializedIdentity(flags.msp, signer.publicKeyPem);
-  if (isOrdererIdentity(config, creator))
-    throw new Failure(
-      'configuration',
-      `${flags.msp} runs orderers: a gateway needs the key of a client.`,
-    );
-  const credentials = readCredentials();
-  return {
-    credentials: { crypto: fastestCrypto, genesis, signer, creator },
-    orderers: urls.map((url) => new NodeConnection(url, config.channel, credentials)),
-    snapshotFolder: flags.snapshots ?? join(defaultSnapshots(), toHex(hash).slice(0, 16)),
-    log,
-  };
-}
+import { type ChainFlags, chainCommand, followerOptions } from './chain-options.ts';
 
 type StartFlags = ChainFlags & {
   readonly listen: GatewayOptions['listen'];
