@@ -177,6 +177,25 @@ export type ClusterJson = {
   readonly provider: string;
   readonly durability: 'sync' | 'memory';
   readonly members: readonly MemberJson[];
+  /** Of the ledger. Absent if it cannot be read, and in earlier versions. */
+  readonly disk?: DiskJson;
+  /** The earliest expiry in the certificate chain of the API. Absent without TLS. */
+  readonly certificateExpires?: string;
+  /** Equal at orderers that have the same clients. Present if `api.access` is `clients`. */
+  readonly clientsDigest?: string;
+  /** Absent in earlier versions. */
+  readonly warnings?: readonly WarningJson[];
+};
+
+export type DiskJson = { readonly freeBytes: string; readonly totalBytes: string };
+
+/** A fault of this orderer's files or settings. It does not affect readiness. */
+export type WarningJson = {
+  readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored';
+  /** The path of the file, or the name of the setting. */
+  readonly subject: string;
+  /** Sentences with the cause and the remedy. */
+  readonly detail: string;
 };
 
 export type CheckJson = {
