@@ -74,6 +74,7 @@ function createOperation(route: Route, path: string): object {
     ([status, description]) => [status, { description, content }],
   );
   return {
+    operationId: `${route.operationId}${path.includes('{channel}') ? 'InChannel' : ''}`,
     summary: route.summary,
     security: securityOf(route),
     parameters: [...pathParameters, ...queryParameters, ...(consumes ? [idempotencyKey] : [])],

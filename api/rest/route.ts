@@ -89,6 +89,8 @@ export type HandlerResult = HttpResponse | PartsResponse | StreamResponse | Prob
 type RouteDescription = {
   /** In the syntax of OpenAPI, such as `/blocks/{block}`. */
   readonly path: string;
+  /** Generated clients name their functions by it, so a released one never changes. */
+  readonly operationId?: string;
   /** One phrase, also used in `api/README.md`. */
   readonly summary: string;
   /** Schemas of the response by media type. The first is the default. */

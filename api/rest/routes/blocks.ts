@@ -34,6 +34,7 @@ const blockNames = 'number, hash, `latest` or `oldest`';
 export const blockRoute = channelRoute({
   method: 'GET',
   path: '/blocks/{block}',
+  operationId: 'getBlock',
   summary: `One block, by ${blockNames}; as octet-stream, common.Block`,
   parameters: { transactions: detailParameter },
   produces: { [jsonType]: schemaRef('Block'), [octetStreamType]: binary },
@@ -52,6 +53,7 @@ export const blockRoute = channelRoute({
 export const headerRoute = channelRoute({
   method: 'GET',
   path: '/blocks/{block}/header',
+  operationId: 'getHeader',
   summary: `Header and certificate of a block, by ${blockNames}: all a light client needs`,
   parameters: {},
   produces: { [jsonType]: schemaRef('Header') },
@@ -128,6 +130,7 @@ const rangeBytesMax = 4 << 20;
 export const blockRangeRoute = channelRoute({
   method: 'GET',
   path: '/blocks',
+  operationId: 'listBlocks',
   summary: 'A range of blocks; the header `Link` has the URL of the next range',
   parameters: {
     from: blockStartParameter(

@@ -12,6 +12,7 @@ import { arrayOf } from '../schemas.ts';
 export const evidenceRoute = channelRoute({
   method: 'GET',
   path: '/evidence',
+  operationId: 'listEvidence',
   summary:
     'Proof of orderers that signed contradictory messages, verifiable offline; usually empty',
   parameters: {},

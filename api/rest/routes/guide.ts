@@ -14,6 +14,7 @@ const indexRoute: OrdererRoute = {
   scope: 'orderer',
   method: 'GET',
   path: '/',
+  operationId: 'getIndex',
   summary: 'Links to the main resources; for browsers, the dashboard',
   produces: { [jsonType]: { type: 'object' }, [htmlType]: plainText },
   handler({ port, prefix, accept }) {
@@ -39,6 +40,7 @@ const problemRoute: OrdererRoute = {
   scope: 'orderer',
   method: 'GET',
   path: '/problems/{code}',
+  operationId: 'getProblemType',
   summary: 'Meaning and remedy of a problem code',
   produces: { [textType]: plainText, [htmlType]: plainText },
   handler({ path, accept }) {

@@ -46,6 +46,7 @@ export const assetRoute: OrdererRoute = {
   scope: 'orderer',
   method: 'GET',
   path: '/assets/{name}',
+  operationId: 'getAsset',
   summary: 'Scripts and styles of the dashboard',
   produces: { 'text/javascript': plainText, 'text/css': plainText },
   handler(request) {
@@ -82,6 +83,7 @@ export const createReferenceRoute = (getDocument: (version: string) => object): 
   scope: 'orderer',
   method: 'GET',
   path: '/docs',
+  operationId: 'getReference',
   summary: 'Reference of this interface, for browsers',
   produces: { [htmlType]: plainText },
   handler(request) {

@@ -17,6 +17,7 @@ const partBytes = 1 << 19;
 export const storedBlocksRoute = channelRoute({
   method: 'GET',
   path: '/blocks/stored',
+  operationId: 'listStoredBlocks',
   summary:
     'A range of blocks in stored form: common.Block, each preceded by its length as a varint',
   parameters: {
@@ -73,6 +74,7 @@ async function* prepend<T>(first: T[], rest: AsyncGenerator<T, void, void>) {
 export const storedStreamRoute = channelRoute({
   method: 'GET',
   path: '/blocks/stored/stream',
+  operationId: 'streamStoredBlocks',
   summary:
     'Blocks in stored form, then new ones as they are certified; an empty item is a heartbeat',
   parameters: {

@@ -45,6 +45,7 @@ export const blockEvents = (detail: TransactionDetail): EventFormat =>
 export const blockStreamRoute = channelRoute({
   method: 'GET',
   path: '/blocks/stream',
+  operationId: 'streamBlocks',
   summary:
     'Certified blocks as server-sent events, in order, without gaps; `Last-Event-ID` resumes',
   parameters: { ...rangeParameters, transactions: detailParameter },
@@ -66,6 +67,7 @@ const headerEvents = eventPerBlock('header', ({ header, bytes }) => {
 export const headerStreamRoute = channelRoute({
   method: 'GET',
   path: '/headers/stream',
+  operationId: 'streamHeaders',
   summary: 'Headers with certificates as server-sent events, and config blocks: for light clients',
   parameters: rangeParameters,
   produces: producesEvents('header', 'HeaderEvent'),
@@ -93,6 +95,7 @@ const transactionEvents = (scan: TransactionScan): EventFormat => ({
 export const transactionStreamRoute = channelRoute({
   method: 'GET',
   path: '/transactions/stream',
+  operationId: 'streamTransactions',
   summary:
     'Certified transactions by creator or type as server-sent events; `Last-Event-ID` resumes',
   parameters: {

@@ -22,6 +22,7 @@ type RejectedItem = Extract<ItemResult, { kind: 'rejected' }>;
 export const submitRoute = channelRoute({
   method: 'POST',
   path: '/transactions',
+  operationId: 'submitTransactions',
   summary: 'Submit one transaction or a list; `Idempotency-Key` makes it safe to repeat data',
   parameters: {
     wait: enumParameter('Stage to wait for', ['admitted', 'decided', 'certified'], 'admitted'),

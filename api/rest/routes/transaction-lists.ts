@@ -34,6 +34,7 @@ function nextLink(
 export const blockTransactionsRoute = channelRoute({
   method: 'GET',
   path: '/blocks/{block}/transactions',
+  operationId: 'listBlockTransactions',
   summary: 'A page of the transactions of a block; the header `Link` has the URL of the next page',
   parameters: {
     from: integerParameter('Index of the first transaction', 0, indexMax, 0),
@@ -77,6 +78,7 @@ const pageCostMax = 16 << 20;
 export const transactionListRoute = channelRoute({
   method: 'GET',
   path: '/transactions',
+  operationId: 'listTransactions',
   summary: 'Certified transactions by creator or type, in order; follow `Link` until there is none',
   parameters: {
     from: blockStartParameter('First block', 'oldest'),

@@ -74,6 +74,7 @@ const invalidIdProblem = schemaProblem('id', 'must be 64 lowercase hex digits');
 export const transactionRoute = channelRoute({
   method: 'GET',
   path: '/transactions/{id}',
+  operationId: 'getTransaction',
   summary:
     'Status and position of a transaction, with `decode` its data; as octet-stream, its envelope',
   parameters: { decode: decodeParameter },
@@ -121,6 +122,7 @@ function decodedResponse(
 export const receiptRoute = channelRoute({
   method: 'GET',
   path: '/transactions/{id}/receipt',
+  operationId: 'getReceipt',
   summary: 'Proof that a transaction is in the chain, verifiable offline; 404 until certified',
   parameters: {},
   produces: { [jsonType]: { type: 'object' } },
