@@ -6,6 +6,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { Http2Stream } from 'node:http2';
 import { createServer as createTlsServer, type ServerOptions } from 'node:https';
 import type { Socket } from 'node:net';
+import { ConnectionLimit, isExcessConnection } from '../limits/connection-limit.ts';
 import { type Problem, problem } from './errors.ts';
 import { Http2Sessions } from './http2-sessions.ts';
 import type { Limits } from './limits.ts';
@@ -20,6 +21,8 @@ export type HttpServerOptions = {
   readonly getTls?: (() => TlsCredentials) | undefined;
   /** Gets each connection of HTTP/1.1 before Node's server does. */
   readonly accept?: AcceptConnection;
+  /** File descriptors that serving one connection can take. Default: 1. */
+  readonly descriptorsEach?: number;
 };
 
 const nodeOptionsOf = (limits: Limits) => ({
@@ -35,39 +38,33 @@ const nodeOptionsOf = (limits: Limits) => ({
 
 /**
  * With TLS, clients choose between HTTP/2 and HTTP/1.1. `close` and `closeAllConnections` of the
- * server apply to both.
+ * server apply to both. `serve` calls `keepConnection` for clients with credentials.
  */
 export function createHttpServer(
   limits: Limits,
   serve: RequestListener,
-  { getTls, accept }: HttpServerOptions = {},
+  { getTls, accept, descriptorsEach }: HttpServerOptions = {},
 ): Server {
   const server = createServer(nodeOptionsOf(limits));
-  const connections = new ConnectionLimit(server, limits.connectionsMax);
-  onRequest(server, connections.guard(onePerConnection(serve)));
+  onRequest(server, guard(onePerConnection(serve)));
   const [nodeListener] = server.listeners('connection');
   const serveByNode = (socket: Socket): void => void nodeListener?.call(server, socket);
   const serveHttp1 = (socket: Socket): void =>
-    connections.admit(socket) && accept ? accept(socket, serveByNode) : serveByNode(socket);
+    accept && !isExcessConnection(socket) ? accept(socket, serveByNode) : serveByNode(socket);
   server.removeAllListeners('connection');
-  const { close, closeAllConnections } = server;
-  server.closeAllConnections = () => {
-    closeAllConnections.call(server);
-    connections.destroyAll();
-  };
-  server.on('connection', (socket: Socket) => connections.add(socket));
+  limitConnections(server, limits, descriptorsEach);
   if (getTls === undefined) return server.on('connection', serveHttp1);
 
-  const sessions = new Http2Sessions(limits, connections.guard(serve));
+  const sessions = new Http2Sessions(limits, guard(serve));
   const handshakes = new TlsHandshakes({
     getCredentials: getTls,
     timeoutMs: limits.headersTimeoutMs,
     onConnection(socket) {
-      if (socket.alpnProtocol !== 'h2') return serveHttp1(socket);
-      connections.admit(socket);
-      sessions.accept(socket);
+      if (socket.alpnProtocol === 'h2') sessions.accept(socket);
+      else serveHttp1(socket);
     },
   });
+  const { close } = server;
   server.close = (callback) => {
     sessions.close();
     return close.call(server, callback);
@@ -80,12 +77,16 @@ export function createHttpsServer(
   limits: Limits,
   serve: RequestListener,
   tls: ServerOptions,
+  { descriptorsEach }: Pick<HttpServerOptions, 'descriptorsEach'> = {},
 ): Server {
-  const server = createTlsServer({ ...nodeOptionsOf(limits), ...tls });
-  const connections = new ConnectionLimit(server, limits.connectionsMax);
-  onRequest(server, connections.guard(onePerConnection(serve)));
-  server.on('connection', (socket: Socket) => connections.add(socket));
-  return server.on('secureConnection', (socket) => connections.admit(socket));
+  const server = createTlsServer({
+    ...nodeOptionsOf(limits),
+    handshakeTimeout: limits.headersTimeoutMs,
+    ...tls,
+  });
+  onRequest(server, guard(onePerConnection(serve)));
+  limitConnections(server, limits, descriptorsEach);
+  return server.on('secureConnection', (socket) => socket.disableRenegotiation());
 }
 
 function onRequest(server: Server, serve: RequestListener): void {
@@ -124,46 +125,31 @@ function onePerConnection(serve: RequestListener): RequestListener {
   };
 }
 
-/**
- * Requests on connections above the limit get the problem `too-many-connections`. From 100 above it
- * on, Node closes new connections without a response.
- */
-class ConnectionLimit {
-  readonly #countMax: number;
-  readonly #sockets = new Set<Socket>();
-  readonly #excessSockets = new WeakSet<Socket>();
+/** Requests on further connections get the problem `too-many-connections`. */
+function guard(serve: RequestListener): RequestListener {
+  const limitProblem = problem('too-many-connections', 'The limit of open connections is reached.');
+  return (request, response) => {
+    if (!isExcessConnection(request.socket)) return serve(request, response);
+    sendProblem(request, response, limitProblem, { connection: 'close' });
+    // HTTP/2 has no header that closes the connection.
+    (request as { stream?: Http2Stream }).stream?.session?.close();
+  };
+}
 
-  constructor(server: Server, countMax: number) {
-    this.#countMax = countMax;
-    server.maxConnections = countMax + 100;
-  }
-
-  /** Counts a TCP connection until it closes. */
-  add(socket: Socket): void {
-    this.#sockets.add(socket);
-    socket.once('close', () => this.#sockets.delete(socket));
-  }
-
-  /** False if the connection is above the limit. `socket`: that of its requests, which may be TLS. */
-  admit(socket: Socket): boolean {
-    const isExcess = this.#sockets.size > this.#countMax;
-    if (isExcess) this.#excessSockets.add(socket);
-    return !isExcess;
-  }
-
-  guard(serve: RequestListener): RequestListener {
-    const limitProblem = problem('too-many-connections', `${this.#countMax} connections are open.`);
-    return (request, response) => {
-      if (!this.#excessSockets.has(request.socket)) return serve(request, response);
-      sendProblem(request, response, limitProblem, { connection: 'close' });
-      // HTTP/2 has no header that closes the connection.
-      (request as { stream?: Http2Stream }).stream?.session?.close();
-    };
-  }
-
-  destroyAll(): void {
-    for (const socket of this.#sockets) socket.destroy();
-  }
+/** Counts the connections of the server, and lets `closeAllConnections` reach all of them. */
+function limitConnections(server: Server, limits: Limits, descriptorsEach = 1): void {
+  const limit = new ConnectionLimit({ countMax: limits.connectionsMax, descriptorsEach });
+  const sockets = new Set<Socket>();
+  server.prependListener('connection', (socket: Socket) => {
+    sockets.add(socket);
+    socket.once('close', () => sockets.delete(socket));
+    limit.add(socket);
+  });
+  const { closeAllConnections } = server;
+  server.closeAllConnections = () => {
+    closeAllConnections.call(server);
+    for (const socket of sockets) socket.destroy();
+  };
 }
 
 /** Responds to malformed and incomplete requests, and closes the connection. */

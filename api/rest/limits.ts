@@ -1,5 +1,5 @@
 /** Limits of the REST interface. Exceeding one has a documented response. Tests set them low. */
-import { readFileSync } from 'node:fs';
+import { descriptorsMax } from '../limits/descriptors.ts';
 
 export type Limits = {
   /** Size of one request body. */
@@ -57,7 +57,7 @@ export const defaultLimits: Limits = {
   requestTimeoutMs: 60_000,
   timeoutCheckIntervalMs: 1_000,
   keepAliveTimeoutMs: 65_000,
-  connectionsMax: Math.min(10_000, halfOfOpenFiles()),
+  connectionsMax: Math.min(10_000, Math.floor(descriptorsMax / 2)),
   waitersMax: 10_000,
   streamsMax: 1_000,
   heartbeatIntervalMs: 15_000,
@@ -65,13 +65,3 @@ export const defaultLimits: Limits = {
   blockCacheBytesMax: 16 << 20,
   shutdownTimeoutMs: 1_000,
 };
-
-/**
- * Half of the file descriptors of the process. The rest is for the ledger and the other orderers:
- * an orderer that cannot open a file of its ledger exits.
- */
-function halfOfOpenFiles(): number {
-  const limits = readFileSync('/proc/self/limits', 'utf8');
-  const max = /^Max open files +(\d+)/m.exec(limits)?.[1];
-  return max === undefined ? Number.POSITIVE_INFINITY : Math.floor(Number(max) / 2);
-}

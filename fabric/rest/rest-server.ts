@@ -10,6 +10,8 @@ import {
   type Server,
   type ServerResponse,
 } from 'node:http';
+import { keepConnection } from '../../api/limits/connection-limit.ts';
+import { descriptorsMax } from '../../api/limits/descriptors.ts';
 import { BrowserAccess } from '../../api/rest/browser-access.ts';
 import { type Problem, problem } from '../../api/rest/errors.ts';
 import { createHttpServer, createHttpsServer, rejectOnSocket } from '../../api/rest/http-server.ts';
@@ -40,19 +42,23 @@ type Target = { readonly channel: string; readonly path: string; readonly prefix
 /** Shorter than the time after which the channel closes an idle connection. */
 const idleTimeoutMs = 30_000;
 /** A forwarded request takes three descriptors, and a connection to this server may have one. */
-const descriptorsPerConnection = 3;
+const descriptorsEach = 3;
 
 /** The caller calls `listen`. */
 export function createRestServer({ registrar, tls, log, ...options }: RestServerOptions): Server {
   const agent = new Agent({ keepAlive: true, timeout: idleTimeoutMs });
   const access = new BrowserAccess(options.browsers);
-  const connectionsMax = Math.floor(defaultLimits.connectionsMax / descriptorsPerConnection);
+  // At most half of what clients may take, so that readers here leave room for peers.
+  const descriptors = Math.min(defaultLimits.connectionsMax, descriptorsMax / 4);
+  const connectionsMax = Math.floor(descriptors / descriptorsEach);
 
   const refuse = (request: IncomingMessage, response: ServerResponse, reason: Problem): void =>
     sendProblem(request, response, access.check(request) ?? reason, {
       'x-request-id': randomUUID(),
     });
   const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+    // All clients that reach this server may read.
+    keepConnection(request.socket);
     const names = registrar.channels.map(({ name }) => name);
     const target = findTarget(request.url ?? '/', names);
     if (target === undefined) return refuse(request, response, unknownChannel(names));
@@ -75,12 +81,17 @@ export function createRestServer({ registrar, tls, log, ...options }: RestServer
   const listener: RequestListener = (request, response) => void serve(request, response);
   const server =
     tls === undefined
-      ? createHttpServer(limits, listener)
+      ? createHttpServer(limits, listener, { descriptorsEach })
       : // Otherwise browsers would prompt for a certificate that is not required.
-        createHttpsServer(limits, listener, {
-          ...tlsOptions(tls),
-          requestCert: tls.clientAuthRequired,
-        });
+        createHttpsServer(
+          limits,
+          listener,
+          {
+            ...tlsOptions(tls),
+            requestCert: tls.clientAuthRequired,
+          },
+          { descriptorsEach },
+        );
   server.on('clientError', (error, socket) => rejectOnSocket(error, socket as never, randomUUID()));
   server.on('tlsClientError', ({ message }) =>
     log({ level: 'warn', message: 'TLS handshake failed', reason: message }),

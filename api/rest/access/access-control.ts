@@ -5,6 +5,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { BlockList, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { keepConnection } from '../../limits/connection-limit.ts';
 import { isProblem, type Problem, problem } from '../errors.ts';
 import type { ClientList } from './client-list.ts';
 import { findClientAddress, RequestCounter, rateLimitHeaders } from './rate-limits.ts';
@@ -74,6 +75,13 @@ export class AccessControl {
   }
 
   #identify(request: AccessRequest, rule: AccessRule | undefined): Client | Problem {
+    const client = this.#findClient(request, rule);
+    // Where clients need no credentials, each of them has roles.
+    if (!isProblem(client) && client.roles.size > 0) keepConnection(request.socket);
+    return client;
+  }
+
+  #findClient(request: AccessRequest, rule: AccessRule | undefined): Client | Problem {
     if (rule === undefined || rule.kind === 'anyone') return unrestrictedClient;
     return rule.kind === 'owner'
       ? this.#identifyOwner(request, rule.isOwner)

@@ -1,6 +1,7 @@
 /** Counts the requests of each client in windows of a second, and finds the address of a client. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { BlockList, isIP } from 'node:net';
+import { networkOf, withoutMapping } from '../../limits/network-of.ts';
 
 const windowMs = 1_000;
 
@@ -42,13 +43,9 @@ export function createAddressList(ranges: readonly string[]): BlockList {
   return list;
 }
 
-/** A socket that listens on IPv6 reports an IPv4 address with a prefix. */
-const withoutMapping = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/i, '');
-
 /**
  * The address that a limit applies to: that of the connection, or the one that a trusted proxy has
- * appended to `X-Forwarded-For`. Earlier entries come from the client. For IPv6 it is the network of
- * 64 bits, since one machine can use all of its addresses.
+ * appended to `X-Forwarded-For`. Earlier entries come from the client.
  */
 export function findClientAddress(
   remoteAddress: string,
@@ -62,12 +59,5 @@ export function findClientAddress(
     if (isIP(previous) === 0 || !trustedProxies.check(address, familyOf(address))) break;
     address = previous;
   }
-  return address.includes(':') ? networkOf(address) : address;
-}
-
-function networkOf(address: string): string {
-  const [head = [], tail = []] = address.split('::').map((part) => part.split(':').filter(Boolean));
-  const zeros = Array.from({ length: 8 - head.length - tail.length }, () => '0');
-  const groups = [...head, ...zeros, ...tail].slice(0, 4);
-  return `${groups.map((group) => Number.parseInt(group, 16).toString(16)).join(':')}::/64`;
+  return networkOf(address);
 }
