@@ -1,6 +1,7 @@
 /** `verbatim coordination`: runs a gateway of the coordination service, and is a client of it. */
 import { Command } from 'commander';
-import { importCommand, startCommand } from '../coordination/gateway-commands.ts';
+import { startCommand } from '../coordination/gateway-commands.ts';
+import { importCommand } from '../coordination/import-command.ts';
 import { lockCommands } from '../coordination/lock-commands.ts';
 import { nodeCommands } from '../coordination/node-commands.ts';
 import { exampleHelp } from '../output.ts';
