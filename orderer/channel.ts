@@ -440,6 +440,12 @@ export class Channel implements Receiver {
     this.#scheduleTurn();
   }
 
+  /** This orderer votes no more in this epoch; see `OperatorRestart`. */
+  abstain(): void {
+    this.#consenter.input({ kind: 'abstain' });
+    this.#scheduleTurn();
+  }
+
   get isCatchingUp(): boolean {
     return this.#catchUp.isActive;
   }

@@ -313,7 +313,12 @@ const layers: Readonly<Record<string, Rule>> = {
 
   // Services
   'orderer/reconfiguration/': {
-    imports: [...base, 'orderer/catch-up/download.ts', 'orderer/verification/received-blocks.ts'],
+    imports: [
+      ...base,
+      'ledger/store/when-durable.ts',
+      'orderer/catch-up/download.ts',
+      'orderer/verification/received-blocks.ts',
+    ],
     types: [...services, 'orderer/channel.ts'],
   },
   'orderer/recovery/': {

@@ -18,7 +18,7 @@ import {
 import type { Crypto, PublicKey, Signer } from '../crypto/crypto.ts';
 import { publicKeyId } from '../crypto/public-key.ts';
 import { encodeEnvelope, encodePayload, headerTypes } from '../envelope.ts';
-import { bytesField, empty, equalBytes, getBytes } from '../protobuf.ts';
+import { bytesField, concat, empty, equalBytes, getBytes, toUtf8 } from '../protobuf.ts';
 import { identityPem } from './approval.ts';
 import { type ChannelConfig, readConfig } from './config.ts';
 import { type ConfigContent, encodeConfig } from './encode-config.ts';
@@ -119,4 +119,34 @@ export function operatorRestartBlock(
     data,
     metadata: certificateMetadata(value, signatures, header.number),
   });
+}
+
+/**
+ * An administrator's signature with which a running orderer accepts a restart block. It covers the
+ * challenge of that orderer's process. So it is of no use to a later process, which may have voted in
+ * the epoch of this block and may have been restored since.
+ */
+export function approveRestart(
+  crypto: Crypto,
+  administrator: Signer,
+  block: Uint8Array,
+  challenge: Uint8Array,
+): Uint8Array {
+  return administrator.sign(approvedBytes(crypto, parseBlock(block)!, challenge));
+}
+
+/** True if `approval` is the result of `approveRestart` for one of the administrators. */
+export function isRestartApproved(
+  crypto: Crypto,
+  config: ChannelConfig,
+  block: Block,
+  challenge: Uint8Array,
+  approval: Uint8Array,
+): boolean {
+  const bytes = approvedBytes(crypto, block, challenge);
+  return restartSignerSet(crypto, config).members.some(({ key }) => key.verify(bytes, approval));
+}
+
+function approvedBytes({ sha256 }: Crypto, { header }: Block, challenge: Uint8Array): Uint8Array {
+  return concat([toUtf8('verbatim restart approval'), headerHash(sha256, header), challenge]);
 }

@@ -47,6 +47,8 @@ export type Input =
    * replica signed, of a sequence above all in its journal.
    */
   | { readonly kind: 'chains-checked'; readonly isOldCopy: boolean }
+  /** The administrators are about to begin a new epoch: this replica votes no more in this one. */
+  | { readonly kind: 'abstain' }
   /** All blocks up to this sequence are certified and durable here. Never goes back. */
   | { readonly kind: 'certified'; readonly sequence: Sequence }
   /** The state transfer is complete: ledger and channel state stand at this certificate. */

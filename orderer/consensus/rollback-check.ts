@@ -54,9 +54,15 @@ export function checkForRollback(state: Replica, out: Effect[]): boolean {
 
 /** This replica has forgotten votes: it follows the others, and does not vote. */
 export function recoverFromOldCopy(state: Replica, out: Effect[]): void {
+  if (beginRecovering(state, out))
+    out.push({ kind: 'report', fault: { code: 'old-copy', replica: state.config.self } });
+}
+
+/** Ends this replica's votes in this epoch, also after a restart. False if they had ended before. */
+export function beginRecovering(state: Replica, out: Effect[]): boolean {
   state.isAwaitingPeerHistory = false;
-  if (state.recovering) return;
+  if (state.recovering) return false;
   state.recovering = true;
   out.push({ kind: 'persist', record: { kind: 'recovering' } });
-  out.push({ kind: 'report', fault: { code: 'old-copy', replica: state.config.self } });
+  return true;
 }

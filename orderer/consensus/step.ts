@@ -24,7 +24,7 @@ import { draftNewView, onNewView, processNewViews } from './new-view.ts';
 import { watchLaggingPeers } from './null-requests.ts';
 import { onPrePrepare, propose } from './pre-prepare.ts';
 import { recordVote } from './prepare.ts';
-import { checkForRollback, recoverFromOldCopy } from './rollback-check.ts';
+import { beginRecovering, checkForRollback, recoverFromOldCopy } from './rollback-check.ts';
 import { boardOf } from './slot.ts';
 import { isViewActive, type Peer, type Replica } from './state.ts';
 import { messagesFor, onStatus, sendStatus } from './status.ts';
@@ -103,6 +103,9 @@ function applyInput(state: Replica, input: Input, out: Effect[]): void {
       state.isCheckingChains = false;
       if (input.isOldCopy) recoverFromOldCopy(state, out);
       beginVoting(state, out);
+      return;
+    case 'abstain':
+      beginRecovering(state, out);
       return;
     case 'certified':
       onCertified(state, input.sequence, out);

@@ -28,7 +28,7 @@ import { ConfigHistory } from './config-history.ts';
 import { codecContext, type Epoch, epochFromBlock } from './epoch.ts';
 import { HistoryCheck } from './history-check.ts';
 import { ObserverMode } from './observer-mode.ts';
-import { applyOperatorRestart } from './operator-restart.ts';
+import { OperatorRestart } from './operator-restart.ts';
 
 /** Dependencies that all epochs share, and factories for those of a single epoch. */
 export type Environment = Omit<
@@ -101,6 +101,8 @@ export class EpochManager {
   readonly #genesisEpoch: Epoch;
   readonly #configs: ConfigHistory;
   readonly #observerMode: ObserverMode;
+  /** Continues the channel when too many orderers have lost their votes. */
+  readonly restart: OperatorRestart;
   /** Runs after the start. */
   #historyCheck: HistoryCheck | undefined;
   #active: ActiveEpoch | undefined;
@@ -122,6 +124,16 @@ export class EpochManager {
     };
     const verificationContext = { configs: this.#configs, genesis: this.#genesisEpoch.id };
     this.#observerMode = new ObserverMode({ ...environment, ...verificationContext, port });
+    this.restart = new OperatorRestart({
+      ...environment,
+      configs: this.#configs,
+      current: () => this.#current,
+      abstain: () => {
+        // It could take this orderer's signature in the restart block for a forgotten one.
+        this.#historyCheck?.close();
+        this.channel.abstain();
+      },
+    });
   }
 
   /**
@@ -134,12 +146,10 @@ export class EpochManager {
     journalState: JournalState,
     restartBlock?: Uint8Array,
   ): Promise<void> {
-    const { crypto, store, bulk, log } = this.#environment;
+    const { crypto, store, bulk } = this.#environment;
     const ledgerConfigBlock = await this.#configs.load(crypto, store);
-    const verificationContext = { crypto, configs: this.#configs };
     const isRestarted =
-      restartBlock !== undefined &&
-      (await applyOperatorRestart(restartBlock, verificationContext, store, log));
+      restartBlock !== undefined && (await this.restart.applyAtStart(restartBlock));
     const configBlock = isRestarted ? restartBlock : ledgerConfigBlock;
     if (this.#isClosed) return;
     const ledgerEpoch =
@@ -235,7 +245,8 @@ export class EpochManager {
     log({ level: 'info', message: 'another config is in force', block: configBlock });
     this.#configs.add(epoch.config);
     this.#journalEpochStart(epoch, channel.epoch);
-    if (this.#amnesiaRecovery.isGranted(epoch.config)) this.#amnesiaCause = undefined;
+    if (this.restart.onEpoch(epoch) || this.#amnesiaRecovery.isGranted(epoch.config))
+      this.#amnesiaCause = undefined;
     const isCheckingChains = this.#historyCheck?.isDone === false;
     const recovered = { ...emptyReplay, amnesiaCause: this.#amnesiaCause, isCheckingChains };
     await this.#startEpoch(epoch, recovered, channel);

@@ -13,6 +13,15 @@ import { ChainFollower, type ChainFollowerDependencies } from './chain-follower.
  */
 const stallTimeoutTicks = { isolated: 100, stalled: 1000 };
 
+/** True if a quorum of the consenters is connected, and none of that quorum is known to be recovering. */
+export function hasVotingQuorum({ replica, config }: Channel): boolean {
+  const voters = replica.peers.filter(({ connected, status }, peer) =>
+    peer === replica.config.self ? !replica.recovering : connected && !status?.recovering,
+  ).length;
+  // Without consenters, only orderers of Fabric extend the chain.
+  return voters >= Math.max(1, quorumSize(config.consenters.length));
+}
+
 export class ObserverMode {
   readonly #dependencies: ChainFollowerDependencies;
   #follower: ChainFollower | undefined;
@@ -36,14 +45,10 @@ export class ObserverMode {
     return this.#follower?.isBehind ?? !isConsenter;
   }
 
-  tick({ replica, config, isBusy }: Channel): void {
+  tick(channel: Channel): void {
     const { height } = this.#dependencies.store;
-    const voters = replica.peers.filter(({ connected, status }, peer) =>
-      peer === replica.config.self ? !replica.recovering : connected && !status?.recovering,
-    ).length;
-    // Without consenters, only orderers of Fabric extend the chain.
-    const isIsolated = voters < Math.max(1, quorumSize(config.consenters.length));
-    const isStalled = height === this.#height && (isIsolated || isBusy);
+    const isIsolated = !hasVotingQuorum(channel);
+    const isStalled = height === this.#height && (isIsolated || channel.isBusy);
     this.#stalledTicks = isStalled ? this.#stalledTicks + 1 : 0;
     this.#height = height;
     if (this.#stalledTicks >= stallTimeoutTicks[isIsolated ? 'isolated' : 'stalled']) {

@@ -1,43 +1,204 @@
 /**
- * Restart of a channel in which too many orderers have lost their votes: a block that the
- * administrators have signed begins a new epoch (protocol.md §9).
+ * Restart of a channel in which too many orderers have lost their votes: a block that was not ordered
+ * begins a new epoch (protocol.md §9). An orderer may vote in that epoch if it learns of the block
+ * from an operator while its ledger still lacks it, since then it cannot have voted there.
+ *
+ * Running orderers are restarted in two rounds. First each one is told of the block (`announce`, or
+ * `sign` under Fabric's rules), and votes no more in the old epoch. Then the block is appended, by
+ * `append` or as a copy from another orderer.
  */
-import { parseBlock } from '../../ledger/block.ts';
-import { isOperatorRestart } from '../../ledger/channel/operator-restart.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import { type Block, headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
+import {
+  isSameRestart,
+  restartBlockError,
+  signRestartBlock,
+  unsignedRestartBlock,
+} from '../../ledger/channel/fabric/restart-block.ts';
+import type { ConfigWriter } from '../../ledger/channel/fabric-update.ts';
+import type { Consenter } from '../../ledger/channel/membership.ts';
+import { isOperatorRestart, isRestartApproved } from '../../ledger/channel/operator-restart.ts';
+import { restartRequest } from '../../ledger/channel/update.ts';
+import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { verifyBlocks } from '../../ledger/verify-blocks.ts';
+import type { Channel } from '../channel.ts';
+import type { ReplicaId } from '../consensus/types.ts';
 import type { Log } from '../observability/log.ts';
-import { appendRun, type VerificationContext } from '../verification/received-blocks.ts';
+import { appendRun } from '../verification/received-blocks.ts';
+import type { ConfigHistory } from './config-history.ts';
+import type { Epoch } from './epoch.ts';
+import { hasVotingQuorum } from './observer-mode.ts';
 
-/**
- * Appends the block if it is valid and the next one of the chain. Resolves when it is durable, so
- * that votes of the new epoch that are lost later are recognised as lost. False if the block is
- * rejected.
- */
-export async function applyOperatorRestart(
-  bytes: Uint8Array,
-  { crypto, configs }: Omit<VerificationContext, 'genesis'>,
-  store: Store,
-  log: Log,
-): Promise<boolean> {
-  const config = configs.newest;
-  const block = parseBlock(bytes);
-  const isValid = block !== undefined && isOperatorRestart(crypto, config, block);
-  const run = verifyBlocks({ crypto, config }, store.height, isValid ? [bytes] : []);
-  const why = isValid
-    ? appendRun(run, { crypto, configs }, store, (block) => store.append(block))
-    : 'it is not a restart of this chain under its current config';
-  if (why !== undefined) {
-    log({ level: 'warn', message: 'restart block rejected', why });
-    return false;
+export type OperatorRestartDependencies = {
+  readonly crypto: Crypto;
+  readonly configs: ConfigHistory;
+  readonly store: Store;
+  readonly log: Log;
+  readonly random: (bytes: number) => Uint8Array;
+  readonly clock: () => number;
+  /** Signs configs in channels that list the TLS certificates of the consenters only. */
+  readonly writer?: (() => ConfigWriter) | undefined;
+  /** The running epoch. */
+  current(): { readonly self: ReplicaId; readonly signer: Signer; readonly channel: Channel };
+  /** Ends the votes of this orderer in the running epoch. */
+  abstain(): void;
+};
+
+const nonceBytes = 24;
+const notARestart = 'the block is not a restart of this chain under its current config';
+
+export class OperatorRestart {
+  readonly #dependencies: OperatorRestartDependencies;
+  #challenge: Uint8Array | undefined;
+  /** The restart block of the first round. */
+  #announced: Block | undefined;
+
+  constructor(dependencies: OperatorRestartDependencies) {
+    this.#dependencies = dependencies;
   }
-  log({ level: 'warn', message: 'channel restarted by the administrators', height: store.height });
-  await new Promise<void>((resolve) => {
-    const unsubscribe = store.onDurable((height) => {
-      if (height < store.height) return;
-      unsubscribe();
-      resolve();
-    });
-  });
-  return true;
+
+  /** Chosen by this process; see `approveRestart`. */
+  get challenge(): Uint8Array {
+    this.#challenge ??= this.#dependencies.random(nonceBytes);
+    return this.#challenge;
+  }
+
+  /** The first round, for a block that the administrators have signed. Returns why it is refused. */
+  announce(bytes: Uint8Array, approval: Uint8Array): string | undefined {
+    const { crypto, configs, store } = this.#dependencies;
+    const config = configs.newest;
+    const block = parseBlock(bytes);
+    if (block === undefined) return notARestart;
+    if (!isRestartApproved(crypto, config, block, this.challenge, approval))
+      return 'no administrator has approved the block for this start of the orderer';
+    if (!isOperatorRestart(crypto, config, block)) return notARestart;
+    const { error, previousHash } = verifyBlocks({ crypto, config }, store.height, [bytes]);
+    if (error !== undefined) return error;
+    if (!equalBytes(previousHash, store.tip)) return 'the block follows another chain';
+    const obstacle = this.#findObstacle();
+    if (obstacle === undefined) this.#expect(block);
+    return obstacle;
+  }
+
+  /**
+   * The first round under Fabric's rules: adds this consenter's signature to `proposed`, or to a new
+   * restart block. Returns the block, or why it is refused. The caller has authenticated the operator.
+   */
+  async sign(proposed?: Uint8Array): Promise<Uint8Array | string> {
+    const { crypto, store, clock, random, current } = this.#dependencies;
+    const { height } = store;
+    const found = await store.block(height - 1);
+    if (found.kind !== 'block') return `block ${height - 1} is damaged`;
+    if (store.height !== height) return 'this orderer is still copying blocks';
+    const { self, signer, channel } = current();
+    const own = channel.config.consenters[self];
+    if (own === undefined) return 'this orderer is not a consenter';
+    const obstacle = this.#findObstacle();
+    if (obstacle !== undefined) return obstacle;
+    const end = { newestBlock: parseBlock(found.bytes)!, configBlock: channel.epoch.configBlock };
+    const earlier = this.#announced?.header.number === height ? this.#announced : undefined;
+    const block =
+      proposed === undefined
+        ? (earlier ?? unsignedRestartBlock(crypto, end, this.#createEmptyUpdate(own), clock()))
+        : parseBlock(proposed);
+    if (block === undefined) return notARestart;
+    // Two restart blocks with one number and a quorum of signatures each would be two chains.
+    if (earlier !== undefined && !isSameRestart(earlier, block))
+      return `this orderer has signed another restart block ${height}. If that one will never be used, stop the orderer and start it again`;
+    const error = restartBlockError(crypto, end, block, clock());
+    if (error !== undefined) return error;
+    this.#expect(block);
+    return signRestartBlock(block, { ...own, signer }, random(nonceBytes));
+  }
+
+  /**
+   * The second round: verifies and appends the next blocks of the chain. Those that the ledger has are
+   * compared and skipped. Returns the first error.
+   */
+  append(blocks: readonly Uint8Array[]): string | undefined {
+    const { crypto, store, current } = this.#dependencies;
+    const { channel } = current();
+    for (const bytes of blocks) {
+      const header = parseRawDataBlock(bytes)?.header;
+      if (header === undefined) return 'a block is not canonically encoded';
+      const { number } = header;
+      if (number >= store.height) {
+        const error = this.#appendNext(bytes, (block) => channel.append(block));
+        if (error !== undefined) return error;
+      } else if (store.conflictsWith({ number, headerHash: headerHash(crypto.sha256, header) })) {
+        return `this orderer has another block ${number}`;
+      }
+    }
+    return undefined;
+  }
+
+  /** Call when an epoch begins. True if its block was announced: this orderer may vote in it. */
+  onEpoch({ id, config }: Epoch): boolean {
+    const { crypto, log } = this.#dependencies;
+    const header = this.#announced?.header;
+    if (header === undefined || !equalBytes(id, headerHash(crypto.sha256, header))) return false;
+    this.#announced = undefined;
+    const height = config.block + 1;
+    log({ level: 'warn', message: 'channel restarted by the administrators', height });
+    return true;
+  }
+
+  /**
+   * Both rounds at once, for a block that an operator has put into the folder before the start.
+   * Resolves when it is durable, so that votes of the new epoch that are lost later are recognised as
+   * lost. False if the block is rejected.
+   */
+  async applyAtStart(bytes: Uint8Array): Promise<boolean> {
+    const { crypto, configs, store, log } = this.#dependencies;
+    const block = parseBlock(bytes);
+    const why =
+      block !== undefined && isOperatorRestart(crypto, configs.newest, block)
+        ? this.#appendNext(bytes, (next) => store.append(next))
+        : notARestart;
+    if (why !== undefined) {
+      log({ level: 'warn', message: 'restart block rejected', why });
+      return false;
+    }
+    const { height } = store;
+    log({ level: 'warn', message: 'channel restarted by the administrators', height });
+    await whenDurable(store);
+    return true;
+  }
+
+  #appendNext(bytes: Uint8Array, append: (block: NewBlock) => void): string | undefined {
+    const { crypto, configs, store } = this.#dependencies;
+    const run = verifyBlocks({ crypto, config: configs.newest }, store.height, [bytes]);
+    return appendRun(run, { crypto, configs }, store, append);
+  }
+
+  #findObstacle(): string | undefined {
+    const { configs, current } = this.#dependencies;
+    const { channel } = current();
+    if (channel.conflict !== undefined)
+      return `this orderer has another block ${channel.conflict} than the others`;
+    if (configs.newest.block !== channel.config.block)
+      return 'this orderer is about to begin a new epoch';
+    return hasVotingQuorum(channel)
+      ? 'a quorum of the orderers is voting, so there is nothing to restart'
+      : undefined;
+  }
+
+  #expect(block: Block): void {
+    const { log, abstain } = this.#dependencies;
+    this.#announced = block;
+    abstain();
+    const message = 'restart announced: this orderer votes no more in this epoch';
+    log({ level: 'warn', message, block: block.header.number });
+  }
+
+  /** A config envelope that changes nothing, as in `amnesia-recovery.ts`. */
+  #createEmptyUpdate({ id }: Consenter): Uint8Array {
+    const { crypto, clock, random, writer, current } = this.#dependencies;
+    const { signer, channel } = current();
+    const restart = { id, nonce: random(nonceBytes), signer, writer: writer?.() };
+    const options = { timestampMs: clock(), nonce: random(nonceBytes) };
+    return restartRequest(crypto, channel.epoch.configBlock, restart, options);
+  }
 }

@@ -100,3 +100,12 @@ t.test('rollback check: a decision without an own vote is journalled first', asy
   const own = effects.filter(({ kind }) => kind === 'persist' || kind === 'decide');
   t.match(own, [{ record: { kind: 'learned', sequence: 1 } }, { kind: 'decide', sequence: 1 }]);
 });
+
+t.test('abstain: a replica stops voting, journals that once, and reports no fault', async (t) => {
+  const state = initialState(config, { certificate: genesis });
+  const persisted = { kind: 'persist', record: { kind: 'recovering' } };
+  const abstain = () => step(state, { kind: 'abstain' }).filter(({ kind }) => kind !== 'multicast');
+  t.strictSame(abstain(), [persisted]);
+  t.ok(isNonVoting(state));
+  t.strictSame(abstain(), []);
+});

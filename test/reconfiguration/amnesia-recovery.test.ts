@@ -3,12 +3,13 @@ import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
 import { readGenesis } from '../../ledger/audit.ts';
 import { channelConfig } from '../../ledger/channel/config.ts';
-import { operatorRestartBlock } from '../../ledger/channel/operator-restart.ts';
+import { approveRestart, operatorRestartBlock } from '../../ledger/channel/operator-restart.ts';
 import { validateUpdate } from '../../ledger/channel/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import type { Channel } from '../../orderer/channel.ts';
 import { AmnesiaRecovery } from '../../orderer/reconfiguration/amnesia-recovery.ts';
+import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
 
@@ -103,6 +104,43 @@ t.test('amnesia recovery: after too many losses, a restart block is needed (H4)'
   kept.journal.damage('damaged again');
   await cluster.start(2, kept, block);
   t.notOk(isVoting(cluster.orderers[2]), 'the same block does not help after another loss');
+});
+
+t.test('operator restart: running orderers vote again after two rounds', async (t) => {
+  const cluster = await startCluster(t);
+  const { signer } = cluster.client;
+  const { config } = readGenesis(nodeCrypto, cluster.genesisBlock);
+  const restartOf = (self: number) => cluster.orderers[self]!.epochs.restart;
+  const approve = (self: number, block: Uint8Array, by = signer) =>
+    approveRestart(nodeCrypto, by, block, restartOf(self).challenge);
+  await cluster.orderers[0]?.channel.admission.submit(cluster.list('before'), certified);
+  await until(() => cluster.orderers.every((orderer) => orderer?.store.durableHeight === 2));
+  const newest = (await cluster.orderers[3]!.store.blocks(1, 1, 1))[0]!;
+  const block = operatorRestartBlock(nodeCrypto, config, newest, [{ id: 1, signer }]);
+  t.match(restartOf(0).announce(block, approve(0, block)), /a quorum of the orderers is voting/);
+
+  const ofEarlierProcess = approve(1, block);
+  await Promise.all([loseVotes(cluster, 1), loseVotes(cluster, 2)]);
+  await until(() => cluster.orderers.every((orderer) => !hasVotingQuorum(orderer!.channel)));
+  t.match(restartOf(1).announce(block, ofEarlierProcess), /no administrator has approved/);
+  const byOrderer = approve(1, block, cluster.signers[1]);
+  t.match(restartOf(1).announce(block, byOrderer), /no administrator has approved/);
+  const early = operatorRestartBlock(nodeCrypto, config, cluster.genesisBlock, [{ id: 1, signer }]);
+  t.match(restartOf(1).announce(early, approve(1, early)), /expected block 2, got block 1/);
+
+  for (const self of [0, 1, 2, 3])
+    t.equal(restartOf(self).announce(block, approve(self, block)), undefined);
+  t.notOk(cluster.orderers.some(isVoting), 'the intact orderers have left the old epoch, too');
+  // The others fetch the block from this one.
+  t.equal(restartOf(0).append([newest, block]), undefined);
+  await until(() => cluster.orderers.every(isVoting));
+  t.equal(restartOf(1).append([block]), undefined, 'a block that it has is no error');
+  const { channel } = cluster.orderers[3]!;
+  t.match((await channel.admission.submit(cluster.list('after'), certified))?.item(0), {
+    status: 'certified',
+    place: { block: 3 },
+  });
+  t.match(restartOf(1).append([early]), /another block 1/);
 });
 
 t.test('amnesia recovery: a request of an earlier process does not count (H4)', async (t) => {
