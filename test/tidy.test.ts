@@ -114,6 +114,7 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: ['api/rest/', '!api/rest/server.ts', 'node:crypto', 'node:http'],
     types: ['api/port.ts'],
   },
+  'api/limits/': { imports: ['node:'] },
   'api/rest/': { imports: ['api/', '!api/client/', ...pureLedger, 'fastify', 'node:'] },
   'api/dashboard/': { imports: ['node:'] },
   'api/dashboard/browser/': {
@@ -150,6 +151,9 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: [
       'api/client/',
       'api/dashboard/build.mjs',
+      'api/operations.ts',
+      'api/rest/http-server.ts',
+      'api/rest/limits.ts',
       'api/rest/access/client-list.ts',
       'api/rest/access/roles.ts',
       'coordination/',
@@ -174,13 +178,19 @@ const layers: Readonly<Record<string, Rule>> = {
       'commander',
       'node:',
     ],
-    types: ['api/json-types.ts'],
+    types: ['api/json-types.ts', 'api/port.ts'],
     starts: ['orderer/main.ts'],
   },
   // The coordination service: a client of the orderers
   'coordination/client/': { imports: ['coordination/wire/', 'node:'] },
   'coordination/gateway/': {
-    imports: [...coordinationBase, 'coordination/chain/', 'api/client/request.ts', 'node:'],
+    imports: [
+      'api/limits/',
+      ...coordinationBase,
+      'coordination/chain/',
+      'api/client/request.ts',
+      'node:',
+    ],
   },
   'coordination/import/': { imports: [...coordinationBase, 'coordination/chain/', 'node:'] },
   'coordination/chain/': {
@@ -208,11 +218,12 @@ const layers: Readonly<Record<string, Rule>> = {
     types: ['fabric/channels/channel.ts'],
   },
   'fabric/operations/': {
-    imports: ['orderer/observability/log.ts', 'node:'],
+    imports: ['api/limits/', 'orderer/observability/log.ts', 'node:'],
     types: ['fabric/channels/channel.ts', 'fabric/settings/'],
   },
   'fabric/participation/': {
     imports: [
+      'api/limits/',
       ...pureLedger,
       'api/rest/browser-access.ts',
       'fabric/channels/channel.ts',
@@ -223,6 +234,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'fabric/grpc/': {
     imports: [
+      'api/limits/',
       ...pureLedger,
       'api/rest/response-buffers.ts',
       'fabric/channels/',
@@ -231,9 +243,10 @@ const layers: Readonly<Record<string, Rule>> = {
     ],
     types: ['fabric/', 'orderer/observability/log.ts', 'orderer/reconfiguration/chain-follower.ts'],
   },
-  'fabric/grpc/http2/': { imports: ['node:'] },
+  'fabric/grpc/http2/': { imports: ['api/limits/', 'node:'] },
   'fabric/channels/': {
     imports: [
+      'api/limits/',
       'ledger/',
       'orderer/',
       '!orderer/main.ts',
@@ -248,6 +261,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'fabric/rest/': {
     imports: [
+      'api/limits/',
       ...pureLedger,
       'api/rest/',
       'orderer/api-adapter/',
