@@ -10,6 +10,8 @@ export class Replica {
   /** All config blocks after block 0. They prove the config in force. */
   readonly configBlocks: Uint8Array[];
   head: ChainHead;
+  /** Number of envelopes in the blocks that this object has applied. */
+  envelopeCount = 0;
   readonly #crypto: Crypto;
 
   constructor(crypto: Crypto, head: ChainHead, configBlocks: Uint8Array[], state: State) {
@@ -33,7 +35,9 @@ export class Replica {
     const { config } = this.head;
     const audited = auditNextBlock(this.#crypto, this.head, bytes);
     if (typeof audited === 'string') return audited;
-    for (const event of apply(this.state, readBlockContent(config, bytes))) onEvent(event);
+    const content = readBlockContent(config, bytes);
+    for (const event of apply(this.state, content)) onEvent(event);
+    this.envelopeCount += content.envelopeCount;
     this.head = audited.head;
     if (this.head.config.block !== config.block) this.configBlocks.push(Uint8Array.from(bytes));
     return undefined;

@@ -7,6 +7,7 @@ import { randomInt } from 'node:crypto';
 import type { BundleVerdict } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import {
+  gatewayNumbers,
   type Operation,
   operationHeaderBytes,
   writeBundleHeader,
@@ -48,7 +49,9 @@ const bundleBytesPreferred = 1 << 18;
 const lingerMs = { min: 2, perRepeatedLane: 0.04, max: 10 } as const;
 
 export class Sequencer {
-  readonly gateway = randomInt(1, 2 ** 48);
+  readonly gateway = randomInt(gatewayNumbers.first, gatewayNumbers.end);
+  /** Number of bundles that had no operations. */
+  heartbeats = 0;
   /** When the last confirmed bundle was sent: the gateway was alive for all others after this time. */
   confirmedAtMs = Number.NEGATIVE_INFINITY;
   readonly #port: SequencerPort;
@@ -120,6 +123,7 @@ export class Sequencer {
     const bytesMax = this.#port.bytesMax();
     if (this.#large === undefined) this.#takeOperations(writer, callbacks, bytesMax);
     if (this.#large !== undefined) this.#takePiece(this.#large, writer, callbacks, bytesMax);
+    if (callbacks.length === 0) this.heartbeats++;
     this.#send({ operations: writer.finish(), callbacks, sentAtMs: performance.now() });
   }
 

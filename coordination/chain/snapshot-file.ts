@@ -3,12 +3,16 @@
  *
  *     "VZS1" · chunks, each after its length · length 0 · creator · signature
  *
+ * One with raised limits begins with "VZS2", so that gateways of version 0.2 name the reason for which
+ * they cannot use it.
+ *
  * The first chunk has the hash of block 0, the height, the hash of the newest block, and all config
  * blocks. The others are those of `state/snapshot.ts`. The digest is SHA-256 of all chunks with their
  * lengths; it is the same for all gateways.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { auditBlock, readGenesis } from '../../ledger/audit.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/channel/config.ts';
@@ -16,7 +20,9 @@ import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { isOrdererIdentity } from '../state/apply.ts';
+import { areDefaultLimits } from '../state/limits.ts';
 import { addNodes, decodeState, encodeState } from '../state/snapshot.ts';
+import type { State } from '../state/state.ts';
 import { JuteReader, JuteWriter } from '../wire/jute.ts';
 import { Replica } from './replica.ts';
 
@@ -30,7 +36,8 @@ export type Credentials = {
   readonly creator: Uint8Array;
 };
 
-const magic = Buffer.from('VZS1');
+const magicBytes = 4;
+const magicOf = ({ limits }: State): string => (areDefaultLimits(limits) ? 'VZS1' : 'VZS2');
 const signedBytes = (digest: Uint8Array): Uint8Array =>
   Buffer.concat([Buffer.from('verbatim/coordination-snapshot/1'), digest]);
 
@@ -47,6 +54,7 @@ export async function writeSnapshot(
   position.long(head.height).buffer(head.tip);
   position.list(configBlocks, (writer, block) => writer.buffer(block));
   const chunks = [[position.finish()], encodeState(state)];
+  const magic = magicOf(state);
   const unfinished = `${file}.${randomUUID()}.unfinished`;
   const handle = await open(unfinished, 'wx', 0o600);
   try {
@@ -67,11 +75,18 @@ export async function writeSnapshot(
     await handle.writeFile(trailer.finish());
     await handle.datasync();
     await rename(unfinished, file);
+    await syncFolder(dirname(file));
     return digest.toString('hex');
   } finally {
     await handle.close();
     await rm(unfinished, { force: true });
   }
+}
+
+/** Older snapshots are deleted next, and the blocks after them may be pruned already. */
+async function syncFolder(folder: string): Promise<void> {
+  const handle = await open(folder, 'r');
+  await handle.sync().finally(() => handle.close());
 }
 
 /** Throws an Error with the reason unless the file is an intact snapshot of a trusted gateway. */
@@ -82,11 +97,12 @@ export async function readSnapshot(
   const handle = await open(file, 'r');
   try {
     const chunks = new ChunkReader(handle, (await handle.stat()).size);
-    if (!(await chunks.read(magic.length)).equals(magic))
+    const magic = (await chunks.read(magicBytes)).toString('latin1');
+    if (!/^VZS[12]$/.test(magic))
       throw new Error('the file is not a snapshot of a gateway, or one of a later version');
     const { head, configBlocks } = readPosition(await chunks.nextHashed(), credentials);
     const state = decodeState(await chunks.nextHashed());
-    if (state === undefined) throw new Error(damaged);
+    if (state === undefined || magicOf(state) !== magic) throw new Error(damaged);
     for (let chunk = await chunks.nextHashed(); chunk.length > 0; chunk = await chunks.nextHashed())
       if (!addNodes(state, chunk)) throw new Error(damaged);
     const digest = chunks.hash.digest();

@@ -11,8 +11,9 @@ import {
   parseSerializedIdentity,
 } from '../../ledger/envelope.ts';
 import { fromBlob, toBlob } from '../wire/jute.ts';
-import { codes, frameBytesMax } from '../wire/protocol.ts';
+import { codes } from '../wire/protocol.ts';
 import { type Context, createReplyWriter, createResult, execute, type Result } from './execute.ts';
+import type { Limits } from './limits.ts';
 import { type Bundle, parseBundle, parseOperation } from './operations.ts';
 import { type GatewayRecord, limits, type State } from './state.ts';
 
@@ -20,6 +21,8 @@ import { type GatewayRecord, limits, type State } from './state.ts';
 export type BlockContent = {
   readonly number: number;
   readonly timeMs: number;
+  /** With those that are no bundles. */
+  readonly envelopeCount: number;
   /** `creator`: the identity that signed the envelope, as a blob. */
   readonly bundles: readonly { readonly creator: string; readonly bundle: Bundle }[];
 };
@@ -53,7 +56,12 @@ export function readBlockContent(config: ChannelConfig, blockBytes: Uint8Array):
     if (!headers || !bundle || isOrdererIdentity(config, headers.creator)) return [];
     return [{ creator: toBlob(headers.creator), bundle }];
   });
-  return { number: block.header.number, timeMs: timeOfBlock(block), bundles };
+  return {
+    number: block.header.number,
+    timeMs: timeOfBlock(block),
+    envelopeCount: block.data.length,
+    bundles,
+  };
 }
 
 /** If the agreed time is further behind a gateway's clock, nodes get their time from that clock. */
@@ -63,7 +71,10 @@ const agreedTimeLagMsMax = 5_000;
  * Yields after each operation, so that a gateway can serve a read between two writes. The block is
  * applied when the generator has ended.
  */
-export function* apply(state: State, block: BlockContent): Generator<BundleVerdict | Result> {
+export function* apply(
+  state: State,
+  block: Omit<BlockContent, 'envelopeCount'>,
+): Generator<BundleVerdict | Result> {
   const reply = createReplyWriter();
   for (const { creator, bundle } of block.bundles) {
     const { gateway, number, clockMs } = bundle;
@@ -112,7 +123,8 @@ function forgetGateways(state: State): void {
   }
 }
 
-const operationBytesMax = 2 * frameBytesMax;
+/** Of an operation that is sent in pieces: the largest request, with room for its framing. */
+export const operationBytesMax = ({ requestBytes }: Limits): number => 2 * requestBytes;
 
 function applyOperation(context: Context, record: GatewayRecord, bytes: Uint8Array): Result {
   let operation = parseOperation(bytes);
@@ -120,7 +132,8 @@ function applyOperation(context: Context, record: GatewayRecord, bytes: Uint8Arr
   record.partial = '';
   if (operation?.kind === 'piece' || operation?.kind === 'lastPiece') {
     const joined = partial + toBlob(operation.bytes);
-    if (joined.length > operationBytesMax) return createResult(context, 0, codes.malformed);
+    if (joined.length > operationBytesMax(context.state.limits))
+      return createResult(context, 0, codes.malformed);
     if (operation.kind === 'piece') {
       record.partial = joined;
       return createResult(context, 0, codes.ok);

@@ -3,6 +3,7 @@ import { JuteReader, JuteWriter } from '../wire/jute.ts';
 import { isValidPath, parentOf } from '../wire/paths.ts';
 import { type Code, codes, opcodes } from '../wire/protocol.ts';
 import { isSuper } from './acl.ts';
+import { areValidLimits } from './limits.ts';
 import type { Operation } from './operations.ts';
 import { authenticate, connect, dropReplies, endSession, keepReply } from './sessions.ts';
 import type { Reply, Session, State } from './state.ts';
@@ -48,12 +49,17 @@ export function createResult(
 
 /** Takes the next zxid. */
 const begin = ({ state, timeMs }: Context): Transaction =>
-  new Transaction(state.tree, ++state.zxid, timeMs);
+  new Transaction(state, ++state.zxid, timeMs);
 
 export function execute(context: Context, operation: Operation): Result {
   const { state, gateway } = context;
   const resultOf = (code: Code) => createResult(context, operation.session, code);
   if (operation.kind === 'reap') return reap(context, operation.path);
+  if (operation.kind === 'limits') {
+    if (!areValidLimits(operation.limits)) return resultOf(codes.badArguments);
+    state.limits = operation.limits;
+    return resultOf(codes.ok);
+  }
   if (operation.kind === 'connect') {
     const session = connect(state, gateway, operation);
     if (typeof session === 'number') return resultOf(session);

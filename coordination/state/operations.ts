@@ -6,10 +6,17 @@
  */
 import { JuteReader, type JuteWriter } from '../wire/jute.ts';
 import { type Identity, readIdentity, writeIdentity } from '../wire/protocol.ts';
+import { type Limits, readLimits, writeLimits } from './limits.ts';
 import { type Node, readNode, writeNode } from './tree.ts';
 
 const magic = 0x565a4b31;
 export const bundleHeaderBytes = 36;
+
+/**
+ * Gateways that know the operation `limits` draw their numbers from this range. Those of version 0.2
+ * draw lower ones.
+ */
+export const gatewayNumbers = { first: 2 ** 48, end: 2 ** 49 - 1 } as const;
 
 export type BundleHeader = {
   /** A random number that the gateway draws at its start. */
@@ -66,6 +73,8 @@ export type Operation = { readonly session: number } & (
   | { readonly kind: 'reap'; readonly path: string }
   /** A node of a ZooKeeper that had reached this zxid. */
   | { readonly kind: 'import'; readonly zxid: number; readonly node: Node }
+  /** An operator has changed the limits. */
+  | { readonly kind: 'limits'; readonly limits: Limits }
   /** Consecutive pieces of an operation that is too large for one bundle. */
   | { readonly kind: 'piece' | 'lastPiece'; readonly bytes: Uint8Array }
 );
@@ -81,6 +90,7 @@ const kinds = [
   'import',
   'piece',
   'lastPiece',
+  'limits',
 ] as const;
 
 /** Length, kind and session. */
@@ -106,6 +116,9 @@ export function writeOperation(writer: JuteWriter, operation: Operation): JuteWr
       break;
     case 'import':
       writeNode(writer.long(operation.zxid), operation.node);
+      break;
+    case 'limits':
+      writeLimits(writer, operation.limits);
       break;
     default:
       writer.raw(operation.bytes);
@@ -142,6 +155,8 @@ function readOperation(reader: JuteReader): Operation | undefined {
       return { kind, session, path: reader.text() };
     case 'import':
       return { kind, session, zxid: reader.long(), node: readNode(reader) };
+    case 'limits':
+      return { kind, session, limits: readLimits(reader) };
     default:
       return { kind, session, bytes: reader.rest() };
   }

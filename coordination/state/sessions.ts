@@ -22,7 +22,7 @@ export function connect(
 ): Session | Code {
   if (timeoutMs <= 0 || passwordHash.length !== passwordHashBytes || !areWithinLimits(identities))
     return codes.badArguments;
-  if (id === 0 && state.sessions.size >= limits.sessions) return codes.quotaExceeded;
+  if (id === 0 && state.sessions.size >= state.limits.sessions) return codes.quotaExceeded;
   const session = id === 0 ? addSession(state, ++state.zxid, passwordHash) : state.sessions.get(id);
   if (session?.passwordHash !== passwordHash) return codes.sessionExpired;
   session.gateway = gateway;

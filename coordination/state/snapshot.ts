@@ -1,6 +1,7 @@
 /** The state as chunks of bytes. Equal states have equal chunks. */
 import { JuteReader, JuteWriter } from '../wire/jute.ts';
 import { type Code, readIdentity, writeIdentity } from '../wire/protocol.ts';
+import { areDefaultLimits, readLimits, writeLimits } from './limits.ts';
 import { addSession, keepReply } from './sessions.ts';
 import { createState, type Session, type State } from './state.ts';
 import { type Node, readNode, Tree, writeNode } from './tree.ts';
@@ -17,6 +18,8 @@ export function encodeState(state: State): Iterable<Uint8Array> {
     writer.long(id).blob(creator).long(lastBundle).long(lastBlock).blob(partial),
   );
   writer.list([...state.sessions.values()], writeSession);
+  // With the default limits, the bytes are those that gateways of version 0.2 write and read.
+  if (!areDefaultLimits(state.limits)) writeLimits(writer, state.limits);
   return chunksOf(writer.finish(), state.tree.nodes());
 }
 
@@ -57,6 +60,7 @@ export function decodeState(chunk: Uint8Array): State | undefined {
     }),
   );
   reader.list(() => readSession(reader, state));
+  if (reader.remaining > 0) state.limits = readLimits(reader);
   return reader.isValid && reader.remaining === 0 ? state : undefined;
 }
 

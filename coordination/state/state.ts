@@ -1,12 +1,11 @@
 /** The state of the service. It is a function of the chain, and so equal in all gateways. */
 import type { Code, Identity } from '../wire/protocol.ts';
+import { defaultLimits, type Limits } from './limits.ts';
 import { Tree } from './tree.ts';
 
 /** These are part of the rules: gateways with other limits would reach other states. */
 export const limits = {
-  treeBytes: 2 ** 30,
-  sessions: 100_000,
-  ephemeralsPerSession: 100_000,
+  treeBytes: defaultLimits.treeBytes,
   identitiesPerSession: 32,
   /** Of scheme and id together. */
   identityLength: 512,
@@ -68,6 +67,7 @@ export type State = {
   forgottenBlock: number;
   /** The sum for all sessions. */
   replyBytes: number;
+  limits: Limits;
 };
 
 export function createState(tree = Tree.initial()): State {
@@ -78,5 +78,6 @@ export function createState(tree = Tree.initial()): State {
     gateways: new Map(),
     forgottenBlock: 0,
     replyBytes: 0,
+    limits: defaultLimits,
   };
 }

@@ -1,7 +1,9 @@
 /** The changes of the tree that have one zxid. They are undone if a part of a `multi` fails. */
 import { parentOf } from '../wire/paths.ts';
 import { type EventType, eventTypes } from '../wire/protocol.ts';
+import type { Limits } from './limits.ts';
 import { quotaStatistics } from './quota.ts';
+import type { State } from './state.ts';
 import { copyNode, dataLength, type Node, type Tree } from './tree.ts';
 
 /** What watches report. */
@@ -16,13 +18,15 @@ export type Change = {
 
 export class Transaction {
   readonly tree: Tree;
+  readonly limits: Limits;
   readonly zxid: number;
   readonly timeMs: number;
   readonly changes: Change[] = [];
   readonly #replaced: (readonly [before: Node | undefined, after: Node | undefined])[] = [];
 
-  constructor(tree: Tree, zxid: number, timeMs: number) {
+  constructor({ tree, limits }: State, zxid: number, timeMs: number) {
     this.tree = tree;
+    this.limits = limits;
     this.zxid = zxid;
     this.timeMs = timeMs;
   }

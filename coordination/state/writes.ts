@@ -16,7 +16,7 @@ import {
 } from '../wire/protocol.ts';
 import { permits, resolveAcl } from './acl.ts';
 import { exceedsQuota } from './quota.ts';
-import { limits, type Session } from './state.ts';
+import type { Session } from './state.ts';
 import type { Transaction } from './transaction.ts';
 import { containerTtl, copyNode, dataLength, type Node, newNode, nodeBytes } from './tree.ts';
 import {
@@ -94,14 +94,14 @@ function execute(context: WriteContext, request: WriteRequest): Code {
 const checkVersion = (version: number, expected: number): Code =>
   expected === anyVersion || expected === version ? codes.ok : codes.badVersion;
 
-export const hasRoom = ({ tree }: Transaction, bytes: number): boolean =>
+export const hasRoom = ({ tree, limits }: Transaction, bytes: number): boolean =>
   bytes <= 0 || tree.bytes + bytes <= limits.treeBytes;
 
 /** The other rules apply to a path only when it has its suffix, and its parent was found. */
 const hasParent = (path: string): boolean => path.includes('/') && !path.includes('\0');
 
 function create({ transaction, session, reply }: WriteContext, request: CreateRequest): Code {
-  const { tree, zxid, timeMs } = transaction;
+  const { tree, limits, zxid, timeMs } = transaction;
   const { opcode, flags, ttlMs } = request;
   if (!areFlagsValid(request) || !hasParent(request.path)) return codes.badArguments;
   const acl = resolveAcl(request.acl, session.identities);
