@@ -11,7 +11,9 @@ import { randomBytes } from 'node:crypto';
 import { encodeEnvelope, encodePayload, headerTypes } from '../../ledger/envelope.ts';
 import { type BundleVerdict, isOrdererIdentity } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
-import { bundleHeaderBytes } from '../state/operations.ts';
+import { unfinishedImportZxid } from '../state/import-mark.ts';
+import { areDefaultLimits } from '../state/limits.ts';
+import { bundleHeaderBytes, gatewayNumbers } from '../state/operations.ts';
 import { toBlob } from '../wire/jute.ts';
 import type { Log } from './log.ts';
 import { type OrdererConnection, OrdererSelector } from './orderer-selector.ts';
@@ -38,27 +40,35 @@ export type FollowerListener = {
 const envelopeOverheadBytes = 192;
 /** The sequencer would make no progress with less. */
 const operationBytesMin = 64;
+const outdatedLogIntervalMs = 60_000;
 
 export class Follower {
   readonly replica: Replica;
   readonly snapshots: Snapshots;
   readonly sequencer: Sequencer;
   readonly selector: OrdererSelector;
+  /** Number of bundles that gateways of version 0.2 have written while limits were raised. */
+  outdatedBundles = 0;
+  readonly #log: Log;
   readonly #credentials: Credentials;
   readonly #creator: string;
   /** Random bytes, then the number of the envelope. */
   readonly #nonce = randomBytes(24);
   #envelopeCount = 0;
   #listener: FollowerListener | undefined;
+  #loggedObstacle: string | undefined;
+  #outdatedLoggedAtMs = Number.NEGATIVE_INFINITY;
 
   private constructor(options: FollowerOptions, snapshots: Snapshots, replica: Replica) {
     this.replica = replica;
     this.snapshots = snapshots;
+    this.#log = options.log;
     this.#credentials = options.credentials;
     this.#creator = toBlob(options.credentials.creator);
     const height = (): number => replica.head.height;
     const append = (block: Uint8Array): string | undefined => this.#append(block);
-    this.selector = new OrdererSelector(options.orderers, { height, append }, options.log);
+    const onLeft = (): void => this.#logObstacle();
+    this.selector = new OrdererSelector(options.orderers, { height, append, onLeft }, options.log);
     this.sequencer = new Sequencer({
       height,
       bytesMax: () => this.#operationBytesMax(),
@@ -82,8 +92,32 @@ export class Follower {
   /** The first bundle is confirmed when the replica has reached the end of the chain. */
   start(listener: FollowerListener): void {
     this.#listener = listener;
+    this.snapshots.watch(this.replica);
     this.selector.start();
     this.sequencer.heartbeat();
+  }
+
+  /** Why the replica must not be served to clients, with the remedy; undefined if it may be. */
+  get obstacle(): string | undefined {
+    if (this.selector.isNextBlockPruned) return this.#describePruning();
+    if (unfinishedImportZxid(this.replica.state.tree) === undefined) return undefined;
+    return 'an import from ZooKeeper is unfinished. If it has stopped, run `verbatim coordination import` again';
+  }
+
+  #describePruning(): string {
+    return (
+      `the orderers have pruned block ${this.replica.head.height}, and no snapshot here is newer. ` +
+      'Copy the newest snapshot of another gateway to this machine, install it with ' +
+      '`verbatim coordination snapshot <file>`, and start again; ' +
+      'or name an orderer that has all blocks in VERBATIM_API'
+    );
+  }
+
+  #logObstacle(): void {
+    const why = this.obstacle;
+    if (why !== undefined && why !== this.#loggedObstacle)
+      this.#log({ level: 'error', message: 'tree not served', why });
+    this.#loggedObstacle = why;
   }
 
   #append(block: Uint8Array): string | undefined {
@@ -92,10 +126,28 @@ export class Follower {
     this.sequencer.onBlockEnd();
     this.#listener?.onBlockEnd();
     this.snapshots.onBlock(this.replica, block.length);
+    if (this.#hasCaughtUp) this.#logObstacle();
     return undefined;
   }
 
+  get #hasCaughtUp(): boolean {
+    return this.sequencer.confirmedAtMs > 0;
+  }
+
+  /** Such a gateway ignores the raised limits, and reaches another tree once a client uses them. */
+  #checkVersion({ gateway }: BundleVerdict): void {
+    if (gateway >= gatewayNumbers.first || !this.#hasCaughtUp) return;
+    if (areDefaultLimits(this.replica.state.limits)) return;
+    this.outdatedBundles++;
+    const now = performance.now();
+    if (now - this.#outdatedLoggedAtMs < outdatedLogIntervalMs) return;
+    this.#outdatedLoggedAtMs = now;
+    const why = 'it does not know the raised limits, and may serve a wrong tree. Upgrade it';
+    this.#log({ level: 'error', message: 'a gateway of version 0.2 is running', gateway, why });
+  }
+
   readonly #onEvent = (event: BundleVerdict | Result): void => {
+    if (event.kind === 'bundle') this.#checkVersion(event);
     this.#listener?.onEvent(event);
     if (event.kind === 'result' || event.creator === this.#creator) this.sequencer.onEvent(event);
   };

@@ -15,7 +15,12 @@ export type ChainPort = {
   height(): number;
   /** Returns why the block is invalid, if it is. */
   append(block: Uint8Array): string | undefined;
+  /** An orderer was left for the next one. */
+  onLeft(): void;
 };
+
+/** Why an orderer is left. `catching-up` is routine, and not worth a warning. */
+type Cause = 'fault' | 'pruned' | 'catching-up';
 
 /** Time for an envelope to appear in a block. It doubles: all orderers may be slow. */
 const timeoutMs = { first: 300, max: 3_000 } as const;
@@ -23,6 +28,10 @@ const timeoutMs = { first: 300, max: 3_000 } as const;
 const retryPauseMs = 100;
 /** A reason may be the text of a Byzantine orderer. */
 const reasonLengthMax = 300;
+
+/** True for an orderer's answer that it has deleted the requested block. */
+export const isPruned = (error: unknown): boolean =>
+  error instanceof Error && 'code' in error && error.code === 'pruned';
 
 export class OrdererSelector {
   /** Why the last orderer was left. */
@@ -41,6 +50,8 @@ export class OrdererSelector {
   #stopFollowing: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
+  /** The orderers that were left at this height, each with the cause. */
+  #left = { height: 0, causes: new Map<OrdererConnection, Cause>() };
 
   constructor(orderers: readonly OrdererConnection[], port: ChainPort, log: Log) {
     this.#orderers = orderers;
@@ -52,6 +63,18 @@ export class OrdererSelector {
     return this.#orderers[this.#attempt % this.#orderers.length]!;
   }
 
+  /**
+   * True if no orderer has sent the next block, and more than the f that may lie have said that they
+   * have pruned it.
+   */
+  get isNextBlockPruned(): boolean {
+    const { length } = this.#orderers;
+    const { height, causes } = this.#left;
+    if (height !== this.#port.height() || causes.size < length) return false;
+    const prunedCount = [...causes.values()].filter((cause) => cause === 'pruned').length;
+    return prunedCount > Math.floor((length - 1) / 3);
+  }
+
   start(): void {
     const attempt = this.#attempt;
     this.#stopFollowing = this.orderer.follow(this.#port.height(), {
@@ -61,7 +84,8 @@ export class OrdererSelector {
         this.invalidBlocks++;
         this.#leave(attempt, `invalid block: ${why}`);
       },
-      onEnd: (error) => this.#leave(attempt, describeError(error)),
+      onEnd: (error) =>
+        this.#leave(attempt, describeError(error), isPruned(error) ? 'pruned' : 'fault'),
     });
     this.#send();
   }
@@ -91,23 +115,28 @@ export class OrdererSelector {
       const why = `a transaction is in no block after ${this.#timeoutMs} ms`;
       this.#timeoutMs = Math.min(timeoutMs.max, 2 * this.#timeoutMs);
       // Also if blocks arrive: a Byzantine orderer could send old ones slowly for ever.
-      this.#leave(attempt, why, this.#port.height() > height);
+      this.#leave(attempt, why, this.#port.height() > height ? 'catching-up' : 'fault');
     }, this.#timeoutMs);
   }
 
-  /** `isRoutine`: the gateway is catching up, which is not worth a warning. */
-  #leave(attempt: number, reason: string, isRoutine = false): void {
+  #leave(attempt: number, reason: string, cause: Cause = 'fault'): void {
     if (attempt !== this.#attempt) return;
     const { url } = this.orderer;
+    const height = this.#port.height();
+    if (this.#left.height !== height) this.#left = { height, causes: new Map() };
+    // An orderer that has pruned a block does not get it back, whatever else fails later.
+    if (this.#left.causes.get(this.orderer) !== 'pruned')
+      this.#left.causes.set(this.orderer, cause);
     this.#stop();
     const why = escapeControls(reason.slice(0, reasonLengthMax));
     this.lastFailure = `${url}: ${why}`;
     const now = performance.now();
     const hasTriedAll = ++this.#failures >= this.#orderers.length;
-    if (!isRoutine && (!hasTriedAll || now - this.#loggedAtMs > 10_000)) {
+    if (cause !== 'catching-up' && (!hasTriedAll || now - this.#loggedAtMs > 10_000)) {
       this.#loggedAtMs = now;
       this.#log({ level: 'warn', message: 'orderer left for the next one', orderer: url, why });
     }
+    this.#port.onLeft();
     this.#timer = setTimeout(() => this.start(), hasTriedAll ? retryPauseMs : 0);
   }
 

@@ -1,9 +1,10 @@
 /**
- * The folder of snapshots. Several gateways may share it. A snapshot only saves time: without one, a
- * gateway applies the chain from its beginning.
+ * The folder of snapshots. Several gateways may share it. Without a snapshot, a gateway applies the
+ * chain from its beginning. If the orderers prune, snapshots are the only way to rebuild the tree: the
+ * newest one is then kept within the blocks that every orderer must store, whatever its limits are.
  */
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { describeError, type Log } from './log.ts';
 import { Replica } from './replica.ts';
 import { type Credentials, readSnapshot, writeSnapshot } from './snapshot-file.ts';
@@ -25,19 +26,57 @@ const snapshotsKept = 3;
 /** An unfinished file of this age belongs to no running gateway. */
 const abandonedMs = 3_600_000;
 
+/** How often a snapshot that is missing is written again, if the orderers may prune. */
+const checkIntervalMs = 10_000;
+
+/** A place in the chain. `envelopeCount`: that of the replica. */
+type Position = { readonly height: number; readonly envelopeCount: number };
+const chainStart: Position = { height: 1, envelopeCount: 0 };
+const positionOf = ({ head, envelopeCount }: Replica): Position => ({
+  height: head.height,
+  envelopeCount,
+});
+
+/**
+ * How far the replica has moved on from a position, as a share of what orderers never prune: the newest
+ * 2 × `window` blocks, and `duplicateWindow` envelopes. Below 1, they store all blocks from there on.
+ */
+function shareOfKeptBlocks({ head, envelopeCount }: Replica, since: Position): number {
+  const { pruning, window, duplicateWindow } = head.config.settings;
+  if (pruning !== 'allowed') return 0;
+  return Math.min(
+    (head.height - since.height) / (2 * window),
+    (envelopeCount - since.envelopeCount) / duplicateWindow,
+  );
+}
+/** A snapshot is due at this share. The rest is time to write it, and to copy it to another gateway. */
+const dueShare = 1 / 4;
+
 const namePattern = /^zxid-(\d{16})-height-\d{16}\.snapshot$/;
 const digits = (number: number): string => String(number).padStart(16, '0');
 
+export const snapshotName = ({ state, head }: Replica): string =>
+  `zxid-${digits(state.zxid)}-height-${digits(head.height)}.snapshot`;
+
 export class Snapshots {
   /** The last one that was written or read at the start. */
-  newest: { readonly zxid: number; readonly height: number; readonly digest: string } | undefined;
+  newest:
+    | (Position & { readonly zxid: number; readonly digest: string; readonly file: string })
+    | undefined;
+  /** Number of snapshots that could not be written. */
+  failures = 0;
+  /** True if the orderers may prune blocks that the newest snapshot needs. */
+  isOutdated = false;
   readonly #folder: string | undefined;
   readonly #bytesMin: number;
   readonly #credentials: Credentials;
   readonly #log: Log;
   #bytesSinceLast = 0;
   #treeBytesAtLast = 0;
+  /** Where the last snapshot was due, whether it was written or not. */
+  #lastDue: Position = chainStart;
   #writing: Promise<void> | undefined;
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(options: SnapshotOptions, credentials: Credentials, log: Log) {
     this.#folder = options.snapshotFolder;
@@ -55,7 +94,8 @@ export class Snapshots {
       try {
         const { replica, digest } = await readSnapshot(file, this.#credentials);
         if (zxidEnd === Number.POSITIVE_INFINITY) {
-          this.newest = { zxid: replica.state.zxid, height: replica.head.height, digest };
+          this.#lastDue = positionOf(replica);
+          this.newest = { ...this.#lastDue, zxid: replica.state.zxid, digest, file };
           this.#treeBytesAtLast = replica.state.tree.bytes;
         }
         return replica;
@@ -75,24 +115,64 @@ export class Snapshots {
   /** Call after each block. */
   onBlock(replica: Replica, blockBytes: number): void {
     this.#bytesSinceLast += blockBytes + certificateBytes;
-    if (this.#bytesSinceLast < Math.max(this.#bytesMin, this.#treeBytesAtLast / 4)) return;
+    const isDue =
+      this.#bytesSinceLast >= Math.max(this.#bytesMin, this.#treeBytesAtLast / 4) ||
+      shareOfKeptBlocks(replica, this.#lastDue) >= dueShare;
+    if (!isDue) return;
     this.#bytesSinceLast = 0;
     this.#treeBytesAtLast = replica.state.tree.bytes;
+    this.#lastDue = positionOf(replica);
+    this.#startWriting(replica);
+  }
+
+  /** Calls `check` at intervals, until `close`. */
+  watch(replica: Replica): void {
+    this.#timer = setInterval(() => void this.check(replica), checkIntervalMs).unref();
+  }
+
+  /** If the orderers may prune, makes up for a snapshot that has failed or was deleted. */
+  async check(replica: Replica): Promise<void> {
+    if (replica.head.config.settings.pruning !== 'allowed') return;
+    await this.#writing;
+    const { newest } = this;
+    // Another gateway with the same folder may have replaced the file with later ones.
+    const isLost =
+      newest !== undefined &&
+      !(await this.#list()).some((name) => namePattern.test(name) && name >= basename(newest.file));
+    if (this.#timer === undefined) return;
+    if (isLost || (newest ?? chainStart).height < this.#lastDue.height) {
+      // A failure of this shows when the file is written.
+      await this.open().catch(() => {});
+      this.#startWriting(replica);
+      await this.#writing;
+    }
+    const isOutdated =
+      (isLost && this.newest === newest) ||
+      shareOfKeptBlocks(replica, this.newest ?? chainStart) >= 1;
+    if (isOutdated && !this.isOutdated) {
+      const why = 'the orderers may prune blocks without which this gateway cannot start again';
+      this.#log({ level: 'error', message: 'no recent snapshot', folder: this.#folder, why });
+    }
+    this.isOutdated = isOutdated;
+  }
+
+  #startWriting(replica: Replica): void {
     if (this.#folder === undefined || this.#writing !== undefined) return;
     this.#writing = this.#write(this.#folder, replica)
-      .catch((error) =>
-        this.#log({ level: 'warn', message: 'snapshot not written', why: describeError(error) }),
-      )
+      .catch((error) => {
+        this.failures++;
+        this.#log({ level: 'warn', message: 'snapshot not written', why: describeError(error) });
+      })
       .finally(() => {
         this.#writing = undefined;
       });
   }
 
   async #write(folder: string, replica: Replica): Promise<void> {
-    const [zxid, height] = [replica.state.zxid, replica.head.height];
-    const file = join(folder, `zxid-${digits(zxid)}-height-${digits(height)}.snapshot`);
+    const [zxid, { height, envelopeCount }] = [replica.state.zxid, positionOf(replica)];
+    const file = join(folder, snapshotName(replica));
     const digest = await writeSnapshot(file, replica, this.#credentials);
-    this.newest = { zxid, height, digest };
+    this.newest = { zxid, height, envelopeCount, digest, file };
     this.#log({ level: 'info', message: 'snapshot written', zxid, height, digest });
     await this.#removeOld(folder, file);
   }
@@ -119,6 +199,8 @@ export class Snapshots {
 
   /** Resolves when no snapshot is being written. */
   async close(): Promise<void> {
+    clearInterval(this.#timer);
+    this.#timer = undefined;
     await this.#writing;
   }
 }

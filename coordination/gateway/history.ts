@@ -3,9 +3,8 @@
  * replica applies the chain again, from the last snapshot before them.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ProblemError } from '../../api/client/request.ts';
 import type { Follower } from '../chain/follower.ts';
-import type { OrdererConnection } from '../chain/orderer-selector.ts';
+import { isPruned, type OrdererConnection } from '../chain/orderer-selector.ts';
 import type { Replica } from '../chain/replica.ts';
 import type { Change } from '../state/transaction.ts';
 import { JuteWriter } from '../wire/jute.ts';
@@ -94,7 +93,7 @@ export class History {
         await this.#applyRange(replay, dropOlder, isEnough);
         [failures, prunedCount] = [0, 0];
       } catch (error) {
-        if (error instanceof ProblemError && error.code === 'pruned') prunedCount++;
+        if (isPruned(error)) prunedCount++;
         // One orderer may lie about that, too.
         if (++failures >= this.#orderers.length)
           return 2 * prunedCount > failures ? codes.pruned : codes.throttled;

@@ -12,9 +12,25 @@
  */
 import type { Lane, Sequencer } from '../chain/sequencer.ts';
 import { isDue } from '../state/execute.ts';
+import { unfinishedImportZxid } from '../state/import-mark.ts';
 import type { Session, State } from '../state/state.ts';
 
-export const timeoutShares = { heartbeat: 1 / 8, lease: 1 / 4, cutOff: 1 / 2 } as const;
+export const timeoutShares = {
+  heartbeat: 1 / 8,
+  renewal: 1 / 5,
+  lease: 1 / 4,
+  cutOff: 1 / 2,
+} as const;
+
+/**
+ * Call before sending anything to a client with this session timeout. False if that must wait for the
+ * next confirmed bundle. Sends a heartbeat if the lease has ended, or ends soon.
+ */
+export function renewLease(sequencer: Sequencer, timeoutMs: number): boolean {
+  const ageMs = performance.now() - sequencer.confirmedAtMs;
+  if (ageMs >= timeoutShares.renewal * timeoutMs) sequencer.heartbeat();
+  return ageMs < timeoutShares.lease * timeoutMs;
+}
 
 export type KeptConnection = {
   /** When the client last sent a request, or got a result that it had to wait for. */
@@ -111,7 +127,8 @@ export class SessionKeeper {
   /** Has the containers and the nodes with a TTL deleted that are due. */
   reap(): void {
     const { tree } = this.#state;
-    if (this.#reapLane.length > 0) return;
+    // A container is imported before its children, and would be due meanwhile.
+    if (this.#reapLane.length > 0 || unfinishedImportZxid(tree) !== undefined) return;
     const now = Date.now();
     for (const path of tree.expiring) {
       if (!isDue(tree, tree.get(path)!, now)) continue;
