@@ -4,7 +4,7 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
 import type { Log } from '../orderer/observability/log.ts';
-import type { Channel, LocalIdentity, Registrar } from './channels/channel.ts';
+import type { LocalIdentity, Registrar } from './channels/channel.ts';
 import { submitConfigUpdate } from './channels/config-update.ts';
 import type { Credentials, RestOptions } from './channels/thread-messages.ts';
 import { createGrpcServer } from './grpc/server.ts';
@@ -46,6 +46,8 @@ export type OpenChannels = (
   options: Credentials<LocalIdentity> & {
     /** Holds the ledgers. */
     readonly folder: string;
+    /** A channel refuses envelopes when it could order none for this long. */
+    readonly standstillMs: number;
     readonly log: Log;
     readonly logs: (component: string) => Log;
     /** Blocks of a channel are on disk, after as many seconds since their certificate. */
@@ -108,14 +110,16 @@ async function open(
     log({ level: 'warn', message });
   closers.push(watchExpiry(() => certificatesInUse(identity, tls), log));
 
-  let channels: OrdererChannels | undefined;
+  /** Set when all servers listen. */
+  let serving: Registrar | undefined;
   const operationsServer = createOperationsServer({
     tls: tls.operations,
     log: logs('orderer.operations'),
     levels,
     version,
     metrics: settings.hasMetrics ? metrics : undefined,
-    checks: [{ component: 'channels', check: () => findFailure(channels?.channels ?? []) }],
+    channels: () => serving?.channels,
+    standstillMs: settings.standstillMs,
   });
   closers.push(() => closeHttpServer(operationsServer));
   const operationsAddress = await listen(
@@ -132,13 +136,13 @@ async function open(
   });
   const registrar = await openChannels({
     folder: settings.ledgerFolder,
+    standstillMs: settings.standstillMs,
     identity,
     clientTls: readClientTls(settings),
     log: logs('orderer.consensus'),
     logs,
     onStored: addStorageTimes(metrics),
   });
-  channels = registrar;
   closers.push(() => registrar.close());
   addChannelMetrics(metrics, registrar);
   if (settings.statsd !== undefined) {
@@ -202,6 +206,7 @@ async function open(
   // The addresses of consenters in a channel config have this port, if it is set.
   if (cluster.listen.port !== 0) await openPort(cluster.listen, 'General.Cluster.ListenAddress');
   const generalAddress = await openPort(general.listen, 'General.ListenAddress');
+  serving = registrar;
 
   return {
     addresses: {
@@ -231,13 +236,4 @@ function certificatesInUse(identity: LocalIdentity, tls: ServerTls): NamedCertif
       : [{ name: `TLS certificate of the ${server} server`, pem: files.certificate }],
   );
   return [{ name: 'identity of this orderer', pem: identity.certificate }, ...servers];
-}
-
-/**
- * Fails when no channel works. Probes restart the process then, which one failed channel must not
- * cause.
- */
-function findFailure(channels: readonly Channel[]): string | undefined {
-  const isFailed = channels.length > 0 && channels.every(({ status }) => status === 'failed');
-  return isFailed ? 'all channels have failed' : undefined;
 }

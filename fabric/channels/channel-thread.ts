@@ -16,6 +16,7 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';
 import { type ApiDependencies, createApiPort } from '../../orderer/api-adapter/api-adapter.ts';
+import { ReadinessMonitor } from '../../orderer/api-adapter/readiness-monitor.ts';
 import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
 import { versionOf } from '../../orderer/encoding/protocol-versions.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
@@ -32,6 +33,7 @@ import { OrderQueue } from './order-queue.ts';
 import { addressOf, OtherOrderers } from './other-orderers.ts';
 import { copyForPeers } from './peer-signature.ts';
 import { raftIds } from './raft-ids.ts';
+import { ReadinessReporter } from './readiness-reporter.ts';
 import { StorageTimes } from './storage-times.ts';
 import { findStandbyCause } from './takeover.ts';
 import type {
@@ -92,6 +94,8 @@ let takeConnection: ((descriptor: number, received: Uint8Array) => void) | undef
 
 /** Tells the main thread how many blocks clients may read; set once the channel is open. */
 let reportHeight: (() => void) | undefined;
+/** Set once the channel is open. */
+let readiness: ReadinessReporter | undefined;
 /** Held back until the main thread knows the height, which it logs with them. */
 let earlyReports: ClusterReport[] | undefined = [];
 
@@ -132,6 +136,7 @@ const connectionsWith = (others: OtherOrderers): ChannelConnections => ({
   onClusterReport(report) {
     if (earlyReports === undefined) send({ kind: 'cluster-report', report });
     else earlyReports.push(report);
+    readiness?.report();
   },
 });
 
@@ -186,9 +191,10 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
     poolBytes: 64 << 20,
   } as const;
   const opened = await openChannel(settings, genesisBlock, connectionsWith(others), log, onFatal);
+  const readinessMonitor = new ReadinessMonitor();
   const dependencies: ApiDependencies = {
     ...opened,
-    readinessMonitor: { lagOf: () => 0 },
+    readinessMonitor,
     version,
     crypto: fastestCrypto,
     log,
@@ -222,7 +228,16 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
     const seconds = storageTimes.onDurable(height, performance.now());
     if (seconds.length > 0) send({ kind: 'stored', seconds });
   });
-  return { channel, queue: new OrderQueue(channel), dependencies, close: () => opened.close() };
+  readinessMonitor.start(() => opened.epochs.channel.replica, api.checks, log);
+  readiness = new ReadinessReporter(api.checks, (checks) => send({ kind: 'checks', checks }));
+  readiness.report();
+  const close = (): Promise<void> => {
+    readinessMonitor.stop();
+    readiness?.stop();
+    readiness = undefined;
+    return opened.close();
+  };
+  return { channel, queue: new OrderQueue(channel), dependencies, close };
 }
 
 /** Undefined if the interface cannot be opened. */

@@ -4,6 +4,7 @@
  */
 
 import type { KeyObject } from 'node:crypto';
+import type { Check } from '../../api/port.ts';
 import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import type { BlockNumber, ChannelId } from '../../ledger/types.ts';
@@ -39,6 +40,16 @@ export type ConsenterStatus = {
   readonly active: readonly boolean[];
 };
 
+/** Whether a channel can order at this orderer. */
+export type ChannelHealth = {
+  /** The channel is ready if all pass. */
+  readonly checks: readonly Check[];
+  /** For how long a check has failed and no block has been added; 0 if the channel is ready. */
+  readonly standstillMs: number;
+  /** True after a start, while blocks that were certified before are missing from `height`. */
+  readonly isRebuilding: boolean;
+};
+
 export interface Channel {
   readonly name: ChannelId;
   /** Followers copy blocks and order nothing. */
@@ -47,6 +58,7 @@ export interface Channel {
   /** Number of certified blocks here. A config block counts once its config is in force. */
   readonly height: number;
   readonly consenters: ConsenterStatus;
+  readonly health: ChannelHealth;
   /** The config in force after the newest block. */
   readonly config: FabricConfig;
   /** The envelope of type CONFIG_UPDATE that made it. */

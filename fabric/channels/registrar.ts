@@ -23,6 +23,8 @@ export type RegistrarOptions = Credentials<LocalIdentity> & {
   /** Holds a folder for each channel. */
   readonly folder: string;
   readonly logLevel?: LogLevel;
+  /** A channel refuses envelopes when it could order none for this long. Default: never. */
+  readonly standstillMs?: number;
   readonly log: Log;
   /** The logs of Fabric's components. Default: `log`. */
   readonly logs?: (component: string) => Log;
@@ -95,6 +97,7 @@ class ChannelRegistrar implements ThreadRegistrar {
       name,
       setup: { folder, credentials: this.#credentials, logLevel },
       config: fabricConfigOfBlock(fastestCrypto, await readFirstConfig(folder)),
+      standstillMs: this.#options.standstillMs ?? Number.POSITIVE_INFINITY,
       log,
       logs,
       onChange: () => this.#notify(),

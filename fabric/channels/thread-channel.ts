@@ -6,6 +6,7 @@ import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { Channel, OrderResult } from './channel.ts';
+import { HealthWatch } from './channel-health.ts';
 import { ClusterLog } from './cluster-log.ts';
 import { ClusterWatch } from './cluster-watch.ts';
 import { EnvelopeList } from './envelope-list.ts';
@@ -22,6 +23,8 @@ export type ThreadChannelOptions = {
   readonly setup: ThreadSetup;
   /** The config with which this orderer joined, until the thread has read its ledger. */
   readonly config: FabricConfig;
+  /** Envelopes are refused when none could be ordered for this long. */
+  readonly standstillMs: number;
   readonly log: Log;
   /** The log of another component. */
   readonly logs: (component: string) => Log;
@@ -63,6 +66,7 @@ export class ThreadChannel implements Channel {
   status: Channel['status'] = 'inactive';
   height = 0;
   readonly consenters: ClusterWatch;
+  readonly health = new HealthWatch();
   /** Identifies the connections of the present consenters, in hex. */
   cluster = '';
   readonly #options: ThreadChannelOptions;
@@ -131,6 +135,7 @@ export class ThreadChannel implements Channel {
           return;
         }
         log({ level: 'error', message: 'channel failed', channel: this.name, why: failure });
+        this.health.onFailure(failure);
         this.#setStatus('failed');
         this.#restartTimer = setTimeout(() => void this.open(), this.#restartPauseMs);
         this.#restartPauseMs = Math.min(2 * this.#restartPauseMs, restartPauses.longest);
@@ -152,6 +157,10 @@ export class ThreadChannel implements Channel {
   order(envelope: Uint8Array): Promise<OrderResult> {
     if (this.#worker === undefined || this.status !== 'active')
       return Promise.resolve({ kind: 'unavailable', why: `channel ${this.name} is not running` });
+    if (this.health.blockedMs >= this.#options.standstillMs) {
+      const why = `channel ${this.name} cannot order: /readyz at the operations port names the cause`;
+      return Promise.resolve({ kind: 'unavailable', why });
+    }
     const bytes = envelope.length;
     if (this.#pendingBytes + bytes > pendingBytesMax)
       return Promise.resolve({ kind: 'unavailable', why: 'too many transactions are under way' });
@@ -251,6 +260,7 @@ export class ThreadChannel implements Channel {
       case 'height':
         if (event.height === this.height) break;
         if (this.consenters.leader !== 0) this.#clusterLog.onBlock(event.height - 1);
+        if (event.height > this.height) this.health.onBlock();
         this.height = event.height;
         for (const listener of [...this.#listeners]) listener(event.height);
         break;
@@ -265,7 +275,11 @@ export class ThreadChannel implements Channel {
       case 'cluster-report':
         this.consenters.onClusterReport(event.report);
         break;
+      case 'checks':
+        this.health.onChecks(event.checks);
+        break;
       case 'onboarding':
+        this.health.onOnboarding();
         this.#setStatus('onboarding');
         break;
       case 'open':

@@ -1,5 +1,6 @@
 /** The messages between the main thread and the thread of a channel. */
 import type { KeyObject } from 'node:crypto';
+import type { Check } from '../../api/port.ts';
 import type { BrowserAccessOptions } from '../../api/rest/browser-access.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { LogEntry, LogLevel } from '../../orderer/observability/log.ts';
@@ -75,6 +76,8 @@ export type ChannelEvent =
     }
   /** The view, the primary or the connections have changed. */
   | { readonly kind: 'cluster-report'; readonly report: ClusterReport }
+  /** The readiness checks: each second, and when a result has changed. */
+  | { readonly kind: 'checks'; readonly checks: readonly Check[] }
   /** Blocks before the one with which this orderer joined are missing. */
   | { readonly kind: 'onboarding' }
   /** All blocks up to that one are here. */

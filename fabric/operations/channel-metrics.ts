@@ -1,6 +1,7 @@
 /** Metrics of the channels, with the names that dashboards for Fabric's orderers use. */
 import type { Channel, Registrar } from '../channels/channel.ts';
 import type { Metrics } from './metrics.ts';
+import { isReady } from './readiness.ts';
 
 const relations = { consenter: 1, follower: 2 } as const;
 const statuses = { inactive: 0, active: 1, onboarding: 2, failed: 3 } as const;
@@ -43,6 +44,18 @@ export function addChannelMetrics(metrics: Metrics, registrar: Pick<Registrar, '
     'participation_status',
     'Status of the channel here: 0 inactive, 1 active, 2 onboarding, 3 failed.',
     ({ status }) => statuses[status],
+  );
+  perChannel(
+    'verbatim_channel_ready',
+    '1 if all checks of /readyz pass for a channel of which this orderer is a consenter.',
+    (channel) => Number(isReady(channel)),
+    ({ relation }) => relation === 'consenter',
+  );
+  perChannel(
+    'verbatim_channel_standstill_seconds',
+    'For how long the channel has not been ready and has got no block.',
+    ({ health }) => Math.floor(health.standstillMs / 1000),
+    ({ relation }) => relation === 'consenter',
   );
   for (const type of ['BFT', 'etcdraft']) {
     const isConsenter = ({ relation, config }: Channel): boolean =>

@@ -1,22 +1,23 @@
 /** `GET /healthz`, as liveness probes and monitoring read it. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-/** Returns the reason if the component has failed. */
-export type HealthCheck = { readonly component: string; readonly check: () => string | undefined };
+export type FailedCheck = { readonly component: string; readonly reason: string };
+
+/** The sender of a request. The kubelet of Kubernetes names itself in the header `User-Agent`. */
+export type Prober = 'kubelet' | 'other';
 
 export function serveHealth(
-  { method }: IncomingMessage,
+  { method, headers }: IncomingMessage,
   response: ServerResponse,
-  checks: readonly HealthCheck[],
+  findFailures: (prober: Prober) => readonly FailedCheck[],
 ): void {
   if (method !== 'GET') {
     response.writeHead(405).end();
     return;
   }
-  const failed = checks.flatMap(({ component, check }) => {
-    const reason = check();
-    return reason === undefined ? [] : [{ component, reason }];
-  });
+  const failed = findFailures(
+    headers['user-agent']?.startsWith('kube-probe/') ? 'kubelet' : 'other',
+  );
   const time = new Date().toISOString();
   const [status, body] =
     failed.length === 0

@@ -1,11 +1,13 @@
-/** The operations API of a Fabric orderer: health, version, log levels and metrics. */
+/** The operations API of a Fabric orderer: health, readiness, version, log levels and metrics. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Log } from '../../orderer/observability/log.ts';
+import type { Channel } from '../channels/channel.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
-import { type HealthCheck, serveHealth } from './health.ts';
+import { serveHealth } from './health.ts';
 import { createHttpServer, hasClientCertificate, sendJson, sendNotFound } from './http-server.ts';
 import type { LogLevels } from './log-levels.ts';
 import type { Metrics } from './metrics.ts';
+import { findChannelFailures, readinessOf } from './readiness.ts';
 import { readBody } from './request-body.ts';
 import type { Version } from './version.ts';
 
@@ -16,7 +18,10 @@ export type OperationsOptions = {
   readonly version: Version;
   /** Undefined: `/metrics` does not exist. */
   readonly metrics: Metrics | undefined;
-  readonly checks: readonly HealthCheck[];
+  /** Undefined while the orderer starts. */
+  readonly channels: () => readonly Channel[] | undefined;
+  /** `/healthz` fails when a channel has stood still for this long. */
+  readonly standstillMs: number;
 };
 
 const specBytesMax = 100_000;
@@ -24,9 +29,14 @@ const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
 
 /** The caller calls `listen`. */
 export function createOperationsServer(options: OperationsOptions): Server {
-  const { tls, log, levels, version, metrics, checks } = options;
+  const { tls, log, levels, version, metrics, channels, standstillMs } = options;
   return createHttpServer(tls, log, async (request, response, path) => {
-    if (path === '/healthz') return serveHealth(request, response, checks);
+    if (path === '/healthz') {
+      return serveHealth(request, response, (prober) =>
+        findChannelFailures(channels() ?? [], standstillMs, prober),
+      );
+    }
+    if (path === '/readyz') return serveReadiness(request, response, channels());
     if (path === '/version') return serveVersion(request, response, version);
     const isKnown = path === '/logspec' || (path === '/metrics' && metrics !== undefined);
     if (!isKnown) return sendNotFound(response);
@@ -37,6 +47,17 @@ export function createOperationsServer(options: OperationsOptions): Server {
     if (path === '/logspec') return serveLogSpec(request, response, levels);
     response.writeHead(200, { 'Content-Type': metricsType }).end(metrics?.write());
   });
+}
+
+function serveReadiness(
+  { method }: IncomingMessage,
+  response: ServerResponse,
+  channels: readonly Channel[] | undefined,
+): void {
+  const readiness = channels === undefined ? { ready: false, channels: [] } : readinessOf(channels);
+  if (method === 'GET' || method === 'HEAD')
+    sendJson(response, readiness.ready ? 200 : 503, readiness);
+  else response.writeHead(405).end();
 }
 
 function serveVersion(

@@ -42,6 +42,8 @@ export type OrdererSettings = {
   };
   readonly msp: { readonly id: string; readonly folder: string; readonly keystore: string };
   readonly ledgerFolder: string;
+  /** After a standstill of this length, `/healthz` fails and Broadcast refuses envelopes. */
+  readonly standstillMs: number;
   readonly operations: ServerSettings;
   /** True if the operations server has them. */
   readonly hasMetrics: boolean;
@@ -107,6 +109,7 @@ export function readOrdererSettings(path: string, environment: Environment): Ord
       keystore: file.path('General.BCCSP.SW.FileKeyStore.KeyStore') || join(mspFolder, 'keystore'),
     },
     ledgerFolder: file.path('FileLedger.Location', '/var/hyperledger/production/orderer'),
+    standstillMs: file.milliseconds('Verbatim.StandstillTimeout', 15_000),
     operations: {
       listen: file.address('Operations.ListenAddress', anyPort),
       tls: readTls(file, 'Operations.TLS'),

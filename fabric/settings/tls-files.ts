@@ -13,6 +13,8 @@ export type TlsFiles = {
   readonly privateKey: Buffer;
   readonly clientAuthRequired: boolean;
   readonly clientRoots: readonly Buffer[];
+  /** Certificates of clients must have been valid this long ago, instead of now. */
+  readonly handshakeTimeShiftMs?: number;
 };
 
 /** The files of all servers. Undefined for those without TLS. */

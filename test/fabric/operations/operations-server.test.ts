@@ -18,30 +18,84 @@ function operations(changes: Partial<OperationsOptions> = {}) {
     levels: new LogLevels(),
     version: { version: '1.2.3', commit: 'abc' },
     metrics: undefined,
-    checks: [],
+    channels: () => [],
+    standstillMs: 15_000,
     ...changes,
   });
 }
 
-t.test('operations: /healthz answers OK, or the checks that failed', async (t) => {
-  let reason: string | undefined;
-  const send = await startServer(
-    t,
-    operations({ checks: [{ component: 'channels', check: () => reason }] }),
-  );
+const noQuorum = { name: 'quorum', pass: false, observed: '2', hint: 'no connection to 3' };
+const stillFor = (standstillMs: number) => ({
+  checks: [noQuorum],
+  standstillMs,
+  isRebuilding: false,
+});
+
+function twoChannels(): [MemoryChannel, MemoryChannel] {
+  const organisation = new TestOrganisation('Org1MSP');
+  const create = (channel: string) =>
+    new MemoryChannel({ config: memoryConfig([organisation], { channel }) });
+  return [create('a'), create('b')];
+}
+
+t.test('operations: /healthz fails when a channel has stood still for a while', async (t) => {
+  const [a, b] = twoChannels();
+  const send = await startServer(t, operations({ channels: () => [a, b] }));
+  a.health = stillFor(14_000);
   const healthy = await send('GET', '/healthz', { headers: { 'x-request-id': 'probe-1' } });
   t.equal(healthy.status, 200);
   t.match(JSON.parse(healthy.text), { status: 'OK', time: /^\d{4}-.*Z$/ });
   t.equal(healthy.headers['x-request-id'], 'probe-1');
-  reason = 'all failed';
+  a.health = stillFor(15_000);
   const unhealthy = await send('GET', '/healthz');
   t.equal(unhealthy.status, 503);
+  const reason = 'channel a has stood still for 15 s: quorum: no connection to 3';
   t.match(JSON.parse(unhealthy.text), {
     status: 'Service Unavailable',
-    failed_checks: [{ component: 'channels', reason: 'all failed' }],
+    failed_checks: [{ component: 'channels', reason }],
   });
   t.match(unhealthy.headers['x-request-id'], /^[\da-f-]{36}$/);
   t.equal((await send('POST', '/healthz')).status, 405);
+  a.relation = 'follower';
+  t.equal((await send('GET', '/healthz')).status, 200);
+});
+
+t.test('operations: the kubelet learns only of a long standstill of all channels', async (t) => {
+  const [a, b] = twoChannels();
+  const send = await startServer(t, operations({ channels: () => [a, b] }));
+  const probe = async () =>
+    (await send('GET', '/healthz', { headers: { 'user-agent': 'kube-probe/1.34' } })).status;
+  a.health = stillFor(3_600_000);
+  t.equal(await probe(), 200);
+  b.health = stillFor(600_000);
+  t.equal(await probe(), 200);
+  b.health = stillFor(900_000);
+  t.equal(await probe(), 503);
+});
+
+t.test('operations: /readyz has the checks of each channel', async (t) => {
+  const [a, b] = twoChannels();
+  let channels: MemoryChannel[] | undefined;
+  const send = await startServer(t, operations({ channels: () => channels }));
+  const statusWith = async (...next: MemoryChannel[]) => {
+    channels = next;
+    return (await send('GET', '/readyz')).status;
+  };
+  t.equal((await send('GET', '/readyz')).status, 503, 'while the orderer starts');
+  t.equal(await statusWith(), 200);
+  t.equal(await statusWith(a, b), 200);
+  b.health = stillFor(0);
+  t.equal(await statusWith(a, b), 503);
+  t.strictSame(JSON.parse((await send('GET', '/readyz')).text), {
+    ready: false,
+    channels: [
+      { name: 'a', relation: 'consenter', ready: true, height: 1, checks: [] },
+      { name: 'b', relation: 'consenter', ready: false, height: 1, checks: [noQuorum] },
+    ],
+  });
+  b.relation = 'follower';
+  t.equal(await statusWith(a, b), 200);
+  t.equal(await statusWith(b), 503);
 });
 
 t.test('operations: /version names version and commit', async (t) => {
@@ -104,6 +158,8 @@ t.test('operations: /metrics has Fabric’s names for each channel, if metrics a
       'participation_consensus_relation{channel="raft"} 2',
       'participation_status{channel="mychannel"} 1',
       'participation_status{channel="raft"} 2',
+      'verbatim_channel_ready{channel="mychannel"} 1',
+      'verbatim_channel_standstill_seconds{channel="mychannel"} 0',
     ],
   );
   const without = await startServer(t, operations());

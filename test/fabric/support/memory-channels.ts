@@ -1,6 +1,7 @@
 /** Channels in memory: the interfaces of `fabric/channels/channel.ts` without consensus and disk. */
 import {
   type Channel,
+  type ChannelHealth,
   type ConsenterStatus,
   type OrderResult,
   ParticipationError,
@@ -46,6 +47,7 @@ export class MemoryChannel implements Channel {
     isEvicted: false,
     active: [true, true, true, true],
   };
+  health: ChannelHealth = { checks: [], standstillMs: 0, isRebuilding: false };
   /** If set, `order` returns it. */
   nextResult: OrderResult | undefined;
   /** Number of calls of `blocks`. */

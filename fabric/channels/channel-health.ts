@@ -1,0 +1,82 @@
+/**
+ * Keeps the readiness checks that the thread of a channel reports, and measures for how long the
+ * channel has stood still.
+ */
+import type { Check } from '../../api/port.ts';
+import type { ChannelHealth } from './channel.ts';
+
+/** A thread reports each second. After this time without a report, its last one no longer counts. */
+const silenceMsMax = 10_000;
+/** While one of these checks fails, a transaction that this orderer accepts cannot be ordered. */
+const orderingChecks = ['quorum', 'history'];
+
+const failed = (observed: string, hint: string): Check[] => [
+  { name: 'channel', pass: false, observed, hint },
+];
+
+export class HealthWatch implements ChannelHealth {
+  readonly #now: () => number;
+  #checks: readonly Check[] = failed('inactive', 'the channel is being opened');
+  /** Undefined while the thread is not expected to report. */
+  #reportedAtMs: number | undefined;
+  /** Since when a check has failed and no block has been added; undefined while all pass. */
+  #stillSinceMs: number | undefined;
+  /** The same for `orderingChecks`. */
+  #blockedSinceMs: number | undefined;
+
+  constructor(now = () => performance.now()) {
+    this.#now = now;
+  }
+
+  get checks(): readonly Check[] {
+    if (this.#silenceMs < silenceMsMax) return this.#checks;
+    const seconds = Math.round(this.#silenceMs / 1000);
+    return failed('no response', `the thread of the channel has not responded for ${seconds} s`);
+  }
+
+  get standstillMs(): number {
+    if (this.#stillSinceMs !== undefined) return this.#now() - this.#stillSinceMs;
+    return this.#silenceMs < silenceMsMax ? 0 : this.#silenceMs;
+  }
+
+  get isRebuilding(): boolean {
+    return this.#checks.some(({ name, pass }) => name === 'rebuild' && !pass);
+  }
+
+  /** For how long no transaction could have been ordered; 0 if that is possible now. */
+  get blockedMs(): number {
+    return this.#blockedSinceMs === undefined ? 0 : this.#now() - this.#blockedSinceMs;
+  }
+
+  get #silenceMs(): number {
+    return this.#reportedAtMs === undefined ? 0 : this.#now() - this.#reportedAtMs;
+  }
+
+  onChecks(checks: readonly Check[]): void {
+    const nowMs = this.#now();
+    const failures = checks.filter(({ pass }) => !pass);
+    const isBlocked = failures.some(({ name }) => orderingChecks.includes(name));
+    this.#checks = checks;
+    this.#reportedAtMs = nowMs;
+    this.#stillSinceMs = failures.length > 0 ? (this.#stillSinceMs ?? nowMs) : undefined;
+    this.#blockedSinceMs = isBlocked ? (this.#blockedSinceMs ?? nowMs) : undefined;
+  }
+
+  /** A block was added. */
+  onBlock(): void {
+    if (this.#stillSinceMs !== undefined) this.#stillSinceMs = this.#now();
+    if (this.#blockedSinceMs !== undefined) this.#blockedSinceMs = this.#now();
+  }
+
+  /** Copying a long chain can take hours, and is no standstill. */
+  onOnboarding(): void {
+    this.#checks = failed('onboarding', 'it copies the earlier blocks from other orderers');
+    this.#reportedAtMs = this.#stillSinceMs = this.#blockedSinceMs = undefined;
+  }
+
+  /** The thread has ended with an error, and will be started again. */
+  onFailure(why: string): void {
+    this.onChecks(failed('failed', why));
+    this.#reportedAtMs = undefined;
+  }
+}
