@@ -1,8 +1,13 @@
 /** Lists the RDMA devices that the system reports, and checks whether orderers can use them. */
 import { accessSync, constants, existsSync, readdirSync, readFileSync } from 'node:fs';
+import { isIPv6, SocketAddress } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import type { NicReport } from '../rdma-binding/nic.ts';
 import { Failure } from './failure.ts';
+
+/** `other`: a device without reliable connections, such as usNIC. */
+export type NicKind = 'InfiniBand' | 'RoCE v2' | 'RoCE v1' | 'iWARP' | 'EFA' | 'other';
 
 export type NicPort = {
   /** Name of the device, such as `mlx5_0`. */
@@ -10,7 +15,8 @@ export type NicPort = {
   readonly port: number;
   readonly state: string;
   readonly rate: string;
-  /** IPv4 addresses with RoCE v2, which can be used in `transport.addresses`. */
+  readonly kind: NicKind;
+  /** IP addresses that can be used in `transport.addresses`, those of IPv4 first. */
   readonly addresses: readonly string[];
 };
 
@@ -20,10 +26,27 @@ export type NicPort = {
  */
 export const pinnedPerPeerBytes = 24 << 20;
 
-export function listNicPorts(folder = '/sys/class/infiniband'): NicPort[] {
+const unsupportedKinds: Partial<Record<NicKind, string>> = {
+  iWARP:
+    'The device uses iWARP, which is not supported: switch it to RoCE if it has that mode, or use the provider tcp.',
+  EFA: 'The device is an EFA, which has no reliable connections: use the provider tcp.',
+  other: 'The device is neither InfiniBand nor RoCE: use the provider tcp.',
+};
+
+/** The IP addresses of each network interface. */
+type Interfaces = NodeJS.Dict<readonly { readonly address: string }[]>;
+
+export function listNicPorts(folder = '/sys/class/infiniband', interfaces?: Interfaces): NicPort[] {
   return list(folder).flatMap((card) =>
     list(join(folder, card, 'ports')).map((port) => {
       const portFolder = join(folder, card, 'ports', port);
+      const kind = readKind(join(folder, card), portFolder);
+      const addresses =
+        kind === 'InfiniBand'
+          ? readIpoibAddresses(folder, card, Number(port), interfaces ?? networkInterfaces())
+          : readRoceAddresses(portFolder, kind);
+      // A link-local address names no host without an interface, which differs between machines.
+      const usable = [...new Set(addresses)].filter((address) => !/^(fe80:|::$)/.test(address));
       return {
         card,
         port: Number(port),
@@ -31,17 +54,21 @@ export function listNicPorts(folder = '/sys/class/infiniband'): NicPort[] {
           .replace(/^\d+: /, '')
           .toLowerCase(),
         rate: read(portFolder, 'rate'),
-        addresses: readAddresses(portFolder),
+        kind,
+        addresses: usable.sort((a, b) => Number(isIPv6(a)) - Number(isIPv6(b))),
       };
     }),
   );
 }
 
-/** The address of the first active port. */
-export function findNicAddress(): string {
-  const ports = requireNicPorts().filter(({ state }) => state === 'active');
-  const [address] = ports.flatMap(({ addresses }) => addresses);
-  if (address !== undefined) return address;
+/** An IP address as it is written before a port. */
+export const toHost = (address: string): string => (isIPv6(address) ? `[${address}]` : address);
+
+/** The first address of the first active port, as a host. */
+export function findNicAddress(ports: readonly NicPort[] = requireNicPorts()): string {
+  const active = ports.filter(({ state }) => state === 'active');
+  const [address] = active.flatMap(({ addresses }) => addresses);
+  if (address !== undefined) return toHost(address);
   throw new Failure(
     'configuration',
     'No usable RDMA device. `verbatim rdma check` shows the reasons.',
@@ -65,16 +92,12 @@ export function findNicProblems(
   lockableBytes: number,
   connectionManager = '/dev/infiniband/rdma_cm',
 ): string[] {
+  const unsupported = ports.map(({ kind }) => unsupportedKinds[kind]).find(Boolean);
+  if (unsupported !== undefined) return [unsupported];
   const problems: string[] = [];
-  const active = ports.filter(({ state }) => state === 'active');
   if (typeof report === 'string') problems.push(`The device cannot be used: ${report}.`);
-  if (active.length === 0)
-    problems.push('No port is active: connect the cable, and bring its interface up.');
-  else if (active.every(({ addresses }) => addresses.length === 0)) {
-    problems.push(
-      'No active port has an IPv4 address for RoCE v2: give its network interface an address.',
-    );
-  }
+  const portProblem = findPortProblem(ports);
+  if (portProblem !== undefined) problems.push(portProblem);
   if (!isAccessible(connectionManager)) {
     problems.push(
       `${connectionManager} cannot be opened: load the kernel module rdma_ucm, and give this user read and write access.`,
@@ -92,20 +115,63 @@ export function mebibytes(bytes: number): string {
   return `${Math.round(bytes / 2 ** 20)} MiB`;
 }
 
-function readAddresses(port: string): string[] {
-  const addresses = list(join(port, 'gids')).flatMap((index) => {
-    const mapped = /^(?:0000:){5}ffff:(\w\w)(\w\w):(\w\w)(\w\w)$/.exec(read(port, 'gids', index));
-    const isRoceV2 = mapped !== null && read(port, 'gid_attrs', 'types', index) === 'RoCE v2';
-    return isRoceV2
-      ? [
-          mapped
-            .slice(1)
-            .map((byte) => Number.parseInt(byte, 16))
-            .join('.'),
-        ]
-      : [];
+function findPortProblem(ports: readonly NicPort[]): string | undefined {
+  const active = ports.filter(({ state }) => state === 'active');
+  if (active.length === 0) {
+    return ports.some(({ kind, state }) => kind === 'InfiniBand' && /^(init|armed)/.test(state))
+      ? 'No port is active, although one has a link: start a subnet manager, such as opensm.'
+      : 'No port is active: connect the cable, and bring its interface up.';
+  }
+  if (active.some(({ addresses }) => addresses.length > 0)) return undefined;
+  return active.some(({ kind }) => kind === 'InfiniBand')
+    ? 'No active port has an IP address: load the kernel module ib_ipoib, give the IPoIB interface of the port an address, and bring it up.'
+    : 'No active port has an IPv4 address, or an IPv6 address that is not link-local: give its network interface an address.';
+}
+
+function readKind(card: string, port: string): NicKind {
+  const nodeType = read(card, 'node_type');
+  if (nodeType.endsWith('RNIC')) return 'iWARP';
+  const isEfa = /^DRIVER=efa$/m.test(read(card, 'device', 'uevent')) || /\/efa[^/]*$/.test(card);
+  if (isEfa) return 'EFA';
+  if (nodeType !== '' && !nodeType.endsWith('CA')) return 'other';
+  if (read(port, 'link_layer') === 'InfiniBand') return 'InfiniBand';
+  const types = list(join(port, 'gids')).map((index) => readGidType(port, index));
+  // The table of a port that is down may be empty.
+  return types.includes('RoCE v1') && !types.includes('RoCE v2') ? 'RoCE v1' : 'RoCE v2';
+}
+
+const readGidType = (port: string, index: string): string =>
+  read(port, 'gid_attrs', 'types', index).replace('IB/', '');
+
+/** The GID table of a RoCE port has the addresses of its interfaces, including VLANs and bonds. */
+function readRoceAddresses(port: string, kind: NicKind): string[] {
+  return list(join(port, 'gids')).flatMap((index) => {
+    const gid = read(port, 'gids', index);
+    if (!isIPv6(gid) || readGidType(port, index) !== kind) return [];
+    const { address } = new SocketAddress({ address: gid, family: 'ipv6' });
+    return [address.replace(/^::ffff:(?=\d+\.)/, '')];
   });
-  return [...new Set(addresses)];
+}
+
+/**
+ * The connection manager finds an InfiniBand port by the address of an IPoIB interface. That is an
+ * interface of the card itself, or a bond whose hardware address ends in the GUID of the port.
+ */
+function readIpoibAddresses(
+  folder: string,
+  card: string,
+  port: number,
+  interfaces: Interfaces,
+): string[] {
+  const guidOf = (text: string): string => text.replaceAll(':', '').slice(-16);
+  const guid = guidOf(read(folder, card, 'ports', `${port}`, 'gids', '0'));
+  return Object.entries(interfaces).flatMap(([label, addresses = []]) => {
+    const name = label.split(':')[0]!;
+    const isOfPort =
+      read(folder, card, 'device', 'net', name, 'dev_port') === `${port - 1}` ||
+      (guid !== '' && guidOf(read(folder, '..', 'net', name, 'address')) === guid);
+    return isOfPort ? addresses.map(({ address }) => address) : [];
+  });
 }
 
 function list(folder: string): string[] {

@@ -8,6 +8,7 @@ import {
   type Device,
   type DeviceCallbacks,
   disconnectReasons,
+  type NicSettings,
   type OneSided,
   type RingId,
 } from './interface.ts';
@@ -18,6 +19,8 @@ type Addon = {
     events: Uint8Array,
     inbox: Uint8Array,
     onBurst: (count: number) => void,
+    trafficClass: number,
+    ackTimeoutMs: number,
   ) => Device & OneSided;
 };
 
@@ -46,6 +49,7 @@ const eventKinds = {
 export function openDevice(
   provider: string,
   callbacks: DeviceCallbacks,
+  { trafficClass = 0, ackTimeoutMs = 0 }: Partial<NicSettings> = {},
 ): (Device & OneSided) | string {
   const events = new Int32Array(eventsMax * eventWords);
   const inbox = new Uint8Array(inboxBytes);
@@ -55,7 +59,8 @@ export function openDevice(
   };
   try {
     const addon = loadAddon() as Addon;
-    return new addon.Device(provider, new Uint8Array(events.buffer), inbox, onBurst);
+    const eventBytes = new Uint8Array(events.buffer);
+    return new addon.Device(provider, eventBytes, inbox, onBurst, trafficClass, ackTimeoutMs);
   } catch (error) {
     return `provider ${provider} is not available: ${(error as Error).message}`;
   }

@@ -55,6 +55,14 @@ export const disconnectReasons = [
 ] as const;
 export type DisconnectReason = (typeof disconnectReasons)[number];
 
+/** Properties of the connections of an RDMA NIC. Only `verbs` uses them. */
+export type NicSettings = {
+  /** The traffic class of packets, from 0 to 255. 0: the default of the system. */
+  readonly trafficClass: number;
+  /** Time after which a NIC repeats a packet that was not acknowledged. 0: 67 ms. */
+  readonly ackTimeoutMs: number;
+};
+
 /** Receives the events of a device. All byte arrays are private copies, valid during the call. */
 export interface DeviceCallbacks {
   /** A peer has connected. It is not authenticated yet. */

@@ -1,11 +1,13 @@
 /**
- * RDMA NICs: the limits of one, for `verbatim rdma check`, and the counters of all ports, for
- * alarms.
+ * RDMA NICs: the limits of one and a test of it, for `verbatim rdma check`, and the counters of all
+ * ports, for alarms.
  */
 
+import { randomInt } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { loadAddon } from './addon.ts';
+import { checkTransfers, type TransferResult } from './transfer-check.ts';
 
 export type NicReport = {
   readonly queuePairsMax: number;
@@ -28,6 +30,17 @@ export function probeNic(name: string): NicReport | string {
   } catch (error) {
     return (error as Error).message;
   }
+}
+
+/** Moves data through the NIC with this host address, at a port that no orderer uses. */
+export async function checkNicTransfers(
+  host: string,
+): Promise<Exclude<TransferResult, { kind: 'addressInUse' }>> {
+  for (let attempt = 0; attempt < 20; attempt += 1) {
+    const result = await checkTransfers('verbs', `${host}:${randomInt(49_152, 65_536)}`);
+    if (result.kind !== 'addressInUse') return result;
+  }
+  return { kind: 'failed', reason: 'listening failed: no free port was found' };
 }
 
 export type PortCounters = Readonly<Record<string, number>>;

@@ -1,9 +1,16 @@
 /** `verbatim rdma …`: lists and tests the RDMA devices that the provider `verbs` can use. */
 import { Command } from 'commander';
-import { probeNic } from '../../rdma-binding/nic.ts';
+import { checkNicTransfers, type NicReport, probeNic } from '../../rdma-binding/nic.ts';
 import { exitCodes } from '../failure.ts';
 import { lockableBytes } from '../locked-memory.ts';
-import { findNicProblems, mebibytes, pinnedPerPeerBytes, requireNicPorts } from '../nics.ts';
+import {
+  findNicProblems,
+  mebibytes,
+  type NicPort,
+  pinnedPerPeerBytes,
+  requireNicPorts,
+  toHost,
+} from '../nics.ts';
 import { exampleHelp, printTable } from '../output.ts';
 
 const devices = new Command('devices')
@@ -15,33 +22,61 @@ const devices = new Command('devices')
     );
   });
 
-const check = new Command('check')
-  .description('test each device: its capabilities, what orderers would use, and any problems')
-  .addHelpText('after', exampleHelp('verbatim rdma check'))
-  .action(() => {
-    const ports = requireNicPorts();
-    for (const device of new Set(ports.map((port) => port.card))) {
-      const nicPorts = ports.filter((port) => port.card === device);
-      const report = probeNic(device);
-      console.log(device);
-      if (typeof report !== 'string') {
-        const { queuePairsMax, memoryRegionsMax, hasMemoryWindows, registrationCosts } = report;
-        console.log(
-          `  supports ${queuePairsMax} queue pairs, ${memoryRegionsMax} memory regions, ${hasMemoryWindows ? 'and' : 'no'} memory windows of type 2 (not required)`,
-        );
-        const times = registrationCosts.map(
-          ({ bytes, microseconds }) => `${bytes / 1024} KiB ${Math.round(microseconds)} µs`,
-        );
-        console.log(`  memory registration: ${times.join(', ')}`);
+function printCapabilities(report: NicReport): void {
+  const { queuePairsMax, memoryRegionsMax, hasMemoryWindows, registrationCosts } = report;
+  console.log(
+    `  supports ${queuePairsMax} queue pairs, ${memoryRegionsMax} memory regions, ${hasMemoryWindows ? 'and' : 'no'} memory windows of type 2 (not required)`,
+  );
+  const times = registrationCosts.map(
+    ({ bytes, microseconds }) => `${bytes / 1024} KiB ${Math.round(microseconds)} µs`,
+  );
+  console.log(`  memory registration: ${times.join(', ')}`);
+}
+
+/** Moves data through each address of the active ports. Returns the problems. */
+async function moveData(ports: readonly NicPort[]): Promise<string[]> {
+  const problems: string[] = [];
+  for (const { kind, addresses } of ports.filter(({ state }) => state === 'active')) {
+    for (const address of addresses) {
+      const result = await checkNicTransfers(toHost(address));
+      if (result.kind === 'failed') {
+        problems.push(`No data can be moved at ${address}: ${result.reason}.`);
+        continue;
       }
-      const addresses = nicPorts.flatMap((port) => port.addresses).join(', ') || 'no address';
+      const { messages, writtenBytes, readBytes } = result;
       console.log(
-        `  uses RoCE v2 at ${addresses}, with a queue pair, a protection domain and ${mebibytes(pinnedPerPeerBytes)} of pinned memory for each other orderer`,
+        `  ${kind} at ${address}: sent ${messages} messages, wrote ${mebibytes(writtenBytes)} and read ${mebibytes(readBytes)} over a connection to itself`,
       );
-      const problems = findNicProblems(nicPorts, report, lockableBytes());
-      for (const problem of problems) console.log(`  ${problem}`);
-      console.log(problems.length === 0 ? '  ready' : '  not ready');
-      if (problems.length > 0) process.exitCode = exitCodes.failed;
+    }
+  }
+  return problems;
+}
+
+/** Returns true if orderers can use the device. */
+async function checkDevice(device: string, ports: readonly NicPort[]): Promise<boolean> {
+  console.log(device);
+  const report = probeNic(device);
+  if (typeof report !== 'string') printCapabilities(report);
+  const problems = findNicProblems(ports, report, lockableBytes());
+  if (problems.length === 0) {
+    console.log(
+      `  uses a queue pair, a protection domain and ${mebibytes(pinnedPerPeerBytes)} of pinned memory for each other orderer`,
+    );
+    problems.push(...(await moveData(ports)));
+  }
+  for (const problem of problems) console.log(`  ${problem}`);
+  console.log(problems.length === 0 ? '  ready' : '  not ready');
+  return problems.length === 0;
+}
+
+const check = new Command('check')
+  .description('test each device: send, write and read data through it, and show any problems')
+  .addHelpText('after', exampleHelp('verbatim rdma check'))
+  .action(async () => {
+    const ports = requireNicPorts();
+    for (const device of new Set(ports.map(({ card }) => card))) {
+      const devicePorts = ports.filter(({ card }) => card === device);
+      if (!(await checkDevice(device, devicePorts))) process.exitCode = exitCodes.failed;
     }
   });
 

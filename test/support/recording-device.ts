@@ -7,6 +7,7 @@ import type {
   Device,
   DeviceCallbacks,
   DisconnectReason,
+  NicSettings,
   OneSided,
   RegionToken,
   RingId,
@@ -25,8 +26,8 @@ export class RecordingDevice implements DeviceCallbacks {
   beforeDisconnect = (_peer: ConnectionId): void => {};
   #waiters: { until: () => boolean; done: () => void }[] = [];
 
-  constructor(provider: string) {
-    const device = openDevice(provider, this);
+  constructor(provider: string, nicSettings?: Partial<NicSettings>) {
+    const device = openDevice(provider, this, nicSettings);
     if (typeof device === 'string') throw new Error(device);
     this.device = device;
   }

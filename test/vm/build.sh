@@ -7,4 +7,6 @@ mkdir -p build
 for program in nic-conformance byzantine-peer aborted-connect; do
   "${CXX:-c++}" -std=c++20 -o build/$program $program.cc -lrdmacm -libverbs
 done
-"${CXX:-c++}" -std=c++20 -shared -fPIC -I ../../node_modules/node-api-headers/include -o build/faults.node faults.cc -libverbs
+for addon in faults request-observer; do
+  "${CXX:-c++}" -std=c++20 -shared -fPIC -I ../../node_modules/node-api-headers/include -o build/$addon.node $addon.cc -libverbs
+done

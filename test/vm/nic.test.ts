@@ -31,7 +31,7 @@ t.test('nic: enforces every rule that the verbs provider relies on', async (t) =
   const { status, stdout } = spawnSync(joinPath(programs, 'nic-conformance'), { encoding: 'utf8' });
   const rules = stdout.split('\n').filter((line) => /^(held|gap|BROKEN)/.test(line));
   for (const rule of rules) t.notMatch(rule, /^BROKEN/, rule);
-  t.ok(rules.length >= 35, `${rules.length} rules`);
+  t.ok(rules.length >= 33, `${rules.length} rules`);
   t.equal(status, 0, stdout);
 });
 
@@ -157,7 +157,11 @@ t.test('rdma check: lists the NIC of this machine and reports it ready (X22)', a
   const devices = await verbatim(['rdma', 'devices'], {});
   t.match(devices, { code: 0, stdout: /^rxe0 +1 +active .*10\.9\.9\.1$/m });
   const check = await verbatim(['rdma', 'check'], {});
-  t.match(check, { code: 0, stdout: /queue pairs.*10240 KiB \d+ µs.*10\.9\.9\.1.* ready$/ms });
+  t.match(check, {
+    code: 0,
+    stdout:
+      /queue pairs.*10240 KiB \d+ µs.*10\.9\.9\.1: sent 102 messages, wrote 2 MiB and read 2 MiB.* ready$/ms,
+  });
   t.notMatch(check.stdout, /not ready/);
 });
 

@@ -27,10 +27,11 @@ struct Nic {
   ibv_context* context = nullptr;
   int gidIndex = 0;
   ibv_gid gid{};
+  uint16_t lid = 0;  // on InfiniBand
   bool isSoft = false;
 };
 
-/** Opens the first device and finds its address of the type that RoCE v2 uses for IPv4. */
+/** Opens the first device, and finds the address of its first port: on RoCE, one for IPv4. */
 inline Nic openNic() {
   int count = 0;
   ibv_device** devices = ibv_get_device_list(&count);
@@ -38,9 +39,13 @@ inline Nic openNic() {
   Nic nic;
   nic.context = must(ibv_open_device(devices[0]), "open the device");
   nic.isSoft = std::strncmp(ibv_get_device_name(devices[0]), "rxe", 3) == 0;
+  ibv_port_attr port{};
+  if (ibv_query_port(nic.context, 1, &port) != 0) fail("query the port");
+  nic.lid = port.lid;
+  const bool isInfiniBand = port.link_layer == IBV_LINK_LAYER_INFINIBAND;
   const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
   for (; ibv_query_gid(nic.context, 1, nic.gidIndex, &nic.gid) == 0; ++nic.gidIndex) {
-    if (std::memcmp(nic.gid.raw, mapped, sizeof mapped) == 0) return nic;
+    if (isInfiniBand || std::memcmp(nic.gid.raw, mapped, sizeof mapped) == 0) return nic;
   }
   fail("find an IPv4 address of the device");
 }
@@ -94,6 +99,7 @@ inline void connectQueuePair(const Nic& nic, const QueuePair& queuePair, uint32_
   attributes.dest_qp_num = remoteNumber;
   attributes.max_dest_rd_atomic = 1;
   attributes.min_rnr_timer = 12;
+  attributes.ah_attr.dlid = nic.lid;
   attributes.ah_attr.is_global = 1;
   attributes.ah_attr.grh.dgid = nic.gid;
   attributes.ah_attr.grh.sgid_index = static_cast<uint8_t>(nic.gidIndex);
@@ -114,12 +120,6 @@ inline void connectQueuePair(const Nic& nic, const QueuePair& queuePair, uint32_
                         IBV_QP_SQ_PSN | IBV_QP_MAX_QP_RD_ATOMIC) != 0) {
     fail("enable sending");
   }
-}
-
-inline int setRights(const QueuePair& queuePair, int rights) {
-  ibv_qp_attr attributes{};
-  attributes.qp_access_flags = static_cast<unsigned>(rights);
-  return ibv_modify_qp(queuePair.qp, &attributes, IBV_QP_ACCESS_FLAGS);
 }
 
 inline int setState(const QueuePair& queuePair, ibv_qp_state state) {

@@ -49,7 +49,9 @@ Device::Device(const Napi::CallbackInfo& info) : ObjectWrap(info) {
     raise(env, {Code::system, "this runtime does not export OpenSSL's SHA-256"});
     return;
   }
-  Result<std::unique_ptr<Provider>> provider = openProvider(textOf(info[0]));
+  const NicSettings settings{static_cast<uint8_t>(integerOf(info[4])),
+                             static_cast<uint32_t>(integerOf(info[5]))};
+  Result<std::unique_ptr<Provider>> provider = openProvider(textOf(info[0]), settings);
   if (!provider) {
     raise(env, provider.failure());
     return;

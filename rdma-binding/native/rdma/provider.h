@@ -157,7 +157,14 @@ class Provider {
   }
 };
 
+/** Properties of the connections of an RDMA NIC, as `NicSettings` in interface.ts. */
+struct NicSettings {
+  uint8_t trafficClass = 0;
+  uint32_t ackTimeoutMs = 0;
+};
+
 /** Opens a provider by its name, or returns the reason why it is not available. */
-Result<std::unique_ptr<Provider>> openProvider(const std::string& name) noexcept;
+Result<std::unique_ptr<Provider>> openProvider(const std::string& name,
+                                               NicSettings settings = {}) noexcept;
 
 }  // namespace rdma

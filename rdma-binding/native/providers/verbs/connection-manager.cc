@@ -5,6 +5,33 @@
 
 namespace rdma::verbs {
 
+namespace {
+
+/**
+ * The connection manager's own default on RoCE is half a second or more. One lost packet would then
+ * delay a vote for longer than the orderers wait before a view change.
+ */
+constexpr uint32_t defaultAckTimeoutMs = 67;
+
+/** A NIC takes the timeout as n in 4.096 µs × 2ⁿ. Rounds up. */
+uint8_t ackTimeoutExponent(uint32_t ms) noexcept {
+  uint8_t exponent = 1;
+  while (exponent < 31 && (uint64_t{4096} << exponent) < uint64_t{ms} * 1'000'000) ++exponent;
+  return exponent;
+}
+
+}  // namespace
+
+std::string whyUnsupported(const ibv_device& nic) noexcept {
+  if (nic.transport_type == IBV_TRANSPORT_IB) return {};
+  // iWARP lets only the connecting side send first, needs remote write access to the target of a
+  // read, and takes the TCP port of the fallback.
+  const char* kind = nic.transport_type == IBV_TRANSPORT_IWARP
+                         ? " is an iWARP device"
+                         : " is a device without reliable connections, such as EFA or usNIC";
+  return std::string(nic.name) + kind + ": only RoCE and InfiniBand are supported";
+}
+
 ConnectionManager::ConnectionManager(const Library& verbs) noexcept
     : verbs_(verbs), channel_(verbs.rdma_create_event_channel()) {
   if (channel_ != nullptr) ::fcntl(channel_->fd, F_SETFL, O_NONBLOCK);
@@ -39,6 +66,21 @@ Result<ConnectionManager> ConnectionManager::adopt(const Library& verbs,
   }
   manager.id_ = incoming;
   return manager;
+}
+
+Result<bool> ConnectionManager::configure(NicSettings settings) noexcept {
+  const std::string reason = whyUnsupported(*id_->verbs->device);
+  if (!reason.empty()) return Failure{Code::badArgument, reason};
+  const auto set = [&](int option, uint8_t value) {
+    return verbs_.rdma_set_option(id_, RDMA_OPTION_ID, option, &value, sizeof value) == 0;
+  };
+  const uint32_t ms = settings.ackTimeoutMs == 0 ? defaultAckTimeoutMs : settings.ackTimeoutMs;
+  if (!set(RDMA_OPTION_ID_ACK_TIMEOUT, ackTimeoutExponent(ms)))
+    return systemFailure("set the ACK timeout");
+  // Without this option, the default that the administrator has given the port applies.
+  if (settings.trafficClass != 0 && !set(RDMA_OPTION_ID_TOS, settings.trafficClass))
+    return systemFailure("set the traffic class");
+  return true;
 }
 
 bool ConnectionManager::next(Event& event) noexcept {

@@ -2,11 +2,15 @@
 // connection or one listener.
 #pragma once
 
+#include "../../rdma/provider.h"
 #include "library.h"
 
 #ifdef VERBATIM_HAS_VERBS
 
 namespace rdma::verbs {
+
+/** Why the provider cannot use a NIC of this kind. Empty for InfiniBand and RoCE. */
+std::string whyUnsupported(const ibv_device& nic) noexcept;
 
 class ConnectionManager {
  public:
@@ -18,6 +22,12 @@ class ConnectionManager {
 
   rdma_cm_id* id() const noexcept { return id_; }
   int descriptor() const noexcept { return channel_->fd; }
+
+  /**
+   * Rejects a NIC of a kind that is not supported, and applies the settings. To be called when the
+   * identifier is bound to a NIC, before its route is resolved or its connection is accepted.
+   */
+  Result<bool> configure(NicSettings settings) noexcept;
 
   struct Event {
     rdma_cm_event_type type;

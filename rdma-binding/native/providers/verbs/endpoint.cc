@@ -44,7 +44,9 @@ rdma_conn_param connectionParameters() noexcept {
 VerbsEndpoint::VerbsEndpoint(const Library& verbs, ConnectionManager manager) noexcept
     : verbs_(verbs), manager_(std::move(manager)), remoteRegions_(verbs) {}
 
-Result<bool> VerbsEndpoint::open() noexcept {
+Result<bool> VerbsEndpoint::open(NicSettings settings) noexcept {
+  const Result<bool> configured = manager_.configure(settings);
+  if (!configured) return configured.failure();
   Result<std::unique_ptr<QueuePair>> queuePair = QueuePair::open(verbs_, manager_.id());
   if (!queuePair) return queuePair.failure();
   queuePair_ = std::move(*queuePair);
@@ -59,7 +61,7 @@ Result<bool> VerbsEndpoint::open() noexcept {
   return true;
 }
 
-Result<std::unique_ptr<Endpoint>> VerbsEndpoint::connect(const Library& verbs,
+Result<std::unique_ptr<Endpoint>> VerbsEndpoint::connect(const Library& verbs, NicSettings settings,
                                                          Address address) noexcept {
   Result<ConnectionManager> manager = ConnectionManager::open(verbs);
   if (!manager) return manager.failure();
@@ -70,7 +72,7 @@ Result<std::unique_ptr<Endpoint>> VerbsEndpoint::connect(const Library& verbs,
   if (source.bytes == 0 || verbs.rdma_bind_addr(id, source.get()) != 0 || id->verbs == nullptr) {
     return Failure{Code::peerGone, "no RDMA device on the route to the peer"};
   }
-  const Result<bool> opened = endpoint->open();
+  const Result<bool> opened = endpoint->open(settings);
   if (!opened) return opened.failure();
   if (verbs.rdma_resolve_addr(id, nullptr, address.get(), resolveMsMax) != 0) {
     return systemFailure("resolve the peer's address");
@@ -78,12 +80,12 @@ Result<std::unique_ptr<Endpoint>> VerbsEndpoint::connect(const Library& verbs,
   return std::unique_ptr<Endpoint>(std::move(endpoint));
 }
 
-Result<std::unique_ptr<Endpoint>> VerbsEndpoint::accept(const Library& verbs,
+Result<std::unique_ptr<Endpoint>> VerbsEndpoint::accept(const Library& verbs, NicSettings settings,
                                                         rdma_cm_id* incoming) noexcept {
   Result<ConnectionManager> manager = ConnectionManager::adopt(verbs, incoming);
   if (!manager) return manager.failure();
   std::unique_ptr<VerbsEndpoint> endpoint(new VerbsEndpoint(verbs, std::move(*manager)));
-  const Result<bool> opened = endpoint->open();
+  const Result<bool> opened = endpoint->open(settings);
   if (!opened) return opened.failure();
   rdma_conn_param accepted = connectionParameters();
   if (verbs.rdma_accept(incoming, &accepted) != 0) return systemFailure("accept a connection");
@@ -102,14 +104,12 @@ Arrival::Kind VerbsEndpoint::handleConnectionEvent() noexcept {
     case RDMA_CM_EVENT_ROUTE_RESOLVED:
       return verbs_.rdma_connect(id, &proposed) == 0 ? Arrival::nothing : Arrival::disconnected;
     case RDMA_CM_EVENT_ESTABLISHED:
-      // The connection manager has granted the peer all rights. Reduce them.
-      isConnected_ = queuePair_->setRights(localRegions_.rights());
+      isConnected_ = true;
       sendPending();
-      return isConnected_ ? Arrival::nothing : Arrival::disconnected;
-    case RDMA_CM_EVENT_ADDR_CHANGE:
+      return Arrival::nothing;
     case RDMA_CM_EVENT_TIMEWAIT_EXIT:
       return Arrival::nothing;
-    default:
+    default:  // includes ADDR_CHANGE: a bond has moved the local address to another port
       return Arrival::disconnected;
   }
 }
@@ -132,7 +132,7 @@ Arrival VerbsEndpoint::receive(std::span<std::byte> into) noexcept {
 
 /** Carries out frames, up to the next message. */
 Arrival::Kind VerbsEndpoint::processFrames() noexcept {
-  for (Arrival::Kind result = Arrival::nothing;; result = Arrival::woken) {
+  for (Arrival::Kind result = Arrival::nothing;;) {
     switch (queuePair_->next()) {
       case QueuePair::Next::nothing:
         return result;
@@ -144,6 +144,9 @@ Arrival::Kind VerbsEndpoint::processFrames() noexcept {
         if (queuePair_->kind() == Frame::message && !queuePair_->body().empty())
           return Arrival::message;
         if (!handleFrame(queuePair_->kind(), queuePair_->body())) return Arrival::violation;
+        // Wake-ups without data count against a peer. On a fast NIC, one that only receives returns
+        // slots more often than such wake-ups are tolerated.
+        if (!queuePair_->isDueCredit()) result = Arrival::woken;
         queuePair_->release();
     }
   }
@@ -168,8 +171,6 @@ bool VerbsEndpoint::handleFrame(uint64_t kind, std::span<const std::byte> body) 
 Result<Region> VerbsEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
   Result<Region> region = localRegions_.open(verbs_, queuePair_->domain(), bytes, rights);
   if (!region) return region;
-  if (isConnected_ && !queuePair_->setRights(localRegions_.rights()))
-    return systemFailure("change the access rights of a queue pair");
   add(Frame::region, bytesOf(localRegions_.offer()));
   return region;
 }

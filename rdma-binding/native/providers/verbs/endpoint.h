@@ -16,8 +16,9 @@ namespace rdma::verbs {
 
 class VerbsEndpoint final : public Endpoint {
  public:
-  static Result<std::unique_ptr<Endpoint>> connect(const Library& verbs, Address address) noexcept;
-  static Result<std::unique_ptr<Endpoint>> accept(const Library& verbs,
+  static Result<std::unique_ptr<Endpoint>> connect(const Library& verbs, NicSettings settings,
+                                                   Address address) noexcept;
+  static Result<std::unique_ptr<Endpoint>> accept(const Library& verbs, NicSettings settings,
                                                   rdma_cm_id* incoming) noexcept;
 
   int descriptor() const noexcept override { return events_.get(); }
@@ -53,7 +54,7 @@ class VerbsEndpoint final : public Endpoint {
 
  private:
   VerbsEndpoint(const Library& verbs, ConnectionManager manager) noexcept;
-  Result<bool> open() noexcept;
+  Result<bool> open(NicSettings settings) noexcept;
 
   Arrival::Kind processFrames() noexcept;
   Arrival::Kind handleConnectionEvent() noexcept;

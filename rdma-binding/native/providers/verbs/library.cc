@@ -32,6 +32,9 @@ Result<Library> Library::load() noexcept {
   VERBATIM_RDMACM(VERBATIM_FIND_MANAGER)
   if (!isWhole)
     return Failure{Code::system, "libibverbs or librdmacm is too old: version 28 is needed"};
+  // Before Linux 5.12, a child process could take over the pages of a NIC's queues. The call fails
+  // if other code in this process has used the library before, and is needless on later kernels.
+  library.ibv_fork_init();
   return library;
 }
 

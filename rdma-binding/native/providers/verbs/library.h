@@ -21,12 +21,13 @@
   each(ibv_query_port) each(ibv_query_gid) each(ibv_alloc_pd) each(ibv_dealloc_pd)        \
   each(ibv_reg_mr_iova) each(ibv_dereg_mr) each(ibv_create_comp_channel)                  \
   each(ibv_destroy_comp_channel) each(ibv_create_cq) each(ibv_destroy_cq)                 \
-  each(ibv_get_cq_event) each(ibv_ack_cq_events) each(ibv_modify_qp)
+  each(ibv_get_cq_event) each(ibv_ack_cq_events) each(ibv_fork_init)
 #define VERBATIM_RDMACM(each)                                                             \
   each(rdma_create_event_channel) each(rdma_destroy_event_channel) each(rdma_create_id)   \
   each(rdma_destroy_id) each(rdma_migrate_id) each(rdma_bind_addr) each(rdma_listen)      \
   each(rdma_resolve_addr) each(rdma_resolve_route) each(rdma_connect) each(rdma_accept)   \
-  each(rdma_create_qp) each(rdma_destroy_qp) each(rdma_get_cm_event) each(rdma_ack_cm_event)
+  each(rdma_create_qp) each(rdma_destroy_qp) each(rdma_get_cm_event)                      \
+  each(rdma_ack_cm_event) each(rdma_set_option)
 // clang-format on
 
 namespace rdma::verbs {

@@ -18,11 +18,10 @@ Result<Region> LocalRegions::open(const Library& verbs, ibv_pd* domain, uint64_t
   Pages memory(bytes);
   if (!memory) return systemFailure("map memory for a region");
   const int remote = rights == Rights::write ? IBV_ACCESS_REMOTE_WRITE : IBV_ACCESS_REMOTE_READ;
-  Registration registration(verbs, domain, memory.span(), IBV_ACCESS_LOCAL_WRITE | remote);
+  Registration registration = Registration::forPeer(verbs, domain, memory.span(), remote);
   if (!registration) {
     return systemFailure("register memory (the limit on locked memory may be too low)");
   }
-  rights_ |= remote;
   Entry& next = entries_[count_++];
   next.token = token;
   next.memory = std::move(memory);

@@ -12,8 +12,6 @@ class LocalRegions {
  public:
   Result<Region> open(const Library& verbs, ibv_pd* domain, uint64_t bytes, Rights rights) noexcept;
   bool isEmpty() const noexcept { return count_ == 0; }
-  /** The access rights that the queue pair needs for these regions. */
-  int rights() const noexcept { return rights_; }
 
   /** The offer of the newest region, to be sent to the peer. */
   RegionBody offer() const noexcept;
@@ -32,7 +30,6 @@ class LocalRegions {
 
   std::array<Entry, regionsMax> entries_;
   size_t count_ = 0;
-  int rights_ = 0;
   bool isFenced_ = false;
 };
 

@@ -60,7 +60,8 @@ Result<NicReport> probe(const std::string& name) noexcept {
     const Pages memory(sizes[i]);
     if (!memory) return systemFailure("map memory");
     const Clock::time_point begin = Clock::now();
-    const Registration registration(verbs, nic.domain, memory.span(), IBV_ACCESS_LOCAL_WRITE);
+    const Registration registration =
+        Registration::forPeer(verbs, nic.domain, memory.span(), IBV_ACCESS_REMOTE_WRITE);
     if (!registration) {
       return systemFailure(("register " + std::to_string(sizes[i] >> 10) + " KiB").c_str());
     }

@@ -13,36 +13,39 @@ constexpr int backlog = 64;
 
 class VerbsListener final : public Listener {
  public:
-  VerbsListener(const Library& verbs, ConnectionManager manager) noexcept
-      : verbs_(verbs), manager_(std::move(manager)) {}
+  VerbsListener(const Library& verbs, NicSettings settings, ConnectionManager manager) noexcept
+      : verbs_(verbs), settings_(settings), manager_(std::move(manager)) {}
 
   int descriptor() const noexcept override { return manager_.descriptor(); }
 
   Result<std::unique_ptr<Endpoint>> accept() noexcept override {
     ConnectionManager::Event event;
     if (!manager_.next(event)) return std::unique_ptr<Endpoint>();
-    if (event.type == RDMA_CM_EVENT_DEVICE_REMOVAL) {
-      return Failure{Code::nicRemoved, "the NIC of the listener was removed"};
+    // After a bond has moved the address to another port, only a new listener gets its requests.
+    if (event.type == RDMA_CM_EVENT_DEVICE_REMOVAL || event.type == RDMA_CM_EVENT_ADDR_CHANGE) {
+      return Failure{Code::nicRemoved, "the NIC of the listener was removed, or lost its address"};
     }
     if (event.type != RDMA_CM_EVENT_CONNECT_REQUEST) return std::unique_ptr<Endpoint>();
-    Result<std::unique_ptr<Endpoint>> endpoint = VerbsEndpoint::accept(verbs_, event.id);
+    Result<std::unique_ptr<Endpoint>> endpoint = VerbsEndpoint::accept(verbs_, settings_, event.id);
     // Ignore the failure: the peer may have given up already, and the next one may succeed.
     return endpoint ? std::move(endpoint) : std::unique_ptr<Endpoint>();
   }
 
  private:
   const Library& verbs_;
+  const NicSettings settings_;
   ConnectionManager manager_;
 };
 
 class VerbsProvider final : public Provider {
  public:
-  explicit VerbsProvider(const Library& verbs) noexcept : verbs_(verbs) {}
+  VerbsProvider(const Library& verbs, NicSettings settings) noexcept
+      : verbs_(verbs), settings_(settings) {}
 
   Result<std::unique_ptr<Endpoint>> connect(const std::string& text) noexcept override {
     Result<Address> address = resolver_.tryResolve(text);
     if (!address) return address.failure();
-    return VerbsEndpoint::connect(verbs_, *address);
+    return VerbsEndpoint::connect(verbs_, settings_, *address);
   }
 
   Result<std::unique_ptr<Listener>> listen(const std::string& text) noexcept override {
@@ -60,24 +63,36 @@ class VerbsProvider final : public Provider {
     if (manager->id()->verbs == nullptr) {
       return Failure{Code::badArgument, text + " is not an address of an RDMA device"};
     }
-    return std::unique_ptr<Listener>(new VerbsListener(verbs_, std::move(*manager)));
+    const Result<bool> configured = manager->configure(settings_);
+    if (!configured) return configured.failure();
+    return std::unique_ptr<Listener>(new VerbsListener(verbs_, settings_, std::move(*manager)));
   }
 
  private:
   const Library verbs_;
+  const NicSettings settings_;
   AddressResolver resolver_;
 };
 
+/** Empty if one of the NICs of this machine is of a supported kind. */
+std::string whyNoNic(const Library& verbs) noexcept {
+  std::string reason = "no RDMA device found";
+  int count = 0;
+  ibv_device** devices = verbs.ibv_get_device_list(&count);
+  if (devices == nullptr) return reason;
+  for (int i = 0; i < count && !reason.empty(); ++i) reason = whyUnsupported(*devices[i]);
+  verbs.ibv_free_device_list(devices);
+  return reason;
+}
+
 }  // namespace
 
-Result<std::unique_ptr<Provider>> open() noexcept {
+Result<std::unique_ptr<Provider>> open(NicSettings settings) noexcept {
   const Result<Library> verbs = Library::load();
   if (!verbs) return verbs.failure();
-  int count = 0;
-  ibv_device** devices = verbs->ibv_get_device_list(&count);
-  if (devices != nullptr) verbs->ibv_free_device_list(devices);
-  if (count == 0) return Failure{Code::system, "no RDMA device found"};
-  return std::unique_ptr<Provider>(new VerbsProvider(*verbs.operator->()));
+  const std::string reason = whyNoNic(*verbs.operator->());
+  if (!reason.empty()) return Failure{Code::system, reason};
+  return std::unique_ptr<Provider>(new VerbsProvider(*verbs.operator->(), settings));
 }
 
 }  // namespace rdma::verbs
@@ -86,7 +101,7 @@ Result<std::unique_ptr<Provider>> open() noexcept {
 
 namespace rdma::verbs {
 
-Result<std::unique_ptr<Provider>> open() noexcept { return notBuilt(); }
+Result<std::unique_ptr<Provider>> open(NicSettings) noexcept { return notBuilt(); }
 
 }  // namespace rdma::verbs
 #endif

@@ -18,6 +18,15 @@ Failure creationFailure(const char* type) noexcept {
                             (isLimit ? " (the limit on locked memory may be too low)" : "")};
 }
 
+/**
+ * A write with immediate data also uses a slot. The slot is empty then, and the length is that of
+ * the write.
+ */
+bool isFrame(const ibv_wc& completion) noexcept {
+  return completion.opcode == IBV_WC_RECV && (completion.wc_flags & IBV_WC_WITH_IMM) == 0 &&
+         completion.byte_len >= frameHeaderBytes && completion.byte_len <= sizeof(Frame);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<QueuePair>> QueuePair::open(const Library& verbs, rdma_cm_id* id) noexcept {
@@ -37,7 +46,7 @@ Result<bool> QueuePair::prepare(rdma_cm_id* id) noexcept {
   if (completions_ == nullptr) return creationFailure("completion queue");
   memory_ = Pages((slots + requests) * sizeof(Frame));
   if (!memory_) return systemFailure("map memory");
-  registration_ = Registration(verbs_, domain_, memory_.span(), IBV_ACCESS_LOCAL_WRITE);
+  registration_ = Registration::forLocalUse(verbs_, domain_, memory_.span());
   if (!registration_) return creationFailure("registered memory");
   ibv_qp_init_attr attributes{};
   attributes.send_cq = attributes.recv_cq = completions_;
@@ -58,12 +67,6 @@ QueuePair::~QueuePair() {
   if (domain_ != nullptr) verbs_.ibv_dealloc_pd(domain_);
 }
 
-bool QueuePair::setRights(int rights) noexcept {
-  ibv_qp_attr attributes{};
-  attributes.qp_access_flags = static_cast<unsigned>(rights);
-  return verbs_.ibv_modify_qp(id_->qp, &attributes, IBV_QP_ACCESS_FLAGS) == 0;
-}
-
 // ── receiving ──
 
 void QueuePair::acknowledgeEvents() noexcept {
@@ -76,32 +79,43 @@ void QueuePair::acknowledgeEvents() noexcept {
 
 /** Handles completions up to the next frame. */
 QueuePair::Next QueuePair::pollCompletions() noexcept {
-  ibv_wc completion;
-  while (endState_ == Next::nothing && ibv_poll_cq(completions_, 1, &completion) > 0) {
-    if (completion.status != IBV_WC_SUCCESS) {
-      // Only the first failure counts. If it is a request of this side, the peer has gone or denies
-      // access. If it is a flushed receive, the NIC has ended the connection, because the peer
-      // broke an access rule.
-      const bool isOurs = completion.wr_id != receiveId && completion.status != IBV_WC_WR_FLUSH_ERR;
-      endState_ = isOurs ? Next::disconnected : Next::violation;
+  while (endState_ == Next::nothing) {
+    ibv_wc completion;
+    const int count = ibv_poll_cq(completions_, 1, &completion);
+    if (count == 0) break;
+    if (count < 0) {
+      endState_ = Next::disconnected;
+    } else if (completion.status != IBV_WC_SUCCESS) {
+      endState_ = causeOfFailure(completion);
     } else if (completion.wr_id != receiveId) {
       completed_ = completion.wr_id;
     } else {
       const uint64_t peerConsumed = slot(consumed_).consumed;
-      // A write with immediate data also uses a slot. The slot is empty then, and the length is
-      // that of the write.
-      const bool isFrame =
-          completion.opcode == IBV_WC_RECV && completion.byte_len >= frameHeaderBytes;
-      if (!isFrame || peerConsumed < peerConsumed_ || peerConsumed > sent_) {
+      if (!isFrame(completion) || peerConsumed < peerConsumed_ || peerConsumed > sent_) {
         endState_ = Next::violation;
         break;
       }
-      peerConsumed_ = peerConsumed;
+      returnedSlots_ = peerConsumed - std::exchange(peerConsumed_, peerConsumed);
       frameBytes_ = completion.byte_len;
       return Next::frame;
     }
   }
   return endState_;
+}
+
+/**
+ * If a request of this side has failed, the peer has gone or denies access. If there are only failed
+ * receives and flushed requests, the NIC has ended the connection because the peer broke a rule.
+ */
+QueuePair::Next QueuePair::causeOfFailure(ibv_wc completion) noexcept {
+  if (completion.wr_id != receiveId && completion.status != IBV_WC_WR_FLUSH_ERR)
+    return Next::disconnected;
+  // Completions of the two queues have no common order: a NIC may flush the receives before it
+  // reports the request that the peer did not acknowledge.
+  do {
+    if (completion.status == IBV_WC_RETRY_EXC_ERR) return Next::disconnected;
+  } while (ibv_poll_cq(completions_, 1, &completion) > 0);
+  return Next::violation;
 }
 
 void QueuePair::release() noexcept {
@@ -114,9 +128,7 @@ void QueuePair::repostReceives() noexcept {
 }
 
 void QueuePair::postReceive(uint64_t count) noexcept {
-  const auto offset =
-      static_cast<uint64_t>(reinterpret_cast<std::byte*>(&slot(count)) - memory_.get());
-  ibv_sge piece{offset, sizeof(Frame), registration_.localKey()};
+  ibv_sge piece = pieceOf(slot(count), sizeof(Frame));
   ibv_recv_wr request{receiveId, nullptr, &piece, 1};
   ibv_recv_wr* rejected;
   if (ibv_post_recv(id_->qp, &request, &rejected) != 0) endState_ = Next::disconnected;
@@ -143,11 +155,9 @@ void QueuePair::send(Frame::Kind kind, std::span<const std::byte> body, bool urg
   frame.kind = kind;
   frame.consumed = announced_ = reposted_;
   std::ranges::copy(body, frame.body);
-  const auto offset = static_cast<uint64_t>(reinterpret_cast<std::byte*>(&frame) - memory_.get());
-  const auto bytes = static_cast<uint32_t>(frameHeaderBytes + body.size());
   ibv_send_wr request{};
   request.opcode = IBV_WR_SEND;
-  post(request, {offset, bytes, registration_.localKey()},
+  post(request, pieceOf(frame, frameHeaderBytes + body.size()),
        IBV_SEND_SIGNALED | (isSolicited ? IBV_SEND_SOLICITED : 0));
   ++sent_;
   hasSilentFrames_ = !isSolicited;
@@ -158,7 +168,7 @@ void QueuePair::write(const Registration& from, uint64_t offset, size_t bytes,
   ibv_send_wr request{};
   request.opcode = IBV_WR_RDMA_WRITE;
   request.wr.rdma = {offset, key};
-  post(request, {offset, static_cast<uint32_t>(bytes), from.localKey()}, 0);
+  post(request, from.piece(offset, bytes), 0);
 }
 
 void QueuePair::read(const Registration& into, uint64_t offset, size_t bytes,
@@ -168,7 +178,7 @@ void QueuePair::read(const Registration& into, uint64_t offset, size_t bytes,
   request.wr.rdma = {offset, key};
   lastRead_ = posted_ + 1;
   requestNotification();
-  post(request, {0, static_cast<uint32_t>(bytes), into.localKey()}, IBV_SEND_SIGNALED);
+  post(request, into.piece(0, bytes), IBV_SEND_SIGNALED);
 }
 
 void QueuePair::post(ibv_send_wr request, ibv_sge piece, unsigned flags) noexcept {

@@ -20,9 +20,12 @@ class QueuePair {
   QueuePair& operator=(const QueuePair&) = delete;
   ~QueuePair();
 
+  /**
+   * The peer can access only memory that is registered for it in this domain. The access flags of
+   * the queue pair are left as the connection manager sets them: irdma and bnxt_re ignore attempts
+   * to reduce them.
+   */
   ibv_pd* domain() const noexcept { return domain_; }
-  /** Sets what the peer may do with memory of this domain. */
-  bool setRights(int rights) noexcept;
 
   // ── receiving ──
 
@@ -40,6 +43,10 @@ class QueuePair {
   uint64_t kind() const noexcept { return slot(consumed_).kind; }
   std::span<const std::byte> body() const noexcept {
     return {slot(consumed_).body, frameBytes_ - frameHeaderBytes};
+  }
+  /** True if the current frame is one that the peer had to send, only to return slots. */
+  bool isDueCredit() const noexcept {
+    return kind() == Frame::credit && returnedSlots_ >= slots / 2;
   }
   void release() noexcept;
   /** Makes the slots of released frames available to the peer. */
@@ -76,6 +83,7 @@ class QueuePair {
     ibv_req_notify_cq(completions_, !isReading() && !isFull());
   }
   Next pollCompletions() noexcept;
+  Next causeOfFailure(ibv_wc completion) noexcept;
   void postReceive(uint64_t count) noexcept;
   void post(ibv_send_wr request, ibv_sge piece, unsigned flags) noexcept;
   uint64_t sendCredit() const noexcept { return slots - (sent_ - peerConsumed_); }
@@ -83,6 +91,9 @@ class QueuePair {
   Frame& slot(uint64_t count) const noexcept { return frames()[count % slots]; }
   Frame& outgoing(uint64_t count) const noexcept { return frames()[slots + count % requests]; }
   Frame* frames() const noexcept { return reinterpret_cast<Frame*>(memory_.get()); }
+  ibv_sge pieceOf(const Frame& frame, size_t bytes) const noexcept {
+    return registration_.piece(static_cast<size_t>(&frame - frames()) * sizeof(Frame), bytes);
+  }
 
   const Library& verbs_;
   rdma_cm_id* id_ = nullptr;
@@ -100,7 +111,8 @@ class QueuePair {
   uint64_t peerConsumed_ = 0;  // of these, frames with a slot that is free again
   uint64_t posted_ = 0;        // requests, in total
   uint64_t completed_ = 0;
-  uint64_t lastRead_ = 0;  // number of the last request that is a read
+  uint64_t returnedSlots_ = 0;  // by the current frame
+  uint64_t lastRead_ = 0;       // number of the last request that is a read
   bool hasSilentFrames_ = false;
   Next endState_ = Next::nothing;
 };

@@ -41,7 +41,7 @@ RemoteRegions::Entry* RemoteRegions::find(uint64_t key, Rights rights, uint64_t 
 bool RemoteRegions::openMirror(ibv_pd* domain, Entry& entry) noexcept {
   if (entry.registration) return true;
   if (!entry.mirror.open(entry.token.bytes)) return false;
-  entry.registration = Registration(verbs_, domain, entry.mirror.memory(), 0);
+  entry.registration = Registration::forLocalUse(verbs_, domain, entry.mirror.memory());
   return static_cast<bool>(entry.registration);
 }
 
@@ -71,8 +71,7 @@ Code RemoteRegions::read(const QueuePair& queuePair, uint64_t key, uint64_t offs
   if (!readBuffer_) {
     readBuffer_ = Pages(readBytesMax);
     if (!readBuffer_) return Code::system;
-    readRegistration_ =
-        Registration(verbs_, queuePair.domain(), readBuffer_.span(), IBV_ACCESS_LOCAL_WRITE);
+    readRegistration_ = Registration::forLocalUse(verbs_, queuePair.domain(), readBuffer_.span());
   }
   if (!readRegistration_) return Code::system;
   pendingRead_ = {region->rkey, offset, bytes};
