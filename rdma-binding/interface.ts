@@ -100,6 +100,11 @@ export interface Device {
    */
   connect(address: string): ConnectionId;
   /**
+   * Like `connect`, over a socket that leads to the peer. The descriptor is duplicated; the caller
+   * closes its own. Returns 0 if the device cannot take it; only `tcp` can.
+   */
+  connectOver(descriptor: number): ConnectionId;
+  /**
    * Takes over a connection that another listener in this process accepted, with the bytes that it
    * has read from it. The descriptor is duplicated; the caller closes its own. Throws an Error if the
    * device cannot take it; only `tcp` can.

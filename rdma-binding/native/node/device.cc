@@ -5,6 +5,7 @@
 #include "conversions.h"
 #include "nic.h"
 #include "socket-owner.h"
+#include "sockets.h"
 
 namespace rdma {
 
@@ -21,6 +22,7 @@ Napi::Function Device::define(Napi::Env env) {
                      {
                          InstanceMethod<&Device::listen>("listen"),
                          InstanceMethod<&Device::connect>("connect"),
+                         InstanceMethod<&Device::connectOver>("connectOver"),
                          InstanceMethod<&Device::adopt>("adopt"),
                          InstanceMethod<&Device::send>("send"),
                          InstanceMethod<&Device::protect>("protect"),
@@ -76,6 +78,10 @@ Napi::Value Device::listen(const Napi::CallbackInfo& info) {
 
 Napi::Value Device::connect(const Napi::CallbackInfo& info) {
   return Napi::Number::New(info.Env(), reactor_->connect(textOf(info[0])));
+}
+
+Napi::Value Device::connectOver(const Napi::CallbackInfo& info) {
+  return Napi::Number::New(info.Env(), reactor_->connectOver(static_cast<int>(integerOf(info[0]))));
 }
 
 Napi::Value Device::adopt(const Napi::CallbackInfo& info) {
@@ -296,6 +302,8 @@ static Napi::Object initialise(Napi::Env env, Napi::Object exports) {
   exports.Set("Device", rdma::Device::define(env));
   exports.Set("probeNic", Napi::Function::New(env, rdma::probeNic));
   exports.Set("socketOwner", Napi::Function::New(env, rdma::socketOwner));
+  exports.Set("socketPair", Napi::Function::New(env, rdma::socketPair));
+  exports.Set("duplicateSocket", Napi::Function::New(env, rdma::duplicateSocket));
   return exports;
 }
 

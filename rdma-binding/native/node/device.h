@@ -23,6 +23,7 @@ class Device final : public Napi::ObjectWrap<Device> {
  private:
   Napi::Value listen(const Napi::CallbackInfo& info);
   Napi::Value connect(const Napi::CallbackInfo& info);
+  Napi::Value connectOver(const Napi::CallbackInfo& info);
   Napi::Value adopt(const Napi::CallbackInfo& info);
   Napi::Value send(const Napi::CallbackInfo& info);
   Napi::Value protect(const Napi::CallbackInfo& info);

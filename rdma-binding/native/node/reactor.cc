@@ -70,6 +70,13 @@ int32_t Reactor::connect(const std::string& address) noexcept {
   return endpoint ? add(std::move(*endpoint)) : 0;
 }
 
+int32_t Reactor::connectOver(int descriptor) noexcept {
+  Descriptor own(::fcntl(descriptor, F_DUPFD_CLOEXEC, 0));
+  if (loop_ == nullptr || !own) return 0;
+  Result<std::unique_ptr<Endpoint>> endpoint = provider_->adopt(std::move(own), {});
+  return endpoint ? add(std::move(*endpoint)) : 0;
+}
+
 Result<bool> Reactor::adopt(int descriptor, std::span<const std::byte> received) noexcept {
   if (loop_ == nullptr || !burst_.hasRoom(0)) {
     return Failure{Code::noSlot, "the device is closed, or too many events wait"};

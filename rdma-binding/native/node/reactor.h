@@ -19,6 +19,8 @@ class Reactor final : EventLoopHandler, ReadableHandler {
   Result<bool> listen(const std::string& address) noexcept;
   /** Returns 0 if no peer listens at the address. */
   int32_t connect(const std::string& address) noexcept;
+  /** The same over a connected socket. The descriptor is duplicated; the caller closes its own. */
+  int32_t connectOver(int descriptor) noexcept;
   /**
    * Takes over an accepted connection. The descriptor is duplicated; the caller closes its own.
    * `received`: the bytes that were read from it.

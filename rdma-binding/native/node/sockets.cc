@@ -1,0 +1,28 @@
+#include "sockets.h"
+
+#include <fcntl.h>
+#include <sys/socket.h>
+
+#include "../rdma/descriptor.h"
+#include "conversions.h"
+
+namespace rdma {
+
+Napi::Value socketPair(const Napi::CallbackInfo& info) {
+  const Napi::Env env = info.Env();
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) {
+    return raise(env, systemFailure("open a pair of sockets"));
+  }
+  Napi::Array pair = Napi::Array::New(env, 2);
+  for (uint32_t i = 0; i < 2; ++i) pair.Set(i, Napi::Number::New(env, ends[i]));
+  return pair;
+}
+
+Napi::Value duplicateSocket(const Napi::CallbackInfo& info) {
+  const int copy = ::fcntl(static_cast<int>(integerOf(info[0])), F_DUPFD_CLOEXEC, 0);
+  if (copy < 0) return raise(info.Env(), systemFailure("duplicate a socket"));
+  return Napi::Number::New(info.Env(), copy);
+}
+
+}  // namespace rdma
