@@ -9,6 +9,7 @@ import { formatTime } from '../text.ts';
 export const chainRoute = channelRoute({
   method: 'GET',
   path: '/chain',
+  operationId: 'getChain',
   summary: 'Height, newest block hash, genesis hash and time of the chain',
   parameters: {},
   produces: { [jsonType]: schemaRef('Chain') },
@@ -30,6 +31,7 @@ export const chainRoute = channelRoute({
 export const clusterRoute = channelRoute({
   method: 'GET',
   path: '/cluster',
+  operationId: 'getCluster',
   summary: 'The orderers of the channel, as seen by this one',
   parameters: {},
   produces: { [jsonType]: schemaRef('Cluster') },
@@ -52,6 +54,7 @@ export const clusterRoute = channelRoute({
 export const statisticsRoute = channelRoute({
   method: 'GET',
   path: '/statistics',
+  operationId: 'getStatistics',
   summary: 'Height, view, transactions and latency at this orderer, for each of the last seconds',
   parameters: { seconds: integerParameter('Maximum number of samples', 1, 600, 600) },
   produces: { [jsonType]: schemaRef('Statistics') },
