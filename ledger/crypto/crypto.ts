@@ -39,7 +39,8 @@ export interface CertificateKey extends VerificationKey {
 
 /** A signing key. */
 export interface Signer {
-  readonly algorithm: 'ed25519' | 'p256';
+  /** Only identities of Fabric's organisations may have others than `ed25519` and `p256`. */
+  readonly algorithm: KeyAlgorithm;
   /** PEM of the public key (`PUBLIC KEY`). */
   readonly publicKeyPem: string;
   sign(message: Uint8Array): Uint8Array;

@@ -19,6 +19,7 @@ import type {
   Signer,
 } from './crypto.ts';
 import { parsePublicKey, type RawPublicKey } from './public-key.ts';
+import { type Curve, toLowSignature } from './strict-ecdsa.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
 import { toCompactSignature, toDerSignature } from './strict-p256.ts';
 
@@ -128,6 +129,27 @@ export function signerFromKey(key: KeyObject): Signer {
   };
 }
 
+const curvesByName: Readonly<Record<string, Curve>> = {
+  secp224r1: 'p224',
+  secp384r1: 'p384',
+  secp521r1: 'p521',
+};
+
+/**
+ * As `signerFromKey`, for the identity of a Fabric organisation, whose key may be on another curve.
+ * Fabric signs the SHA-256 of a message on all curves. Orderers cannot vote with such a key.
+ */
+export function identitySignerFromKey(key: KeyObject): Signer {
+  const curve = curvesByName[key.asymmetricKeyDetails?.namedCurve ?? ''];
+  if (curve === undefined) return signerFromKey(key);
+  return {
+    algorithm: curve,
+    publicKeyPem: createPublicKey(key).export({ format: 'pem', type: 'spki' }).toString(),
+    sign: (message) =>
+      toLowSignature(curve, sign('sha256', message, { key, dsaEncoding: 'ieee-p1363' })),
+  };
+}
+
 /** OpenSSL's errors do not say what is wrong. */
 function parsePrivateKey(pem: string): KeyObject {
   try {
@@ -152,7 +174,7 @@ export function generateSigner(algorithm: Signer['algorithm']): {
   const { privateKey } =
     algorithm === 'ed25519'
       ? generateKeyPairSync('ed25519')
-      : generateKeyPairSync('ec', { namedCurve: 'P-256' });
+      : generateKeyPairSync('ec', { namedCurve: `P-${algorithm.slice(1)}` });
   const privateKeyPem = privateKey.export({ format: 'pem', type: 'pkcs8' }).toString();
-  return { signer: signerFromPem(privateKeyPem), privateKeyPem };
+  return { signer: identitySignerFromKey(privateKey), privateKeyPem };
 }
