@@ -7,11 +7,13 @@ import { statSync } from 'node:fs';
 
 /** The command line waits this long after it has changed a file. */
 export const liveFilesAgeMaxMs = 100;
+/** Rejected files are read again without a change: a certificate may have become valid meanwhile. */
+const retryIntervalMs = 2_000;
 
 export type LiveFilesOptions<T> = {
   readonly files: readonly string[];
-  /** Throws if a file is missing or invalid. */
-  readonly read: () => T;
+  /** Throws if a file is missing or invalid. `previous`: the value in use, if there is one. */
+  readonly read: (previous?: T) => T;
   readonly onChange?: (value: T) => void;
   /** Called once for each reason. The previous value stays in use. */
   readonly onError: (why: string) => void;
@@ -23,7 +25,7 @@ export class LiveFiles<T> {
   /** Of the files from which `#value` was read. */
   #stamp: string | undefined;
   #checkedAtMs = Number.NEGATIVE_INFINITY;
-  #lastError: string | undefined;
+  #rejected: { readonly stamp: string; readonly why: string; readonly atMs: number } | undefined;
 
   /** Without an initial value, it reads the files now, and throws as `read` does. */
   constructor(options: LiveFilesOptions<T>, initial?: T) {
@@ -39,19 +41,28 @@ export class LiveFiles<T> {
     const { files, read, onChange, onError } = this.#options;
     // Taken first, so that a change during the read is noticed the next time.
     const stamp = stampOf(files);
-    if (stamp === this.#stamp) return this.#value;
+    const rejected = this.#rejected;
+    // After a rejection, the previous files may be back, such as by the swap of a symbolic link.
+    if (rejected === undefined && stamp === this.#stamp) return this.#value;
+    if (stamp === rejected?.stamp && nowMs - rejected.atMs < retryIntervalMs) return this.#value;
     try {
-      this.#value = read();
+      this.#value = read(this.#value);
     } catch (error) {
       const why = (error as Error).message;
-      if (why !== this.#lastError) onError(why);
-      this.#lastError = why;
+      this.#rejected = { stamp, why, atMs: nowMs };
+      if (why !== rejected?.why) onError(why);
       return this.#value;
     }
     this.#stamp = stamp;
-    this.#lastError = undefined;
+    this.#rejected = undefined;
     onChange?.(this.#value);
     return this.#value;
+  }
+
+  /** Why the files are not used as they are now; undefined if they are. */
+  get rejection(): string | undefined {
+    this.get();
+    return this.#rejected?.why;
   }
 }
 

@@ -1,0 +1,230 @@
+/**
+ * Finds out whether the other side of a TLS connection would reject a certificate chain. It makes no
+ * connection, so that a renewed certificate can be checked just before its first use.
+ */
+import { X509Certificate } from 'node:crypto';
+import { rootCertificates } from 'node:tls';
+import { parseDeferringKey } from '../../ledger/channel/msp/x509/certificate.ts';
+import { type Extensions, noExtensions } from '../../ledger/channel/msp/x509/extensions.ts';
+import { findForbiddenName } from '../../ledger/channel/msp/x509/name-constraints.ts';
+import { nodeCertificates } from '../../ledger/crypto/node.ts';
+
+export type CertificateUse = {
+  readonly purposes: readonly (keyof typeof purposeIds)[];
+  /** The names and IP addresses under which clients connect. */
+  readonly hosts?: readonly string[];
+  /** The CAs that the other side trusts, in PEM format, if they are known. */
+  readonly ca?: string | undefined;
+  /**
+   * The chain that this one is to replace. A fault that both have does not count: either the other
+   * side accepts it, or the previous chain is no better.
+   */
+  readonly previous?: string | undefined;
+  readonly nowMs?: number;
+};
+
+/** The first certificate is that of the server or client. */
+type Chain = readonly [X509Certificate, ...X509Certificate[]];
+
+/** Descriptions by the kind of the fault. */
+type Faults = ReadonlyMap<string, string>;
+type Fault = readonly [kind: string, description: string];
+
+const purposeIds = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
+/** The bits digitalSignature, keyEncipherment and keyAgreement. TLS needs one of them. */
+const tlsKeyUsages = 0b10101;
+
+/** Why the chain, in PEM format, would be rejected; undefined if no reason is known. */
+export function findCertificateFault(chainPem: string, use: CertificateUse): string | undefined {
+  const chain = parseChain(chainPem);
+  const trusted = use.ca === undefined ? undefined : parseChain(use.ca);
+  if (use.previous === undefined) return [...findFaults(chain, use, trusted).values()][0];
+  const previous = parseChain(use.previous);
+  // The previous chain shows whether the other side relies on the public CAs.
+  const authorities = trusted ?? publicAuthorities();
+  const known = findFaults(previous, use, authorities);
+  const added = [...findFaults(chain, use, authorities)].find(([kind]) => !known.has(kind));
+  return (
+    added?.[1] ??
+    findLostIntermediate(chain, previous, authorities) ??
+    findLostNames(chain, previous, use)
+  );
+}
+
+/** The time at which the first certificate of a chain in PEM format expires. */
+export function earliestExpiryMs(chainPem: string): number {
+  return Math.min(...parseChain(chainPem).map(({ validTo }) => Date.parse(validTo)));
+}
+
+function parseChain(pem: string): Chain {
+  const [first = pem, ...others] =
+    pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+  return [new X509Certificate(first), ...others.map((block) => new X509Certificate(block))];
+}
+
+let parsedPublicAuthorities: Chain | undefined;
+
+function publicAuthorities(): Chain {
+  parsedPublicAuthorities ??= parseChain(rootCertificates.join('\n'));
+  return parsedPublicAuthorities;
+}
+
+function findFaults(chain: Chain, use: CertificateUse, trusted: Chain | undefined): Faults {
+  const path = findPath(chain, trusted ?? []);
+  const top = path.at(-1) as X509Certificate;
+  const faults: Fault[] = [
+    ...path.flatMap((certificate) => timeFaults(certificate, use.nowMs ?? Date.now())),
+    ...usageFaults(path, use),
+    ...(use.hosts ?? []).flatMap((host) => hostFaults(chain[0], host)),
+    ...constraintFaults(path),
+  ];
+  if (trusted !== undefined && !isTrusted(top, trusted)) {
+    const remedy =
+      'append the certificates of its intermediate CAs, or add its CA to the trusted ones';
+    faults.push([
+      'untrusted',
+      `${nameOf(top)} is issued by ${quote(top.issuer)}, which is not a trusted CA: ${remedy}`,
+    ]);
+  } else if (
+    path.length === 1 &&
+    chain.length > 1 &&
+    !isIssuer(top, top) &&
+    trusted === undefined
+  ) {
+    faults.push(['issuer', wrongIssuer(top)]);
+  }
+  return new Map(faults);
+}
+
+/** The first certificate and its issuers, up to a trusted CA or as far as they are known. */
+function findPath(chain: Chain, trusted: readonly X509Certificate[]): Chain {
+  const path: [X509Certificate, ...X509Certificate[]] = [chain[0]];
+  // A renewed CA may be listed beside its expired predecessor.
+  const candidates = [trusted, chain].flatMap((certificates) =>
+    certificates.toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo)),
+  );
+  for (let top = chain[0]; !isTrusted(top, trusted) && !isIssuer(top, top); ) {
+    const issuer = candidates.find((other) => !path.includes(other) && isIssuer(other, top));
+    if (issuer === undefined) break;
+    path.push(issuer);
+    top = issuer;
+  }
+  return path;
+}
+
+const isTrusted = ({ raw }: X509Certificate, trusted: readonly X509Certificate[]): boolean =>
+  trusted.some((authority) => authority.raw.equals(raw));
+
+const isIssuer = (issuer: X509Certificate, certificate: X509Certificate): boolean =>
+  certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+
+function timeFaults(certificate: X509Certificate, nowMs: number): Fault[] {
+  const [from, to] = [new Date(certificate.validFrom), new Date(certificate.validTo)];
+  if (nowMs > to.getTime())
+    return [['expired', `${nameOf(certificate)} expired at ${to.toISOString()}`]];
+  if (nowMs >= from.getTime()) return [];
+  return [['early', `${nameOf(certificate)} is not valid before ${from.toISOString()}`]];
+}
+
+function usageFaults(path: Chain, { purposes }: CertificateUse): Fault[] {
+  const faults = purposes.flatMap((purpose): Fault[] => {
+    // Node's `keyUsage` is the extended key usage.
+    const barred = path.find(({ keyUsage }) => keyUsage && !keyUsage.includes(purposeIds[purpose]));
+    if (barred === undefined) return [];
+    return [
+      [
+        purpose,
+        `${nameOf(barred)} is not for TLS ${purpose}s: its extended key usage lacks ${purpose}Auth`,
+      ],
+    ];
+  });
+  const { keyUsage } = extensionsOf(path[0]);
+  if (keyUsage === 0 || (keyUsage & tlsKeyUsages) !== 0) return faults;
+  return [...faults, ['key usage', `the key usage of ${nameOf(path[0])} lacks digitalSignature`]];
+}
+
+function hostFaults(certificate: X509Certificate, host: string): Fault[] {
+  if (isValidFor(certificate, host)) return [];
+  const names = namesOf(certificate).join(', ') || 'no host';
+  return [[`host ${host}`, `${nameOf(certificate)} is valid for ${names}, and not for ${host}`]];
+}
+
+/** The faults of CAs that have issued more than they may. */
+function constraintFaults([leaf, ...authorities]: Chain): Fault[] {
+  const names = extensionsOf(leaf).alternativeNames;
+  return authorities.flatMap((authority, intermediatesBelow): Fault[] => {
+    const { basicConstraints, nameConstraints } = extensionsOf(authority);
+    const reason =
+      basicConstraints?.isCa === false
+        ? 'it is not a CA'
+        : intermediatesBelow > (basicConstraints?.pathLengthMax ?? Number.POSITIVE_INFINITY)
+          ? 'it does not allow this number of intermediate CAs'
+          : nameConstraints && names && findForbiddenName(nameConstraints, names);
+    if (reason === undefined) return [];
+    return [['constraint', `${nameOf(authority)} cannot vouch for ${nameOf(leaf)}: ${reason}`]];
+  });
+}
+
+/** With a private CA that is not known here, only the previous chain shows what is missing. */
+function findLostIntermediate(chain: Chain, previous: Chain, trusted: Chain): string | undefined {
+  const path = findPath(chain, trusted);
+  const top = path.at(-1) as X509Certificate;
+  if (isTrusted(top, trusted)) return undefined;
+  const previousPath = findPath(previous, []);
+  if (isIssuer(top, top)) {
+    const isSelfSigned = path.length === 1 && !isIssuer(previous[0], previous[0]);
+    return isSelfSigned
+      ? `${nameOf(top)} is self-signed, and a CA has issued the previous one`
+      : undefined;
+  }
+  const lost = previousPath
+    .slice(1)
+    .find((other) => other.subject === top.issuer && !isIssuer(other, other));
+  if (lost !== undefined)
+    return `the certificate of the intermediate CA ${quote(lost.subject)} is missing: append it`;
+  const hadIssuers = previousPath.length === previous.length;
+  return hadIssuers && path.length === 1 && chain.length > 1 ? wrongIssuer(top) : undefined;
+}
+
+const wrongIssuer = (certificate: X509Certificate): string =>
+  `${nameOf(certificate)} is issued by ${quote(certificate.issuer)}, and the certificates of other CAs follow it`;
+
+/** Clients that reached a server under the previous names must be able to use one of them. */
+function findLostNames([leaf]: Chain, [previous]: Chain, use: CertificateUse): string | undefined {
+  if (!use.purposes.includes('server')) return undefined;
+  const [names, previousNames] = [namesOf(leaf), namesOf(previous)];
+  const isKept =
+    previousNames.length === 0 ||
+    [...(use.hosts ?? []), ...previousNames].some(
+      (host) => names.includes(host) || isValidFor(leaf, host),
+    ) ||
+    names.some((host) => isValidFor(previous, host));
+  if (isKept) return undefined;
+  return `${nameOf(leaf)} is valid for ${names.join(', ') || 'no host'}, and for none of the previous names (${previousNames.join(', ')})`;
+}
+
+function isValidFor(certificate: X509Certificate, host: string): boolean {
+  try {
+    return certificate.checkIP(host) !== undefined;
+  } catch {
+    return certificate.checkHost(host) !== undefined; // not an IP address
+  }
+}
+
+/** The host names and IP addresses of a certificate. Without any, clients compare its common name. */
+function namesOf({ subjectAltName = '', subject = '' }: X509Certificate): string[] {
+  const names = subjectAltName
+    .split(', ')
+    .flatMap((name) => /^(?:DNS|IP Address):(.*)/.exec(name)?.[1] ?? []);
+  const commonName = /^CN=(.*)/m.exec(subject)?.[1];
+  return names.length > 0 || commonName === undefined ? names : [commonName];
+}
+
+/** Node does not report these extensions. None if the certificate has a form that only OpenSSL reads. */
+function extensionsOf({ raw }: X509Certificate): Extensions {
+  const parsed = parseDeferringKey(nodeCertificates, raw);
+  return typeof parsed === 'string' ? noExtensions() : parsed.extensions;
+}
+
+const quote = (name = ''): string => JSON.stringify(name.replaceAll('\n', ', '));
+const nameOf = ({ subject }: X509Certificate): string => `the certificate ${quote(subject)}`;
