@@ -141,6 +141,22 @@ export type ClusterStatus = {
   readonly provider: string;
   readonly durability: 'sync' | 'memory';
   readonly members: readonly Member[];
+  /** Of the ledger. This member and the next ones are absent where they are unknown. */
+  readonly disk?: { readonly freeBytes: number; readonly totalBytes: number } | undefined;
+  /** The earliest expiry in the certificate chain of the API. */
+  readonly certificateExpiresAtMs?: number | undefined;
+  /** Equal at orderers that have the same clients. */
+  readonly clientsDigest?: string | undefined;
+  readonly warnings?: readonly Warning[];
+};
+
+/** A fault of the files or settings of an orderer. It does not affect readiness. */
+export type Warning = {
+  readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored';
+  /** The path of the file, or the name of the setting. */
+  readonly subject: string;
+  /** Sentences with the cause and the remedy. */
+  readonly detail: string;
 };
 
 export type ChainStatus = {

@@ -21,17 +21,23 @@ const readinessByCheck = {
   disk: 'slow disk',
 } as const;
 
-type ReachableOrderer = Pick<ClusterJson, 'role' | 'view' | 'transactionsPerSecond'> & {
-  readonly id: number;
-  /** Of its program, and of the protocol between orderers. */
-  readonly version: string;
-  readonly protocol: number;
-  readonly height: string;
-  readonly readiness:
-    | 'ready'
-    | 'not ready'
-    | (typeof readinessByCheck)[keyof typeof readinessByCheck];
-};
+/** What an orderer reports about its disk and its files. Earlier versions report none of it. */
+type LocalState = Pick<ClusterJson, 'disk' | 'certificateExpires' | 'clientsDigest' | 'warnings'>;
+
+type ReachableOrderer = Pick<ClusterJson, 'role' | 'view' | 'transactionsPerSecond'> &
+  LocalState & {
+    /** The failed checks, if it is not ready. */
+    readonly why?: string;
+    readonly id: number;
+    /** Of its program, and of the protocol between orderers. */
+    readonly version: string;
+    readonly protocol: number;
+    readonly height: string;
+    readonly readiness:
+      | 'ready'
+      | 'not ready'
+      | (typeof readinessByCheck)[keyof typeof readinessByCheck];
+  };
 
 /** `lag`: number of blocks behind the highest orderer that responds. */
 export type OrdererState =
@@ -71,7 +77,16 @@ async function fetchOrdererState(url: string): Promise<ReachableOrderer | undefi
   // Version 0.1 does not list versions, and uses protocol 1.
   const { height = '0', version = await fetchVersion(url), protocol = 1 } = own;
   const readiness = readinessOf(health);
-  return { id, role, view, height, transactionsPerSecond, version, protocol, readiness };
+  const { disk, certificateExpires, clientsDigest, warnings } = cluster;
+  const why = readiness === 'ready' ? '' : notReadyReasons(health);
+  return {
+    ...{ id, role, view, height, transactionsPerSecond, version, protocol, readiness },
+    ...(why && { why }),
+    ...(disk && { disk }),
+    ...(certificateExpires && { certificateExpires }),
+    ...(clientsDigest && { clientsDigest }),
+    ...(warnings && { warnings }),
+  };
 }
 
 /** Empty if the response does not contain it. */

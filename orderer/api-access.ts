@@ -13,17 +13,27 @@ import type { TlsCredentials } from '../api/rest/tls-handshakes.ts';
 import { findPeerUser } from '../rdma-binding/socket-owner.ts';
 import type { OrdererConfig } from './config.ts';
 import type { Log } from './observability/log.ts';
+import {
+  type CertificateUse,
+  earliestExpiryMs,
+  findCertificateFault,
+} from './runtime/certificate-check.ts';
 import { LiveFiles } from './runtime/live-files.ts';
 import { FileError } from './runtime/stored-file.ts';
 import { readTextFile } from './runtime/text-file.ts';
 import { readCertificates, readKeyPair, readToken } from './runtime/tls-files.ts';
 
-export type ServerTls = TlsCredentials & { readonly expiresAtMs: number };
+export type ServerTls = TlsCredentials & {
+  /** The earliest expiry in the chain. */
+  readonly expiresAtMs: number;
+  /** The content of `tls.caFile`, if it can be read. */
+  readonly ca: string | undefined;
+};
 
 /** Throws if `api.access` is `clients` and their file cannot be used. */
-export function openAccessPolicy(settings: LiveFiles<OrdererConfig>, log: Log): () => AccessPolicy {
-  const { clientsFile, access } = settings.get().api;
-  const clients = new LiveFiles(
+export function openClients({ api }: OrdererConfig, log: Log): LiveFiles<ClientList> {
+  const { clientsFile, access } = api;
+  return new LiveFiles(
     {
       files: [clientsFile],
       read: () => readClients(clientsFile),
@@ -33,6 +43,14 @@ export function openAccessPolicy(settings: LiveFiles<OrdererConfig>, log: Log): 
     },
     access === 'clients' ? undefined : new ClientList(new Map()),
   );
+}
+
+/** The function returns the same object until the settings or the clients change. */
+export function accessPolicyOf(
+  settings: LiveFiles<OrdererConfig>,
+  clients: LiveFiles<ClientList>,
+  log: Log,
+): () => AccessPolicy {
   let last: { api: OrdererConfig['api']; list: unknown; policy: AccessPolicy } | undefined;
   return () => {
     const { api } = settings.get();
@@ -67,42 +85,85 @@ function readClients(file: string): ClientList {
   return new ClientList(entries);
 }
 
-/** Undefined without TLS. Throws if the files cannot be used. */
-export function openServerTls({ tls }: OrdererConfig, log: Log): (() => ServerTls) | undefined {
-  const { certificateFile, keyFile, clientCaFile } = tls;
+/**
+ * Undefined without TLS. Throws if the files cannot be used. A certificate that clients would reject
+ * does not replace a better one. At the start there is no other, and the orderer can vote without it.
+ */
+export function openServerTls(
+  settings: LiveFiles<OrdererConfig>,
+  log: Log,
+): LiveFiles<ServerTls> | undefined {
+  const { certificateFile, keyFile, clientCaFile, caFile } = settings.get().tls;
   if (certificateFile === undefined || keyFile === undefined) return undefined;
-  const read = (): ServerTls => {
-    const { certificate, key, parsed } = readKeyPair(certificateFile, keyFile);
+  const read = (previous?: ServerTls): ServerTls => {
+    const { certificate, key } = readKeyPair(certificateFile, keyFile);
     const clientCa = clientCaFile === undefined ? undefined : readCertificates(clientCaFile);
-    return { certificate, key, clientCa, expiresAtMs: Date.parse(parsed.validTo) };
+    const ca = caFile === undefined ? undefined : readCaOr(caFile, previous?.ca);
+    const use = { ...serverUse(settings.get(), ca), previous: previous?.certificate };
+    const fault = previous && findCertificateFault(certificate, use);
+    if (fault !== undefined)
+      throw new FileError(`clients would reject ${certificateFile}: ${fault}`);
+    return { certificate, key, clientCa, ca, expiresAtMs: earliestExpiryMs(certificate) };
   };
-  const report = ({ expiresAtMs }: ServerTls): void => {
-    const details = { file: certificateFile, expires: new Date(expiresAtMs).toISOString() };
-    if (expiresAtMs > Date.now()) log({ level: 'info', message: 'certificate read', ...details });
-    else log({ level: 'error', message: 'certificate has expired', ...details });
+  const report = (tls: ServerTls): void => {
+    const details = { file: certificateFile, expires: new Date(tls.expiresAtMs).toISOString() };
+    const why = findTlsFault(settings.get(), tls);
+    const message =
+      tls.expiresAtMs > Date.now()
+        ? 'clients may reject the certificate'
+        : 'certificate has expired';
+    if (why === undefined) log({ level: 'info', message: 'certificate read', ...details });
+    else log({ level: 'error', message, ...details, why });
   };
   const files = new LiveFiles({
-    files: [certificateFile, keyFile, ...(clientCaFile === undefined ? [] : [clientCaFile])],
+    files: [certificateFile, keyFile, clientCaFile, caFile].filter((file) => file !== undefined),
     read,
     onChange: report,
     onError: (why) =>
       log({ level: 'error', message: 'certificate not read again, using the previous one', why }),
   });
   report(files.get());
-  return () => files.get();
+  return files;
 }
 
-/** The same failure of one orderer is logged again after this time. */
-const warningIntervalMs = 60_000;
+/** `openPeerCredentials` reports the errors of this file. */
+function readCaOr(file: string, previous: string | undefined): string | undefined {
+  try {
+    return readCertificates(file);
+  } catch {
+    return previous;
+  }
+}
 
-/**
- * Returns `fetch` for the API of other orderers. It logs rejected credentials and certificates,
- * because its callers treat every failure like an orderer that is down.
- */
-export function openPeerFetch(settings: LiveFiles<OrdererConfig>, log: Log): Fetch {
-  const { api, tls } = settings.get();
-  const { caFile } = tls;
-  const current = new LiveFiles({
+function serverUse({ id, api }: OrdererConfig, ca: string | undefined): CertificateUse {
+  const url = api.endpoints[id] ?? '';
+  const isOwnUrl = url.startsWith('https:') && URL.canParse(url);
+  const hosts = isOwnUrl ? [new URL(url).hostname.replace(/^\[|\]$/g, '')] : [];
+  return { purposes: ['server'], hosts, ca };
+}
+
+/** The check verifies signatures, and every request for the status of the orderer needs it. */
+const tlsFaultAgeMaxMs = 5_000;
+const tlsFaults = new WeakMap<
+  ServerTls,
+  { config: OrdererConfig; atMs: number; fault: string | undefined }
+>();
+
+/** Why clients may reject the certificate now; undefined if no reason is known. */
+export function findTlsFault(config: OrdererConfig, tls: ServerTls): string | undefined {
+  const [known, atMs] = [tlsFaults.get(tls), performance.now()];
+  if (known?.config === config && atMs - known.atMs < tlsFaultAgeMaxMs) return known.fault;
+  const fault = findCertificateFault(tls.certificate, serverUse(config, tls.ca));
+  tlsFaults.set(tls, { config, atMs, fault });
+  return fault;
+}
+
+/** `fetch` with the token and the CAs of this orderer. Throws if their files cannot be used. */
+export function openPeerCredentials(
+  { api, tls: { caFile } }: OrdererConfig,
+  log: Log,
+): LiveFiles<Fetch> {
+  return new LiveFiles({
     files: [api.tokenFile, ...(caFile === undefined ? [] : [caFile])],
     read: () =>
       createFetch({
@@ -112,6 +173,21 @@ export function openPeerFetch(settings: LiveFiles<OrdererConfig>, log: Log): Fet
     onError: (why) =>
       log({ level: 'error', message: 'token or CA not read again, using the previous ones', why }),
   });
+}
+
+/** The same failure of one orderer is logged again after this time. */
+const warningIntervalMs = 60_000;
+
+/**
+ * Returns `fetch` for the API of other orderers. It logs rejected credentials and certificates,
+ * because its callers treat every failure like an orderer that is down.
+ */
+export function peerFetchOf(
+  settings: LiveFiles<OrdererConfig>,
+  current: LiveFiles<Fetch>,
+  log: Log,
+): Fetch {
+  const { api } = settings.get();
   const warnedAtMs = new Map<string, number>();
   const warn = (url: string, why: string): void => {
     // The addresses in the channel config are tried, too, and a certificate need not name them.

@@ -117,7 +117,7 @@ export function accessMetrics(
     },
     {
       name: 'certificate_expiry_timestamp_seconds',
-      help: 'Time at which the TLS certificate in use expires, in seconds since 1970.',
+      help: 'Time at which the first certificate of the TLS chain in use expires, in seconds since 1970.',
       kind: 'gauge',
       values: tls === undefined ? [] : [{ value: tls.expiresAtMs / 1000 }],
     },

@@ -2,7 +2,7 @@
  * The composition root: opens the channel (`open-channel.ts`) with the connections that the settings
  * name, and serves the REST API and the metrics (`api-servers.ts`).
  */
-import { existsSync, statfsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { RemoteChain } from '../api/client/remote-chain.ts';
 import { readGenesis } from '../ledger/audit.ts';
@@ -10,7 +10,6 @@ import type { Consenter } from '../ledger/channel/membership.ts';
 import type { Signer } from '../ledger/crypto/crypto.ts';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
 import { diskFolder } from '../ledger/disk.ts';
-import { openAccessPolicy, openPeerFetch, openServerTls } from './api-access.ts';
 import { createApiPort } from './api-adapter/api-adapter.ts';
 import { ReadinessMonitor } from './api-adapter/readiness-monitor.ts';
 import { openApiServers } from './api-servers.ts';
@@ -20,11 +19,12 @@ import { boardRegisters } from './consenter/vote-board.ts';
 import { versionOf } from './encoding/protocol-versions.ts';
 import type { Log } from './observability/log.ts';
 import { type ChannelConnections, openChannel } from './open-channel.ts';
+import { openOrdererFiles } from './orderer-files.ts';
 import type { Epoch } from './reconfiguration/epoch.ts';
 import { makeDurable } from './runtime/durable-folder.ts';
 import { loadIdentity } from './runtime/identity.ts';
 import { hasForeignFiles } from './runtime/incarnation.ts';
-import { LiveFiles } from './runtime/live-files.ts';
+import type { LiveFiles } from './runtime/live-files.ts';
 import { randomNonce } from './runtime/nonces.ts';
 import { readStoredFile } from './runtime/stored-file.ts';
 import { version } from './runtime/version.ts';
@@ -57,14 +57,12 @@ export async function openOrderer(
   if (await hasForeignFiles(diskFolder(config.home)))
     await Promise.all([config.home, config.genesis].map(makeDurable));
   const { config: channelConfig } = parseGenesis(config.genesis, genesisBlock);
-  const onError = (why: string): void =>
-    log({ level: 'warn', message: 'settings not read again, using the previous ones', why });
-  const files = [join(config.home, 'orderer.json')];
-  const settings = new LiveFiles({ files, read: reloadConfig, onError }, config);
   // Before the channel opens: an invalid file must not cost a restart of the consenter.
-  const getPolicy = openAccessPolicy(settings, log);
-  const getTls = openServerTls(config, log);
-  const peerFetch = openPeerFetch(settings, log);
+  const { settings, getPolicy, getTls, peerFetch, getStatus } = openOrdererFiles(
+    config,
+    reloadConfig,
+    log,
+  );
   const connections: ChannelConnections = {
     remoteChains: {
       addresses: ({ consenters }) => remoteAddresses(settings.get(), consenters),
@@ -79,6 +77,8 @@ export async function openOrderer(
   };
   const channel = await openChannel(config, genesisBlock, connections, log, onFatal);
   const { epochs, store } = channel;
+  const localStatus = () => getStatus(epochs.channel.config.settings.pruning === 'allowed');
+  localStatus(); // logs the settings without effect
 
   const readinessMonitor = new ReadinessMonitor();
   const port = createApiPort({
@@ -91,7 +91,7 @@ export async function openOrderer(
     signForClients: config.api.signForClients,
     random: randomNonce,
     clock: Date.now,
-    diskFreeBytes: () => findFreeBytes(config.home),
+    localStatus,
     endpoints: () => settings.get().api.endpoints,
   });
   const servers = await openApiServers(config, port, { getPolicy, getTls, log, onFatal });
@@ -114,16 +114,6 @@ export async function openOrderer(
       await channel.close();
     },
   };
-}
-
-/** Undefined if the disk fails. */
-function findFreeBytes(folder: string): number | undefined {
-  try {
-    const { bavail, bsize } = statfsSync(folder);
-    return bavail * bsize;
-  } catch {
-    return undefined;
-  }
 }
 
 /** With TLS, an orderer expects it of the others, too: it must not send its token unencrypted. */

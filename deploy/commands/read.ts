@@ -11,9 +11,10 @@ import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
 import { toHex } from '../../ledger/text.ts';
 import { createClient, ordererUrls, readTrustedGenesis } from '../connection.ts';
-import { Failure } from '../failure.ts';
-import { fetchOrdererStates, type OrdererState } from '../health.ts';
+import { exitCodes, Failure } from '../failure.ts';
+import { fetchOrdererStates } from '../health.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../output.ts';
+import { isOrdering, statusNotes, statusRows } from '../status-report.ts';
 import { escapeForTerminal } from '../terminal-text.ts';
 
 const getBlock = new Command('block')
@@ -140,36 +141,21 @@ const status = new Command('status')
   .description('show role, view, height, lag, rate and readiness of each orderer')
   .option('-w, --watch', 'repeat every second')
   .option('--json', 'print JSON')
-  .addHelpText('after', exampleHelp('verbatim status --watch'))
+  .addHelpText(
+    'after',
+    `\nThe exit code is 1 if no orderer is ready.\n${exampleHelp('verbatim status --watch')}`,
+  )
   .action(async ({ watch, json }: StatusFlags) => {
     do {
       const states = await fetchOrdererStates(ordererUrls());
       if (watch && process.stdout.isTTY) console.clear();
       if (json) printJson(states);
-      else printTable(states.map(stateRow));
+      else printTable(statusRows(states));
+      const notes = statusNotes(states, Date.now());
+      if (notes.length > 0 && !json) console.log(`\n${notes.join('\n')}`);
+      if (!watch && !isOrdering(states)) process.exitCode = exitCodes.failed;
       if (watch) await sleep(1_000);
     } while (watch);
   });
-
-function stateRow(state: OrdererState): object {
-  const { id, readiness } = state;
-  if (!('role' in state)) {
-    const columns = ['role', 'view', 'height', 'lag', 'tx/s', 'version', 'protocol'];
-    return { id, ...Object.fromEntries(columns.map((name) => [name, '-'])), readiness };
-  }
-  const { role, view, height, lag, transactionsPerSecond, protocol } = state;
-  const version = state.version || '-';
-  return {
-    id,
-    role,
-    view,
-    height,
-    lag,
-    'tx/s': transactionsPerSecond,
-    version,
-    protocol,
-    readiness,
-  };
-}
 
 export const commands = [get, tail, status];

@@ -17,6 +17,7 @@ export function clusterStatus(dependencies: ApiDependencies): ClusterStatus {
   const { replica, config } = channel;
   const n = config.consenters.length;
   const checks = readinessChecks(dependencies);
+  const { liveFiles: _, ...local } = dependencies.localStatus?.() ?? {};
   return {
     self: config.consenters[self]?.id ?? 0,
     n,
@@ -29,6 +30,7 @@ export function clusterStatus(dependencies: ApiDependencies): ClusterStatus {
     provider: transport.name,
     durability,
     members: members(dependencies, checks),
+    ...local,
   };
 }
 

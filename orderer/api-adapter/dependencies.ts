@@ -7,6 +7,7 @@ import type { Log } from '../observability/log.ts';
 import type { Metrics } from '../observability/metrics.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
 import type { ClientRules } from './client-check.ts';
+import type { LocalStatus } from './local-status.ts';
 import type { ReadinessMonitor } from './readiness-monitor.ts';
 
 export type ApiDependencies = {
@@ -26,8 +27,8 @@ export type ApiDependencies = {
   readonly clock: () => number;
   /** Further rules for the envelopes of clients. */
   readonly clientRules?: ClientRules;
-  /** Free space on the disk of the ledger; undefined if it cannot be read. */
-  readonly diskFreeBytes?: () => number | undefined;
+  /** The state of the orderer's own files, settings and disk. */
+  readonly localStatus?: () => LocalStatus;
   /** Known API addresses by consenter id. */
   readonly endpoints: () => Readonly<Record<number, string>>;
 };

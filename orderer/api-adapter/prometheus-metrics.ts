@@ -4,6 +4,7 @@ import type { Store } from '../../ledger/store/store.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { Metrics } from '../observability/metrics.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
+import { type LocalStatus, localMetrics } from './local-status.ts';
 
 export type MetricsSources = {
   readonly epochs: EpochManager;
@@ -12,7 +13,7 @@ export type MetricsSources = {
   readonly journal: Pick<Journal, 'waitMs' | 'statistics'>;
   readonly evidence: { readonly list: readonly unknown[] };
   readonly checks: readonly Check[];
-  readonly diskFreeBytes?: () => number | undefined;
+  readonly localStatus?: () => LocalStatus;
 };
 
 /** Reasons for disconnects without a violation. */
@@ -42,7 +43,7 @@ export function collectMetrics(sources: MetricsSources): Metric[] {
     ...peerMetrics(sources),
     ...transportMetrics(sources),
     latencyMetric(sources),
-    diskMetric(sources),
+    ...localMetrics(sources.localStatus?.()),
   ];
 }
 
@@ -61,16 +62,6 @@ function latencyMetric({ metrics }: MetricsSources): Metric {
       { suffix: '_sum', value: sumSeconds },
       { suffix: '_count', value: buckets.at(-1)?.count ?? 0 },
     ],
-  };
-}
-
-function diskMetric({ diskFreeBytes }: MetricsSources): Metric {
-  const value = diskFreeBytes?.();
-  return {
-    name: 'disk_free_bytes',
-    help: 'Free space on the disk of the ledger.',
-    kind: 'gauge',
-    values: value === undefined ? [] : [{ value }],
   };
 }
 

@@ -1,4 +1,5 @@
 /** Reads each setting from the flags, the environment or `orderer.json`, and rejects unknown ones. */
+import { locateJsonFault } from '../../ledger/json-fault.ts';
 import { isObject, type Parser } from './parsers.ts';
 
 /** What to do if `orderer.json` is lost or damaged. */
@@ -77,10 +78,9 @@ function parseObject(json: string): object {
   let value: unknown;
   try {
     value = JSON.parse(json);
-  } catch (error) {
-    throw new ConfigError(
-      `orderer.json is not valid JSON (${(error as Error).message}): ${settingsRemedy}`,
-    );
+  } catch {
+    const fault = `orderer.json is not valid JSON at ${locateJsonFault(json)}`;
+    throw new ConfigError(`${fault}: correct it, or ${settingsRemedy}`);
   }
   if (!isObject(value)) throw new ConfigError('orderer.json must be an object');
   return value;

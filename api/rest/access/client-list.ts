@@ -1,5 +1,6 @@
 /** The file `clients.json`: the clients of an orderer by name, each with its credentials and roles. */
 import { createHash } from 'node:crypto';
+import { locateJsonFault } from '../../../ledger/json-fault.ts';
 import { type Client, type Role, roles } from './roles.ts';
 
 export type ClientEntry = {
@@ -25,6 +26,10 @@ export const hashToken = (token: string): string =>
 export class ClientList {
   /** Every client without credentials. */
   readonly anonymous: Client;
+  /** Equal for lists with the same clients, however their files are laid out. */
+  readonly digest: string;
+  /** True if a client can prove itself only with a certificate. */
+  readonly hasCertificateClients: boolean;
   readonly #byTokenHash = new Map<string, Client>();
   readonly #byCommonName = new Map<string, Client>();
 
@@ -40,6 +45,10 @@ export class ClientList {
       };
     };
     this.anonymous = toClient(undefined, entries.get(anyoneName));
+    this.digest = digestOf(entries);
+    this.hasCertificateClients = [...entries.values()].some(
+      ({ commonName, tokenSha256 }) => commonName !== undefined && tokenSha256 === undefined,
+    );
     for (const [name, entry] of entries) {
       const client = toClient(name, entry);
       if (entry.tokenSha256 !== undefined) this.#byTokenHash.set(entry.tokenSha256, client);
@@ -56,6 +65,15 @@ export class ClientList {
   }
 }
 
+function digestOf(entries: ClientEntries): string {
+  const lines = [...entries].map(([name, entry]) => {
+    const { tokenSha256, commonName, requestsPerSecond } = entry;
+    const ownRoles = roles.filter((role) => entry.roles.includes(role));
+    return JSON.stringify([name, ownRoles, tokenSha256, commonName, requestsPerSecond]);
+  });
+  return createHash('sha256').update(lines.sort().join('\n')).digest('hex');
+}
+
 export function formatClients(entries: ClientEntries): string {
   return `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`;
 }
@@ -66,8 +84,8 @@ export function parseClients(json: string): ClientEntries | string {
   try {
     value = JSON.parse(json);
   } catch {
-    // Without the message of the parser, which quotes the text: it may be a token in the wrong file.
-    return 'it is not valid JSON';
+    const isEdited = json.includes('{');
+    return `it is not valid JSON${isEdited ? ` at ${locateJsonFault(json)}` : ''}`;
   }
   if (!isObject(value)) return 'it must be an object with a member for each client';
   const owners = new Map<string, string>();

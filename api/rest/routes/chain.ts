@@ -36,7 +36,8 @@ export const clusterRoute = channelRoute({
   parameters: {},
   produces: { [jsonType]: schemaRef('Cluster') },
   handler({ channel }) {
-    const { view, members, ...rest } = channel.port.cluster();
+    const { view, members, disk, certificateExpiresAtMs, clientsDigest, ...rest } =
+      channel.port.cluster();
     const body: ClusterJson = {
       ...rest,
       view: String(view),
@@ -46,6 +47,13 @@ export const clusterRoute = channelRoute({
         lag: String(lag),
         view: String(view),
       })),
+      ...(disk && {
+        disk: { freeBytes: String(disk.freeBytes), totalBytes: String(disk.totalBytes) },
+      }),
+      ...(certificateExpiresAtMs !== undefined && {
+        certificateExpires: new Date(certificateExpiresAtMs).toISOString(),
+      }),
+      ...(clientsDigest !== undefined && { clientsDigest }),
     };
     return httpResponse(jsonType, JSON.stringify(body), noCache);
   },
