@@ -244,7 +244,34 @@ export type Metric = {
   }[];
 };
 
+/** What an orderer has on its machine. */
+export type Installation = {
+  readonly id: number;
+  readonly folder: string;
+  readonly access: 'owner' | 'clients' | 'anyone';
+  /** The settings `transport.addresses` and `transport.fallback` that it uses now. */
+  readonly addresses: Readonly<Record<string, string>>;
+  readonly fallback: Readonly<Record<string, string>>;
+  /** The keys that it can read. `proof`: the signature of `keyProofMessage`. */
+  readonly keys: readonly { readonly publicKey: string; readonly proof: Uint8Array }[];
+  /** Why its other key files cannot be used. */
+  readonly keyErrors: readonly string[];
+  /** In hex. The approval of a restart is signed for it, and so for this process only. */
+  readonly restartChallenge: string;
+};
+
+export interface Administration {
+  installation(challenge: string): Installation;
+  /**
+   * With an approval, announces a restart block of the administrators. Without one, appends it.
+   * Returns why not, if it is rejected.
+   */
+  restart(block: Uint8Array, approval: Uint8Array | undefined): Promise<string | undefined>;
+}
+
 export interface Port {
+  /** Undefined for the orderers of Fabric. */
+  readonly administration?: Administration;
   readonly version: string;
   readonly defaultChannel: ChannelId;
   channel(name: ChannelId): ChannelPort | undefined;

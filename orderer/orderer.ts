@@ -2,7 +2,6 @@
  * The composition root: opens the channel (`open-channel.ts`) with the connections that the settings
  * name, and serves the REST API and the metrics (`api-servers.ts`).
  */
-import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { RemoteChain } from '../api/client/remote-chain.ts';
 import { readGenesis } from '../ledger/audit.ts';
@@ -10,6 +9,7 @@ import type { Consenter } from '../ledger/channel/membership.ts';
 import type { Signer } from '../ledger/crypto/crypto.ts';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
 import { diskFolder } from '../ledger/disk.ts';
+import { createAdministration } from './api-adapter/administration.ts';
 import { createApiPort } from './api-adapter/api-adapter.ts';
 import { ReadinessMonitor } from './api-adapter/readiness-monitor.ts';
 import { openApiServers } from './api-servers.ts';
@@ -22,7 +22,7 @@ import { type ChannelConnections, openChannel } from './open-channel.ts';
 import { openOrdererFiles } from './orderer-files.ts';
 import type { Epoch } from './reconfiguration/epoch.ts';
 import { makeDurable } from './runtime/durable-folder.ts';
-import { loadIdentity } from './runtime/identity.ts';
+import { loadOrdererKeys } from './runtime/identity.ts';
 import { hasForeignFiles } from './runtime/incarnation.ts';
 import type { LiveFiles } from './runtime/live-files.ts';
 import { randomNonce } from './runtime/nonces.ts';
@@ -93,6 +93,11 @@ export async function openOrderer(
     clock: Date.now,
     localStatus,
     endpoints: () => settings.get().api.endpoints,
+    administration: createAdministration(
+      epochs,
+      () => ({ ...config, api: settings.get().api, transport: settings.get().transport }),
+      () => loadOrdererKeys(config.key, config.id),
+    ),
   });
   const servers = await openApiServers(config, port, { getPolicy, getTls, log, onFatal });
   const { url } = servers;
@@ -140,18 +145,12 @@ function remoteAddresses(config: OrdererConfig, consenters: readonly Consenter[]
  * has another one. Throws if it may be in a file that cannot be read.
  */
 function findSigner(keyFile: string, { id, identity }: Consenter): Signer | undefined {
-  const remedy = `restore it from a backup, or create a new orderer: \`verbatim network replace ${id}\``;
-  const errors: unknown[] = [];
-  for (const file of [keyFile, `${keyFile}.next`]) {
-    if (file !== keyFile && !existsSync(file)) continue;
-    try {
-      const signer = loadIdentity(file, remedy);
-      if (signer.publicKeyPem.trim() === identity.trim()) return signer;
-    } catch (error) {
-      errors.push(error);
-    }
+  const keys = loadOrdererKeys(keyFile, id);
+  for (const key of keys) {
+    if (!(key instanceof Error) && key.publicKeyPem.trim() === identity.trim()) return key;
   }
-  if (errors.length > 0) throw errors[0];
+  const error = keys.find((key) => key instanceof Error);
+  if (error !== undefined) throw error;
   return undefined;
 }
 

@@ -169,6 +169,7 @@ export function createApiPort(dependencies: ApiDependencies): Port {
   return {
     version: dependencies.version,
     defaultChannel: channelApi.channel,
+    ...(dependencies.administration && { administration: dependencies.administration }),
     channel: (name) => (name === channelApi.channel ? channelApi : undefined),
     checks: () => readinessChecks(dependencies),
     metrics: () => collectMetrics({ ...dependencies, checks: readinessChecks(dependencies) }),

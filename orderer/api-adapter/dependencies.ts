@@ -1,4 +1,5 @@
 /** The parts of a running orderer that the API reads and calls. */
+import type { Administration } from '../../api/port.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { Evidence } from '../../ledger/evidence.ts';
 import type { Store } from '../../ledger/store/store.ts';
@@ -29,6 +30,7 @@ export type ApiDependencies = {
   readonly clientRules?: ClientRules;
   /** The state of the orderer's own files, settings and disk. */
   readonly localStatus?: () => LocalStatus;
+  readonly administration?: Administration;
   /** Known API addresses by consenter id. */
   readonly endpoints: () => Readonly<Record<number, string>>;
 };

@@ -1,5 +1,5 @@
 /** Loads the private key of an orderer, or of a client of the command line. */
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { fastestSigner } from '../../ledger/crypto/sodium.ts';
 import { FileError } from './stored-file.ts';
@@ -21,4 +21,16 @@ export function loadIdentity(keyFile: string, remedy = 'restore it from a backup
   throw new FileError(
     `other users can read the key in ${keyFile}: run chmod 600, or create a new key`,
   );
+}
+
+/** The key of an orderer, and its successor in `KEY.next` if there is one; or why they are unusable. */
+export function loadOrdererKeys(keyFile: string, id: number): (Signer | Error)[] {
+  const remedy = `restore it from a backup, or create a new orderer: \`verbatim network replace ${id}\``;
+  return [keyFile, ...[`${keyFile}.next`].filter(existsSync)].map((file) => {
+    try {
+      return loadIdentity(file, remedy);
+    } catch (error) {
+      return error as Error;
+    }
+  });
 }

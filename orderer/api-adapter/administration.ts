@@ -1,0 +1,41 @@
+/** Implements what the administrator's commands request from one orderer, on another machine. */
+import type { Administration, Installation } from '../../api/port.ts';
+import type { Signer } from '../../ledger/crypto/crypto.ts';
+import { keyProofMessage } from '../../ledger/key-proof.ts';
+import { toHex } from '../encoding/bytes.ts';
+import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
+
+/** The settings of an orderer that its installation shows. */
+type Settings = Pick<Installation, 'id'> & {
+  readonly home: string;
+  readonly api: Pick<Installation, 'access'>;
+  readonly transport: Pick<Installation, 'addresses' | 'fallback'>;
+};
+
+/** `readKeys` reads the key files as the beginning of an epoch does. */
+export function createAdministration(
+  epochs: EpochManager,
+  getSettings: () => Settings,
+  readKeys: () => readonly (Signer | Error)[],
+): Administration {
+  return {
+    installation(challenge) {
+      const { id, home, api, transport } = getSettings();
+      const message = keyProofMessage(toHex(epochs.channel.genesis), id, challenge);
+      const keys = readKeys();
+      return {
+        id,
+        folder: home,
+        access: api.access,
+        addresses: transport.addresses,
+        fallback: transport.fallback,
+        keys: keys.flatMap((key) =>
+          key instanceof Error ? [] : [{ publicKey: key.publicKeyPem, proof: key.sign(message) }],
+        ),
+        keyErrors: keys.flatMap((key) => (key instanceof Error ? [key.message] : [])),
+        restartChallenge: '',
+      };
+    },
+    restart: async () => 'this orderer reads a restart block only at its start',
+  };
+}
