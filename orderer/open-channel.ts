@@ -25,6 +25,7 @@ import { Metrics } from './observability/metrics.ts';
 import { type Environment, EpochManager } from './reconfiguration/epoch-manager.ts';
 import { JournalReplay } from './recovery/journal-replay.ts';
 import { BufferPool } from './runtime/buffer-pool.ts';
+import { HeightMark, isOverwrittenFolder } from './runtime/height-mark.ts';
 import {
   isCopiedFolder,
   isSameMachineStart,
@@ -109,7 +110,10 @@ export async function openChannel(
   const envelopeIds = new Uint8Array(0);
   store.append({ number: 0, headerHash: genesis, parts: [genesisBlock], envelopeIds });
   const journalReplay = new JournalReplay();
-  const isCopy = settings.copiedFolder === 'recover' && (await isCopiedFolder(home));
+  const intactHeight = store.opened.notes.length === 0 ? store.opened.height : undefined;
+  const isCopy =
+    settings.copiedFolder === 'recover' &&
+    ((await isCopiedFolder(home)) || (await isOverwrittenFolder(home, intactHeight)));
   const { journal, state, isCut } = await openJournal(
     {
       folder: home.folder('journal'),
@@ -128,6 +132,11 @@ export async function openChannel(
     machineStart === undefined ||
     !(await isSameMachineStart(home, machineStart));
   const incarnation = await nextIncarnation(home, Date.now, sleep, machineStart);
+  const heightMark = await HeightMark.create(home, ({ message: why }) =>
+    log({ level: 'warn', message: 'height mark not renamed', why }),
+  );
+  heightMark?.advance(store.durableHeight);
+  store.onDurable((height) => heightMark?.advance(height));
   if (isCut) log({ level: 'info', message: 'journal: the last write was incomplete' });
 
   // The ledger's lock prevents this, except on some network file systems.
@@ -227,6 +236,7 @@ export async function openChannel(
       await journal.close();
       await evidence.close();
       await store.close();
+      await heightMark?.close();
       await pruning;
     },
   };

@@ -1,11 +1,13 @@
 /** Folders of orderers that were copied while the network ran, and are put back later. */
+import { execFileSync } from 'node:child_process';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../deploy/bench/audit.ts';
 import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { stopAllOrderers } from '../../deploy/cluster.ts';
+import { startStoppedOrderers, stopAllOrderers } from '../../deploy/cluster.ts';
+import { fetchHealth } from '../../deploy/health.ts';
 import { apiUrl, ordererHome } from '../../deploy/home.ts';
 import { verbatim } from '../support/command-line.ts';
 
@@ -83,6 +85,29 @@ t.test('restore: copies of all orderers, taken one after the other', async (t) =
     [...before, ...last].map(({ id }) => id),
   );
 });
+
+t.test(
+  'restore: copies that are written over their folders, without a start in between',
+  async (t) => {
+    for (const id of [1, 2, 3]) copyFolder(id);
+    const after = await submit(5);
+    await stopAllOrderers(network);
+    for (const id of [1, 2, 3]) {
+      execFileSync('cp', ['-a', `${copyOf(id)}/.`, ordererHome(network.home, id)]);
+      rmSync(copyOf(id), { recursive: true });
+    }
+    // The only orderer with the later blocks is down, so its chain cannot expose the copies.
+    const restored = { ...network, orderers: [1, 2, 3] };
+    await startStoppedOrderers(restored, { detached: true });
+    for (const id of restored.orderers) {
+      const url = apiUrl(network, id);
+      while ((await fetchHealth(url)) === undefined) await sleep(50);
+      t.equal((await fetchHealth(url))?.checks['recovering']?.status, 'fail');
+    }
+    await restartAfterRestore(t);
+    t.strictSame(await placesOf(after), after);
+  },
+);
 
 t.test('restore: snapshots of the disks of three orderers', async (t) => {
   const before = await submit(5);
