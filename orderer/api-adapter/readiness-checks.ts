@@ -5,12 +5,14 @@ import type { ApiDependencies } from './dependencies.ts';
 
 /** An orderer is not ready while a write to its journal takes this long. */
 const slowDiskMs = 1_000;
+/** Nor while work has waited this long without a new block. */
+const stalledMsMax = 5_000;
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 /** The readiness checks, each with the observed value and, if there is one, the required one. */
 export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDependencies): Check[] {
-  const { channel, self, transport } = epochs;
+  const { channel, self, transport, backlog } = epochs;
   const { replica, config } = channel;
   if (self < 0) {
     const hint =
@@ -27,6 +29,7 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
     }
     const state = peer === self ? replica : replica.peers[peer]?.status;
     if (state === undefined) return [`no status from ${id} yet`];
+    if (backlog.isSilent(peer)) return [`${id} is connected, but has stopped reporting its status`];
     return state.recovering ? [`${id} may have lost votes`] : [];
   });
   const [voters, quorum] = [n - notVoting.length, quorumSize(n)];
@@ -34,10 +37,11 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
     peer === self ? replica.recovering : replica.peers[peer]?.status?.recovering,
   ).length;
   // Only a quorum of the others can begin the epoch in which they vote again.
-  const recoveryHint =
-    n - recoveringCount < quorum
-      ? 'it may have lost votes, as have too many others: `verbatim network restart` continues'
-      : 'it may have lost votes, and does not vote until a new epoch begins';
+  const isRestartNeeded = n - recoveringCount < quorum;
+  const command = `verbatim ${config.fabricConfig === undefined ? '' : 'fabric '}network restart`;
+  const recoveryHint = isRestartNeeded
+    ? `it may have lost votes, as have too many others: \`${command}\` continues`
+    : 'it may have lost votes, and does not vote until a new epoch begins';
   const hasNoSpare = notVoting.length > 0 && voters === quorum;
   const { conflict } = channel;
   const history = {
@@ -47,22 +51,42 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
     hint: `the others have certified another block ${conflict}, because old copies of folders were started: see docs/operations.md`,
   };
   // Otherwise a rolling restart would stop the next orderer before this one can take its place.
-  const isStarting = replica.isAwaitingPeerHistory && voters >= quorum;
+  const isStarting = (replica.isAwaitingPeerHistory || backlog.isStarting) && voters >= quorum;
   const start = {
     name: 'start',
     pass: false,
-    observed: 'not voting yet',
-    hint: 'it votes when the others have confirmed that its folder is not an old copy',
+    ...(replica.isAwaitingPeerHistory
+      ? {
+          observed: 'not voting yet',
+          hint: 'it votes when the others have confirmed that its folder is not an old copy',
+        }
+      : {
+          observed: 'blocks are missing',
+          hint: 'it is rebuilding the newest blocks from its journal, or fetching them from the others',
+        }),
+  };
+  const isStalled = backlog.stalledMs >= stalledMsMax && voters >= quorum && !replica.recovering;
+  const progress = {
+    name: 'progress',
+    pass: false,
+    observed: seconds(backlog.stalledMs),
+    limit: seconds(stalledMsMax),
+    hint: 'transactions are waiting, and no block is certified although a quorum is connected: check the disks and the logs of all orderers',
   };
   return [
     ...(conflict === undefined ? [] : [history]),
     ...(isStarting ? [start] : []),
+    ...(isStalled ? [progress] : []),
     {
       name: 'quorum',
       pass: voters >= quorum,
       observed: String(voters),
       limit: String(quorum),
-      hint: `${notVoting.join(', ')}${hasNoSpare ? '; if one more is lost, nothing is ordered' : ''}`,
+      hint: [
+        notVoting.join(', '),
+        ...(hasNoSpare ? ['if one more is lost, nothing is ordered'] : []),
+        ...(isRestartNeeded && !replica.recovering ? [`\`${command}\` continues`] : []),
+      ].join('; '),
     },
     {
       name: 'agreement',

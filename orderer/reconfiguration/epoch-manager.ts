@@ -23,6 +23,7 @@ import { nullTransport } from '../transport/null-transport.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
 import { AmnesiaRecovery } from './amnesia-recovery.ts';
+import { Backlog } from './backlog.ts';
 import type { ChainFollowerPort } from './chain-follower.ts';
 import { ConfigHistory } from './config-history.ts';
 import { codecContext, type Epoch, epochFromBlock } from './epoch.ts';
@@ -103,6 +104,7 @@ export class EpochManager {
   readonly #observerMode: ObserverMode;
   /** Continues the channel when too many orderers have lost their votes. */
   readonly restart: OperatorRestart;
+  readonly backlog: Backlog;
   /** Runs after the start. */
   #historyCheck: HistoryCheck | undefined;
   #active: ActiveEpoch | undefined;
@@ -124,6 +126,7 @@ export class EpochManager {
     };
     const verificationContext = { configs: this.#configs, genesis: this.#genesisEpoch.id };
     this.#observerMode = new ObserverMode({ ...environment, ...verificationContext, port });
+    this.backlog = new Backlog({ ...environment, channel: () => this.channel });
     this.restart = new OperatorRestart({
       ...environment,
       configs: this.#configs,
@@ -339,6 +342,12 @@ export class EpochManager {
     return channel.isCatchingUp || this.#observerMode.isBehind(self >= 0);
   }
 
+  /** As `Backlog.watch`. An orderer that is not a consenter knows only the heights of the others. */
+  watchNewestBlocks(): () => boolean {
+    const hasBlocks = this.backlog.watch();
+    return () => (this.self < 0 ? !this.isCatchingUp : hasBlocks());
+  }
+
   get isBusy(): boolean {
     return this.#active?.channel.isBusy === true || this.#observerMode.isBusy;
   }
@@ -349,6 +358,7 @@ export class EpochManager {
     this.#historyCheck?.tick();
     channel.tick(missedTicks);
     if (channel.conflict === undefined) this.#observerMode.tick(channel);
+    if (self >= 0) this.backlog.tick();
     if (self < 0 || !channel.replica.recovering) return;
     this.#amnesiaCause ??= 'other orderers received votes that it has lost';
     this.#amnesiaRecovery.requestRestart(channel, signer);

@@ -11,6 +11,7 @@ t.test('readiness: after a start, an orderer is not ready until it votes', async
   const dependencies = {
     epochs: {
       channel: { replica, config: { consenters } },
+      backlog: { isStarting: false, stalledMs: 0, isSilent: () => false },
       self: config.self,
       transport: { isConnected: () => true },
     },

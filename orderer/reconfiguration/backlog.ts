@@ -1,0 +1,122 @@
+/**
+ * What this orderer has not caught up with: blocks that may be certified elsewhere, or were certified
+ * here before the start, and work that does not advance. Readers and readiness checks ask it, so that
+ * an orderer does not deny a certified block, and is not ready while nothing is ordered.
+ */
+import { faultsTolerated } from '../../ledger/certificate.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import type { Channel } from '../channel.ts';
+import type { Status } from '../consensus/message.ts';
+import type { Replica } from '../consensus/state.ts';
+import type { ReplicaId, Sequence } from '../consensus/types.ts';
+import { hasVotingQuorum } from './observer-mode.ts';
+
+export type BacklogDependencies = {
+  readonly store: Pick<Store, 'height'>;
+  readonly clock: () => number;
+  /** The channel in the running epoch. */
+  channel(): Channel;
+};
+
+/** An idle orderer sends its status every 2.5 s. */
+const silenceMsMax = 10_000;
+/** A longer time between two ticks is a pause of this process, or a step of the clock. */
+const tickGapMsMax = 1_000;
+
+export class Backlog {
+  readonly #dependencies: BacklogDependencies;
+  /** Set once the others have answered after the start. */
+  #hasBlocksOfStart: (() => boolean) | undefined;
+  #isStartOver = false;
+  #lastTickMs: number | undefined;
+  #height = 0;
+  #stalledMs = 0;
+  /** By peer: its newest status, and the time since that arrived. */
+  #statuses: { readonly status: Status | undefined; silentMs: number }[] = [];
+
+  constructor(dependencies: BacklogDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /**
+   * True from the start until the ledger has the blocks of all sequences in the journal, and those that
+   * the others ordered meanwhile. Decisions are not journalled, so this takes a quorum.
+   */
+  get isStarting(): boolean {
+    if (this.#isStartOver) return false;
+    const channel = this.#dependencies.channel();
+    if (hasHeardQuorum(channel)) this.#hasBlocksOfStart ??= this.#watchAccepted();
+    this.#isStartOver = this.#hasBlocksOfStart?.() === true;
+    return !this.#isStartOver;
+  }
+
+  /**
+   * Returns a test that is true once the ledger has all blocks that, as far as this orderer can know,
+   * were certified anywhere before this call.
+   */
+  watch(): () => boolean {
+    const hasAccepted = this.#watchAccepted();
+    return () => !this.isStarting && hasAccepted();
+  }
+
+  #watchAccepted(): () => boolean {
+    const { store } = this.#dependencies;
+    let channel = this.#dependencies.channel();
+    let target = highestAccepted(channel.replica);
+    return () => {
+      const current = this.#dependencies.channel();
+      const accepted = highestAccepted(current.replica);
+      // A view change drops accepted sequences that cannot have been decided.
+      target = current === channel ? Math.min(target, accepted) : accepted;
+      channel = current;
+      return channel.state.sequence >= target && store.height >= channel.heightAt(target);
+    };
+  }
+
+  /** For how long transactions or proposals have waited without a new block. */
+  get stalledMs(): number {
+    return this.#stalledMs;
+  }
+
+  /** True if a peer has stopped reporting its status, although it may be connected. */
+  isSilent(peer: ReplicaId): boolean {
+    return (this.#statuses[peer]?.silentMs ?? 0) >= silenceMsMax;
+  }
+
+  tick(): void {
+    const { store, clock } = this.#dependencies;
+    const channel = this.#dependencies.channel();
+    const { replica, pool, state } = channel;
+    const nowMs = clock();
+    const elapsedMs = Math.min(Math.max(0, nowMs - (this.#lastTickMs ?? nowMs)), tickGapMsMax);
+    this.#lastTickMs = nowMs;
+    const hasWork =
+      pool.envelopes > 0 || replica.accepted > state.sequence || state.chain.height > store.height;
+    this.#stalledMs = hasWork && store.height === this.#height ? this.#stalledMs + elapsedMs : 0;
+    this.#height = store.height;
+    for (const [peer, { status }] of replica.peers.entries()) {
+      const known = this.#statuses[peer];
+      if (status !== undefined && known?.status === status) known.silentMs += elapsedMs;
+      else this.#statuses[peer] = { status, silentMs: 0 };
+    }
+    // Reading it fixes the sequence to wait for as early as possible.
+    void this.isStarting;
+  }
+}
+
+function hasHeardQuorum(channel: Channel): boolean {
+  const { peers, quorum, isAwaitingPeerHistory } = channel.replica;
+  const heard = peers.filter(({ status }) => status !== undefined).length;
+  return !isAwaitingPeerHistory && heard + 1 >= quorum && hasVotingQuorum(channel);
+}
+
+/**
+ * The highest sequence that this replica or a correct other one has accepted. A quorum accepts each
+ * sequence before its block is certified.
+ */
+function highestAccepted({ accepted, peers }: Readonly<Replica>): Sequence {
+  const others = peers
+    .map(({ connected, status }) => (connected ? (status?.accepted ?? 0) : 0))
+    .sort((a, b) => b - a);
+  return Math.max(accepted, others[faultsTolerated(peers.length)] ?? 0);
+}
