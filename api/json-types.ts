@@ -100,6 +100,13 @@ export type HeaderJson = {
 /** An event of the stream of headers. `configBlock`: common.Block, if it is of the kind `config`. */
 export type HeaderEventJson = HeaderJson & { readonly configBlock?: string };
 
+/** The data of the event `resume`. `index` is present if the client has a part of block `from`. */
+export type ResumeEventJson = {
+  readonly from: string;
+  readonly index?: number;
+  readonly reason: string;
+};
+
 export type FullTransactionJson = { readonly id: string; readonly envelope: string };
 
 /** `transactions`: ids, ids with envelopes, or absent, depending on `?transactions=`. */
@@ -208,6 +215,14 @@ export type CheckJson = {
 export type HealthJson = {
   readonly status: 'pass' | 'fail';
   readonly checks: Readonly<Record<string, CheckJson>>;
+};
+
+/** The response at `/`. */
+export type IndexJson = {
+  readonly name: 'verbatim';
+  readonly version: string;
+  readonly channel: string;
+  readonly links: Readonly<Record<string, string>>;
 };
 
 /** RFC 9457. Extension members hold the details: `limit`, `size`, `id`, `block`, `errors` … */

@@ -1,5 +1,7 @@
 /** Generates the OpenAPI 3.1 document from the table of routes. */
 import { parametersOf, pathsOf, type Route } from './route.ts';
+import { requestHeaders, responseHeaders } from './schemas/headers.ts';
+import { digest, text } from './schemas/values.ts';
 import { type Schema, schemaRef, schemas } from './schemas.ts';
 
 type Content = { readonly [mediaType: string]: { readonly schema: Schema } };
@@ -7,11 +9,18 @@ type Content = { readonly [mediaType: string]: { readonly schema: Schema } };
 const contentOf = (schemas: Readonly<Record<string, Schema>>): Content =>
   Object.fromEntries(Object.entries(schemas).map(([type, schema]) => [type, { schema }]));
 
-const idempotencyKey = {
-  name: 'Idempotency-Key',
-  in: 'header',
-  description: 'Makes it safe to repeat data that the orderer signs',
-  schema: { type: 'string', minLength: 1, maxLength: 256 },
+const pathParameters: Readonly<Record<string, object>> = {
+  channel: { description: 'The name of the channel', schema: text },
+  block: { description: 'A block number, a block hash, `latest` or `oldest`', schema: text },
+  id: { description: 'The id of the transaction', schema: digest },
+};
+
+/** The schema of the document itself. Its parts are those that the standard defines. */
+export const openApiSchema: Schema = {
+  description: 'An OpenAPI 3.1 document.',
+  type: 'object',
+  properties: { openapi: text },
+  required: ['openapi', 'info', 'paths', 'components'],
 };
 
 const securitySchemes = {
@@ -54,37 +63,52 @@ export function createOpenApi(routes: readonly Route[], version: string, prefix:
 }
 
 function createOperation(route: Route, path: string): object {
-  const pathParameters = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => ({
+  const inPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => ({
     name,
     in: 'path',
     required: true,
-    schema: { type: 'string' },
+    ...(pathParameters[name] ?? { schema: text }),
   }));
-  const queryParameters = Object.entries(parametersOf(route)).map(
-    ([name, { description, schema }]) => ({
-      name,
-      in: 'query',
-      description,
-      schema,
-    }),
-  );
+  const inQuery = Object.entries(parametersOf(route)).map(([name, { description, schema }]) => ({
+    name,
+    in: 'query',
+    description,
+    schema,
+  }));
+  const inHeaders = (route.requestHeaders ?? []).map((name) => ({
+    name,
+    in: 'header',
+    ...requestHeaders[name],
+  }));
   const consumes = route.scope === 'channel' ? route.consumes : undefined;
-  const content = contentOf(route.produces);
-  const responses = Object.entries({ 200: 'Success', ...route.statusDescriptions }).map(
-    ([status, description]) => [status, { description, content }],
-  );
   return {
     operationId: `${route.operationId}${path.includes('{channel}') ? 'InChannel' : ''}`,
     summary: route.summary,
     security: securityOf(route),
-    parameters: [...pathParameters, ...queryParameters, ...(consumes ? [idempotencyKey] : [])],
+    parameters: [...inPath, ...inQuery, ...inHeaders],
     ...(consumes && { requestBody: { required: true, content: contentOf(consumes) } }),
-    responses: {
-      ...Object.fromEntries(responses),
-      default: {
-        description: 'A problem document; `code` identifies the problem',
-        content: { 'application/problem+json': { schema: schemaRef('Problem') } },
-      },
+    responses: createResponses(route),
+  };
+}
+
+const headersOf = (names: readonly (keyof typeof responseHeaders)[]): object =>
+  Object.fromEntries(names.map((name) => [name, responseHeaders[name]]));
+
+function createResponses(route: Route): object {
+  const { scope, produces, statusDescriptions, responseHeaders: names = [] } = route;
+  const headers = headersOf(scope === 'channel' ? ['Verbatim-Height', ...names] : names);
+  const responses = Object.entries({ 200: 'Success', ...statusDescriptions }).map(
+    ([status, description]) => [
+      status,
+      { description, headers, ...(status !== '204' && { content: contentOf(produces) }) },
+    ],
+  );
+  return {
+    ...Object.fromEntries(responses),
+    default: {
+      description: 'A problem document; `code` identifies the problem',
+      headers: headersOf(['Retry-After']),
+      content: { 'application/problem+json': { schema: schemaRef('Problem') } },
     },
   };
 }

@@ -17,6 +17,7 @@ import {
   type QueryParameters,
   uint64Parameter,
 } from './parameters.ts';
+import type { requestHeaders, responseHeaders } from './schemas/headers.ts';
 import type { Schema } from './schemas.ts';
 
 /** A channel, and the state that its requests share. */
@@ -95,6 +96,9 @@ type RouteDescription = {
   readonly summary: string;
   /** Schemas of the response by media type. The first is the default. */
   readonly produces: Readonly<Record<string, Schema>>;
+  /** Headers that the handler reads, and those that it may add to a successful response. */
+  readonly requestHeaders?: readonly (keyof typeof requestHeaders)[];
+  readonly responseHeaders?: readonly (keyof typeof responseHeaders)[];
   /** Meaning of successful status codes other than 200. */
   readonly statusDescriptions?: Readonly<Record<number, string>>;
 };

@@ -14,63 +14,48 @@ import type {
   HeaderEventJson,
   HeaderJson,
   HealthJson,
+  IndexJson,
   ItemJson,
   ListedTransactionJson,
   MemberJson,
-  PlaceJson,
-  ProblemJson,
+  ResumeEventJson,
   SampleJson,
-  SignatureJson,
   StatisticsJson,
   SuspicionJson,
   TransactionJson,
   WarningJson,
 } from '../json-types.ts';
-import { problems } from './errors.ts';
+import { place, problem } from './schemas/problem.ts';
+import { evidence, metadataValue, receipt, signatures } from './schemas/proofs.ts';
+import {
+  arrayOf,
+  base64,
+  bool,
+  described,
+  digest,
+  digestOrEmpty,
+  enumOf,
+  nullable,
+  object,
+  type Schema,
+  text,
+  time,
+  uint,
+  uint64,
+} from './schemas/values.ts';
 
-/** JSON Schema 2020-12, as OpenAPI 3.1 uses it. */
-export type Schema = { readonly [keyword: string]: unknown };
-
-type OptionalKeys<T> = { [K in keyof T]-?: undefined extends T[K] ? K : never }[keyof T];
-
-/** Schema of an object with exactly these members. Those in `optional` may be absent. */
-function object<T>(
-  members: { readonly [K in keyof T]-?: Schema },
-  optional: readonly OptionalKeys<T>[] = [],
-): Schema {
-  const required = Object.keys(members).filter(
-    (name) => !optional.includes(name as OptionalKeys<T>),
-  );
-  return { type: 'object', properties: members, required, additionalProperties: false };
-}
+export type { Schema };
 
 export const schemaRef = (name: keyof typeof schemas): Schema => ({
   $ref: `#/components/schemas/${name}`,
 });
-export const arrayOf = (items: Schema): Schema => ({ type: 'array', items });
-const enumOf = (...values: readonly string[]): Schema => ({ type: 'string', enum: values });
 
-const text = { type: 'string' };
-const bool = { type: 'boolean' };
-const uint = { type: 'integer', minimum: 0 };
-const uint64 = { type: 'string', pattern: '^(0|[1-9][0-9]{0,19})$' };
-const digest = { type: 'string', pattern: '^[0-9a-f]{64}$' };
-const base64 = { type: 'string', contentEncoding: 'base64' };
-const time = { type: 'string', format: 'date-time' };
-const nullable = (schema: { readonly type: string }): Schema => ({
-  ...schema,
-  type: [schema.type, 'null'],
-});
 const transactionStage = enumOf('admitted', 'decided', 'certified');
-
-/** Schemas of content that is not JSON. */
-export const binary = { type: 'string', contentMediaType: 'application/octet-stream' };
-export const plainText = text;
 
 const header = {
   number: uint64,
   hash: digest,
-  previousHash: { type: 'string', pattern: '^([0-9a-f]{64})?$' },
+  previousHash: digestOrEmpty,
   dataHash: digest,
   time: nullable(time),
   sequence: nullable(uint64),
@@ -80,19 +65,8 @@ const header = {
     description:
       '`listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged.',
   },
-  certificate: object<CertificateJson>({
-    lastConfig: uint64,
-    metadataValue: base64,
-    signatures: arrayOf(
-      object<SignatureJson>({ consenter: uint, identifierHeader: base64, signature: base64 }),
-    ),
-  }),
+  certificate: object<CertificateJson>({ lastConfig: uint64, metadataValue, signatures }),
 };
-
-const place = object<PlaceJson>({ number: uint64, index: uint, hash: digest, time }, [
-  'hash',
-  'time',
-]);
 
 const content = {
   type: { ...text, description: 'Name of common.HeaderType, such as `MESSAGE`.' },
@@ -225,9 +199,12 @@ export const schemas = {
           notReady: arrayOf(text),
         }),
       ),
-      disk: object<DiskJson>({ freeBytes: uint64, totalBytes: uint64 }),
-      certificateExpires: time,
-      clientsDigest: digest,
+      disk: described(
+        object<DiskJson>({ freeBytes: uint64, totalBytes: uint64 }),
+        'The disk of the ledger.',
+      ),
+      certificateExpires: described(time, 'The earliest expiry in the TLS certificate chain.'),
+      clientsDigest: described(digest, 'Equal at orderers that have the same clients.'),
       warnings: arrayOf(
         object<WarningJson>({
           code: enumOf('file-rejected', 'certificate-invalid', 'setting-ignored'),
@@ -255,16 +232,17 @@ export const schemas = {
     status: enumOf('pass', 'fail'),
     checks: { type: 'object', additionalProperties: check },
   }),
-  Problem: {
-    ...object<Pick<ProblemJson, 'type' | 'title' | 'status' | 'code' | 'detail' | 'instance'>>({
-      type: text,
-      title: text,
-      status: uint,
-      code: enumOf(...Object.keys(problems)),
-      detail: text,
-      instance: text,
-    }),
-    description: 'RFC 9457. Extension members hold the details.',
-    additionalProperties: true,
-  },
+  Receipt: receipt,
+  Evidence: evidence,
+  ResumeEvent: described(
+    object<ResumeEventJson>({ from: uint64, index: uint, reason: text }, ['index']),
+    'The stream ends early. `reason` is `slow`, `restart` or a problem code.',
+  ),
+  Index: object<IndexJson>({
+    name: enumOf('verbatim'),
+    version: text,
+    channel: described(text, 'The channel that the paths below `/v1` serve.'),
+    links: described({ type: 'object', additionalProperties: text }, 'Paths by their names.'),
+  }),
+  Problem: problem,
 } as const satisfies Record<string, Schema>;

@@ -2,14 +2,17 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
 import { problems } from '../../api/rest/errors.ts';
 import { pathsOf } from '../../api/rest/route.ts';
 import { routes } from '../../api/rest/routes.ts';
 import { schemas } from '../../api/rest/schemas.ts';
+import { makeEvidence } from '../../ledger/evidence.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
 import { isValid } from '../support/json-schema.ts';
+import { findSchemaViolations } from '../support/openapi-check.ts';
 import { root, sources } from '../support/sources.ts';
-import { createTestApi } from '../support/test-api.ts';
+import { createTestApi, startTestApi } from '../support/test-api.ts';
 
 const manual = readFileSync(join(root, 'api/README.md'), 'utf8');
 const writer = new Writer();
@@ -56,35 +59,33 @@ t.test('problems: each code has a page, as plain text and as HTML', async (t) =>
 });
 
 t.test('OpenAPI: responses match their schemas', async (t) => {
-  const { app, port } = createTestApi(t);
+  const { app, url, port } = await startTestApi(t);
   const envelope = writer.envelope('hello');
   port.main.extend(envelope);
-  const document = (await app.inject('/openapi.json')).json();
-  const values: Record<string, string> = {
-    block: '1',
-    id: transactionIdOf(envelope),
-    code: 'schema',
-    channel: 'main',
-  };
-  let count = 0;
-  for (const [path, { get }] of Object.entries<{ get?: Operation }>(document.paths)) {
-    if (get === undefined) continue;
-    const json = get.responses[200].content['application/json'];
-    if (json === undefined) continue;
-    const url = path.replaceAll(/\{(\w+)\}/g, (_, name) => values[name] ?? '');
-    const response = (await app.inject(url)).json();
-    t.ok(isValid(document.components.schemas, json.schema, response), path);
-    count++;
-  }
-  t.ok(count > 15);
+  const statement = { signed: Uint8Array.of(1), signature: Uint8Array.of(2) };
+  port.main.evidence = () => [makeEvidence(3, 'block', [statement, statement], 0)];
+  t.strictSame(await findSchemaViolations(url, transactionIdOf(envelope)), []);
   const problem = (await app.inject('/v1/blocks/9')).json();
-  t.ok(isValid(schemas, schemas.Problem, problem));
   t.notOk(isValid(schemas, schemas.Block, problem), 'the validator rejects another type');
 });
 
-type Operation = {
-  responses: { 200: { content: Record<string, { schema: Record<string, unknown> }> } };
-};
+t.test('OpenAPI: each operation has an ID of its own, and each object its members', async (t) => {
+  const document: OpenApiDocument = (await createTestApi(t).app.inject('/openapi.json')).json();
+  const operations = Object.values(document.paths).flatMap((methods) => Object.values(methods));
+  const ids = operations.map(({ operationId }) => operationId ?? '');
+  t.strictSame(
+    ids.filter((id, index) => !/^(?!undefined)[a-z][A-Za-z]+$/.test(id) || ids.indexOf(id) < index),
+    [],
+  );
+  const bareObjects: object[] = [];
+  JSON.stringify(document, (_, value) => {
+    const hasMembers = value?.properties || typeof value?.additionalProperties === 'object';
+    if (value?.type === 'object' && !hasMembers) bareObjects.push(value);
+    return value;
+  });
+  t.strictSame(bareObjects, []);
+  t.notOk(document.paths['/v1/blocks/stream']?.['get']?.responses['204']?.content);
+});
 
 t.test('OpenAPI: responses to submissions match their schemas', async (t) => {
   const { app } = createTestApi(t);

@@ -32,6 +32,7 @@ export type Parameter = {
 };
 
 export type Operation = {
+  readonly operationId?: string;
   readonly summary: string;
   readonly description?: string;
   /** Alternatives. Each has the roles that it needs, by the name of its scheme. */
@@ -39,7 +40,14 @@ export type Operation = {
   readonly parameters?: readonly Parameter[];
   readonly requestBody?: { readonly content: Content };
   readonly responses: Readonly<
-    Record<string, { readonly description: string; readonly content?: Content }>
+    Record<
+      string,
+      {
+        readonly description: string;
+        readonly headers?: Readonly<Record<string, { readonly description: string }>>;
+        readonly content?: Content;
+      }
+    >
   >;
 };
 

@@ -19,7 +19,8 @@ import {
   immutable,
   noCache,
 } from '../route.ts';
-import { arrayOf, binary, schemaRef } from '../schemas.ts';
+import { arrayOf, binary } from '../schemas/values.ts';
+import { schemaRef } from '../schemas.ts';
 import { hex } from '../text.ts';
 
 export const detailParameter = enumParameter(
@@ -142,6 +143,7 @@ export const blockRangeRoute = channelRoute({
     transactions: detailParameter,
   },
   produces: { [jsonType]: arrayOf(schemaRef('Block')) },
+  responseHeaders: ['Link'],
   isLarge: true,
   readsNewest: ({ query: { from, order } }) =>
     from === 'latest' || (from === undefined && order === 'desc'),

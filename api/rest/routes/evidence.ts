@@ -7,7 +7,8 @@ import { readConfigBlocksBelow } from '../config-blocks.ts';
 import { isProblem } from '../errors.ts';
 import { jsonType } from '../media-types.ts';
 import { channelRoute, httpResponse, noCache } from '../route.ts';
-import { arrayOf } from '../schemas.ts';
+import { arrayOf } from '../schemas/values.ts';
+import { schemaRef } from '../schemas.ts';
 
 export const evidenceRoute = channelRoute({
   method: 'GET',
@@ -16,7 +17,7 @@ export const evidenceRoute = channelRoute({
   summary:
     'Proof of orderers that signed contradictory messages, verifiable offline; usually empty',
   parameters: {},
-  produces: { [jsonType]: arrayOf({ type: 'object' }) },
+  produces: { [jsonType]: arrayOf(schemaRef('Evidence')) },
   async handler({ channel }) {
     const list: Evidence[] = [];
     for (const item of channel.port.evidence()) {

@@ -4,10 +4,12 @@
  */
 import { writeDashboard } from '../../dashboard/html.ts';
 import { writeProblem } from '../../dashboard/reference/page.ts';
+import type { IndexJson } from '../../json-types.ts';
 import { problem, problems } from '../errors.ts';
 import { htmlType, jsonType, textType } from '../media-types.ts';
 import { httpResponse, noCache, type OrdererRoute } from '../route.ts';
-import { plainText } from '../schemas.ts';
+import { plainText } from '../schemas/values.ts';
+import { schemaRef } from '../schemas.ts';
 import { assetRoute, pageResponse } from './pages.ts';
 
 const indexRoute: OrdererRoute = {
@@ -16,7 +18,7 @@ const indexRoute: OrdererRoute = {
   path: '/',
   operationId: 'getIndex',
   summary: 'Links to the main resources; for browsers, the dashboard',
-  produces: { [jsonType]: { type: 'object' }, [htmlType]: plainText },
+  produces: { [jsonType]: schemaRef('Index'), [htmlType]: plainText },
   handler({ port, prefix, accept }) {
     if (accept === htmlType) return pageResponse(writeDashboard);
     const links = {
@@ -30,7 +32,12 @@ const indexRoute: OrdererRoute = {
       reference: `${prefix}/openapi.json`,
       docs: `${prefix}/docs`,
     };
-    const body = { name: 'verbatim', version: port.version, channel: port.defaultChannel, links };
+    const body: IndexJson = {
+      name: 'verbatim',
+      version: port.version,
+      channel: port.defaultChannel,
+      links,
+    };
     return httpResponse(jsonType, JSON.stringify(body), noCache);
   },
 };

@@ -15,7 +15,7 @@ import {
   type OrdererRequest,
   type OrdererRoute,
 } from '../route.ts';
-import { plainText } from '../schemas.ts';
+import { plainText } from '../schemas/values.ts';
 
 const pageType = `${htmlType}; charset=utf-8`;
 

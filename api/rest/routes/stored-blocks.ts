@@ -6,7 +6,7 @@ import { isProblem } from '../errors.ts';
 import { blocksType } from '../media-types.ts';
 import { blockStartParameter, integerParameter } from '../parameters.ts';
 import { type ChannelContext, channelRoute, httpResponse, noStore } from '../route.ts';
-import { binary } from '../schemas.ts';
+import { binary } from '../schemas/values.ts';
 import { resolveBlockNumber } from './blocks.ts';
 
 /** A response ends with the block that reaches this size. */

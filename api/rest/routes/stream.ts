@@ -7,7 +7,8 @@ import { eventsType } from '../media-types.ts';
 import { blockStartParameter, uint64Parameter } from '../parameters.ts';
 import { compactText } from '../respond.ts';
 import { channelRoute } from '../route.ts';
-import { plainText } from '../schemas.ts';
+import { plainText } from '../schemas/values.ts';
+import type { schemas } from '../schemas.ts';
 import { base64 } from '../text.ts';
 import { decodeParameter } from '../transaction-content.ts';
 import { filterParameters, TransactionScan } from '../transaction-scan.ts';
@@ -26,8 +27,11 @@ const statusDescriptions = {
   204: 'The client already has the block `until`. An EventSource stops reconnecting',
 };
 
-const producesEvents = (name: string, schema: string) => ({
-  [eventsType]: { ...plainText, description: `Events \`${name}\`, whose data is a ${schema}.` },
+const producesEvents = (name: string, schema: keyof typeof schemas) => ({
+  [eventsType]: {
+    ...plainText,
+    description: `Events \`${name}\`, whose data is a ${schema}. The last event is \`end\`, or \`resume\` with a ResumeEvent.`,
+  },
 });
 
 const eventText = (id: number | string, name: string, json: string): string =>
@@ -50,6 +54,7 @@ export const blockStreamRoute = channelRoute({
     'Certified blocks as server-sent events, in order, without gaps; `Last-Event-ID` resumes',
   parameters: { ...rangeParameters, transactions: detailParameter },
   produces: producesEvents('block', 'Block'),
+  requestHeaders: ['Last-Event-ID'],
   statusDescriptions,
   handler(request) {
     const { from, until, transactions } = request.query;
@@ -71,6 +76,7 @@ export const headerStreamRoute = channelRoute({
   summary: 'Headers with certificates as server-sent events, and config blocks: for light clients',
   parameters: rangeParameters,
   produces: producesEvents('header', 'HeaderEvent'),
+  requestHeaders: ['Last-Event-ID'],
   statusDescriptions,
   handler(request) {
     const { from, until } = request.query;
@@ -105,6 +111,7 @@ export const transactionStreamRoute = channelRoute({
     decode: decodeParameter,
   },
   produces: producesEvents('transaction', 'ListedTransaction'),
+  requestHeaders: ['Last-Event-ID'],
   statusDescriptions,
   handler(request) {
     const { from, index, until, creator, type, decode } = request.query;

@@ -12,7 +12,8 @@ import {
   httpResponse,
   noStore,
 } from '../route.ts';
-import { arrayOf, binary, plainText, schemaRef } from '../schemas.ts';
+import { arrayOf, binary, plainText } from '../schemas/values.ts';
+import { schemaRef } from '../schemas.ts';
 import { readSubmission } from '../submission.ts';
 import { placeJson, readPlaceJson } from './transactions.ts';
 
@@ -41,6 +42,8 @@ export const submitRoute = channelRoute({
     [textType]: plainText,
   },
   produces: { [jsonType]: { oneOf: [schemaRef('Transaction'), arrayOf(schemaRef('Item'))] } },
+  requestHeaders: ['Idempotency-Key'],
+  responseHeaders: ['Location', 'Link', 'Verbatim-Accepted', 'Verbatim-Rejected'],
   statusDescriptions: { 202: 'Accepted, but the requested stage was not reached in time' },
   async handler(request) {
     const { channel, client, basePath, limits, query, contentType, body, getSignal } = request;

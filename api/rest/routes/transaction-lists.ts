@@ -3,7 +3,8 @@ import { isProblem } from '../errors.ts';
 import { jsonType } from '../media-types.ts';
 import { blockStartParameter, integerParameter } from '../parameters.ts';
 import { channelRoute, httpResponse, noStore } from '../route.ts';
-import { arrayOf, schemaRef } from '../schemas.ts';
+import { arrayOf } from '../schemas/values.ts';
+import { schemaRef } from '../schemas.ts';
 import { decodeParameter } from '../transaction-content.ts';
 import { filterParameters, TransactionScan } from '../transaction-scan.ts';
 import { blockHeaders, findBlock, isNamedByHash, resolveBlockNumber } from './blocks.ts';
@@ -42,6 +43,7 @@ export const blockTransactionsRoute = channelRoute({
     decode: decodeParameter,
   },
   produces: { [jsonType]: arrayOf(schemaRef('ListedTransaction')) },
+  responseHeaders: ['Link'],
   isLarge: true,
   readsNewest: ({ path }) => path['block'] === 'latest',
   async handler({ channel, client, crypto, basePath, path, query: { from, limit, decode } }) {
@@ -88,6 +90,7 @@ export const transactionListRoute = channelRoute({
     decode: decodeParameter,
   },
   produces: { [jsonType]: arrayOf(schemaRef('ListedTransaction')) },
+  responseHeaders: ['Link'],
   isLarge: true,
   readsNewest: ({ query }) => query.from === 'latest',
   async handler({ channel, crypto, basePath, query, getSignal }) {

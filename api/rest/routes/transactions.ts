@@ -17,7 +17,8 @@ import {
   noCache,
   noStore,
 } from '../route.ts';
-import { binary, schemaRef } from '../schemas.ts';
+import { binary } from '../schemas/values.ts';
+import { schemaRef } from '../schemas.ts';
 import {
   contentAt,
   type Decoding,
@@ -125,7 +126,7 @@ export const receiptRoute = channelRoute({
   operationId: 'getReceipt',
   summary: 'Proof that a transaction is in the chain, verifiable offline; 404 until certified',
   parameters: {},
-  produces: { [jsonType]: { type: 'object' } },
+  produces: { [jsonType]: schemaRef('Receipt') },
   isLarge: true,
   async handler({ channel, crypto, path }) {
     const transaction = await findCertified(channel, path['id'] ?? '');
