@@ -1,0 +1,170 @@
+"""Verifies a receipt. The numbers of the steps are those in docs/other-languages.md."""
+from base64 import b64decode
+from collections import namedtuple
+from hashlib import sha256
+
+from cryptography import x509
+from cryptography.exceptions import InvalidSignature
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, utils
+from protobuf import field, get, get_integer, repeated
+
+P256_ORDER = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551
+ECDSA = ec.ECDSA(hashes.SHA256())
+
+# `signatures`: pairs of identifier header and signature.
+Block = namedtuple("Block", "number previous_hash data_hash envelopes value signatures")
+# `consenters` and `administrators`: the PEM of each by its id.
+Config = namedtuple("Config", "block channel sequence consenters administrators")
+
+
+def require(condition, reason):
+    if not condition:
+        raise ValueError(reason)
+
+
+def creator_and_nonce(envelope):
+    return get(envelope, 1, 1, 2, 1), get(envelope, 1, 1, 2, 2)
+
+
+def transaction_id(envelope):
+    creator, nonce = creator_and_nonce(envelope)
+    return sha256(nonce + creator if creator and nonce else envelope).hexdigest()
+
+
+def parse_block(block):
+    header, slot = get(block, 1), repeated(get(block, 3), 1)[0]
+    signatures = [(get(item, 3), get(item, 2)) for item in repeated(slot, 2)]
+    envelopes = repeated(get(block, 2), 1)
+    hashes_in_header = get(header, 2), get(header, 3)
+    return Block(get_integer(header, 1), *hashes_in_header, envelopes, get(slot, 1), signatures)
+
+
+def header_der(block):
+    def element(tag, content):
+        return bytes([tag, len(content)]) + content
+
+    number = block.number.to_bytes(block.number.bit_length() // 8 + 1, "big")
+    parts = element(2, number) + element(4, block.previous_hash) + element(4, block.data_hash)
+    return element(0x30, parts)
+
+
+def entry(group, number, name):
+    return next((get(item, 2) for item in repeated(group, number) if get(item, 1) == name), b"")
+
+
+def read_config(block):
+    """None unless the block is a config block."""
+    channel_header = get(block.envelopes[0], 1, 1, 1)
+    if len(block.envelopes) > 1 or get_integer(channel_header, 1) != 1:
+        return None
+    config = get(block.envelopes[0], 1, 2, 1)
+    group = get(config, 2)
+    orderers = repeated(get(entry(entry(group, 2, b"Orderer"), 3, b"Orderers"), 2), 1)
+    admins = repeated(get(entry(group, 4, b"Admins"), 2, 2), 3)
+    return Config(
+        block=block.number,
+        channel=get(channel_header, 4),
+        sequence=get_integer(config, 1),
+        consenters={get_integer(item, 1): get(item, 5) for item in orderers},
+        administrators={index + 1: get(item, 2, 2) for index, item in enumerate(admins)},
+    )
+
+
+def verify_signature(pem, message, signature):
+    """Returns the key in DER, which is the same for every PEM of it."""
+    if b"BEGIN CERTIFICATE" in pem:
+        key = x509.load_pem_x509_certificate(pem).public_key()
+    else:
+        key = serialization.load_pem_public_key(pem)
+    try:
+        if isinstance(key, ec.EllipticCurvePublicKey):
+            key.verify(signature, message, ECDSA)
+            require(2 * utils.decode_dss_signature(signature)[1] < P256_ORDER, "step 4: s is high")
+        else:
+            key.verify(signature, message)
+    except InvalidSignature:
+        raise ValueError("step 4: a signature is invalid") from None
+    return key.public_bytes(
+        serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
+    )
+
+
+def verify_block(config, block):
+    """Steps 1 to 5. Returns the config that applies to the next block."""
+    for envelope in block.envelopes:
+        payload, signature = get(envelope, 1), get(envelope, 2)
+        is_exact = payload and signature and envelope == field(1, payload) + field(2, signature)
+        require(is_exact, "step 1: an envelope is malformed")
+    last_config = get_integer(get(block.value, 1), 1)
+    # Field 1 is present even if it is empty.
+    first_field = field(1, field(1, last_config)) or b"\x0a\x00"
+    is_exact = block.value == first_field + field(2, get(block.value, 2))
+    require(is_exact, "step 1: the value is malformed")
+    for header, _ in block.signatures:
+        is_exact = header == field(1, get_integer(header, 1)) + field(2, get(header, 2))
+        require(is_exact, "step 1: an identifier header is malformed")
+
+    data_hash = sha256(b"".join(block.envelopes)).digest()
+    require(block.envelopes and data_hash == block.data_hash, "step 2: the data hash is wrong")
+
+    new_config = read_config(block)
+    if new_config and creator_and_nonce(block.envelopes[0]) == (b"", block.previous_hash):
+        signers = config.administrators
+        needed = len(signers) // 2 + 1
+        require(new_config.administrators == signers, "step 3: a restart changes administrators")
+    else:
+        signers = config.consenters
+        needed = (len(signers) + (len(signers) - 1) // 3 + 2) // 2
+
+    keys = set()
+    for header, signature in block.signatures:
+        pem = signers.get(get_integer(header, 1))
+        require(pem, "step 4: a signer is not in the config")
+        key = verify_signature(pem, block.value + header + header_der(block), signature)
+        require(key not in keys, "step 4: a key has signed twice")
+        keys.add(key)
+    require(len(keys) >= max(needed, 1), f"step 4: {len(keys)} signatures, {needed} are needed")
+
+    require(last_config == (new_config or config).block, "step 5: the last config block is wrong")
+    if new_config:
+        is_next = (new_config.channel, new_config.sequence) == (config.channel, config.sequence + 1)
+        require(is_next, "step 5: the config does not follow the present one")
+    return new_config or config
+
+
+def verify_receipt(genesis_bytes, receipt):
+    """Returns what the receipt proves. Raises an exception if it is invalid."""
+    genesis = parse_block(genesis_bytes)
+    config = read_config(genesis)
+    for text in receipt["members"]["blocks"]:
+        block = parse_block(b64decode(text))
+        config = verify_block(config, block)
+        require(config.block == block.number, "step 5: one of members.blocks has no config")
+    header, signatures = receipt["header"], receipt["signatures"]
+    block = Block(
+        int(header["number"]),
+        bytes.fromhex(header["previousHash"]),
+        bytes.fromhex(header["dataHash"]),
+        [b64decode(text) for text in receipt["inclusion"]["envelopes"]],
+        b64decode(receipt["metadataValue"]),
+        [(b64decode(item["identifierHeader"]), b64decode(item["signature"])) for item in signatures],
+    )
+    verify_block(config, block)
+
+    envelope, index = b64decode(receipt["envelope"]), receipt["index"]
+    is_included = 0 <= index < len(block.envelopes) and block.envelopes[index] == envelope
+    require(is_included, "step 6: the envelope is not at this index")
+    require(receipt["id"] == transaction_id(envelope), "step 6: the id is wrong")
+
+    require(
+        receipt["version"] == 1
+        and receipt["channel"] == config.channel.decode()
+        and receipt["genesisHash"] == sha256(header_der(genesis)).hexdigest()
+        and receipt["members"]["configBlock"] == str(config.block)
+        and [item["consenter"] for item in signatures]
+        == [get_integer(identifier, 1) for identifier, _ in block.signatures],
+        "step 7: a member does not match the blocks",
+    )
+    time_ms = get_integer(get(block.value, 2), 3)
+    return {"id": receipt["id"], "block": block.number, "index": index, "timeMs": time_ms}

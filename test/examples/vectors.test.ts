@@ -1,0 +1,62 @@
+/** Keeps the test vectors of `docs/other-languages.md` true, and runs the Python example on them. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { parseEnvelope } from '../../ledger/envelope.ts';
+import { verifyReceipt } from '../../ledger/receipt.ts';
+import { toHex } from '../../ledger/text.ts';
+import { root } from '../support/sources.ts';
+import { examples, python, skipReason } from './python.ts';
+import { vectors } from './vectors.ts';
+
+const file = join(examples, 'vectors.json');
+
+t.test('test vectors: the file and the page have what the encoders produce', async (t) => {
+  t.strictSame(JSON.parse(readFileSync(file, 'utf8')), vectors);
+  const page = readFileSync(join(root, 'docs/other-languages.md'), 'utf8');
+  const listing = page.slice(page.indexOf('## Test vectors')).split('```')[1]!;
+  const [envelope, id] = listing.split(/^id/m).map((part) => part.replace(/#.*|\s/g, ''));
+  t.equal(envelope, vectors.envelopes[0]!.envelope);
+  t.equal(id, vectors.envelopes[0]!.id);
+});
+
+t.test('test vectors: the verifier accepts the receipts, and rejects the forgeries', async (t) => {
+  const genesis = Buffer.from(vectors.genesis, 'base64');
+  for (const [name, receipt] of Object.entries(vectors.receipts))
+    t.match(verifyReceipt(nodeCrypto, receipt, genesis), { ok: true }, name);
+  for (const { what, receipt, replace } of vectors.forgeries) {
+    const forged = { ...vectors.receipts[receipt], ...replace };
+    t.equal(verifyReceipt(nodeCrypto, forged, genesis).ok, false, what);
+  }
+});
+
+t.test('Python example: agrees with the test vectors', { skip: skipReason() }, async (t) => {
+  const { stdout, stderr } = await python(join(root, 'test/examples/run_vectors.py'), file);
+  t.equal(stderr, '');
+  const results = JSON.parse(stdout);
+  t.equal(results.envelopes[0][0], vectors.envelopes[0]!.envelope);
+  for (const [index, { algorithm, pem, payload }] of vectors.envelopes.entries()) {
+    const isValid = (hex: string): boolean => {
+      const parts = parseEnvelope(Buffer.from(hex, 'hex'))!;
+      const key = nodeCrypto.publicKey(pem)!;
+      return toHex(parts.payload) === payload && key.verify(parts.payload, parts.signature);
+    };
+    t.ok(results.envelopes[index].every(isValid), algorithm);
+  }
+  t.strictSame(
+    results.headers,
+    vectors.headers.map(({ der }) => der),
+  );
+  t.strictSame(
+    results.receipts,
+    Object.values(vectors.receipts).map(({ id, header, index }) => ({
+      id,
+      block: Number(header.number),
+      index,
+      timeMs: 1_700_000_000_000,
+    })),
+  );
+  for (const [index, { step, what }] of vectors.forgeries.entries())
+    t.match(results.forgeries[index], new RegExp(`^step ${step}:`), what);
+});
