@@ -205,6 +205,25 @@ export type WarningJson = {
   readonly detail: string;
 };
 
+/** What an orderer has on its machine. */
+export type InstallationJson = {
+  readonly id: number;
+  readonly folder: string;
+  readonly access: 'owner' | 'clients' | 'anyone';
+  /** The settings `transport.addresses` and `transport.fallback` that it uses now. */
+  readonly addresses: Readonly<Record<string, string>>;
+  readonly fallback: Readonly<Record<string, string>>;
+  readonly keys: readonly KeyProofJson[];
+  /** Why its other key files cannot be used. */
+  readonly keyErrors: readonly string[];
+  /** The approval of a restart is signed for it, and so for this process only. */
+  readonly restartChallenge: string;
+};
+
+export type KeyProofJson = { readonly publicKey: string; readonly proof: string };
+
+export type RestartJson = { readonly height: string };
+
 export type CheckJson = {
   readonly status: 'pass' | 'fail';
   readonly observed: string;

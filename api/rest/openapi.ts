@@ -36,9 +36,10 @@ const securitySchemes = {
 };
 
 /** The empty requirement stands for orderers without access control, and for signed envelopes. */
-function securityOf({ scope, method }: Route): object[] {
-  const roles = [method === 'GET' ? 'reader' : 'writer'];
-  return scope === 'orderer' ? [] : [{ token: roles }, { certificate: roles }, {}];
+function securityOf(route: Route): object[] {
+  if (route.scope === 'orderer') return [];
+  const roles = [route.isForOperators ? 'operator' : route.method === 'GET' ? 'reader' : 'writer'];
+  return [{ token: roles }, { certificate: roles }, {}];
 }
 
 export function createOpenApi(routes: readonly Route[], version: string, prefix: string): object {

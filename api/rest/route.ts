@@ -122,6 +122,8 @@ export type ChannelRoute<P extends QueryParameters = QueryParameters> = RouteDes
   readonly readsNewest?: (request: Pick<ChannelRequest<P>, 'path' | 'query'>) => boolean;
   /** True if a response may have megabytes. Few of them are built at a time. */
   readonly isLarge?: true;
+  /** True if it needs the role `operator`. It is served while the pool is full, too. */
+  readonly isForOperators?: true;
   /** Schemas of the request body by media type. */
   readonly consumes?: Readonly<Record<string, Schema>>;
   readonly handler: (request: ChannelRequest<P>) => HandlerResult | Promise<HandlerResult>;

@@ -25,6 +25,7 @@ import type {
   TransactionJson,
   WarningJson,
 } from '../json-types.ts';
+import { installation, restart } from './schemas/administration.ts';
 import { place, problem } from './schemas/problem.ts';
 import { evidence, metadataValue, receipt, signatures } from './schemas/proofs.ts';
 import {
@@ -228,6 +229,8 @@ export const schemas = {
       }),
     ),
   }),
+  Installation: installation,
+  Restart: restart,
   Health: object<HealthJson>({
     status: enumOf('pass', 'fail'),
     checks: { type: 'object', additionalProperties: check },

@@ -354,6 +354,19 @@ export class FakePort implements Port {
   readonly defaultChannel = channel;
   readonly main: FakeChannel;
   failingChecks: Check[] = [];
+  readonly administration: NonNullable<Port['administration']> = {
+    installation: (challenge) => ({
+      id: 1,
+      folder: '/var/lib/verbatim/orderer1',
+      access: 'clients',
+      addresses: { 1: '10.0.0.1:7001' },
+      fallback: {},
+      keys: [{ publicKey: 'key', proof: Buffer.from(challenge, 'hex') }],
+      keyErrors: [],
+      restartChallenge: '00',
+    }),
+    restart: async (block) => (block.length > 1 ? undefined : 'it is not a block'),
+  };
 
   constructor(options: FakeOptions = {}) {
     this.main = new FakeChannel(options);
