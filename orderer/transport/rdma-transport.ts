@@ -11,6 +11,7 @@ import {
   type ConnectionId,
   type Device,
   type DeviceCallbacks,
+  type NicSettings,
   recordBytesMax,
   registerBytes,
   rings,
@@ -38,6 +39,8 @@ export type RdmaOptions = {
    * accepted, each with the bytes that were read from it. Returns the function that unsubscribes.
    */
   readonly accept?: ((onSocket: Device['adopt']) => () => void) | undefined;
+  /** Only for `verbs`. */
+  readonly nic?: NicSettings;
   readonly signer: Signer;
   /** ID of the cluster, 32 bytes: the hash of its first header. */
   readonly cluster: Uint8Array;
@@ -114,7 +117,7 @@ class RdmaTransport implements Transport {
     const { provider, self, peers, signer, cluster, registerCount } = this.#options;
     const { log = () => {}, shouldConnect = () => true, accept } = this.#options;
     const { version = versionOf('') } = this.#options;
-    const device = openDevice(provider, this.#createDeviceCallbacks());
+    const device = openDevice(provider, this.#createDeviceCallbacks(), this.#options.nic);
     if (typeof device === 'string') throw new Error(device);
     this.#receiver = receiver;
     this.#device = device;
