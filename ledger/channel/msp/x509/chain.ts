@@ -24,14 +24,20 @@ const signatureChecksMax = 100;
 
 const certSign = 1 << 5;
 const anyExtendedKeyUsage = '2.5.29.37.0';
-const serverAuth = '1.3.6.1.5.5.7.3.1';
 
-/** Returns why there is no valid chain. `timeMs` is the time at which all certificates must be valid. */
+/** Extended key usages. */
+export const keyPurposes = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
+
+/**
+ * Returns why there is no valid chain. `timeMs` is the time at which all certificates must be valid.
+ * `purpose`: the extended key usage that they must allow. Go's default is that of servers.
+ */
 export function findChains(
   crypto: CertificateCrypto,
   certificate: X509Certificate,
   authorities: Authorities,
   timeMs: number,
+  purpose: string = keyPurposes.server,
 ): readonly Chain[] | string {
   const reason = invalidity(certificate, [], timeMs, false);
   if (reason !== undefined) return reason;
@@ -41,7 +47,7 @@ export function findChains(
     ? [[certificate]]
     : search.extend([certificate]);
   if (typeof candidates === 'string') return candidates;
-  const reasons = candidates.map(chainError);
+  const reasons = candidates.map((chain) => chainError(chain, purpose));
   const chains = candidates.filter((_, index) => reasons[index] === undefined);
   return chains.length > 0 ? chains : (reasons[0] as string);
 }
@@ -158,10 +164,11 @@ function invalidity(
 }
 
 /** Returns why a complete chain is invalid. */
-function chainError(chain: Chain): string | undefined {
+function chainError(chain: Chain, purpose: string): string | undefined {
   if (!hasValidPolicies(chain))
     return 'x509: no valid chains built: 1 candidate chains with invalid policies';
-  if (!allowsServerAuth(chain)) return 'x509: certificate specifies an incompatible key usage';
+  if (!allowsPurpose(chain, purpose))
+    return 'x509: certificate specifies an incompatible key usage';
   for (const [index, authority] of chain.entries()) {
     const { nameConstraints } = authority.extensions;
     if (nameConstraints === undefined) continue;
@@ -176,11 +183,11 @@ function chainError(chain: Chain): string | undefined {
   return undefined;
 }
 
-/** True unless a certificate lists extended key usages without this one, which Go requires. */
-function allowsServerAuth(chain: Chain): boolean {
+/** True unless a certificate lists extended key usages without this one. */
+function allowsPurpose(chain: Chain, purpose: string): boolean {
   return chain.every(
     ({ extensions: { extendedKeyUsages: usages } }) =>
-      usages.length === 0 || usages.includes(anyExtendedKeyUsage) || usages.includes(serverAuth),
+      usages.length === 0 || usages.includes(anyExtendedKeyUsage) || usages.includes(purpose),
   );
 }
 
