@@ -40,7 +40,7 @@ export class HealthWatch implements ChannelHealth {
   }
 
   get isRebuilding(): boolean {
-    return this.#checks.some(({ name, pass }) => name === 'rebuild' && !pass);
+    return this.#checks.some(({ name, pass }) => name === 'start' && !pass);
   }
 
   /** For how long no transaction could have been ordered; 0 if that is possible now. */

@@ -34,6 +34,7 @@ import { addressOf, OtherOrderers } from './other-orderers.ts';
 import { copyForPeers } from './peer-signature.ts';
 import { raftIds } from './raft-ids.ts';
 import { ReadinessReporter } from './readiness-reporter.ts';
+import { takeRestartStep } from './restart-steps.ts';
 import { StorageTimes } from './storage-times.ts';
 import { findStandbyCause } from './takeover.ts';
 import type {
@@ -281,6 +282,12 @@ async function main(): Promise<void> {
         const { dependencies } = (await opening) ?? {};
         rest = dependencies && (await openRest(dependencies, command.options));
         send({ kind: 'rest', socket: rest?.socket });
+        break;
+      }
+      case 'restart': {
+        assert(opened !== undefined, 'the channel is active');
+        const answer = await takeRestartStep(opened.dependencies, command.step);
+        send({ kind: 'restart', id: command.id, answer });
         break;
       }
       case 'close':

@@ -8,6 +8,7 @@ import type { Check } from '../../api/port.ts';
 import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import type { BlockNumber, ChannelId } from '../../ledger/types.ts';
+import type { RestartAnswer, RestartStep } from './restart-steps.ts';
 
 export type OrderResult =
   /** Stored here and sent to the other orderers. It is not in a block yet. */
@@ -73,6 +74,8 @@ export interface Channel {
    * `bytesMax`, or before one that is missing.
    */
   blocks(from: BlockNumber, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]>;
+  /** One step of a restart by the operator. */
+  restart(step: RestartStep): Promise<RestartAnswer>;
   /** Calls back after each certified block. Returns the unsubscribe function. */
   onHeight(listener: (height: number) => void): () => void;
 }

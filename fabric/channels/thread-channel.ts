@@ -10,6 +10,7 @@ import { HealthWatch } from './channel-health.ts';
 import { ClusterLog } from './cluster-log.ts';
 import { ClusterWatch } from './cluster-watch.ts';
 import { EnvelopeList } from './envelope-list.ts';
+import type { RestartAnswer, RestartStep } from './restart-steps.ts';
 import type {
   ChannelEvent,
   Command,
@@ -82,6 +83,7 @@ export class ThreadChannel implements Channel {
   #pendingBytes = 0;
   readonly #ordering = new Map<number, readonly Submission[]>();
   readonly #reading = new Map<number, (blocks: readonly Uint8Array[]) => void>();
+  readonly #restarting = new Map<number, (answer: RestartAnswer) => void>();
   readonly #connections = new Map<number, () => void>();
   /** The socket of the REST interface, from the first call of `openRest` until the thread ends. */
   #rest: Promise<string | undefined> | undefined;
@@ -188,6 +190,14 @@ export class ThreadChannel implements Channel {
     const id = this.#nextId++;
     this.#send({ kind: 'read', id, from, countMax, bytesMax });
     return new Promise((resolve) => this.#reading.set(id, resolve));
+  }
+
+  restart(step: RestartStep): Promise<RestartAnswer> {
+    if (this.#worker === undefined || this.status !== 'active')
+      return Promise.resolve({ kind: 'refused', why: `channel ${this.name} is ${this.status}` });
+    const id = this.#nextId++;
+    this.#send({ kind: 'restart', id, step });
+    return new Promise((resolve) => this.#restarting.set(id, resolve));
   }
 
   onHeight(listener: (height: number) => void): () => void {
@@ -303,6 +313,10 @@ export class ThreadChannel implements Channel {
       case 'rest':
         this.#onRest?.(event.socket);
         break;
+      case 'restart':
+        this.#restarting.get(event.id)?.(event.answer);
+        this.#restarting.delete(event.id);
+        break;
       case 'log':
         this.#options.log({ ...event.entry, channel: this.name });
         break;
@@ -325,6 +339,9 @@ export class ThreadChannel implements Channel {
     this.#pendingBytes = 0;
     for (const resolve of this.#reading.values()) resolve([]);
     this.#reading.clear();
+    for (const resolve of this.#restarting.values())
+      resolve({ kind: 'refused', why: `channel ${this.name} has stopped` });
+    this.#restarting.clear();
     for (const release of this.#connections.values()) release();
     this.#connections.clear();
     this.#onRest?.(undefined);

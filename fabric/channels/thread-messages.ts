@@ -5,6 +5,7 @@ import type { BrowserAccessOptions } from '../../api/rest/browser-access.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { LogEntry, LogLevel } from '../../orderer/observability/log.ts';
 import type { OrderResult } from './channel.ts';
+import type { RestartAnswer, RestartStep } from './restart-steps.ts';
 
 /** An identity in a form that can be sent to a thread. */
 export type SentIdentity = {
@@ -59,6 +60,7 @@ export type Command =
   | { readonly kind: 'credentials'; readonly credentials: Credentials }
   /** Opens the REST interface of the channel. */
   | { readonly kind: 'rest'; readonly options: RestOptions }
+  | { readonly kind: 'restart'; readonly id: number; readonly step: RestartStep }
   | { readonly kind: 'close' };
 
 export type ChannelEvent =
@@ -93,6 +95,7 @@ export type ChannelEvent =
   | { readonly kind: 'taken'; readonly descriptor: number }
   /** The Unix socket of the REST interface; undefined if it could not be opened. */
   | { readonly kind: 'rest'; readonly socket: string | undefined }
+  | { readonly kind: 'restart'; readonly id: number; readonly answer: RestartAnswer }
   | { readonly kind: 'log'; readonly entry: LogEntry }
   | { readonly kind: 'failed'; readonly why: string }
   | { readonly kind: 'closed' };

@@ -30,6 +30,8 @@ export type DeliverClientOptions = {
   readonly identity: LocalIdentity;
   /** Undefined: without TLS. */
   readonly tls: Required<OrdererTls> | undefined;
+  /** True for a peer, which has the same service under another name. */
+  readonly isPeer?: boolean;
   readonly now?: () => number;
 };
 
@@ -39,7 +41,7 @@ const longPollMs = 20_000;
 const responseTimeoutMs = 30_000;
 const hashBytesMax = 32;
 
-const path = '/orderer.AtomicBroadcast/Deliver';
+const paths = { orderer: '/orderer.AtomicBroadcast/Deliver', peer: '/protos.Deliver/Deliver' };
 const raw = (message: Uint8Array): Buffer => Buffer.from(message);
 
 const newest = messageField(1);
@@ -140,6 +142,7 @@ export class DeliverClient implements RemoteChain {
     onBlock: (block: Uint8Array) => boolean,
   ): Promise<void> {
     const info = concat([messageField(1, start), messageField(2, stop), options]);
+    const path = this.#options.isPeer ? paths.peer : paths.orderer;
     const call = this.#client.makeBidiStreamRequest(path, raw, (message) => message, {
       deadline: Date.now() + timeoutMs,
     });

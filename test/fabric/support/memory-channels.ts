@@ -137,6 +137,10 @@ export class MemoryChannel implements Channel {
     return found;
   }
 
+  async restart() {
+    return { kind: 'refused', why: 'a channel in memory loses no votes' } as const;
+  }
+
   onHeight(listener: (height: number) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
