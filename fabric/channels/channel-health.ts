@@ -15,6 +15,7 @@ const failed = (observed: string, hint: string): Check[] => [
 ];
 
 export class HealthWatch implements ChannelHealth {
+  isRebuilding = true;
   readonly #now: () => number;
   #checks: readonly Check[] = failed('inactive', 'the channel is being opened');
   /** Undefined while the thread is not expected to report. */
@@ -39,10 +40,6 @@ export class HealthWatch implements ChannelHealth {
     return this.#silenceMs < silenceMsMax ? 0 : this.#silenceMs;
   }
 
-  get isRebuilding(): boolean {
-    return this.#checks.some(({ name, pass }) => name === 'start' && !pass);
-  }
-
   /** For how long no transaction could have been ordered; 0 if that is possible now. */
   get blockedMs(): number {
     return this.#blockedSinceMs === undefined ? 0 : this.#now() - this.#blockedSinceMs;
@@ -52,11 +49,12 @@ export class HealthWatch implements ChannelHealth {
     return this.#reportedAtMs === undefined ? 0 : this.#now() - this.#reportedAtMs;
   }
 
-  onChecks(checks: readonly Check[]): void {
+  onChecks(checks: readonly Check[], isRebuilding = false): void {
     const nowMs = this.#now();
     const failures = checks.filter(({ pass }) => !pass);
     const isBlocked = failures.some(({ name }) => orderingChecks.includes(name));
     this.#checks = checks;
+    this.isRebuilding = isRebuilding;
     this.#reportedAtMs = nowMs;
     this.#stillSinceMs = failures.length > 0 ? (this.#stillSinceMs ?? nowMs) : undefined;
     this.#blockedSinceMs = isBlocked ? (this.#blockedSinceMs ?? nowMs) : undefined;
@@ -76,7 +74,7 @@ export class HealthWatch implements ChannelHealth {
 
   /** The thread has ended with an error, and will be started again. */
   onFailure(why: string): void {
-    this.onChecks(failed('failed', why));
+    this.onChecks(failed('failed', why), true);
     this.#reportedAtMs = undefined;
   }
 }

@@ -230,7 +230,9 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
     if (seconds.length > 0) send({ kind: 'stored', seconds });
   });
   readinessMonitor.start(() => opened.epochs.channel.replica, api.checks, log);
-  readiness = new ReadinessReporter(api.checks, (checks) => send({ kind: 'checks', checks }));
+  readiness = new ReadinessReporter(api.checks, (checks) =>
+    send({ kind: 'checks', checks, isRebuilding: opened.epochs.backlog.isStarting }),
+  );
   readiness.report();
   const close = (): Promise<void> => {
     readinessMonitor.stop();

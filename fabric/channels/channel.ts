@@ -47,7 +47,7 @@ export type ChannelHealth = {
   readonly checks: readonly Check[];
   /** For how long a check has failed and no block has been added; 0 if the channel is ready. */
   readonly standstillMs: number;
-  /** True after a start, while blocks that were certified before are missing from `height`. */
+  /** True after a start, while blocks that were certified before may be missing from `height`. */
   readonly isRebuilding: boolean;
 };
 

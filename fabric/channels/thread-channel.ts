@@ -286,7 +286,7 @@ export class ThreadChannel implements Channel {
         this.consenters.onClusterReport(event.report);
         break;
       case 'checks':
-        this.health.onChecks(event.checks);
+        this.health.onChecks(event.checks, event.isRebuilding);
         break;
       case 'onboarding':
         this.health.onOnboarding();

@@ -79,7 +79,7 @@ export type ChannelEvent =
   /** The view, the primary or the connections have changed. */
   | { readonly kind: 'cluster-report'; readonly report: ClusterReport }
   /** The readiness checks: each second, and when a result has changed. */
-  | { readonly kind: 'checks'; readonly checks: readonly Check[] }
+  | { readonly kind: 'checks'; readonly checks: readonly Check[]; readonly isRebuilding: boolean }
   /** Blocks before the one with which this orderer joined are missing. */
   | { readonly kind: 'onboarding' }
   /** All blocks up to that one are here. */
