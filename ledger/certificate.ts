@@ -59,12 +59,17 @@ export function parseConsenterMetadata(bytes: Uint8Array): ConsenterMetadata | u
 const firstTimeMs = 1_577_836_800_000;
 
 /**
- * False for blocks that Fabric's own orderers ordered. Their metadata can have the form of ours, with
- * a small count instead of the time.
+ * False for blocks that Fabric's own orderers ordered. The metadata of its BFT orderers can have the
+ * form of ours, with a small count instead of the time, but their signatures name no identities.
+ * Earlier versions gave the time 0 to blocks that they ordered in their first milliseconds.
  */
-export function isOwnCertificate({ consenterMetadata }: Certificate): boolean {
-  const { timeMs = 0 } = parseConsenterMetadata(consenterMetadata) ?? {};
-  return timeMs >= firstTimeMs;
+export function isOwnCertificate({ consenterMetadata, signatures }: Certificate): boolean {
+  const metadata = parseConsenterMetadata(consenterMetadata);
+  if (metadata === undefined) return false;
+  return (
+    metadata.timeMs >= firstTimeMs ||
+    signatures.some(({ identifierHeader }) => namesIdentity(identifierHeader))
+  );
 }
 
 /** common.OrdererBlockMetadata: the signed part of the metadata, the same for all signers. */
