@@ -22,7 +22,12 @@ import { readFabricConfig } from './fabric/config.ts';
 import { parseConfigEnvelope } from './fabric/envelopes.ts';
 import { hasConsenterIdentities } from './fabric/raft.ts';
 import { isSignedRestart, readRestart } from './fabric/restart.ts';
-import { type Consenter, checkConsenters, readConsenters } from './membership.ts';
+import {
+  type Consenter,
+  checkConsenters,
+  readConsenters,
+  readUsableConsenters,
+} from './membership.ts';
 import { majoritySigners, singleSigners } from './policy.ts';
 import { type ChannelSettings, fabricSettings, readSettings } from './settings.ts';
 
@@ -32,10 +37,7 @@ export type ChannelConfig = {
   readonly sequence: number;
   /** The block that contains this config. */
   readonly block: BlockNumber;
-  /**
-   * Empty in a config of Fabric's Raft orderers whose TLS certificates have keys of other kinds: only
-   * they can order then.
-   */
+  /** Empty if Fabric's Raft orderers have more consenters than Verbatim supports. */
   readonly consenters: readonly Consenter[];
   /**
    * True at the beginning of a chain that Fabric's Raft orderers may have begun: only one of them signs
@@ -148,9 +150,12 @@ function readFabricChannel(
   const hasKeys =
     hasConsenterIdentities(fabric) ||
     entries.every(({ identity }) => crypto.publicKey(identity) !== undefined);
-  const consenters = hasKeys ? checkConsenters(crypto, entries) : [];
+  const consenters = hasKeys
+    ? checkConsenters(crypto, entries)
+    : readUsableConsenters(crypto, entries);
   const settings = fabricSettings(fabric.batchSize, fabric.consensus.metadata);
-  checkWindow(settings, consenters);
+  // Chains may hold configs with other keys whose window was never checked.
+  if (hasKeys) checkWindow(settings, consenters);
   const { sequence } = fabric;
   const lists = { writers: [], administrators: [] };
   return { channel, sequence, consenters, settings, ...lists, fabricConfig: fabric.bytes };

@@ -29,6 +29,7 @@ export type Consenter = {
   readonly mspId: string;
   /** PEM of type PUBLIC KEY or CERTIFICATE. */
   readonly identity: string;
+  /** Verifies nothing if the consenter cannot vote (`canVote`). */
   readonly key: PublicKey;
   /**
    * msp.SerializedIdentity, in channels with peers of Fabric 2.5: block signatures name it instead of
@@ -110,6 +111,28 @@ export function readConsenters(
     };
   });
   return checkConsenters(crypto, entries);
+}
+
+const noKey: PublicKey = { algorithm: 'p256', verify: () => false };
+
+/** False if its TLS certificate identifies it, and has a key with which orderers cannot vote. */
+export const canVote = ({ key }: Consenter): boolean => key !== noKey;
+
+/**
+ * For a list of TLS certificates of which some have other keys than P-256 and Ed25519. Such a consenter
+ * counts as one that is down, so that the others can order the update that replaces its certificate.
+ * So does one that repeats a key. Empty if the list is too long.
+ */
+export function readUsableConsenters(
+  crypto: Crypto,
+  entries: readonly ConsenterEntry[],
+): Consenter[] {
+  if (entries.length > consentersMax) return [];
+  const keyIds = entries.map(({ identity }) => publicKeyId(identity));
+  return entries.map((entry, position) => {
+    const isFirst = keyIds.indexOf(keyIds[position]) === position;
+    return { ...entry, key: (isFirst && crypto.publicKey(entry.identity)) || noKey };
+  });
 }
 
 /** Reads the keys of the consenters. Throws an Error if the list cannot be used. */
