@@ -106,7 +106,8 @@ export function validateUpdate(
  */
 const configs = new WeakMap<Uint8Array, ChannelConfig>();
 
-function configOf(crypto: Crypto, configBlock: Uint8Array): ChannelConfig {
+/** As `channelConfig`, once for each array. Its bytes must not change. */
+export function configOf(crypto: Crypto, configBlock: Uint8Array): ChannelConfig {
   const config = configs.get(configBlock) ?? channelConfig(crypto, configBlock);
   configs.set(configBlock, config);
   return config;

@@ -33,6 +33,8 @@ export class BatchValidator {
   readonly #schedule: VerificationSchedule;
   /** By origin: ticks until another config of it may be validated. */
   readonly #configCooldownTicks: number[];
+  /** Config batches that this replica does not attest. */
+  readonly #hazards = new WeakSet<StoredBatch>();
 
   constructor(
     options: PayloadOptions,
@@ -112,7 +114,8 @@ export class BatchValidator {
 
   /**
    * Validates a config batch. All replicas get the same result, except for a restart that comes too
-   * soon by this replica's clock: then it waits for f+1 attestations.
+   * soon by this replica's clock: then it waits for f+1 attestations. So does a config with a
+   * hazard, whose origin is not banned: it may be a correct orderer of an earlier version.
    */
   #validateConfig(stored: StoredBatch): void {
     const { reference, envelopes } = stored.batch;
@@ -121,6 +124,7 @@ export class BatchValidator {
       this.markValid(stored);
       return;
     }
+    if (this.#hazards.has(stored)) return;
     if ((this.#configCooldownTicks[origin] as number) > 0) {
       this.#explain('config not validated yet', 'its origin sent another one just now', stored);
       return;
@@ -128,7 +132,8 @@ export class BatchValidator {
     this.#configCooldownTicks[origin] = configIntervalTicks;
     const rejection = this.#dependencies.port.validateConfig(envelopes);
     if (rejection !== undefined) this.#explain('config not valid', rejection, stored);
-    if (rejection !== 'restart-too-soon')
+    if (rejection === 'hazard') this.#hazards.add(stored);
+    else if (rejection !== 'restart-too-soon')
       this.#onVerified(stored, Uint8Array.of(rejection ? 0 : 1));
   }
 

@@ -49,8 +49,11 @@ export type PayloadDependencies = {
 export interface PayloadPort {
   /** The batch is stored and valid: the core can order it and vote for it. */
   onReady(reference: Reference, isConfig: boolean): void;
-  /** Undefined if the config in force permits this config envelope now. */
-  validateConfig(envelope: Uint8Array): ConfigRejection['code'] | undefined;
+  /**
+   * Undefined if the config in force permits this config envelope now. `hazard`: it does, but the
+   * channel could not work afterwards.
+   */
+  validateConfig(envelope: Uint8Array): ConfigRejection['code'] | 'hazard' | undefined;
   /** A batch arrived that had been requested. */
   onFetched(reference: Reference): void;
   /** Sends an attestation to all replicas, by the vote board. */

@@ -112,7 +112,7 @@ function policyNameError(name: string): string | undefined {
  * The policy that allows changes of an element. Its name is absolute, or relative to the group that
  * the element is or belongs to.
  */
-function policyFor(root: GroupPolicies, element: ConfigElement): Evaluator | undefined {
+export function policyFor(root: GroupPolicies, element: ConfigElement): Evaluator | undefined {
   const { kind, path, name, item } = element;
   const groups = kind === 'group' ? [...path, name] : path;
   const group = item.modPolicy.startsWith('/') ? root : root.group(groups.slice(1));

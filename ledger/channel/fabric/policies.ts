@@ -28,6 +28,8 @@ export class Signers {
 
 export interface Evaluator {
   evaluate(signers: Signers): string | undefined;
+  /** False if no signatures can satisfy it, whichever certificates the organisations issue. */
+  isSatisfiable(): boolean;
 }
 
 /** Verifies signatures. Invalid ones, and further ones of the same identity, do not count. */
@@ -74,7 +76,10 @@ export class GroupPolicies {
     switch (type) {
       case policyTypes.signature: {
         const policy = compile(place, 'SignaturePolicy', () => new SignaturePolicy(msps, value));
-        return { evaluate: ({ identities }) => policy.evaluate(identities) };
+        return {
+          evaluate: ({ identities }) => policy.evaluate(identities),
+          isSatisfiable: () => policy.isSatisfiable(),
+        };
       }
       case policyTypes.implicitMeta:
         return compile(`implicit ${place}`, 'ImplicitMetaPolicy', () => this.#implicitMeta(value));
@@ -95,6 +100,7 @@ export class GroupPolicies {
     // A group without the policy counts, and never satisfies it.
     const policies = [...this.groups.values()].flatMap((group) => group.find(name) ?? []);
     return {
+      isSatisfiable: () => policies.filter((policy) => policy.isSatisfiable()).length >= required,
       evaluate(signers) {
         let satisfied = 0;
         for (const policy of policies) {

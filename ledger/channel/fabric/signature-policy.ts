@@ -40,6 +40,15 @@ export class SignaturePolicy {
     const isSatisfied = evaluate(this.#rule, identities, new Uint8Array(identities.length));
     return isSatisfied ? undefined : 'signature set did not satisfy policy';
   }
+
+  isSatisfiable(): boolean {
+    return isSatisfiable(this.#rule);
+  }
+}
+
+function isSatisfiable(rule: Rule): boolean {
+  if (rule.kind === 'signedBy') return rule.principal.mayExist;
+  return rule.rules.filter(isSatisfiable).length >= rule.count;
 }
 
 function readRule(
@@ -110,6 +119,14 @@ class Principal {
     const principal = message.bytes(2);
     if (classification <= classifications.identity) this.#mspId = readMspId(principal);
     if (classification === classifications.identity) this.#identity = principal;
+  }
+
+  /** False if it names an organisation that the channel does not have, or an invalid certificate. */
+  get mayExist(): boolean {
+    if (this.#identity === undefined)
+      return this.#mspId === undefined || this.#msps.msps.some(({ id }) => id === this.#mspId);
+    const identity = this.#msps.identity(this.#identity);
+    return identity !== undefined && identity.validate() === undefined;
   }
 
   isSatisfiedBy(identity: Identity): boolean {
