@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { proposeUpdate, wrapConfig } from '../../ledger/channel/fabric/update.ts';
+import { findWrappedHazard } from '../../ledger/channel/proposed-update.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
@@ -28,7 +29,7 @@ import {
   readEnvelope,
   readHeaders,
 } from './envelope-headers.ts';
-import { findQuorumLoss } from './quorum-loss.ts';
+import { findIdentityMismatch, findQuorumLoss, type IsListening } from './quorum-loss.ts';
 
 const nonceBytes = 24;
 const prefix = 'config update for existing channel did not pass';
@@ -41,7 +42,12 @@ const configTimeoutMs = { unanswered: 2_000, answered: 60_000 };
 const watchedMax = 16;
 const watchedCounts = new WeakMap<Channel, number>();
 
-export type UpdateOptions = FilterOptions & { readonly crypto: Crypto; readonly log?: Log };
+export type UpdateOptions = FilterOptions & {
+  readonly crypto: Crypto;
+  readonly log?: Log;
+  /** By default, a connection to the address is tried. */
+  readonly isListening?: IsListening;
+};
 
 /** One update on its way. */
 type Update = UpdateOptions & {
@@ -152,8 +158,6 @@ async function orderUpdate(options: Update): Promise<Attempt> {
   const proposal = proposeUpdate(options.crypto, config, lastUpdate);
   if (proposal.kind === 'rejected') return { status: proposal.status, info: proposal.why };
   if (isLeaderless(channel)) return noLeader;
-  const quorumLoss = isRaft(channel) ? findQuorumLoss(channel, proposal.next) : undefined;
-  if (quorumLoss !== undefined) return { status: 400, info: quorumLoss };
   const configEnvelope = wrapConfig({
     channel: channel.name,
     config: proposal.config,
@@ -166,6 +170,12 @@ async function orderUpdate(options: Update): Promise<Attempt> {
   const wrapped = readEnvelope(configEnvelope);
   const final = wrapped && applyFilters(channel, wrapped, options);
   if (final !== undefined) return { ...final, info: `${prefix} final checks: ${final.info}` };
+  const hazard =
+    findWrappedHazard(options.crypto, config.bytes, configEnvelope) ??
+    findIdentityMismatch(channel, proposal.next, identity) ??
+    (await findQuorumLoss(channel, proposal.next, options.isListening));
+  const context = `error applying config update to existing channel '${channel.name}'`;
+  if (hazard !== undefined) return { status: 400, info: `${context}: ${hazard}` };
   return resultOfConfig(await channel.order(configEnvelope));
 }
 

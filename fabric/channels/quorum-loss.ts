@@ -1,29 +1,90 @@
-/** Protects Raft channels from an administrator's mistake. */
+/**
+ * Refuses a change of the consenters after which too few of them run. Only the orderer that receives
+ * the update checks that, because each one has other connections.
+ */
+import { connect } from 'node:net';
+import { quorumSize } from '../../ledger/certificate.ts';
+import {
+  type ConsenterChange,
+  compareConsenters,
+  losesQuorum,
+} from '../../ledger/channel/fabric/availability.ts';
 import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
+import { hasConsenterIdentities } from '../../ledger/channel/fabric/raft.ts';
 import type { Consenter } from '../../ledger/channel/fabric/values.ts';
-import type { Channel } from './channel.ts';
+import { publicKeyId } from '../../ledger/crypto/public-key.ts';
+import { type Channel, isRaft, type LocalIdentity } from './channel.ts';
+
+const connectTimeoutMs = 2_000;
+
+export type IsListening = (consenter: Pick<Consenter, 'host' | 'port'>) => Promise<boolean>;
+
+/** Undefined if a quorum of the next consenters runs. */
+export async function findQuorumLoss(
+  channel: Pick<Channel, 'config' | 'consenters'>,
+  next: FabricConfig,
+  isListening: IsListening = acceptsConnections,
+): Promise<string | undefined> {
+  const { config, consenters } = channel;
+  const changes = compareConsenters(config, next);
+  const activeCount = consenters.active.filter(Boolean).length;
+  // Without a quorum now, this orderer has just started, or the update waits for the others.
+  const isKnown = activeCount >= quorumSize(config.consenters.length);
+  const available = new Set<ConsenterChange>(
+    changes.filter(
+      (change) => change.kind === 'kept' && (!isKnown || consenters.active[change.position]),
+    ),
+  );
+  const isLost = (): boolean => losesQuorum(changes, (change) => available.has(change));
+  if (!isLost()) return undefined;
+  // Fabric's BFT orderers accept several new consenters at once. Its Raft orderers do not count one.
+  const candidates = changes.filter(
+    ({ kind }) => kind === 'moved' || (kind === 'added' && !isRaft(channel)),
+  );
+  await Promise.all(
+    candidates.map(
+      async (change) => (await isListening(change.consenter)) && available.add(change),
+    ),
+  );
+  if (!isLost()) return undefined;
+  const alive = `${activeCount} out of ${config.consenters.length} nodes are alive`;
+  const fabricText = `consensus metadata update for channel config update is invalid: ${alive}, configuration will result in quorum loss`;
+  // Fabric's Raft orderers refuse the loss of a majority, with this text.
+  if (isRaft(channel) && 2 * available.size <= changes.length) return fabricText;
+  const missing = changes
+    .filter((change) => !available.has(change))
+    .map(({ consenter: { host, port } }) => `${host}:${port}`);
+  const needed = `${quorumSize(changes.length)} of the ${changes.length} consenters must vote`;
+  return `${fabricText}: ${needed}, and these are down, new or changed: ${missing.join(', ')}`;
+}
 
 /**
- * Fabric's Raft orderers refuse a change of the consenters after which no majority of them runs.
- * Only the orderer that receives the update checks that: each one has other connections.
+ * When a channel first lists the identities of its consenters, nothing in the config ties them to the
+ * TLS certificates. Each orderer can check its own, which reveals a list in the wrong order.
  */
-export function findQuorumLoss(
-  { name, config, consenters }: Channel,
+export function findIdentityMismatch(
+  { config, consenters }: Pick<Channel, 'config' | 'consenters'>,
   next: FabricConfig,
+  { certificate }: LocalIdentity,
 ): string | undefined {
-  const isIn = (other: FabricConfig) => (consenter: Consenter) =>
-    other.consenters.some((each) => each.clientTlsCertificate === consenter.clientTlsCertificate);
-  const hasAdded = !next.consenters.every(isIn(config));
-  // A channel of one or two consenters cannot grow without a pause.
-  if (hasAdded ? next.consenters.length <= 2 : config.consenters.every(isIn(next)))
+  if (hasConsenterIdentities(config) || !hasConsenterIdentities(next)) return undefined;
+  const own = compareConsenters(config, next).find(
+    (change) =>
+      change.kind === 'kept' && change.position === (consenters as { position?: number }).position,
+  );
+  if (own === undefined || publicKeyId(own.consenter.identity) === publicKeyId(certificate))
     return undefined;
-  const active = config.consenters.filter((_, position) => consenters.active[position]);
-  // Without a majority now, this orderer has just started, or nothing is ordered anyway.
-  if (2 * active.length <= config.consenters.length) return undefined;
-  if (2 * active.filter(isIn(next)).length > next.consenters.length) return undefined;
-  return [
-    `error applying config update to existing channel '${name}'`,
-    'consensus metadata update for channel config update is invalid',
-    `${active.length} out of ${config.consenters.length} nodes are alive, configuration will result in quorum loss`,
-  ].join(': ');
+  const { host, port } = own.consenter;
+  return `the identity of consenter ${host}:${port} is not the certificate in its signcerts`;
+}
+
+function acceptsConnections({ host, port }: Pick<Consenter, 'host' | 'port'>): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, signal: AbortSignal.timeout(connectTimeoutMs) });
+    socket.on('error', () => resolve(false));
+    socket.on('connect', () => {
+      socket.destroy();
+      resolve(true);
+    });
+  });
 }
