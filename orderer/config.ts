@@ -131,6 +131,16 @@ export function loadConfig(sources: ConfigSources) {
        * reach, for example because a NIC failed. Empty: no fallback.
        */
       fallback: settings.read('transport.fallback', perConsenter, {}),
+      /**
+       * On `verbs`, the traffic class (type of service) of packets: four times the DSCP value, plus
+       * the ECN bits. Switches choose the lossless queue by it. 0: the default of the system.
+       */
+      trafficClass: settings.read('transport.trafficClass', integer(0, 255), 0),
+      /**
+       * On `verbs`, the time after which a NIC repeats a packet that was not acknowledged. It is
+       * rounded up to 4.096 µs times a power of two. After seven repetitions the connection ends.
+       */
+      ackTimeoutMs: settings.read('transport.ackTimeoutMs', integer(1, 10_000), 67),
     }),
     /**
      * `sync`: a vote is sent when its record is on disk. `memory`: it is sent at once, and a crash

@@ -190,6 +190,7 @@ function openTransport(
       registerCount: boardRegisters(consenters.length, settings.window),
       version: versionOf(version),
       ...(provider === 'tcp' && { listen }),
+      nic: liveSettings.get().transport,
       log: (message, peer, details) =>
         log({ level: 'info', message, orderer: consenters[peer ?? -1]?.id, provider, ...details }),
       trace:
