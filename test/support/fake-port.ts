@@ -95,6 +95,9 @@ export class FakeChannel implements ChannelPort {
   readonly envelopeBytesMax: number;
   isPoolFull = false;
   isCatchingUp = false;
+  /** False while blocks that were certified may be missing. */
+  hasNewestBlocks = true;
+  readonly watchNewestBlocks = () => () => this.hasNewestBlocks;
   /** While set, every envelope is rejected with this code. */
   rejectWith: RejectionCode | undefined;
   /** Results to return instead of blocks, such as damage. */
