@@ -1,4 +1,4 @@
-/** `verbatim coordination start | import`: the commands that follow the chain and write to it. */
+/** `verbatim coordination start`: runs a gateway. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
@@ -8,8 +8,6 @@ import { describeError } from '../../coordination/chain/log.ts';
 import { isListedGateway } from '../../coordination/chain/snapshot-file.ts';
 import { parseAddress } from '../../coordination/client/link.ts';
 import { Gateway, type GatewayOptions } from '../../coordination/gateway/gateway.ts';
-import { importZooKeeper } from '../../coordination/import/import.ts';
-import { ImportError, readZooKeeper } from '../../coordination/import/read-folder.ts';
 import { jsonLog } from '../../orderer/observability/log.ts';
 import { optimiseEarly } from '../../orderer/runtime/optimise-early.ts';
 import { version } from '../../orderer/runtime/version.ts';
@@ -154,32 +152,3 @@ export const startCommand = chainCommand('start')
   .action((flags: Partial<StartFlags>) =>
     start({ listen: parseListen('2181'), ...flags } as StartFlags),
   );
-
-export const importCommand = chainCommand('import')
-  .description('copy the nodes of a stopped ZooKeeper into a service that has none yet')
-  .argument('<path>', 'the dataDir of a server, or one of its snapshots')
-  .option('--logs <folder>', 'its dataLogDir, if that is another folder')
-  .addHelpText('after', exampleHelp('verbatim coordination import /var/lib/zookeeper'))
-  .action(async (path: string, flags: ChainFlags & { readonly logs?: string }) => {
-    try {
-      const source = await readZooKeeper(path, flags.logs);
-      if (!source.hasLogs)
-        console.error(
-          'Warning: no transaction logs were found, so that later writes may be missing. --logs names their folder.',
-        );
-      const count = await importZooKeeper(
-        source,
-        followerOptions(flags, () => {}),
-        (done, total) => {
-          if (process.stderr.isTTY)
-            process.stderr.write(done < total ? `\r${done} of ${total} nodes` : '\r\x1b[K');
-        },
-      );
-      console.log(
-        `Imported ${count} nodes from ${source.file}. Ephemeral nodes left out: ${source.ephemeralCount}.`,
-      );
-    } catch (error) {
-      if (!(error instanceof ImportError)) throw error;
-      throw new Failure('failed', `The import has failed: ${error.message}.`);
-    }
-  });
