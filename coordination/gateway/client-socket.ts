@@ -5,8 +5,6 @@ import { JuteWriter } from '../wire/jute.ts';
 
 /** No further requests are served while the client has this much to read. */
 const unreadBytesPause = 1 << 20;
-/** Events, and reads between two writes, cannot wait. Above this, the connection is closed. */
-const unreadBytesMax = 64 << 20;
 /** Time for a client to read the last reply. */
 const endTimeoutMs = 5_000;
 
@@ -18,7 +16,7 @@ export type SocketListener = {
 
 export class ClientSocket {
   readonly socket: Socket;
-  readonly input = new FrameReader();
+  input = new FrameReader();
   #output: JuteWriter | undefined;
   #isPaused = false;
 
@@ -41,16 +39,16 @@ export class ClientSocket {
     return this.#output;
   }
 
-  get unreadBytes(): number {
+  get #unreadBytes(): number {
     return (this.#output?.length ?? 0) + this.socket.writableLength;
   }
 
   get isCongested(): boolean {
-    return this.unreadBytes >= unreadBytesPause;
+    return this.#unreadBytes >= unreadBytesPause;
   }
 
-  get isOverfull(): boolean {
-    return this.unreadBytes >= unreadBytesMax;
+  get bufferedBytes(): number {
+    return this.socket.readableLength + this.input.heldBytes + this.#unreadBytes;
   }
 
   get isPaused(): boolean {
@@ -78,5 +76,12 @@ export class ClientSocket {
     this.setPaused(false);
     const timer = setTimeout(() => socket.destroy(), endTimeoutMs).unref();
     socket.once('close', () => clearTimeout(timer)).end();
+  }
+
+  /** Frees the buffers at once: the connection may stay in use until the block is applied. */
+  destroy(): void {
+    this.input = new FrameReader();
+    this.#output = undefined;
+    this.socket.destroy();
   }
 }

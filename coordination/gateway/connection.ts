@@ -1,51 +1,47 @@
 /** One connection of a client: the handshake, then the requests of its session. */
-import { createHash, randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
-import type { Sequencer } from '../chain/sequencer.ts';
-import type { Result } from '../state/execute.ts';
+import { networkOf } from '../../api/limits/network-of.ts';
 import type { State } from '../state/state.ts';
-import {
-  type ConnectRequest,
-  encodeConnectResponse,
-  expiredResponse,
-  parseConnectRequest,
-  passwordBytes,
-} from '../wire/handshake.ts';
-import { codes, frameBytesMax, type Identity } from '../wire/protocol.ts';
+import { parseConnectRequest } from '../wire/handshake.ts';
+import type { Identity } from '../wire/protocol.ts';
+import type { BufferBudget } from './buffer-budget.ts';
 import { ClientSocket } from './client-socket.ts';
-import type { History } from './history.ts';
-import { addressOf, connectionIdentities } from './identities.ts';
-import { RequestQueue, requestHeaderBytes } from './request-queue.ts';
-import { timeoutShares } from './session-keeper.ts';
-import { Statistics } from './statistics.ts';
-import type { Watcher, Watches } from './watches.ts';
+import { addressOf } from './identities.ts';
+import type { LimitName } from './limit-log.ts';
+import { type OpeningConnection, type OpeningPort, openSession } from './opening.ts';
+import { requestHeaderBytes } from './request-kinds.ts';
+import { type QueueOwner, type QueuePort, RequestQueue } from './request-queue.ts';
+import { renewLease, timeoutShares } from './session-keeper.ts';
+import { Statistics, type Totals } from './statistics.ts';
+import type { Turn, Turns } from './turns.ts';
 
-export type ConnectionPort = {
-  readonly state: State;
-  readonly sequencer: Sequencer;
-  readonly watches: Watches;
-  readonly history: History;
-  readonly statistics: Statistics;
-  readonly superDigest: string | undefined;
-  readonly timeoutMs: { readonly min: number; readonly max: number };
-  /** The answer to a four-letter word; undefined if it is none. */
-  answerWord(word: string, address: string): string | undefined;
-  onSession(connection: Connection): void;
-  /** Calls `serve` after the block that is being applied, or else after this turn. */
-  serveSoon(connection: Connection): void;
-  /** Calls `serve` after the next confirmed bundle. */
-  waitForLease(connection: Connection): void;
-  /** `reason`: undefined if it is no fault of the client or of the service. */
-  onClose(connection: Connection, reason: string | undefined): void;
-};
+export type ConnectionPort = OpeningPort &
+  QueuePort & {
+    readonly state: State;
+    readonly turns: Turns;
+    readonly buffers: BufferBudget<Connection>;
+    readonly statistics: Statistics;
+    readonly totals: Totals;
+    readonly timeoutMs: { readonly min: number; readonly max: number };
+    /** The answer to a four-letter word; undefined if it is none. */
+    answerWord(word: string, address: string): string | undefined;
+    isCostlyWord(word: string): boolean;
+    onSession(connection: Connection): void;
+    /** Calls `serve` after the block that is being applied, or else after this turn. */
+    serveSoon(connection: Connection): void;
+    /** Calls `serve` after the next confirmed bundle. */
+    waitForLease(connection: Connection): void;
+    /** `reason`: undefined if it is no fault of the client or of the service. */
+    onClose(connection: Connection, reason: string | undefined): void;
+  };
 
 const connectBytesMax = 1_024;
 const handshakeTimeoutMs = 10_000;
-/** After this time, other connections are served first. */
-const turnMs = 5;
 
-export class Connection implements Watcher {
+export class Connection implements OpeningConnection, QueueOwner {
+  readonly socket: Socket;
   readonly address: string;
+  readonly network: string;
   readonly clientPort: number;
   readonly statistics = new Statistics();
   /** 0 until the handshake is complete. */
@@ -53,36 +49,27 @@ export class Connection implements Watcher {
   /** 0 until the client has sent its first frame. */
   timeoutMs = 0;
   heardAtMs = performance.now();
+  isClosed = false;
   readonly #port: ConnectionPort;
   readonly #socket: ClientSocket;
   readonly #queue: RequestQueue;
   /** When the socket was accepted, then when its first frame arrived. */
   #startedAtMs = this.heardAtMs;
   /** Undefined outside of `serve`. */
-  #turn: { readonly endsAtMs: number; isOver: boolean } | undefined;
-  #isYielding = false;
-  #isClosed = false;
+  #turn: Turn | undefined;
 
   constructor(socket: Socket, port: ConnectionPort) {
+    this.socket = socket;
     this.address = addressOf(socket);
+    this.network = networkOf(this.address);
     this.clientPort = socket.remotePort ?? 0;
     this.#port = port;
     this.#socket = new ClientSocket(socket, {
       onReady: () => this.serve(),
       onClose: () => this.close(undefined),
     });
-    this.#queue = new RequestQueue({
-      state: port.state,
-      watches: port.watches,
-      history: port.history,
-      superDigest: port.superDigest,
-      client: this,
-      socket: this.#socket,
-      submit: (lane, operation, onResult) => port.sequencer.submit(lane, operation, onResult),
-      mustWait: () => this.#mustWait(),
-      onAnswered: (receivedAtMs) => this.#onAnswered(receivedAtMs),
-      onLast: () => this.#end(),
-    });
+    this.#queue = new RequestQueue(port, this, this.#socket);
+    port.buffers.add(this);
   }
 
   get identities(): readonly Identity[] {
@@ -95,55 +82,48 @@ export class Connection implements Watcher {
 
   /** Memory of requests and replies. */
   get bufferedBytes(): number {
-    return this.#socket.input.pendingBytes + this.#queue.bytes + this.#socket.unreadBytes;
+    return this.#socket.bufferedBytes + this.#queue.bufferedBytes;
   }
 
   /** Handles the frames that have arrived, and sends what is due. */
   serve(): void {
-    if (this.#isClosed || this.#isYielding) return;
-    const socket = this.#socket;
-    if (this.timeoutMs === 0) this.#readHandshake();
-    if (this.session === 0) {
-      socket.setPaused(this.timeoutMs !== 0 && socket.input.pendingBytes > 0);
-      return;
-    }
-    const now = performance.now();
-    const turn = { endsAtMs: now + turnMs, isOver: false };
+    if (this.isClosed) return;
+    const [socket, { turns, buffers }] = [this.#socket, this.#port];
+    const turn = turns.begin(this);
     this.#turn = turn;
+    if (this.timeoutMs === 0) this.#readHandshake();
     // The kernel may take all replies at once, and then no `drain` follows.
-    for (let isAgain = true; isAgain && !this.#isClosed; ) {
-      this.#readRequests(now);
+    for (let isAgain = this.session !== 0; isAgain && !this.isClosed; ) {
+      this.#readRequests(turn.startedAtMs);
       const { isCongested } = socket;
       this.#flush();
       isAgain = isCongested && !socket.isCongested;
     }
     this.#turn = undefined;
-    if (this.#isClosed) return;
-    socket.setPaused(this.#queue.isFull || socket.isCongested || turn.isOver);
-    if (!turn.isOver) return;
-    this.#isYielding = true;
-    setImmediate(() => {
-      this.#isYielding = false;
-      this.serve();
-    });
+    turns.end(this, turn);
+    buffers.update(this);
+    if (this.isClosed) return;
+    const isOpening = this.session === 0 && this.timeoutMs !== 0 && socket.input.pendingBytes > 0;
+    socket.setPaused(isOpening || this.#queue.isFull || socket.isCongested || turn.isOver);
   }
 
-  #mustWait(): boolean {
-    return this.#socket.isCongested || this.#turn?.isOver === true;
+  mustWait(isCostly: boolean): boolean {
+    return this.#socket.isCongested || this.#turn?.allows(isCostly) === false;
   }
 
   #readRequests(now: number): void {
-    const [socket, queue] = [this.#socket, this.#queue];
+    const [{ input }, queue] = [this.#socket, this.#queue];
     queue.advance();
-    while (!this.#isClosed && !queue.isFull && !this.#mustWait()) {
-      const frame = socket.input.next(frameBytesMax);
+    while (!this.isClosed && input.pendingBytes > 0 && !queue.isFull && !this.mustWait(false)) {
+      const frame = input.next(this.#port.state.limits.requestBytes);
       if (frame === undefined) return;
-      if (frame === 'too-large') this.close(`a request has more than ${frameBytesMax} bytes`);
+      if (frame === 'too-large') this.closeAtLimit('request_bytes');
       else if (frame.length < requestHeaderBytes) this.close('a request has no header');
       else {
         this.heardAtMs = now;
         this.statistics.received++;
         this.#port.statistics.received++;
+        this.#port.totals.requests++;
         queue.push(frame, now);
       }
     }
@@ -151,9 +131,8 @@ export class Connection implements Watcher {
 
   /** Any byte tells the client that its session is alive, which only a recent bundle ensures. */
   #flush(): void {
-    if (this.#isClosed) return;
-    const silentMs = performance.now() - this.#port.sequencer.confirmedAtMs;
-    if (silentMs < timeoutShares.lease * this.timeoutMs) this.#socket.flush();
+    if (this.isClosed) return;
+    if (renewLease(this.#port.follower.sequencer, this.timeoutMs)) this.#socket.flush();
     else this.#port.waitForLease(this);
   }
 
@@ -162,112 +141,101 @@ export class Connection implements Watcher {
     const frame = input.next(connectBytesMax);
     if (frame === undefined) return;
     if (frame === 'too-large') {
-      const answer = this.#port.answerWord(input.pending.toString('latin1', 0, 4), this.address);
-      if (answer === undefined) this.close("the first bytes are not of ZooKeeper's protocol");
-      else this.#end(Buffer.from(answer));
+      this.#answerWord(input.pending.toString('latin1', 0, 4));
       return;
     }
     const request = parseConnectRequest(frame);
-    if (request === undefined) this.close('the first frame is malformed');
-    else this.#connect(request);
-  }
-
-  #connect(request: ConnectRequest): void {
-    const { min, max } = this.#port.timeoutMs;
-    const { session, hasReadOnlyFlag } = request;
-    this.timeoutMs = Math.min(max, Math.max(min, request.timeoutMs));
-    this.#startedAtMs = performance.now();
-    if (!Number.isSafeInteger(session)) {
-      this.#end(encodeConnectResponse(expiredResponse, hasReadOnlyFlag));
+    if (request === undefined) {
+      this.close('the first frame is malformed');
       return;
     }
-    const password = session === 0 ? randomBytes(passwordBytes) : request.password;
-    const operation = {
-      kind: 'connect',
-      session,
-      passwordHash: createHash('sha256').update(password).digest().toString('latin1'),
-      timeoutMs: this.timeoutMs,
-      identities: connectionIdentities(this.#socket.socket),
-    } as const;
-    this.#port.sequencer.submit(this.#queue.lane, operation, (result) => {
-      if (!this.#isClosed) this.#onConnected(request, password, result);
-    });
+    const { min, max } = this.#port.timeoutMs;
+    this.timeoutMs = Math.min(max, Math.max(min, request.timeoutMs));
+    this.#startedAtMs = performance.now();
+    openSession(this.#port, this, this.#queue.lane, request);
   }
 
-  #onConnected(request: ConnectRequest, password: Uint8Array, { code, session }: Result): void {
-    const { hasReadOnlyFlag } = request;
-    if (code === codes.sessionExpired) {
-      this.#end(encodeConnectResponse(expiredResponse, hasReadOnlyFlag));
-    } else if (code !== codes.ok) {
-      const isFull = code === codes.quotaExceeded;
-      this.close(
-        isFull ? 'the service has too many sessions' : 'the certificate has too long a name',
-      );
-    } else if (request.lastZxid > this.#port.state.zxid) {
-      this.close('the client has seen writes that this chain does not have');
-    } else {
-      this.session = session;
-      this.heardAtMs = performance.now();
-      const response = { session, password, timeoutMs: this.timeoutMs };
-      this.#socket.output.raw(encodeConnectResponse(response, hasReadOnlyFlag));
-      this.#port.onSession(this);
-      this.#port.serveSoon(this);
-    }
+  #answerWord(word: string): void {
+    if (this.mustWait(this.#port.isCostlyWord(word))) return;
+    const answer = this.#port.answerWord(word, this.address);
+    if (answer === undefined) this.close("the first bytes are not of ZooKeeper's protocol");
+    else this.end(Buffer.from(answer));
   }
 
-  #onAnswered(receivedAtMs: number): void {
+  onOpened(session: number, response: Uint8Array): void {
+    this.session = session;
+    this.heardAtMs = performance.now();
+    this.#socket.output.raw(response);
+    this.#port.onSession(this);
+    this.#port.serveSoon(this);
+  }
+
+  onAnswered(receivedAtMs: number): void {
     const now = performance.now();
     // The client's further requests may not have been read meanwhile.
     if (this.#socket.isPaused) this.heardAtMs = now;
-    if (this.#turn !== undefined && now >= this.#turn.endsAtMs) this.#turn.isOver = true;
+    if (this.#turn !== undefined) this.#turn.nowMs = now;
     this.statistics.addReply(now - receivedAtMs);
     this.#port.statistics.addReply(now - receivedAtMs);
+    this.#port.totals.addReply(now - receivedAtMs);
     this.#afterOutput();
   }
 
   sendEvent(frame: Uint8Array): void {
-    if (this.#isClosed) return;
+    if (this.isClosed) return;
     this.#socket.output.raw(frame);
     this.statistics.sent++;
     this.#port.statistics.sent++;
     this.#afterOutput();
   }
 
+  /** Within a turn, congestion ends the output, and `serve` counts it. */
   #afterOutput(): void {
-    if (this.#socket.isOverfull) this.close('the client does not read its replies and events');
-    else if (this.#turn === undefined) this.#port.serveSoon(this);
+    if (this.#turn !== undefined) return;
+    this.#port.serveSoon(this);
+    this.#port.buffers.update(this);
   }
 
   /** Closes the connection if the client, or this gateway, has waited too long. */
   checkTimeouts(now: number): void {
+    const isOverdue = now - this.#startedAtMs > handshakeTimeoutMs;
+    const { confirmedAtMs } = this.#port.follower.sequencer;
+    const waitingMs = now - Math.max(this.#startedAtMs, confirmedAtMs);
     if (this.timeoutMs === 0) {
-      if (now - this.#startedAtMs > handshakeTimeoutMs) this.close('the client sent no handshake');
-      return;
-    }
-    const waitingMs = now - Math.max(this.#startedAtMs, this.#port.sequencer.confirmedAtMs);
-    if (waitingMs > timeoutShares.cutOff * this.timeoutMs)
+      if (isOverdue) this.close('the client sent no handshake');
+    } else if (waitingMs > timeoutShares.cutOff * this.timeoutMs)
       this.close('the orderers do not confirm the writes of this gateway');
+    else if (isOverdue && this.session !== 0 && this.#queue.authentication.isPending)
+      this.close('the gateway requires SASL, and the client has not authenticated in time');
   }
 
-  /** Closes the connection after the replies so far, and these bytes. */
-  #end(last?: Uint8Array): void {
-    if (this.#isClosed) return;
+  /** Closes the connection after the replies so far, and these bytes. They stay in the budget. */
+  end(last?: Uint8Array): void {
+    if (this.isClosed) return;
     if (last !== undefined) this.#socket.output.raw(last);
     this.#release(undefined);
     this.#socket.end();
   }
 
+  closeAtLimit(limit: LimitName): void {
+    this.#port.limitLog.report(limit, this);
+    this.#destroy(undefined);
+  }
+
+  /** No effect on a connection that still sends its last replies. */
   close(reason: string | undefined): void {
-    if (this.#isClosed) return;
-    this.#release(reason);
-    this.#socket.socket.destroy();
+    if (!this.isClosed || this.socket.destroyed) this.#destroy(reason);
+  }
+
+  #destroy(reason: string | undefined): void {
+    if (!this.isClosed) this.#release(reason);
+    this.#port.buffers.remove(this);
+    this.#socket.destroy();
   }
 
   #release(reason: string | undefined): void {
-    this.#isClosed = true;
+    this.isClosed = true;
     this.#queue.close();
-    this.#port.sequencer.cancel(this.#queue.lane);
-    this.#port.watches.removeAll(this);
     this.#port.onClose(this, reason);
   }
 }

@@ -8,53 +8,70 @@
  *   4. `Watches.trigger`        watches.ts         sends the events of its changes
  *   5. `RequestQueue`           request-queue.ts   replies, and serves the reads that follow it
  */
-import { once } from 'node:events';
-import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer } from 'node:tls';
+import { getHeapStatistics } from 'node:v8';
 import { Follower, type FollowerOptions } from '../chain/follower.ts';
-import type { Log } from '../chain/log.ts';
+import type { BundleVerdict } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
+import { Admission } from './admission.ts';
+import type { SaslOptions } from './authentication.ts';
+import { BufferBudget } from './buffer-budget.ts';
 import { Connection, type ConnectionPort } from './connection.ts';
 import { History } from './history.ts';
+import { LimitLog } from './limit-log.ts';
+import { type GatewayTls, Listener } from './listener.ts';
+import { type OrdererProbe, Readiness } from './readiness.ts';
 import { SessionKeeper, sweepIntervalMs } from './session-keeper.ts';
-import { Statistics } from './statistics.ts';
+import { Statistics, Totals } from './statistics.ts';
+import { Turns } from './turns.ts';
+import type { GatewayView } from './view.ts';
 import { Watches } from './watches.ts';
-import { answerWord } from './words.ts';
+import { answerWord, isCostlyWord } from './words.ts';
 
 export type GatewayOptions = FollowerOptions & {
   readonly listen: { readonly host: string; readonly port: number };
   /** Of Verbatim. */
   readonly version: string;
-  /** In PEM. With `ca`, clients need a certificate that it has signed. */
-  readonly tls?: { readonly cert: Buffer; readonly key: Buffer; readonly ca?: Buffer } | undefined;
+  readonly tls?: GatewayTls | undefined;
   /** The range of session timeouts. Default: 4 to 40 s, as in ZooKeeper. */
   readonly timeoutMs?: { readonly min: number; readonly max: number } | undefined;
   /** The ID of the scheme `digest` that has all permissions. */
   readonly superDigest?: string | undefined;
+  readonly sasl?: SaslOptions | undefined;
+  /** The four-letter words for the same machine that other machines may use, too. */
+  readonly remoteWords?: readonly string[] | undefined;
+  /** One for each orderer. Without them, a gateway notices an outage only when it writes. */
+  readonly probes?: readonly OrdererProbe[] | undefined;
+  /** Default: 2 s. */
+  readonly probeIntervalMs?: number | undefined;
   /** Default: 10,000. */
   readonly connectionsMax?: number | undefined;
+  /** Default: as many as of all addresses. */
+  readonly connectionsPerAddressMax?: number | undefined;
   /** How often containers and nodes with a TTL are deleted. Default: each minute, as in ZooKeeper. */
   readonly reapIntervalMs?: number | undefined;
   /** Memory for the newest changes. Default: 16 MiB. */
   readonly recentBytes?: number | undefined;
   /** Requests and replies of all clients. Above it, the largest connections close. Default: 256 MiB. */
   readonly bufferedBytesMax?: number | undefined;
+  /** The same for watches. Default: a quarter of the heap. */
+  readonly watchBytesMax?: number | undefined;
 };
 
-/** The gateway says that it does not serve when a bundle has waited for this long. */
-const cutOffMs = 2_000;
+/** A Map has at most 2²⁴ entries, which is more than this memory allows. */
+export const watchBytesCeiling = 2 ** 32;
+
+const defaultWatchBytes = (): number =>
+  Math.min(watchBytesCeiling, Math.floor(getHeapStatistics().heap_size_limit / 4));
 
 export class Gateway {
   readonly follower: Follower;
-  /** Resolves when the gateway has reached the end of the chain. It accepts connections before. */
+  readonly view: GatewayView;
+  /** Resolves when the gateway serves for the first time. It accepts connections before. */
   readonly ready: Promise<void>;
   readonly #options: GatewayOptions;
-  readonly #log: Log;
-  readonly #server: Server;
-  readonly #watches = new Watches();
   readonly #history: History;
   readonly #keeper: SessionKeeper;
-  readonly #sockets = new Set<Socket>();
+  readonly #turns = new Turns();
   readonly #connections = new Set<Connection>();
   readonly #bySession = new Map<number, Connection>();
   /** Connections with output to send. */
@@ -63,69 +80,66 @@ export class Gateway {
   readonly #held = new Set<Connection>();
   readonly #timers: NodeJS.Timeout[] = [];
   #onReady = (): void => {};
+  #hasWritten = false;
   #isServingScheduled = false;
 
   private constructor(options: GatewayOptions, follower: Follower) {
+    const { log, tls, connectionsMax = 10_000, probes = [], probeIntervalMs = 2_000 } = options;
+    const { creator } = options.credentials;
     this.follower = follower;
     this.ready = new Promise((resolve) => {
       this.#onReady = resolve;
     });
     this.#options = options;
-    this.#log = options.log;
     this.#history = new History(follower, options.orderers, options.recentBytes);
     this.#keeper = new SessionKeeper(follower.replica.state, follower.sequencer, this.#bySession);
+    const limitLog = new LimitLog(log);
+    const perAddress = options.connectionsPerAddressMax ?? connectionsMax;
+    this.view = {
+      version: options.version,
+      timeoutMs: options.timeoutMs ?? { min: 4_000, max: 40_000 },
+      remoteWords: options.remoteWords ?? [],
+      follower,
+      listener: new Listener({
+        ...{ tls, connectionsMax, log, limitLog },
+        onConnection: (socket) => this.#connections.add(new Connection(socket, port)),
+      }),
+      readiness: new Readiness(follower, { probes, probeIntervalMs, creator, log }),
+      admission: new Admission({ all: connectionsMax, perAddress }),
+      connections: this.#connections,
+      watches: new Watches(options.watchBytesMax ?? defaultWatchBytes()),
+      buffers: new BufferBudget<Connection>(options.bufferedBytesMax ?? 256 << 20, (connection) =>
+        connection.closeAtLimit('buffered_bytes'),
+      ),
+      limitLog,
+      statistics: new Statistics(),
+      totals: new Totals(),
+      hasSeenOthers: false,
+    };
     const port = this.#createPort();
-    const accept = (socket: Socket): void =>
-      void this.#connections.add(new Connection(socket, port));
-    const { tls, connectionsMax = 10_000 } = options;
-    const tlsOptions = { ...tls, requestCert: tls?.ca !== undefined, handshakeTimeout: 10_000 };
-    this.#server = tls ? createTlsServer(tlsOptions, accept) : createServer(accept);
-    this.#server.maxConnections = connectionsMax;
-    this.#server.on('connection', (socket: Socket) => {
-      this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
-    });
-    this.#server.on('tlsClientError', ({ code }: NodeJS.ErrnoException, socket: Socket) => {
-      socket.destroy();
-      this.#log({ level: 'warn', message: 'TLS handshake failed', why: code });
-    });
-    this.#server.on('drop', () => {
-      this.#log({
-        level: 'warn',
-        message: 'connection refused',
-        why: `${connectionsMax} are open`,
-      });
-    });
   }
 
   /** Rejects if the port cannot be opened. */
   static async start(options: GatewayOptions): Promise<Gateway> {
     const gateway = new Gateway(options, await Follower.open(options));
-    await once(gateway.#server.listen({ ...options.listen, backlog: 4_096 }), 'listening');
+    await gateway.view.listener.listen(options.listen);
     gateway.#run();
     return gateway;
   }
 
   get port(): number {
-    return (this.#server.address() as AddressInfo).port;
+    return this.view.listener.port;
   }
 
   #createPort(): ConnectionPort {
-    const { follower } = this;
-    const { version, superDigest, timeoutMs = { min: 4_000, max: 40_000 } } = this.#options;
-    const shared = { watches: this.#watches, statistics: new Statistics(), timeoutMs };
+    const { superDigest, sasl, log } = this.#options;
     return {
-      state: follower.replica.state,
-      sequencer: follower.sequencer,
+      ...this.view,
+      ...{ superDigest, sasl, log, isCostlyWord },
+      state: this.follower.replica.state,
       history: this.#history,
-      superDigest,
-      ...shared,
-      answerWord: (word, address) => {
-        const { confirmedAtMs, waitingMs } = follower.sequencer;
-        const isServing = confirmedAtMs > 0 && waitingMs < cutOffMs;
-        const { maxConnections: connectionsMax } = this.#server;
-        const own = { version, port: this.port, follower, connections: this.#connections };
-        return answerWord({ ...own, ...shared, connectionsMax, isServing }, word, address);
-      },
+      turns: this.#turns,
+      answerWord: (word, address) => answerWord(this.view, word, address),
       onSession: (connection) => this.#bySession.set(connection.session, connection),
       serveSoon: (connection) => this.#serveSoon(connection),
       waitForLease: (connection) => this.#held.add(connection),
@@ -134,21 +148,19 @@ export class Gateway {
   }
 
   #run(): void {
-    this.#server.on('error', ({ message }) => {
-      this.#log({ level: 'warn', message: 'connection not accepted', why: message });
-    });
     this.follower.start({
-      onEvent: (event) => {
-        if (event.kind === 'result') this.#onResult(event);
-      },
+      onEvent: (event) => (event.kind === 'result' ? this.#onResult(event) : this.#onBundle(event)),
       onConfirmed: (latencyMs) => {
         this.#keeper.onDelay(latencyMs);
         for (const connection of this.#held) this.#due.add(connection);
         this.#held.clear();
-        this.#onReady();
       },
-      onBlockEnd: () => this.#serveDue(),
+      onBlockEnd: () => {
+        this.#checkObstacle();
+        this.#serveDue();
+      },
     });
+    this.view.readiness.start();
     this.#timers.push(
       // After the sockets were read: a timer that is late would take their clients for silent.
       setInterval(() => setImmediate(() => this.#sweep()), sweepIntervalMs),
@@ -156,10 +168,16 @@ export class Gateway {
     );
   }
 
+  #onBundle({ gateway, isAccepted }: BundleVerdict): void {
+    if (!isAccepted) return;
+    if (gateway === this.follower.sequencer.gateway) this.#hasWritten = true;
+    else if (this.#hasWritten) this.view.hasSeenOthers = true;
+  }
+
   /** The result of any gateway's operation. */
   #onResult({ session, sessionEvent, changes }: Result): void {
     if (changes.length > 0) this.#history.add(this.follower.replica.state.zxid, changes);
-    for (const change of changes) this.#watches.trigger(change);
+    for (const change of changes) this.view.watches.trigger(change);
     if (sessionEvent === undefined) return;
     const connection = this.#bySession.get(session);
     if (sessionEvent === 'connected') {
@@ -168,8 +186,17 @@ export class Gateway {
       return;
     }
     this.#keeper.onSessionEnd(session);
+    this.view.admission.onSessionEnd(session);
     // Later: a client that has closed its session gets a reply first.
     if (connection !== undefined) queueMicrotask(() => connection.close('its session has expired'));
+  }
+
+  /** No client may read a tree that is incomplete, or that can no longer follow the chain. */
+  #checkObstacle(): void {
+    const { obstacle, sequencer } = this.follower;
+    if (obstacle !== undefined)
+      for (const connection of this.#bySession.values()) connection.close(obstacle);
+    else if (sequencer.confirmedAtMs > 0) this.#onReady();
   }
 
   #serveSoon(connection: Connection): void {
@@ -190,42 +217,33 @@ export class Gateway {
   }
 
   #onClose(connection: Connection, reason: string | undefined): void {
-    const { session, address, heardAtMs } = connection;
+    const { session, address: client, heardAtMs } = connection;
     this.#connections.delete(connection);
     this.#held.delete(connection);
+    this.#turns.remove(connection);
+    this.view.watches.removeAll(connection);
+    this.view.admission.release(connection);
     if (this.#bySession.get(session) === connection) {
       this.#bySession.delete(session);
       this.#keeper.markAlive(session, heardAtMs);
     }
     if (reason !== undefined)
-      this.#log({ level: 'warn', message: 'connection closed', reason, client: address, session });
+      this.#options.log({ level: 'warn', message: 'connection closed', reason, client, session });
   }
 
   #sweep(): void {
     const now = performance.now();
-    let bytes = 0;
-    for (const connection of this.#connections) {
-      connection.checkTimeouts(now);
-      bytes += connection.bufferedBytes;
-    }
+    this.#checkObstacle();
+    for (const connection of this.#connections) connection.checkTimeouts(now);
     this.#keeper.sweep();
-    const { bufferedBytesMax = 256 << 20 } = this.#options;
-    if (bytes <= bufferedBytesMax) return;
-    for (const connection of [...this.#connections].sort(
-      (a, b) => b.bufferedBytes - a.bufferedBytes,
-    )) {
-      if (bytes <= bufferedBytesMax) return;
-      bytes -= connection.bufferedBytes;
-      connection.close('the requests and replies of all clients have reached the memory limit');
-    }
   }
 
   /** Closes all connections. Their sessions can continue at another gateway, or after a restart. */
   async close(): Promise<void> {
     for (const timer of this.#timers) clearInterval(timer);
-    this.#server.close();
+    this.view.readiness.close();
     for (const connection of this.#connections) connection.close(undefined);
-    for (const socket of this.#sockets) socket.destroy();
+    this.view.listener.close();
     this.#history.close();
     await this.follower.close();
   }

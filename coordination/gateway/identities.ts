@@ -15,11 +15,9 @@ export function connectionIdentities(socket: Socket): Identity[] {
   const certificate =
     socket instanceof TLSSocket && socket.authorized && socket.getPeerX509Certificate();
   // As Java writes it (RFC 2253): the last attribute first.
-  if (certificate)
-    identities.push({
-      scheme: 'x509',
-      id: (certificate.subject ?? '').split('\n').reverse().join(','),
-    });
+  const id = certificate ? (certificate.subject ?? '').split('\n').reverse().join(',') : undefined;
+  // IDs that begin with `=` stand for users of SASL (`state/sasl.ts`).
+  if (id !== undefined && !id.startsWith('=')) identities.push({ scheme: 'x509', id });
   return identities;
 }
 

@@ -1,5 +1,6 @@
 /** The requests that a gateway answers from its own tree, without the orderers. */
 import { decodeAcl, maskAcl, permits, superIdentity } from '../state/acl.ts';
+import { toClientAcl, toClientIdentities } from '../state/sasl.ts';
 import type { Session, State } from '../state/state.ts';
 import type { Node, Tree } from '../state/tree.ts';
 import { type JuteReader, type JuteWriter, writeText } from '../wire/jute.ts';
@@ -14,12 +15,14 @@ import {
   writeEndOfParts,
   writePartHeader,
 } from '../wire/protocol.ts';
+import type { LimitLog, LoggedClient } from './limit-log.ts';
 import type { Watcher, Watches, WatchKind } from './watches.ts';
 
 export type ReadContext = {
   readonly state: State;
   readonly watches: Watches;
-  readonly client: Watcher & { readonly session: number };
+  readonly limitLog: LimitLog;
+  readonly client: Watcher & LoggedClient;
 };
 
 /** Writes the body of the reply. That of a failed request is discarded. */
@@ -28,7 +31,7 @@ export type Read = (context: ReadContext, request: JuteReader, reply: JuteWriter
 /** Of a reply that the client can ask to be shorter. */
 const replyBytesMax = 1 << 19;
 /** A request of a few bytes must not make a reply of gigabytes. */
-const multiReadBytesMax = 16 << 20;
+const multiReadBytesMax = ({ limits }: State): number => Math.max(16 << 20, limits.requestBytes);
 
 /** The node if the client may read it. */
 function findReadable(
@@ -49,8 +52,7 @@ function watchedRead(kind: WatchKind, write: (tree: Tree, node: Node, reply: Jut
     const [path, isWatched] = [request.text(), request.bool()];
     const node = findReadable(context, request, path);
     if (typeof node === 'number') return node;
-    if (isWatched && !isPart && !context.watches.add(context.client, kind, node.path))
-      return codes.quotaExceeded;
+    if (isWatched && !isPart) context.watches.add(context.client, kind, node.path);
     write(context.state.tree, node, reply);
     return codes.ok;
   };
@@ -103,7 +105,7 @@ const exists: Read = ({ state: { tree }, watches, client }, request, reply) => {
   const [path, isWatched] = [request.text(), request.bool()];
   if (!request.isValid) return codes.malformed;
   if (path.includes('\0')) return codes.badArguments;
-  if (isWatched && !watches.add(client, 'data', path)) return codes.quotaExceeded;
+  if (isWatched) watches.add(client, 'data', path);
   const node = tree.get(path);
   if (node === undefined) return codes.noNode;
   tree.writeStat(reply, node);
@@ -114,7 +116,7 @@ const getAcl: Read = (context, request, reply) => {
   const node = findReadable(context, request, request.text(), permissions.read | permissions.admin);
   if (typeof node === 'number') return node;
   const isAdmin = permits(node.acl, permissions.admin, context.client.identities);
-  const acl = decodeAcl(node.acl);
+  const acl = toClientAcl(decodeAcl(node.acl));
   context.state.tree.writeStat(writeAcl(reply, isAdmin ? acl : maskAcl(acl)), node);
   return codes.ok;
 };
@@ -138,7 +140,7 @@ const getEphemerals: Read = ({ state, client }, request, reply) => {
 };
 
 const whoAmI: Read = ({ client }, _request, reply) => {
-  reply.list(client.identities, (_, { scheme, id }) => {
+  reply.list(toClientIdentities(client.identities), (_, { scheme, id }) => {
     const isDigest = scheme === 'digest' || scheme === superIdentity.scheme;
     reply.text(scheme).text(isDigest ? id.split(':', 1)[0]! : id);
   });
@@ -154,7 +156,10 @@ const multiRead: Read = (context, request, reply) => {
   ) {
     if (opcode !== opcodes.getData && opcode !== opcodes.getChildren) return codes.malformed;
     const start = reply.length;
-    if (start - first > multiReadBytesMax) return codes.quotaExceeded;
+    if (start - first > multiReadBytesMax(context.state)) {
+      context.limitLog.report('reply_bytes', context.client);
+      return codes.quotaExceeded;
+    }
     writePartHeader(reply, opcode, codes.ok);
     const read = opcode === opcodes.getData ? getData : getChildren;
     const code = read(context, request, reply, true);
@@ -190,6 +195,11 @@ const getSessions: Read = ({ state: { sessions, tree }, client }, request, reply
   return codes.ok;
 };
 
+const getRequestLimit: Read = ({ state }, _request, reply) => {
+  reply.int(state.limits.requestBytes);
+  return codes.ok;
+};
+
 export const treeReads: readonly (readonly [opcode: number, read: Read])[] = [
   [opcodes.exists, exists],
   [opcodes.getData, getData],
@@ -202,6 +212,7 @@ export const treeReads: readonly (readonly [opcode: number, read: Read])[] = [
   [opcodes.whoAmI, whoAmI],
   [opcodes.multiRead, multiRead],
   [opcodes.getSessions, getSessions],
+  [opcodes.getRequestLimit, getRequestLimit],
   // The members of the service are orderers, which change by `verbatim network`.
   [opcodes.reconfig, () => codes.reconfigDisabled],
 ];

@@ -1,187 +1,208 @@
 /**
  * Serves the requests of one client in their order. Writes are passed on at once, without waiting for
  * earlier ones. A read between two writes is served while the block is applied: after the first has
- * taken effect, and before the second does.
+ * taken effect, and before the second does. Such a read cannot wait for a turn or for a slow client. So
+ * a write is held back while reads before it are costly or have large replies.
  */
+import type { Follower } from '../chain/follower.ts';
 import type { Lane } from '../chain/sequencer.ts';
 import type { Result } from '../state/execute.ts';
-import type { Operation } from '../state/operations.ts';
-import { JuteReader, type JuteWriter } from '../wire/jute.ts';
-import { type Code, codes, opcodes } from '../wire/protocol.ts';
+import { toStoredRequest } from '../state/sasl.ts';
+import type { JuteReader, JuteWriter } from '../wire/jute.ts';
+import { type Code, codes, hasFailedPart, opcodes } from '../wire/protocol.ts';
+import { Authentication, type AuthenticationPort } from './authentication.ts';
 import type { ClientSocket } from './client-socket.ts';
 import type { History } from './history.ts';
-import { readProof } from './identities.ts';
 import { type Read, type ReadContext, treeReads } from './reads.ts';
+import {
+  bodyOf,
+  estimateReplyBytes,
+  isBarrier,
+  isCostly,
+  orderedOpcodes,
+  type Request,
+} from './request-kinds.ts';
 import { watchRequests } from './watch-requests.ts';
 
-export type QueuePort = ReadContext & {
-  readonly socket: ClientSocket;
-  readonly history: History;
-  readonly superDigest: string | undefined;
-  submit(lane: Lane, operation: Operation, onResult: (result: Result) => void): void;
-  /** True if no further request may be served now. `advance` is called again later. */
-  mustWait(): boolean;
+/** What the connections of a gateway share. */
+export type QueuePort = AuthenticationPort &
+  Omit<ReadContext, 'client'> & { readonly follower: Follower; readonly history: History };
+
+export type QueueOwner = ReadContext['client'] & {
+  /** True if the next request may not be served now. `advance` is called again later. */
+  mustWait(isCostly: boolean): boolean;
   /** A request that arrived at this time was answered. `advance` is called soon. */
   onAnswered(receivedAtMs: number): void;
   /** No request may follow the one that was just answered. */
-  onLast(): void;
-};
-
-type Request = {
-  readonly xid: number;
-  readonly opcode: number;
-  /** The whole frame. */
-  readonly bytes: Buffer;
-  readonly receivedAtMs: number;
+  end(): void;
 };
 
 const reads = new Map<number, Read>([...treeReads, ...watchRequests]);
 const unimplemented: Read = () => codes.unimplemented;
 
-const orderedOpcodes: ReadonlySet<number> = new Set([
-  ...[opcodes.create, opcodes.create2, opcodes.createContainer, opcodes.createTtl],
-  ...[opcodes.delete, opcodes.setData, opcodes.setAcl, opcodes.check, opcodes.multi],
-  ...[opcodes.add, opcodes.once, opcodes.sync, opcodes.closeSession],
-]);
-
-/** These take several steps, and later requests wait for their reply. */
-const isBarrier = (opcode: number): boolean =>
-  opcode === opcodes.auth || opcode === opcodes.getChanges;
-
-/**
- * These can take long with a short reply. Later writes wait for them, so that they need not be served
- * while a block is applied.
- */
-const costlyOpcodes: ReadonlySet<number> = new Set([
-  ...[opcodes.getAllChildrenNumber, opcodes.getEphemerals, opcodes.getSessions],
-  ...[opcodes.getChildrenPage, opcodes.multiRead],
-]);
-
 /** Above these, the client's further requests are not read. */
 const queueMax = { requests: 4_096, bytes: 2 << 20 } as const;
-export const requestHeaderBytes = 8;
+/** Of the replies to the reads between the writes that were passed on. */
+const replyBytesAheadMax = 8 << 20;
+/** Memory of a queued request besides its frame. */
+const requestOverheadBytes = 256;
 const replyHeaderBytes = 20;
 
 export class RequestQueue {
   /** The operations that the sequencer has not sent yet. */
   readonly lane: Lane = [];
-  bytes = 0;
+  readonly authentication: Authentication;
   readonly #port: QueuePort;
+  readonly #client: QueueOwner;
+  readonly #socket: ClientSocket;
+  readonly #context: ReadContext;
   #requests: Request[] = [];
+  #bytes = 0;
   /** The writes among this many requests were passed on. The first of them is a write or a barrier. */
   #started = 0;
   /** Number of these writes. */
   #writes = 0;
-  #isClosed = false;
+  /** Since the last time without such writes: the largest one, and an estimate for the reads. */
+  #writeBytesMax = 0;
+  #replyBytesAhead = 0;
 
-  constructor(port: QueuePort) {
+  constructor(port: QueuePort, client: QueueOwner, socket: ClientSocket) {
     this.#port = port;
+    this.#client = client;
+    this.#socket = socket;
+    this.#context = { state: port.state, watches: port.watches, limitLog: port.limitLog, client };
+    this.authentication = new Authentication(port, client, (identity, onResult) => {
+      const operation = { kind: 'authenticate', session: client.session, identity } as const;
+      port.follower.sequencer.submit(this.lane, operation, ({ code }) => onResult(code));
+    });
   }
 
   get length(): number {
     return this.#requests.length;
   }
 
+  get bufferedBytes(): number {
+    return this.#bytes + requestOverheadBytes * this.#requests.length;
+  }
+
   get isFull(): boolean {
-    return this.#requests.length >= queueMax.requests || this.bytes >= queueMax.bytes;
+    return this.#requests.length >= queueMax.requests || this.#bytes >= queueMax.bytes;
   }
 
   /** `frame` has at least its header. */
   push(frame: Buffer, receivedAtMs: number): void {
     const [xid, opcode] = [frame.readInt32BE(0), frame.readInt32BE(4)];
-    if (opcode === opcodes.ping) {
-      this.#endReply(this.#beginReply(xid), codes.ok);
-      return;
-    }
-    this.#requests.push({ xid, opcode, bytes: frame, receivedAtMs });
-    this.bytes += frame.length;
-    this.advance();
+    if (opcode === opcodes.ping) this.#endReply(this.#beginReply(xid), codes.ok);
+    else this.#requests.push({ xid, opcode, bytes: frame, receivedAtMs, heldBytes: 0 });
+    const last = this.#requests.at(-1);
+    if (last === undefined) return;
+    last.heldBytes += frame.length;
+    this.#bytes += frame.length;
+    if (opcode !== opcodes.ping) this.advance();
   }
 
   /** Serves and passes on what can be. */
   advance(): void {
-    const requests = this.#requests;
-    while (this.#started === 0 && requests.length > 0 && !this.#isClosed) {
+    const [requests, client] = [this.#requests, this.#client];
+    while (this.#started === 0 && requests.length > 0 && !client.isClosed) {
       const request = requests[0]!;
-      if (this.#port.mustWait()) return;
-      if (orderedOpcodes.has(request.opcode)) break;
-      if (isBarrier(request.opcode)) this.#startBarrier(request);
+      if (client.mustWait(isCostly(this.#port.state.tree, request))) return;
+      if (!this.authentication.admits(request.opcode)) this.#finishBarrier(codes.saslRequired);
+      else if (orderedOpcodes.has(request.opcode)) break;
+      else if (isBarrier(request.opcode)) this.#startBarrier(request);
       else this.#serveRead();
     }
-    if (this.#isClosed || isBarrier(requests[0]?.opcode ?? 0)) return;
-    for (; this.#started < requests.length; this.#started++) {
-      const { opcode, bytes } = requests[this.#started]!;
-      if (isBarrier(opcode) || costlyOpcodes.has(opcode)) return;
-      if (!orderedOpcodes.has(opcode)) continue;
-      this.#writes++;
-      const { session } = this.#port.client;
-      const operation = { kind: 'request', session, bytes: bytes.subarray(4) } as const;
-      this.#port.submit(this.lane, operation, this.#onResult);
+    if (!client.isClosed && !isBarrier(requests[0]?.opcode ?? 0)) this.#passOnWrites();
+  }
+
+  #passOnWrites(): void {
+    const { state, follower } = this.#port;
+    for (; this.#started < this.#requests.length; this.#started++) {
+      const request = this.#requests[this.#started]!;
+      if (this.#replyBytesAhead > replyBytesAheadMax) return;
+      // Only the first request was checked, and may be one that needs no authentication.
+      if (this.#started > 0 && this.authentication.isPending) return;
+      if (orderedOpcodes.has(request.opcode)) {
+        this.#writes++;
+        this.#writeBytesMax = Math.max(this.#writeBytesMax, request.bytes.length);
+        const bytes = toStoredRequest(request.bytes.subarray(4));
+        const operation = { kind: 'request', session: this.#client.session, bytes } as const;
+        follower.sequencer.submit(this.lane, operation, this.#onResult);
+      } else if (isBarrier(request.opcode) || isCostly(state.tree, request)) return;
+      else {
+        // The read may return what a write before it stores.
+        const replyBytes = estimateReplyBytes(state.tree, request);
+        this.#replyBytesAhead += Math.max(replyBytes, this.#writeBytesMax);
+      }
     }
   }
 
   readonly #onResult = ({ code, body }: Result): void => {
-    if (this.#isClosed) return;
+    const client = this.#client;
+    if (client.isClosed) return;
     const { opcode } = this.#requests[0]!;
     this.#writes--;
+    if (code === codes.quotaExceeded || hasFailedPart(body, codes.quotaExceeded))
+      this.#port.limitLog.report('tree_or_quota', client);
     this.#answer(code, (reply) => reply.rawBlob(body));
     const isGone = code === codes.sessionExpired || code === codes.sessionMoved;
-    if (opcode === opcodes.closeSession || isGone) this.#port.onLast();
-    else if (this.#writes === 0) this.#started = 0;
-    else {
-      // The next result changes the tree, so that these reads cannot wait for a slow client.
-      while (!this.#isClosed && !orderedOpcodes.has(this.#requests[0]!.opcode)) this.#serveRead();
+    if (opcode === opcodes.closeSession || isGone) client.end();
+    else if (this.#writes === 0) {
+      this.#started = 0;
+      this.#writeBytesMax = 0;
+      this.#replyBytesAhead = 0;
+    } else {
+      while (!client.isClosed && !orderedOpcodes.has(this.#requests[0]!.opcode)) this.#serveRead();
     }
   };
 
   #serveRead(): void {
-    const port = this.#port;
-    const { xid, opcode, bytes } = this.#requests[0]!;
-    const request = new JuteReader(bytes.subarray(requestHeaderBytes));
+    const request = this.#requests[0]!;
+    const { xid, opcode } = request;
     const read = reads.get(opcode) ?? unimplemented;
+    const { output } = this.#socket;
     if (opcode === opcodes.setWatches || opcode === opcodes.setWatches2) {
       // Its events precede the reply, which has no body.
-      const code = read(port, request, port.socket.output);
+      const code = read(this.#context, bodyOf(request), output);
       this.#endReply(this.#beginReply(xid), code);
     } else {
       const start = this.#beginReply(xid);
-      this.#endReply(start, read(port, request, port.socket.output));
+      const code = read(this.#context, bodyOf(request), output);
+      if (!this.#client.isClosed) this.#endReply(start, code);
     }
     this.#removeFirst();
   }
 
-  #startBarrier({ opcode, bytes }: Request): void {
-    const request = new JuteReader(bytes.subarray(requestHeaderBytes));
+  #startBarrier(request: Request): void {
+    const body = bodyOf(request);
     this.#started = 1;
-    if (opcode === opcodes.auth) this.#authenticate(request);
-    else void this.#readChanges(request);
+    if (request.opcode === opcodes.auth) this.authentication.auth(body, this.#finishBarrier);
+    else if (request.opcode === opcodes.sasl) this.authentication.sasl(body, this.#finishBarrier);
+    else void this.#readChanges(body);
   }
 
-  #authenticate(request: JuteReader): void {
-    const { client, superDigest } = this.#port;
-    const { session } = client;
-    const identities = readProof(request, client.identities, superDigest);
-    const finish = (code: Code): void => {
-      if (this.#isClosed) return;
-      this.#answer(code);
-      if (code !== codes.ok) this.#port.onLast();
-    };
-    if (identities === undefined) finish(codes.authFailed);
-    for (const identity of identities ?? []) {
-      this.#port.submit(this.lane, { kind: 'authenticate', session, identity }, ({ code }) => {
-        if (identity === identities?.at(-1)) finish(code);
-      });
-    }
-  }
+  /** Replies to a step of authentication. A failure ends the connection. */
+  readonly #finishBarrier = (code: Code, token?: Uint8Array): void => {
+    if (this.#client.isClosed) return;
+    const { xid, opcode } = this.#requests[0]!;
+    const start = this.#beginReply(xid, code);
+    const { output } = this.#socket;
+    // Java's client reads a token also after a failure, and takes its absence for a lost connection.
+    if (opcode === opcodes.sasl) token ? output.buffer(token) : output.blob(null);
+    output.endSized(start);
+    this.#removeFirst();
+    if (code !== codes.ok) this.#client.end();
+  };
 
   async #readChanges(request: JuteReader): Promise<void> {
-    const { client, history } = this.#port;
+    const [client, { history, limitLog }] = [this.#client, this.#port];
     const [path, isRecursive] = [request.text(), request.bool()];
     const from = { zxid: Math.max(1, request.long()), index: Math.max(0, request.int()) };
     const query = { path, isRecursive, from, identities: client.identities };
     const isValid = request.isValid && Number.isSafeInteger(from.zxid);
     const page = await (isValid ? history.read(client.session, query) : codes.malformed);
-    if (this.#isClosed) return;
+    if (client.isClosed) return;
+    if (page === codes.throttled) limitLog.report('replays', client);
     if (typeof page === 'number') this.#answer(page);
     else this.#answer(codes.ok, (reply) => reply.raw(page));
   }
@@ -189,37 +210,37 @@ export class RequestQueue {
   /** Replies to the first request. */
   #answer(code: Code, writeBody?: (reply: JuteWriter) => void): void {
     const start = this.#beginReply(this.#requests[0]!.xid);
-    writeBody?.(this.#port.socket.output);
+    writeBody?.(this.#socket.output);
     this.#endReply(start, code);
     this.#removeFirst();
   }
 
-  #beginReply(xid: number): number {
-    const { output } = this.#port.socket;
+  #beginReply(xid: number, code: Code = codes.ok): number {
+    const { output } = this.#socket;
     const start = output.beginSized();
-    output.int(xid).long(this.#port.state.zxid).int(codes.ok);
+    output.int(xid).long(this.#port.state.zxid).int(code);
     return start;
   }
 
   #endReply(start: number, code: Code): void {
-    const { output } = this.#port.socket;
+    const { output } = this.#socket;
     if (code !== codes.ok)
       output.intAt(start + replyHeaderBytes - 4, code).length = start + replyHeaderBytes;
     output.endSized(start);
   }
 
   #removeFirst(): void {
-    if (this.#isClosed) return;
-    const { bytes, receivedAtMs } = this.#requests.shift()!;
-    this.bytes -= bytes.length;
+    if (this.#client.isClosed) return;
+    const { heldBytes, receivedAtMs } = this.#requests.shift()!;
+    this.#bytes -= heldBytes;
     this.#started = Math.max(0, this.#started - 1);
-    this.#port.onAnswered(receivedAtMs);
+    this.#client.onAnswered(receivedAtMs);
   }
 
   /** Nothing more is answered. Writes that were sent may still take effect. */
   close(): void {
-    this.#isClosed = true;
     this.#requests = [];
-    this.bytes = 0;
+    this.#bytes = 0;
+    this.#port.follower.sequencer.cancel(this.lane);
   }
 }

@@ -1,4 +1,25 @@
-/** Counts of frames and times of replies, as ZooKeeper's monitors expect them. */
+/** Counts of frames and times of replies. */
+
+/** The upper bounds of the buckets of `Totals`. */
+export const latencyBoundsMs = [0.25, 1, 2.5, 5, 10, 25, 50, 100, 250, 1_000, 5_000] as const;
+
+/** For metrics. No client can reset them. */
+export class Totals {
+  requests = 0;
+  authenticationFailures = 0;
+  latencyMs = 0;
+  /** Replies by the first bound that their latency does not exceed; the last entry is for the rest. */
+  readonly replies = new Float64Array(latencyBoundsMs.length + 1);
+
+  addReply(latencyMs: number): void {
+    let bucket = 0;
+    while (bucket < latencyBoundsMs.length && latencyMs > latencyBoundsMs[bucket]!) bucket++;
+    this.replies[bucket]!++;
+    this.latencyMs += latencyMs;
+  }
+}
+
+/** As ZooKeeper's monitors expect them. */
 export class Statistics {
   received = 0;
   sent = 0;

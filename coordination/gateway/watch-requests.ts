@@ -16,7 +16,7 @@ const addWatch: Read = ({ watches, client }, request, reply) => {
   if (!request.isValid) return codes.malformed;
   if (mode !== watchModes.persistent && mode !== watchModes.recursive) return codes.badArguments;
   const kind = mode === watchModes.persistent ? 'persistent' : 'recursive';
-  if (!watches.add(client, kind, path)) return codes.quotaExceeded;
+  watches.add(client, kind, path);
   reply.int(codes.ok);
   return codes.ok;
 };
@@ -51,10 +51,9 @@ function setWatches(hasLastingWatches: boolean): Read {
       () => request.list(readText),
     );
     if (!request.isValid) return codes.malformed;
-    let hasRoom = true;
     const restore = (kind: WatchKind, path: string, missed?: EventType | false): void => {
       if (missed) client.sendEvent(encodeEvent(missed, path));
-      else hasRoom = watches.add(client, kind, path) && hasRoom;
+      else watches.add(client, kind, path);
     };
     for (const path of data) {
       const node = tree.get(path);
@@ -71,7 +70,7 @@ function setWatches(hasLastingWatches: boolean): Read {
     }
     for (const path of persistent) restore('persistent', path);
     for (const path of recursive) restore('recursive', path);
-    return hasRoom ? codes.ok : codes.quotaExceeded;
+    return codes.ok;
   };
 }
 

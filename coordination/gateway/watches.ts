@@ -3,8 +3,10 @@ import { permits } from '../state/acl.ts';
 import type { Change } from '../state/transaction.ts';
 import { addToIndex, removeFromIndex } from '../state/tree.ts';
 import { JuteWriter } from '../wire/jute.ts';
-import { parentOf } from '../wire/paths.ts';
+import { isValidPath, parentOf, pathLengthMax } from '../wire/paths.ts';
 import { type EventType, eventTypes, type Identity, permissions, xids } from '../wire/protocol.ts';
+import { largestFirst } from './buffer-budget.ts';
+import { PathTrie } from './path-trie.ts';
 
 /** `data` and `children` end with their first event. */
 export const watchKinds = ['data', 'children', 'persistent', 'recursive'] as const;
@@ -14,14 +16,24 @@ export interface Watcher {
   readonly identities: readonly Identity[];
   /** `frame` has its length. */
   sendEvent(frame: Uint8Array): void;
+  readonly session: number;
+  /** The address to which limits apply. */
+  readonly network: string;
+  readonly isClosed: boolean;
+  /** Must call `removeAll`. */
+  closeAtLimit(limit: 'watch_bytes'): void;
 }
 
 /** The watches of one client. */
 type WatchSet = Record<WatchKind, Set<string>> & { bytes: number };
 
-/** About 100,000 watches of one client, and a million of all. */
-const bytesMax = { watcher: 32 << 20, all: 320 << 20 } as const;
-const watchBytes = (path: string): number => 256 + 2 * path.length;
+/** Memory of a watch without its path, and of each name in the path of a recursive one. */
+const entryBytes = 320;
+
+function watchBytes(kind: WatchKind, path: string): number {
+  const entries = kind === 'recursive' ? 1 + path.split('/').length : 1;
+  return entryBytes * entries + 2 * path.length;
+}
 
 const connectedState = 3;
 
@@ -34,7 +46,11 @@ export function encodeEvent(type: EventType, path: string): Uint8Array {
 
 export class Watches {
   count = 0;
-  #bytes = 0;
+  /** Number of different paths that are watched. */
+  pathCount = 0;
+  bytes = 0;
+  readonly bytesMax: number;
+  readonly #recursiveRoots = new PathTrie();
   readonly #byWatcher = new Map<Watcher, WatchSet>();
   readonly #byPath: Record<WatchKind, Map<string, Set<Watcher>>> = {
     data: new Map(),
@@ -43,24 +59,46 @@ export class Watches {
     recursive: new Map(),
   };
 
-  /** False if there is no room for another watch. */
-  add(watcher: Watcher, kind: WatchKind, path: string): boolean {
-    if (this.has(watcher, kind, path)) return true;
-    const watches = this.#byWatcher.get(watcher) ?? {
-      data: new Set(),
-      children: new Set(),
-      persistent: new Set(),
-      recursive: new Set(),
-      bytes: 0,
-    };
-    const bytes = watchBytes(path);
-    if (watches.bytes + bytes > bytesMax.watcher || this.#bytes + bytes > bytesMax.all)
-      return false;
-    this.#byWatcher.set(watcher, watches);
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax;
+  }
+
+  /** Number of clients that have watches. */
+  get watcherCount(): number {
+    return this.#byWatcher.size;
+  }
+
+  /**
+   * If memory is full, the client with the most watches loses its connection, which may be this one.
+   * An error code would not do: clients ignore it when they set their watches again after a lost
+   * connection, and caches take it for a node that does not exist.
+   */
+  add(watcher: Watcher, kind: WatchKind, path: string): void {
+    // No node has such a path. V8 would hash it by its length alone, and compare it with all others.
+    if (path.length > pathLengthMax || watcher.isClosed || this.has(watcher, kind, path)) return;
+    let watches = this.#byWatcher.get(watcher);
+    if (watches === undefined) {
+      const [data, children] = [new Set<string>(), new Set<string>()];
+      watches = { data, children, persistent: new Set(), recursive: new Set(), bytes: 0 };
+      this.#byWatcher.set(watcher, watches);
+    }
+    if (!this.#isWatched(path)) this.pathCount++;
+    if (kind === 'recursive' && isValidPath(path)) this.#recursiveRoots.add(path);
     watches[kind].add(path);
     addToIndex(this.#byPath[kind], path, watcher);
-    this.#account(watches, path, 1);
-    return true;
+    this.#account(watches, watchBytes(kind, path), 1);
+    if (this.bytes > this.bytesMax) this.#makeRoom();
+  }
+
+  #makeRoom(): void {
+    const sizes = new Map(Array.from(this.#byWatcher, ([watcher, { bytes }]) => [watcher, bytes]));
+    for (const watcher of largestFirst(sizes))
+      if (this.bytes > this.bytesMax) watcher.closeAtLimit('watch_bytes');
+  }
+
+  #isWatched(path: string): boolean {
+    const { data, children, persistent, recursive } = this.#byPath;
+    return data.has(path) || children.has(path) || persistent.has(path) || recursive.has(path);
   }
 
   has(watcher: Watcher, kind: WatchKind, path: string): boolean {
@@ -71,12 +109,16 @@ export class Watches {
     const watches = this.#byWatcher.get(watcher);
     if (!watches?.[kind].delete(path)) return;
     removeFromIndex(this.#byPath[kind], path, watcher);
-    this.#account(watches, path, -1);
+    if (!this.#isWatched(path)) this.pathCount--;
+    if (kind === 'recursive' && !this.#byPath.recursive.has(path) && isValidPath(path))
+      this.#recursiveRoots.delete(path);
+    this.#account(watches, watchBytes(kind, path), -1);
+    if (watches.bytes === 0) this.#byWatcher.delete(watcher);
   }
 
-  #account(watches: WatchSet, path: string, sign: 1 | -1): void {
-    watches.bytes += sign * watchBytes(path);
-    this.#bytes += sign * watchBytes(path);
+  #account(watches: WatchSet, bytes: number, sign: 1 | -1): void {
+    watches.bytes += sign * bytes;
+    this.bytes += sign * bytes;
     this.count += sign;
   }
 
@@ -85,12 +127,14 @@ export class Watches {
     if (watches === undefined) return;
     for (const kind of watchKinds)
       for (const path of watches[kind]) this.remove(watcher, kind, path);
-    this.#byWatcher.delete(watcher);
   }
 
-  pathsOf(watcher: Watcher): string[] {
-    const watches = this.#byWatcher.get(watcher);
-    return [...new Set(watchKinds.flatMap((kind) => [...(watches?.[kind] ?? [])]))];
+  /** Each client, and each path that it watches, once. */
+  *entries(): Generator<readonly [watcher: Watcher, path: string]> {
+    for (const [watcher, watches] of this.#byWatcher)
+      for (const kind of watchKinds)
+        for (const path of watches[kind])
+          if (kind === watchKinds.find((each) => watches[each].has(path))) yield [watcher, path];
   }
 
   /** Sends the events of a change in ZooKeeper's order: that of the node, then that of its parent. */
@@ -101,9 +145,9 @@ export class Watches {
     this.#take('data', path, watchers);
     if (type === eventTypes.deleted) this.#take('children', path, watchers);
     this.#collect('persistent', path, acl, watchers);
-    for (let root = path; this.#byPath.recursive.size > 0; root = parentOf(root)) {
-      this.#collect('recursive', root, acl, watchers);
-      if (root === '/') break;
+    if (this.#byPath.recursive.size > 0) {
+      for (const root of this.#recursiveRoots.ancestorsOf(path))
+        this.#collect('recursive', root, acl, watchers);
     }
     notify(watchers, type, path);
     if (parentAcl === undefined) return;
@@ -124,7 +168,8 @@ export class Watches {
   /** Lasting watches need no permission when they are set, so that each event of a node needs it. */
   #collect(kind: WatchKind, path: string, acl: string, into: Set<Watcher>): void {
     for (const watcher of this.#byPath[kind].get(path) ?? [])
-      if (permits(acl, permissions.read, watcher.identities)) into.add(watcher);
+      if (!into.has(watcher) && permits(acl, permissions.read, watcher.identities))
+        into.add(watcher);
   }
 }
 

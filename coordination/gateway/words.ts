@@ -2,25 +2,11 @@
  * Four-letter words: a connection that begins with one gets a text, and is closed. Names and layouts are
  * those of ZooKeeper, because monitors parse them.
  */
+import { readdirSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
-import type { Follower } from '../chain/follower.ts';
-import { limits } from '../state/state.ts';
+import { descriptorsMax } from '../../api/limits/descriptors.ts';
 import type { Connection } from './connection.ts';
-import type { Statistics } from './statistics.ts';
-import type { Watches } from './watches.ts';
-
-export type GatewayView = {
-  readonly version: string;
-  readonly port: number;
-  readonly timeoutMs: { readonly min: number; readonly max: number };
-  readonly connectionsMax: number;
-  readonly follower: Follower;
-  readonly connections: ReadonlySet<Connection>;
-  readonly watches: Watches;
-  readonly statistics: Statistics;
-  /** False until the gateway has reached the end of the chain, and while it is cut off. */
-  readonly isServing: boolean;
-};
+import { type GatewayView, outstandingOf } from './view.ts';
 
 /** Clients choose their requests by this number. */
 const versionOf = ({ version }: GatewayView): string =>
@@ -28,13 +14,28 @@ const versionOf = ({ version }: GatewayView): string =>
 
 const notServing = 'This ZooKeeper instance is not currently serving requests';
 /** Of the words that list sessions and paths. */
-const linesMax = 100_000;
+const answerMax = { lines: 100_000, characters: 16 << 20 } as const;
+const cutShort = 'The answer is too long, and the rest is left out.';
 
 const hex = (number: number): string => `0x${number.toString(16)}`;
-const sum = <T>(items: Iterable<T>, of: (item: T) => number): number =>
-  [...items].reduce((total, item) => total + of(item), 0);
-const outstandingOf = ({ connections }: GatewayView): number =>
-  sum(connections, ({ outstanding }) => outstanding);
+
+function ephemeralCount({ follower }: GatewayView): number {
+  const { sessions, tree } = follower.replica.state;
+  let count = 0;
+  for (const id of sessions.keys()) count += tree.ephemeralsOf(id).size;
+  return count;
+}
+
+/** None on a system that does not show them. */
+function descriptorCounts(): Record<string, number> {
+  try {
+    const open = statSync('/proc/self/fd').size || readdirSync('/proc/self/fd').length;
+    if (!Number.isFinite(descriptorsMax)) return {};
+    return { zk_open_file_descriptor_count: open, zk_max_file_descriptor_count: descriptorsMax };
+  } catch {
+    return {};
+  }
+}
 
 function serverLines(view: GatewayView): string[] {
   const { statistics, connections, follower } = view;
@@ -62,11 +63,12 @@ function connectionLine(connection: Connection, isDetailed: boolean): string {
 function monitorLines(view: GatewayView): string[] {
   const { follower, statistics, connections, watches } = view;
   const { replica, selector, snapshots, sequencer } = follower;
-  const { tree, sessions, zxid } = replica.state;
+  const { tree, sessions, zxid, limits } = replica.state;
   const { min, mean, max } = statistics.latency;
   const values = {
     zk_version: versionOf(view),
-    zk_server_state: 'standalone',
+    // Solr reports an error if two servers are `standalone`, and expects one leader among followers.
+    zk_server_state: view.hasSeenOthers ? 'standalone-replica' : 'standalone',
     zk_avg_latency: mean,
     zk_max_latency: max,
     zk_min_latency: min,
@@ -76,10 +78,12 @@ function monitorLines(view: GatewayView): string[] {
     zk_outstanding_requests: outstandingOf(view),
     zk_znode_count: tree.size,
     zk_watch_count: watches.count,
-    zk_ephemerals_count: sum(sessions.keys(), (id) => tree.ephemeralsOf(id).size),
+    zk_ephemerals_count: ephemeralCount(view),
     zk_approximate_data_size: tree.bytes,
     zk_global_sessions: sessions.size,
     zk_uptime: Math.round(1000 * process.uptime()),
+    zk_auth_failed_count: view.totals.authenticationFailures,
+    ...descriptorCounts(),
     verbatim_data_size_limit: limits.treeBytes,
     verbatim_zxid: zxid,
     verbatim_height: replica.head.height,
@@ -91,37 +95,53 @@ function monitorLines(view: GatewayView): string[] {
   return Object.entries(values).map(([name, value]) => `${name}\t${value}`);
 }
 
-/** Each heading, then its items after a tab. Paths of watches may have any characters. */
-const groupLines = (groups: Iterable<readonly [string, readonly string[]]>): string[] =>
-  [...groups]
-    .filter(([, items]) => items.length > 0)
-    .flatMap(([heading, items]) => [
-      printable(heading),
-      ...items.map((item) => `\t${printable(item)}`),
-    ]);
-
+/** Paths of watches may have any characters. */
 const printable = (text: string): string => text.replace(/\p{Cc}/gu, '?');
 
-const watchedPaths = ({ connections, watches }: GatewayView) =>
-  [...connections].map((each) => [hex(each.session), watches.pathsOf(each)] as const);
-
-function sessionsByPath(view: GatewayView): Map<string, string[]> {
-  const sessions = new Map<string, string[]>();
-  for (const [session, paths] of watchedPaths(view))
-    for (const path of paths) if (!sessions.get(path)?.push(session)) sessions.set(path, [session]);
-  return sessions;
+/** Each heading, then its items after a tab. It reads no more pairs than an answer can show. */
+function* groupLines(pairs: Iterable<readonly [heading: string, item: string]>): Generator<string> {
+  const groups = new Map<string, string[]>();
+  let count = 0;
+  for (const [heading, item] of pairs) {
+    if (!groups.get(heading)?.push(item)) groups.set(heading, [item]);
+    if (++count > answerMax.lines) break;
+  }
+  for (const [heading, items] of groups) {
+    yield printable(heading);
+    for (const item of items) yield `\t${printable(item)}`;
+  }
 }
 
-type Word = (view: GatewayView) => string | readonly string[];
+function* watchPairs({ watches }: GatewayView, isByPath: boolean): Generator<[string, string]> {
+  for (const [{ session }, path] of watches.entries())
+    yield isByPath ? [path, hex(session)] : [hex(session), path];
+}
+
+function* dumpLines({ follower }: GatewayView): Generator<string> {
+  const { sessions, tree } = follower.replica.state;
+  const owners = [...sessions.keys()].filter((id) => tree.ephemeralsOf(id).size > 0);
+  yield* ['SessionTracker dump:', `Global Sessions(${sessions.size}):`];
+  for (const { id, timeoutMs } of sessions.values()) yield `${hex(id)}\t${timeoutMs}ms`;
+  yield* ['ephemeral nodes dump:', `Sessions with Ephemerals (${owners.length}):`];
+  for (const id of owners) {
+    yield `${hex(id)}:`;
+    for (const path of tree.ephemeralsOf(id)) yield `\t${path}`;
+  }
+}
+
+/** A text, or lines. */
+type Word = (view: GatewayView) => string | Iterable<string>;
+
+const isServing = ({ readiness }: GatewayView): boolean => readiness.whyNotServing === undefined;
 
 const whileServing =
   (word: Word): Word =>
   (view) =>
-    view.isServing ? word(view) : [notServing];
+    isServing(view) ? word(view) : [notServing];
 
 const publicWords: Readonly<Record<string, Word>> = {
   ruok: () => 'imok',
-  isro: ({ isServing }) => (isServing ? 'rw' : 'null'),
+  isro: (view) => (isServing(view) ? 'rw' : 'null'),
   srvr: whileServing((view) => [`Zookeeper version: ${versionOf(view)}`, ...serverLines(view)]),
   mntr: whileServing(monitorLines),
   envi: (view) => [
@@ -130,9 +150,9 @@ const publicWords: Readonly<Record<string, Word>> = {
     `host.name=${hostname()}`,
     `node.version=${process.versions.node}`,
   ],
-  conf: ({ port, timeoutMs, connectionsMax, follower }) => [
-    `clientPort=${port}`,
-    `maxClientCnxns=${connectionsMax}`,
+  conf: ({ listener, timeoutMs, admission, follower }) => [
+    `clientPort=${listener.port}`,
+    `maxClientCnxns=${admission.limits.perAddress}`,
     `minSessionTimeout=${timeoutMs.min}`,
     `maxSessionTimeout=${timeoutMs.max}`,
     `serverId=${follower.sequencer.gateway}`,
@@ -141,14 +161,10 @@ const publicWords: Readonly<Record<string, Word>> = {
     const { newest } = snapshots;
     return newest === undefined ? [] : [`${hex(newest.zxid)}: ${newest.digest}`];
   },
-  wchs: (view) => {
-    const watchers = watchedPaths(view).filter(([, paths]) => paths.length > 0).length;
-    const paths = sessionsByPath(view).size;
-    return [
-      `${watchers} connections watching ${paths} paths`,
-      `Total watches:${view.watches.count}`,
-    ];
-  },
+  wchs: ({ watches }) => [
+    `${watches.watcherCount} connections watching ${watches.pathCount} paths`,
+    `Total watches:${watches.count}`,
+  ],
 };
 
 /** These show or change what ACLs protect, or what belongs to other clients. */
@@ -161,20 +177,9 @@ const localWords: Readonly<Record<string, Word>> = {
     ...serverLines(view),
   ]),
   cons: ({ connections }) => [...[...connections].map((each) => connectionLine(each, true)), ''],
-  wchc: (view) => groupLines(watchedPaths(view)),
-  wchp: (view) => groupLines(sessionsByPath(view)),
-  dump: ({ follower }) => {
-    const { sessions, tree } = follower.replica.state;
-    const owners = [...sessions.keys()].filter((id) => tree.ephemeralsOf(id).size > 0);
-    return [
-      'SessionTracker dump:',
-      `Global Sessions(${sessions.size}):`,
-      ...[...sessions.values()].map(({ id, timeoutMs }) => `${hex(id)}\t${timeoutMs}ms`),
-      'ephemeral nodes dump:',
-      `Sessions with Ephemerals (${owners.length}):`,
-      ...groupLines(owners.map((id) => [`${hex(id)}:`, [...tree.ephemeralsOf(id)]] as const)),
-    ];
-  },
+  wchc: (view) => groupLines(watchPairs(view, false)),
+  wchp: (view) => groupLines(watchPairs(view, true)),
+  dump: dumpLines,
   srst: ({ statistics }) => {
     statistics.reset();
     return ['Server stats reset.'];
@@ -185,16 +190,25 @@ const localWords: Readonly<Record<string, Word>> = {
   },
 };
 
+export const localWordNames: readonly string[] = Object.keys(localWords);
+
+/** True if the answer takes longer with more clients. Probes use the other words. */
+export const isCostlyWord = (name: string): boolean =>
+  name === 'mntr' || Object.hasOwn(localWords, name);
+
 /** Undefined if this is no word. `address`: that of the client. */
 export function answerWord(view: GatewayView, name: string, address: string): string | undefined {
   const isLocal = Object.hasOwn(localWords, name);
   if (!isLocal && !Object.hasOwn(publicWords, name)) return undefined;
-  if (isLocal && !/^(127\.|::1$)/.test(address))
+  if (isLocal && !view.remoteWords.includes(name) && !/^(127\.|::1$)/.test(address))
     return `${name} is not executed because the client is on another machine.\n`;
   const answer = (isLocal ? localWords : publicWords)[name]!(view);
   if (typeof answer === 'string') return answer;
-  return answer
-    .slice(0, linesMax)
-    .map((line) => `${line}\n`)
-    .join('');
+  let [text, count] = ['', 0];
+  for (const line of answer) {
+    if (++count > answerMax.lines || text.length > answerMax.characters)
+      return `${text}${cutShort}\n`;
+    text += `${line}\n`;
+  }
+  return text;
 }

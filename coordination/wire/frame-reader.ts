@@ -16,6 +16,11 @@ export class FrameReader {
     return this.#end - this.#start;
   }
 
+  /** At least half of the memory in use: one pending byte keeps the whole buffer. */
+  get heldBytes(): number {
+    return Math.max(this.pendingBytes, this.#bytes.length >>> 1);
+  }
+
   push(chunk: Buffer): void {
     const { pendingBytes } = this;
     if (pendingBytes === 0) {

@@ -1,5 +1,5 @@
 /** The numbers and records of ZooKeeper's protocol, and the requests that gateways add to it. */
-import type { JuteReader, JuteWriter } from './jute.ts';
+import { type JuteReader, JuteWriter } from './jute.ts';
 
 /** The largest frame that ZooKeeper accepts by default (`jute.maxbuffer`). */
 export const frameBytesMax = 0xf_ffff;
@@ -42,6 +42,7 @@ export const opcodes = {
   getChanges: 1002,
   getSessions: 1003,
   add: 1004,
+  getRequestLimit: 1005,
 } as const;
 
 /** In place of the number of a request. */
@@ -67,6 +68,7 @@ export const codes = {
   sessionMoved: -118,
   noWatcher: -121,
   reconfigDisabled: -123,
+  saslRequired: -124,
   quotaExceeded: -125,
   throttled: -127,
   /** Of gateways only: the blocks with the requested changes were deleted. */
@@ -167,6 +169,12 @@ export const writePartHeader = (writer: JuteWriter, opcode: number, code: number
 
 export const writeEndOfParts = (writer: JuteWriter): JuteWriter =>
   writer.int(opcodes.error).bool(true).int(-1);
+
+/** True if the blob is the reply to a `multi` of which a part has failed with this code. */
+export function hasFailedPart(reply: string, code: Code): boolean {
+  if (!reply.startsWith('\xff\xff\xff\xff\0')) return false;
+  return reply.includes(writePartHeader(new JuteWriter(), opcodes.error, code).takeBlob());
+}
 
 /** The opcode of the next part; undefined after the last one, and if the bytes are malformed. */
 export function readPartHeader(reader: JuteReader): number | undefined {

@@ -83,7 +83,12 @@ t.test('gateway: requests with random bytes get one reply each', async (t) => {
   const { port } = await startGateway(t);
   const client = await RawClient.connect(port);
   const random = new SeededRandom(1n, 'frames');
-  const ending: readonly number[] = [opcodes.closeSession, opcodes.auth, opcodes.ping];
+  const ending: readonly number[] = [
+    opcodes.closeSession,
+    opcodes.auth,
+    opcodes.sasl,
+    opcodes.ping,
+  ];
   const candidates = Object.values(opcodes).filter((opcode) => !ending.includes(opcode));
   const count = 5_000;
   for (let i = 0; i < count; i++) {
@@ -119,10 +124,11 @@ t.test('gateway: a client that does not read takes bounded memory', async (t) =>
   for (let i = 0; i < 300; i++) slow.send(opcodes.getData, read('/large'));
   slow.send(opcodes.sync, jute().text('/'));
   slow.socket.uncork();
-  await until(() => gateway.logged.length > 0);
-  t.match(gateway.logged, [{ reason: 'the client does not read its replies and events' }]);
   await bystander.sync();
-  slow.socket.destroy();
+  t.ok(gateway.gateway.view.buffers.bytes < 16 << 20, 'reads between two writes wait, too');
+  slow.socket.resume();
+  for (let i = 0; i < 302; i++) await slow.reply();
+  t.strictSame(gateway.logged, []);
 });
 
 t.test(
@@ -143,37 +149,28 @@ t.test(
   },
 );
 
-t.test(
-  'gateway: serves 1,000 sessions and 10,000 watches, and refuses watches beyond its limit',
-  async (t) => {
-    const gateway = await startGateway(t);
-    const writer = await connectClient(t, [gateway]);
-    const clients = await Promise.all(
-      Array.from({ length: 1_000 }, () => RawClient.connect(gateway.port)),
-    );
-    const paths = Array.from({ length: 10 }, (_, i) => `/n${i}`);
-    const requests = (client: RawClient) => {
-      for (const path of paths) client.send(opcodes.exists, read(path, true));
-    };
-    clients.forEach(requests);
-    for (const client of clients) for (const _ of paths) await client.reply();
-    t.match(
-      await sendWord(gateway.port, 'wchs'),
-      '1000 connections watching 10 paths\nTotal watches:10000',
-    );
-    t.equal((await writer.sessions()).length, 1_001);
-    await writer.transaction(paths.map((create) => ({ create })));
-    await Promise.all(clients.map((client) => client.request(opcodes.ping, jute(), xids.ping)));
-    t.ok(clients.every(({ events }) => events.join() === paths.map((path) => `1 ${path}`).join()));
-
-    const greedy = clients[0]!;
-    let [count, code] = [0, 0];
-    do ({ code } = await greedy.request(opcodes.exists, read(`/${count++}`.padEnd(500_000), true)));
-    while (code === codes.noNode);
-    t.equal(code, codes.quotaExceeded);
-    for (const { socket } of clients) socket.destroy();
-  },
-);
+t.test('gateway: serves 1,000 sessions and 10,000 watches', async (t) => {
+  const gateway = await startGateway(t);
+  const writer = await connectClient(t, [gateway]);
+  const clients = await Promise.all(
+    Array.from({ length: 1_000 }, () => RawClient.connect(gateway.port)),
+  );
+  const paths = Array.from({ length: 10 }, (_, i) => `/n${i}`);
+  const requests = (client: RawClient) => {
+    for (const path of paths) client.send(opcodes.exists, read(path, true));
+  };
+  clients.forEach(requests);
+  for (const client of clients) for (const _ of paths) await client.reply();
+  t.match(
+    await sendWord(gateway.port, 'wchs'),
+    '1000 connections watching 10 paths\nTotal watches:10000',
+  );
+  t.equal((await writer.sessions()).length, 1_001);
+  await writer.transaction(paths.map((create) => ({ create })));
+  await Promise.all(clients.map((client) => client.request(opcodes.ping, jute(), xids.ping)));
+  t.ok(clients.every(({ events }) => events.join() === paths.map((path) => `1 ${path}`).join()));
+  for (const { socket } of clients) socket.destroy();
+});
 
 t.test('gateway: many slow reads of one client do not keep others waiting', async (t) => {
   const gateway = await startGateway(t);

@@ -48,8 +48,8 @@ export class RawClient {
   #wake = (): void => {};
   #xid = 0;
 
-  constructor(port: number) {
-    this.socket = connect({ host: '127.0.0.1', port }).setNoDelay();
+  constructor(port: number, localAddress = '127.0.0.1') {
+    this.socket = connect({ host: '127.0.0.1', port, localAddress }).setNoDelay();
     this.closed = new Promise((resolve) => this.socket.on('error', () => {}).on('close', resolve));
     this.socket.on('close', () => this.#wake());
     this.socket.on('data', (chunk: Buffer) => {

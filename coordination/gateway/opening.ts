@@ -1,0 +1,74 @@
+/** Opens or continues the session that the first frame of a connection asks for. */
+import { createHash, randomBytes } from 'node:crypto';
+import type { Follower } from '../chain/follower.ts';
+import type { Lane } from '../chain/sequencer.ts';
+import type { Result } from '../state/execute.ts';
+import {
+  type ConnectRequest,
+  encodeConnectResponse,
+  expiredResponse,
+  passwordBytes,
+} from '../wire/handshake.ts';
+import { codes } from '../wire/protocol.ts';
+import type { Admission, Applicant } from './admission.ts';
+import { connectionIdentities } from './identities.ts';
+
+export type OpeningPort = { readonly follower: Follower; readonly admission: Admission };
+
+export type OpeningConnection = Applicant & {
+  readonly isClosed: boolean;
+  /** The timeout that the session gets. */
+  readonly timeoutMs: number;
+  onOpened(session: number, response: Uint8Array): void;
+  /** Closes the connection after these bytes. */
+  end(last: Uint8Array): void;
+  close(reason: string): void;
+};
+
+/** Ends with `onOpened`, or closes the connection. */
+export function openSession(
+  { follower, admission }: OpeningPort,
+  connection: OpeningConnection,
+  lane: Lane,
+  request: ConnectRequest,
+): void {
+  const { hasReadOnlyFlag } = request;
+  const { timeoutMs, socket, network } = connection;
+  const isNew = request.session === 0;
+  const password = isNew ? randomBytes(passwordBytes) : request.password;
+  const expire = (): void =>
+    connection.end(encodeConnectResponse(expiredResponse, hasReadOnlyFlag));
+
+  const onResult = ({ code, session }: Result): void => {
+    if (code === codes.ok && isNew) admission.onSessionOpened(session, network);
+    if (connection.isClosed) return;
+    if (follower.obstacle !== undefined) connection.close(follower.obstacle);
+    else if (code === codes.sessionExpired) expire();
+    else if (code !== codes.ok)
+      connection.closeAtLimit(code === codes.quotaExceeded ? 'sessions' : 'identities');
+    else if (request.lastZxid > follower.replica.state.zxid)
+      connection.close('the client has seen writes that this chain does not have');
+    else {
+      const response = { session, password, timeoutMs };
+      connection.onOpened(session, encodeConnectResponse(response, hasReadOnlyFlag));
+    }
+  };
+
+  const submit = (): void => {
+    const passwordHash = createHash('sha256').update(password).digest().toString('latin1');
+    const identities = connectionIdentities(socket);
+    const { session } = request;
+    const operation = { kind: 'connect', session, passwordHash, timeoutMs, identities } as const;
+    follower.sequencer.submit(lane, operation, onResult);
+  };
+
+  // A gateway that is catching up passes through states that the end of the chain no longer has.
+  const obstacle = follower.sequencer.confirmedAtMs > 0 ? follower.obstacle : undefined;
+  if (obstacle !== undefined) connection.close(obstacle);
+  else if (!Number.isSafeInteger(request.session)) expire();
+  else {
+    const limit = admission.admit(connection, isNew);
+    if (limit === undefined) submit();
+    else connection.closeAtLimit(limit);
+  }
+}

@@ -1,0 +1,56 @@
+/** How each kind of request is scheduled: which are ordered, which wait, and which can take long. */
+import { dataLength, type Tree } from '../state/tree.ts';
+import { JuteReader } from '../wire/jute.ts';
+import { opcodes } from '../wire/protocol.ts';
+
+export type Request = {
+  readonly xid: number;
+  readonly opcode: number;
+  /** The whole frame. */
+  readonly bytes: Buffer;
+  readonly receivedAtMs: number;
+  /** With the pings that follow it: a frame keeps the memory of its neighbours in use. */
+  heldBytes: number;
+};
+
+export const requestHeaderBytes = 8;
+
+export const bodyOf = ({ bytes }: Request): JuteReader =>
+  new JuteReader(bytes.subarray(requestHeaderBytes));
+
+export const orderedOpcodes: ReadonlySet<number> = new Set([
+  ...[opcodes.create, opcodes.create2, opcodes.createContainer, opcodes.createTtl],
+  ...[opcodes.delete, opcodes.setData, opcodes.setAcl, opcodes.check, opcodes.multi],
+  ...[opcodes.add, opcodes.once, opcodes.sync, opcodes.closeSession],
+]);
+
+/** These take several steps, and later requests wait for their reply. */
+export const isBarrier = (opcode: number): boolean =>
+  opcode === opcodes.auth || opcode === opcodes.sasl || opcode === opcodes.getChanges;
+
+const costlyOpcodes: ReadonlySet<number> = new Set([
+  ...[opcodes.getAllChildrenNumber, opcodes.getEphemerals, opcodes.getSessions],
+  ...[opcodes.getChildrenPage, opcodes.multiRead, opcodes.getChanges],
+]);
+
+const listsChildren = (opcode: number): boolean =>
+  opcode === opcodes.getChildren || opcode === opcodes.getChildren2;
+
+/** Sorting this many names takes about a tenth of a millisecond. */
+const cheapChildrenMax = 500;
+const estimatedNameBytes = 64;
+
+/** True if a request of a few bytes can take long. */
+export function isCostly(tree: Tree, request: Request): boolean {
+  if (!listsChildren(request.opcode)) return costlyOpcodes.has(request.opcode);
+  return tree.childrenOf(bodyOf(request).text()).size > cheapChildrenMax;
+}
+
+/** About the size of the reply to a read that is not costly, if it were served now. */
+export function estimateReplyBytes(tree: Tree, request: Request): number {
+  const { opcode } = request;
+  if (opcode === opcodes.getData) return dataLength(tree.get(bodyOf(request).text()));
+  if (opcode === opcodes.getAcl) return tree.get(bodyOf(request).text())?.acl.length ?? 0;
+  if (!listsChildren(opcode)) return 0;
+  return estimatedNameBytes * tree.childrenOf(bodyOf(request).text()).size;
+}
