@@ -6,8 +6,9 @@
 import { setMaxListeners } from 'node:events';
 import { type ConnectResponse, passwordBytes } from '../wire/handshake.ts';
 import { JuteReader, JuteWriter } from '../wire/jute.ts';
-import { codes, frameBytesMax, opcodes, xids } from '../wire/protocol.ts';
+import { codes, opcodes, xids } from '../wire/protocol.ts';
 import { type Address, Link, parseAddress } from './link.ts';
+import { isLarge, limitQuery, sizeError } from './request-limit.ts';
 import { CoordinationError, type CoordinationOptions } from './types.ts';
 
 export type RequestContent = {
@@ -38,8 +39,6 @@ export type SessionListener = {
 
 /** The service keeps the replies to this many writes, unless they are unusually long. */
 const sentMax = 512;
-/** Frame header, and the fields of `once`. */
-const requestOverheadBytes = 28;
 /** Fractions of the session timeout. */
 const shares = { ping: 1 / 8, silence: 1 / 3, certain: 2 / 3 } as const;
 const retryPauseMs = 100;
@@ -59,6 +58,8 @@ export class ClientSession {
   #link: Link | undefined;
   #sent: Request[] = [];
   #unsent: Request[] = [];
+  /** The large request whose size is being checked with the gateway, and the last that has passed. */
+  #large: { checking?: Request; passed?: Request } = {};
   #numbers = { last: 0, answered: 0, xid: 0 };
   /** Of the ping without a reply; 0 if there is none. */
   #pingSentAtMs = 0;
@@ -103,12 +104,6 @@ export class ClientSession {
   request(content: RequestContent): Promise<JuteReader> {
     return new Promise((resolve, reject) => {
       this.ended.throwIfAborted();
-      if (content.body.length + requestOverheadBytes > frameBytesMax)
-        throw new CoordinationError(
-          codes.badArguments,
-          content.path,
-          'a request has at most 1 MiB',
-        );
       const number = content.isWrite ? ++this.#numbers.last : 0;
       this.#unsent.push({ number, resolve, reject, isPrelude: false, sentAtMs: 0, ...content });
       this.#sendUnsent();
@@ -117,7 +112,10 @@ export class ClientSession {
 
   #sendUnsent(): void {
     while (this.#link?.isConnected && this.#unsent.length > 0 && this.#sent.length < sentMax) {
-      const request = this.#unsent.shift()!;
+      const first = this.#unsent[0]!;
+      if (first === this.#large.checking) return;
+      const isUnchecked = isLarge(first) && first !== this.#large.passed;
+      const request = isUnchecked ? this.#checkSize(first) : this.#unsent.shift()!;
       const { opcode, number, body } = request;
       const writer = new JuteWriter(32 + body.length);
       const frame = writer.beginSized();
@@ -128,6 +126,18 @@ export class ClientSession {
       this.#sent.push(request);
       this.#link.send(writer.int(opcode).raw(body.finish()).endSized(frame).finish());
     }
+  }
+
+  /** Returns the query for the limit. The large request and all later ones wait for its reply. */
+  #checkSize(large: Request): Request {
+    const settle = (reply?: JuteReader): void => {
+      const error = sizeError(large, reply);
+      this.#large = { passed: large };
+      if (error !== undefined) this.#unsent.shift()!.reject(error);
+    };
+    this.#large = { checking: large };
+    const settlers = { resolve: settle, reject: () => settle() };
+    return { number: 0, isPrelude: true, sentAtMs: 0, ...limitQuery, ...settlers };
   }
 
   #connect(): void {
@@ -230,6 +240,7 @@ export class ClientSession {
 
   #onClose(reason: string): void {
     this.#link = undefined;
+    this.#large = {};
     clearTimeout(this.#timer);
     this.#unsent = [...this.#sent.splice(0), ...this.#unsent].filter(({ isPrelude }) => !isPrelude);
     const attempts = this.#attempts;

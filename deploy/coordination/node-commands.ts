@@ -1,8 +1,8 @@
 /** `verbatim coordination ls | get | set | create | rm | stat | watch` */
 import type { CoordinationClient } from '../../coordination/client/client.ts';
 import { ignoring } from '../../coordination/client/types.ts';
+import { highestLimits } from '../../coordination/state/limits.ts';
 import { childPath } from '../../coordination/wire/paths.ts';
-import { frameBytesMax } from '../../coordination/wire/protocol.ts';
 import { Failure } from '../failure.ts';
 import { integerParser, printJson } from '../output.ts';
 import {
@@ -26,13 +26,18 @@ const expectedVersion = ({ ifVersion }: VersionFlags) =>
 /** The argument, or standard input for `-`. */
 async function readData(argument: string): Promise<Uint8Array | string> {
   if (argument !== '-') return argument;
-  let data = Buffer.alloc(0);
+  const chunks: Buffer[] = [];
+  let bytes = 0;
   for await (const chunk of process.stdin) {
-    data = Buffer.concat([data, chunk]);
-    if (data.length > frameBytesMax)
-      throw new Failure('rejected', 'The data of a node has at most 1 MiB.');
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > highestLimits.requestBytes)
+      throw new Failure(
+        'rejected',
+        'The data of a node has at most 1 MiB, or 64 MiB if that limit was raised.',
+      );
   }
-  return data;
+  return Buffer.concat(chunks);
 }
 
 /** Resolves when the output has taken the bytes: the command exits afterwards. */
