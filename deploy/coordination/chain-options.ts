@@ -23,8 +23,25 @@ export type ChainFlags = {
   readonly snapshots?: string;
 };
 
+/**
+ * Lets each option that the command has so far be given as a variable, such as VERBATIM_GATEWAY_TLS_CERT.
+ * Templates leave variables empty, and set those of switches to false: both count as not set.
+ */
+export function readVariables(command: Command): Command {
+  for (const option of command.options) {
+    const name = `VERBATIM_GATEWAY_${option.name().toUpperCase().replaceAll('-', '_')}`;
+    const value = process.env[name];
+    const isOff = value === '' || (option.isBoolean() && /^(false|0)$/i.test(value ?? ''));
+    if (!isOff) option.env(name);
+  }
+  return command;
+}
+
 export const chainCommand = (name: string): Command =>
-  new Command(name)
+  readVariables(addChainFlags(new Command(name)));
+
+const addChainFlags = (command: Command): Command =>
+  command
     .option('--genesis <file>', 'the trusted block 0 (default: that of the local network)')
     .option(
       '--key <file>',

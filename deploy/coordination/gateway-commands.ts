@@ -1,98 +1,123 @@
 /** `verbatim coordination start`: runs a gateway. */
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
-import { createSecureContext } from 'node:tls';
-import { InvalidArgumentError } from 'commander';
-import type { FollowerOptions } from '../../coordination/chain/follower.ts';
-import { describeError } from '../../coordination/chain/log.ts';
-import { isListedGateway } from '../../coordination/chain/snapshot-file.ts';
-import { parseAddress } from '../../coordination/client/link.ts';
+import type { AddressInfo } from 'node:net';
+import type { Log } from '../../coordination/chain/log.ts';
+import type { Address } from '../../coordination/client/link.ts';
 import { Gateway, type GatewayOptions } from '../../coordination/gateway/gateway.ts';
+import { readGenesis } from '../../ledger/audit.ts';
 import { jsonLog } from '../../orderer/observability/log.ts';
 import { optimiseEarly } from '../../orderer/runtime/optimise-early.ts';
 import { version } from '../../orderer/runtime/version.ts';
+import { readCredentials } from '../credentials.ts';
 import { errorCode, Failure } from '../failure.ts';
-import { exampleHelp, integerParser } from '../output.ts';
-import { type ChainFlags, chainCommand, followerOptions } from './chain-options.ts';
+import { exampleHelp } from '../output.ts';
+import { chainCommand, followerOptions, readVariables } from './chain-options.ts';
+import { type GatewayFiles, openGatewayFiles } from './gateway-files.ts';
+import { addStartFlags, type StartFlags } from './gateway-flags.ts';
+import { gatewayMetrics } from './gateway-metrics.ts';
+import { createGatewayOperations, type OperationsPort } from './gateway-operations.ts';
+import { ordererProbe } from './orderer-probe.ts';
 
-type StartFlags = ChainFlags & {
-  readonly listen: GatewayOptions['listen'];
-  readonly tlsCert?: string;
-  readonly tlsKey?: string;
-  readonly tlsCa?: string;
-  readonly minSessionTimeout: number;
-  readonly maxSessionTimeout: number;
-  readonly maxConnections: number;
-  readonly reapInterval: number;
-  readonly superDigest?: string;
-};
+const defaultListen: Address = { host: '127.0.0.1', port: 2181 };
+const fileCheckIntervalMs = 1_000;
+/** After this time, a gateway that is not ready says why. */
+const hintDelayMs = 3_000;
 
-function parseListen(text: string): GatewayOptions['listen'] {
-  const address = parseAddress(/^:?\d+$/.test(text) ? `127.0.0.1:${text.replace(':', '')}` : text);
-  if (address !== undefined) return address;
-  throw new InvalidArgumentError('It must be an address and a port, such as 127.0.0.1:2181.');
+function checkFlags(flags: StartFlags): void {
+  if (flags.minSessionTimeout > flags.maxSessionTimeout)
+    throw new Failure('usage', '--min-session-timeout is above --max-session-timeout.');
+  if ((flags.requireSasl || flags.saslSuperUsers) && flags.saslUsers === undefined)
+    throw new Failure('usage', '--require-sasl and --sasl-super-users need --sasl-users.');
 }
 
-function readTls({ tlsCert, tlsKey, tlsCa }: StartFlags): GatewayOptions['tls'] {
-  if ((tlsCert ?? tlsKey ?? tlsCa) === undefined) return undefined;
-  if (tlsCert === undefined || tlsKey === undefined)
-    throw new Failure('usage', 'TLS needs both --tls-cert and --tls-key.');
-  const tls = {
-    cert: readFileSync(tlsCert),
-    key: readFileSync(tlsKey),
-    ...(tlsCa && { ca: readFileSync(tlsCa) }),
+function gatewayOptions(flags: StartFlags, { tls, users }: GatewayFiles, log: Log): GatewayOptions {
+  const options = followerOptions(flags, log);
+  const { channel } = readGenesis(options.credentials.crypto, options.credentials.genesis).config;
+  const credentials = readCredentials();
+  return {
+    ...options,
+    probes: options.orderers.map(({ url }) => ordererProbe(url, channel, credentials)),
+    listen: flags.listen ?? defaultListen,
+    version,
+    tls: tls?.live.get(),
+    sasl: users && {
+      passwordOf: (user) => users.live.get().get(user),
+      superUsers: flags.saslSuperUsers,
+      isRequired: flags.requireSasl,
+    },
+    superDigest: flags.superDigest,
+    remoteWords: flags.remoteWords,
+    timeoutMs: { min: flags.minSessionTimeout, max: flags.maxSessionTimeout },
+    connectionsMax: flags.maxConnections,
+    connectionsPerAddressMax: flags.maxConnectionsPerAddress,
+    watchBytesMax: flags.maxWatchBytes,
+    bufferedBytesMax: flags.maxBufferedBytes,
+    reapIntervalMs: flags.reapInterval,
   };
-  if (tls.ca?.includes('BEGIN CERTIFICATE') === false)
-    throw new Failure('configuration', `${tlsCa} has no certificate in PEM.`);
-  try {
-    createSecureContext(tls);
-  } catch (error) {
-    const why = describeError(error);
-    throw new Failure(
-      'configuration',
-      `${tlsCert} and ${tlsKey} are not a certificate and its key in PEM: ${why}.`,
-    );
-  }
-  return tls;
+}
+
+/** Returns a handler for the failure of opening a port. */
+const explainListen =
+  ({ host, port }: Address, flag: string) =>
+  (error: unknown): never => {
+    const advice = `Choose another one with ${flag}.`;
+    if (errorCode(error) === 'EADDRINUSE')
+      throw new Failure('configuration', `Port ${port} is in use. ${advice}`);
+    if (errorCode(error) === 'EADDRNOTAVAIL')
+      throw new Failure('configuration', `${host} is no address of this machine. ${advice}`);
+    throw error;
+  };
+
+async function openOperations(address: Address, port: OperationsPort, log: Log): Promise<void> {
+  const server = createGatewayOperations(port).listen(address);
+  await once(server, 'listening').catch(explainListen(address, '--operations-listen'));
+  server.on('error', ({ message }) =>
+    log({ level: 'warn', message: 'connection not accepted', why: message }),
+  );
+  const { port: number } = server.address() as AddressInfo;
+  log({ level: 'info', message: 'operations port open', port: number });
 }
 
 async function start(flags: StartFlags): Promise<void> {
-  const { listen, minSessionTimeout: min, maxSessionTimeout: max } = flags;
-  if (min > max)
-    throw new Failure('usage', '--min-session-timeout is above --max-session-timeout.');
+  checkFlags(flags);
   // A log on a full disk or a closed pipe must not end the gateway.
   process.stderr.on('error', () => {});
   const log = jsonLog('info', (line) => process.stderr.write(line));
-  const tls = readTls(flags);
+  let gateway: Gateway | undefined;
+  const files = openGatewayFiles(flags, log, (tls) => gateway?.view.listener.renewTls(tls));
   optimiseEarly();
-  const options = followerOptions(flags, log);
+  const options = gatewayOptions(flags, files, log);
   const stopped = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)));
-  const gateway = await Gateway.start({
-    ...options,
-    listen,
-    version,
-    tls,
-    timeoutMs: { min, max },
-    superDigest: flags.superDigest,
-    connectionsMax: flags.maxConnections,
-    reapIntervalMs: flags.reapInterval,
-  }).catch((error) => {
-    if (errorCode(error) !== 'EADDRINUSE') throw error;
-    throw new Failure(
-      'configuration',
-      `Port ${listen.port} is in use. Choose another one with --listen.`,
-    );
-  });
-  const hint = setTimeout(() => explainWait(gateway, options), 3_000);
+  const whyNotServing = () =>
+    gateway ? gateway.view.readiness.whyNotServing : 'the gateway reads its snapshot';
+  const metrics = () => gatewayMetrics(gateway?.view, files);
+  // First: a large snapshot takes longer than a liveness probe waits.
+  if (flags.operationsListen)
+    await openOperations(flags.operationsListen, { metrics, whyNotServing }, log);
+  gateway = await Gateway.start(options).catch(explainListen(options.listen, '--listen'));
+  if (files.tls) gateway.view.listener.renewTls(files.tls.live.get());
+  setInterval(() => {
+    for (const file of [files.tls, files.users]) file?.live.get();
+  }, fileCheckIntervalMs);
+  announce(gateway, options.listen);
+  await stopped;
+  await gateway.close();
+}
+
+function announce(gateway: Gateway, { host }: Address): void {
+  const hint = setTimeout(() => {
+    const why = gateway.view.readiness.whyNotServing;
+    if (why !== undefined) console.error(`${why[0]!.toUpperCase()}${why.slice(1)}.`);
+  }, hintDelayMs);
   void gateway.ready.then(() => {
     clearTimeout(hint);
     const { head, state } = gateway.follower.replica;
-    const address = `${listen.host.includes(':') ? `[${listen.host}]` : listen.host}:${gateway.port}`;
+    const address = `${host.includes(':') ? `[${host}]` : host}:${gateway.port}`;
     if (head.config.settings.writers === 'anyone')
       console.error(
         'Warning: this channel has writers=anyone, so that an orderer can write as a gateway.',
       );
-    if (!/^(127\.|::1$|localhost$)/.test(listen.host))
+    if (!/^(127\.|::1$|localhost$)/.test(host))
       console.error(
         'Warning: clients on other machines have to trust this gateway and the network to it.',
       );
@@ -100,48 +125,10 @@ async function start(flags: StartFlags): Promise<void> {
       `Gateway ready at ${address}: ${state.tree.size} nodes, ${head.height} blocks. Ctrl-C stops it.`,
     );
   });
-  await stopped;
-  await gateway.close();
 }
 
-function explainWait({ follower }: Gateway, { credentials }: FollowerOptions): void {
-  const { config, height } = follower.replica.head;
-  const isWriter =
-    config.settings.writers === 'anyone' || isListedGateway(config, credentials.creator);
-  const remedy = isWriter
-    ? '`verbatim network status` shows which orderers are running'
-    : 'The channel does not list this key as a writer: `verbatim network allow` adds it';
-  console.error(
-    `The gateway is not ready yet, and has applied ${height} blocks (${follower.selector.lastFailure}). ${remedy}.`,
-  );
-}
-
-const timeoutMs = integerParser(1_000, 24 * 3_600_000);
-
-export const startCommand = chainCommand('start')
+export const startCommand = readVariables(addStartFlags(chainCommand('start')))
   .description("run a gateway: it serves ZooKeeper's clients, and verifies every block itself")
-  .option('--listen <address>', 'address for clients (default: 127.0.0.1:2181)', parseListen)
-  .option('--tls-cert <file>', 'serve with TLS, with this certificate')
-  .option('--tls-key <file>', 'the key of that certificate')
-  .option('--tls-ca <file>', 'require certificates of this authority from clients')
-  .option('--min-session-timeout <ms>', 'the least timeout that clients get', timeoutMs, 4_000)
-  .option('--max-session-timeout <ms>', 'the greatest one', timeoutMs, 40_000)
-  .option(
-    '--max-connections <number>',
-    'connections at a time',
-    integerParser(1, 1_000_000),
-    10_000,
-  )
-  .option(
-    '--reap-interval <ms>',
-    'how often containers and nodes with a TTL are deleted',
-    integerParser(100, 24 * 3_600_000),
-    60_000,
-  )
-  .option(
-    '--super-digest <user:hash>',
-    'the identity of the scheme digest that has all permissions',
-  )
   .addHelpText(
     'after',
     exampleHelp(
@@ -149,6 +136,4 @@ export const startCommand = chainCommand('start')
       'VERBATIM_API=host1:8001,host2:8001,host3:8001,host4:8001 verbatim coordination start --genesis genesis.block --key key.pem',
     ),
   )
-  .action((flags: Partial<StartFlags>) =>
-    start({ listen: parseListen('2181'), ...flags } as StartFlags),
-  );
+  .action(start);
