@@ -25,6 +25,7 @@ import { type ChannelConnections, openChannel } from '../../orderer/open-channel
 import { describeError } from '../../orderer/runtime/log-output.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
+import { TlsTunnels } from '../../orderer/transport/tls-tunnels.ts';
 import type { ChannelRest } from '../rest/channel-rest.ts';
 import type { LocalIdentity } from './channel.ts';
 import { genesisFile, journalOwner } from './channel-folder.ts';
@@ -90,6 +91,10 @@ const signerOf = ({ identity }: { readonly identity: string }): Signer | undefin
 const isSelf = (consenter: { readonly identity: string }): boolean =>
   signerOf(consenter) !== undefined;
 
+const firstTls = newest().clientTls;
+/** Undefined if the orderers of this network use no TLS. */
+const tunnels = firstTls && new TlsTunnels(() => newest().clientTls ?? firstTls);
+
 /** Takes over connections of other orderers; set while the transport runs. */
 let takeConnection: ((descriptor: number, received: Uint8Array) => void) | undefined;
 
@@ -118,6 +123,7 @@ const connectionsWith = (others: OtherOrderers): ChannelConnections => ({
       cluster: id,
       registerCount: boardRegisters(consenters.length, settings.window),
       version: versionOf(version),
+      tunnels,
       accept(onSocket) {
         takeConnection = onSocket;
         return () => {

@@ -3,7 +3,10 @@
  * The first bytes of a connection tell which it is.
  */
 import { createServer, type Server, type Socket } from 'node:net';
+import { ConnectionLimit } from '../../api/limits/connection-limit.ts';
 import { toHex } from '../../ledger/text.ts';
+import { clusterOfTunnel, isTls } from '../../orderer/transport/tls-tunnels.ts';
+import { duplicateSocket } from '../../rdma-binding/sockets.ts';
 import type { ThreadChannel } from './thread-channel.ts';
 
 export type SharedPortOptions = {
@@ -22,48 +25,65 @@ const clusterOffset = 4 + 32 + 1;
 const clusterBytes = 32;
 const recordBytesMax = 4096;
 
-/** An unfinished TLS or HTTP/2 greeting never begins with such a length. */
-function isOrderer(first: Buffer): boolean {
-  return first.length >= 4 && first.readUInt32LE(0) <= recordBytesMax;
+/** Connections that have not sent their first bytes yet. */
+const connectionsMax = 20_000;
+
+/** The cluster, in hex, if the connection is one of an orderer. `other`: it is one of a client. */
+function clusterOf(first: Buffer): ReturnType<typeof clusterOfTunnel> {
+  if (first.length < 4) return 'incomplete';
+  // No greeting of TLS or HTTP/2 begins with such a length.
+  if (first.readUInt32LE(0) > recordBytesMax)
+    return isTls(first) ? clusterOfTunnel(first) : 'other';
+  if (first.length < clusterOffset + clusterBytes) return 'incomplete';
+  return { cluster: toHex(first.subarray(clusterOffset, clusterOffset + clusterBytes)) };
 }
 
 export function createSharedPort(options: SharedPortOptions): Server {
   const { onClient, channels, timeoutMs } = options;
-  return createServer((socket) => {
+  const limit = new ConnectionLimit({ countMax: connectionsMax });
+  return createServer({ noDelay: true }, (socket) => {
     let first: Buffer = Buffer.alloc(0);
     const end = (): void => void socket.destroy();
-    socket.setTimeout(timeoutMs, end);
+    const timer = setTimeout(end, timeoutMs);
+    socket.once('close', () => clearTimeout(timer));
     socket.on('error', end);
+    limit.add(socket);
     const onData = (bytes: Buffer): void => {
       first = first.length === 0 ? bytes : Buffer.concat([first, bytes]);
-      const isComplete = first.length >= 4;
-      if (isComplete && !isOrderer(first)) {
-        socket.removeListener('data', onData);
+      const sender = clusterOf(first);
+      if (sender === 'incomplete') return;
+      clearTimeout(timer);
+      socket.removeListener('data', onData);
+      if (sender === 'other') {
         socket.removeListener('error', end);
-        socket.removeListener('timeout', end);
-        socket.setTimeout(0);
         socket.pause();
         socket.unshift(first);
         onClient(socket);
         return;
       }
-      if (first.length < clusterOffset + clusterBytes) return;
-      const cluster = toHex(first.subarray(clusterOffset, clusterOffset + clusterBytes));
-      const channel = channels().find((candidate) => candidate.cluster === cluster);
-      const descriptor = stopReading(socket);
-      if (channel === undefined || descriptor === undefined) end();
-      else channel.connect(descriptor, Uint8Array.from(first), end);
+      const channel = channels().find(({ cluster }) => cluster === sender.cluster);
+      if (channel !== undefined) handOver(socket, first, channel);
+      end();
     };
     socket.on('data', onData);
   });
 }
 
-/** The descriptor of a socket that Node reads no more; undefined if it is closed. */
-function stopReading(socket: Socket): number | undefined {
-  const { _handle: handle } = socket as unknown as {
-    _handle?: { readonly fd: number; readStop(): number } | null;
-  };
-  socket.setTimeout(0);
-  handle?.readStop();
-  return handle?.fd;
+/**
+ * Gives the channel a copy of the socket. The original could be closed to make room for others, and
+ * its descriptor could then stand for another file when the thread takes it.
+ */
+function handOver(socket: Socket, first: Buffer, channel: Pick<ThreadChannel, 'connect'>): void {
+  let copy: Socket;
+  try {
+    copy = duplicateSocket(descriptorOf(socket), new Uint8Array(0));
+  } catch {
+    return; // Descriptors are short. The other orderer tries again.
+  }
+  channel.connect(descriptorOf(copy), Uint8Array.from(first), () => void copy.destroy());
+}
+
+/** Node has no public way to the descriptor of a socket. */
+function descriptorOf(socket: Socket): number {
+  return (socket as unknown as { readonly _handle: { readonly fd: number } })._handle.fd;
 }

@@ -39,6 +39,8 @@ export type ThreadChannelOptions = {
 const listEnvelopesMax = 10_000;
 /** Bytes of envelopes without a result. Above it, clients are turned away. */
 const pendingBytesMax = 64 << 20;
+/** Connections of other orderers that the thread has not taken yet. Further ones are closed. */
+const handedOverMax = 64;
 /** Pauses before a channel that failed is opened again, ms. */
 const restartPauses = { first: 1_000, longest: 60_000 };
 
@@ -210,7 +212,7 @@ export class ThreadChannel implements Channel {
    * the thread has its own.
    */
   connect(descriptor: number, received: Uint8Array, release: () => void): void {
-    if (this.#worker === undefined) {
+    if (this.#worker === undefined || this.#connections.size >= handedOverMax) {
       release();
       return;
     }

@@ -5,16 +5,14 @@
  */
 
 import type { ConnectionId, Device, DisconnectReason } from '../../rdma-binding/interface.ts';
-import { oldestProtocol } from '../encoding/protocol-versions.ts';
+import type { Dialer } from './dialer.ts';
 import type { Identity } from './handshake.ts';
+import { banMs, banMsMax, Peer, retryMs, retryMsMax } from './peer.ts';
 import { type ConnectionVersion, PendingConnections } from './pending-connections.ts';
 import type { RendezvousTokens } from './rendezvous.ts';
+import type { Route } from './tls-tunnels.ts';
 import type { PeerId, PeerInfo } from './transport.ts';
 
-const retryMsMin = 10;
-const retryMsMax = 2000;
-const banMsMin = 1000;
-const banMsMax = 600_000;
 /** A connection that lasts for less counts as a short one, and the delay before the next grows. */
 const stableAfterMs = 1000;
 /** Every rejected handshake is counted, but at most one in this interval is logged. */
@@ -22,30 +20,6 @@ const logIntervalHeartbeats = 20;
 
 /** Any other reason means that the peer violated the protocol. */
 const normalReasons: readonly DisconnectReason[] = ['none', 'hangUp', 'silence'];
-
-class Peer {
-  readonly id: PeerId;
-  /** 0 while not connected. */
-  connectionId: ConnectionId = 0;
-  /** Outgoing connection whose handshake is not complete, or 0. */
-  pendingDial: ConnectionId = 0;
-  retryTimer: NodeJS.Timeout | undefined;
-  connectedAt = 0;
-  /** Consecutive failures, from which the delays are computed. */
-  failedDials = 0;
-  shortConnections = 0;
-  violations = 0;
-  /** Of the last connection. */
-  version: ConnectionVersion = { release: '', protocol: oldestProtocol };
-  /** Why the last attempt to connect failed. */
-  problem: string | undefined;
-  /** Handshakes of this peer are rejected before this time. */
-  blockedUntil = 0;
-
-  constructor(id: PeerId) {
-    this.id = id;
-  }
-}
 
 /** Logs an event of a connection. `peer` is undefined if the other side has not authenticated. */
 export type ConnectionLog = (message: string, peer: PeerId | undefined, details?: object) => void;
@@ -74,21 +48,16 @@ export class Connections {
   readonly #identity: Identity;
   readonly #events: ConnectionEvents;
   readonly #pending: PendingConnections;
-  readonly #addressOf: (peer: PeerId) => string;
+  readonly #dialer: Dialer;
   readonly #peers: readonly Peer[];
   readonly #peersByConnection = new Map<ConnectionId, Peer>();
   #logPauseHeartbeats = 0;
 
-  constructor(
-    device: Device,
-    identity: Identity,
-    addressOf: (peer: PeerId) => string,
-    events: ConnectionEvents,
-  ) {
+  constructor(device: Device, identity: Identity, dialer: Dialer, events: ConnectionEvents) {
     this.#device = device;
     this.#identity = identity;
     this.#events = events;
-    this.#addressOf = addressOf;
+    this.#dialer = dialer;
     this.#peers = identity.keys.map((_, id) => new Peer(id));
     this.#pending = new PendingConnections(device, identity, {
       isAllowed: (id) => {
@@ -104,7 +73,11 @@ export class Connections {
         const peer = this.#peers[id]!;
         if (this.#shouldDial(peer) && !peer.connectionId && !peer.pendingDial) this.#dial(peer);
       },
-      onAuthenticated: (id) => this.disconnect(id, 'replaced by a new connection'),
+      onAuthenticated: (id) => {
+        const { pendingDial, routes } = this.#peers[id]!;
+        if (pendingDial !== 0 && routes[0] === 'direct') dialer.setRoute(id, 'direct');
+        this.disconnect(id, 'replaced by a new connection');
+      },
       onEstablished: (id, connectionId, rendezvousTokens, version) =>
         this.#addConnection(this.#peers[id]!, connectionId, rendezvousTokens, version),
       onRejected: (id, connectionId, reason) => this.#onRejected(id, connectionId, reason),
@@ -116,7 +89,8 @@ export class Connections {
     for (const peer of this.#peers) {
       if (this.#shouldDial(peer)) this.#dial(peer);
       else if (peer.id !== this.#identity.self && this.#events.shouldConnect(peer.id)) {
-        const connectionId = this.#device.connect(this.#addressOf(peer.id));
+        const [route = 'direct'] = this.#dialer.routesTo(peer.id, 0);
+        const connectionId = this.#dialer.connect(peer.id, route);
         if (connectionId !== 0) this.#pending.sendDialRequest(connectionId, peer.id);
       }
     }
@@ -203,18 +177,22 @@ export class Connections {
     return peer.id > this.#identity.self;
   }
 
-  #dial(peer: Peer): void {
+  #dial(peer: Peer, routes = this.#dialer.routesTo(peer.id, peer.failedDials)): void {
     clearTimeout(peer.retryTimer);
+    // The end of that attempt schedules the next one.
+    if (peer.pendingDial !== 0) return;
     if (!this.#events.shouldConnect(peer.id)) {
       this.#scheduleDial(peer, retryMsMax);
       return;
     }
-    peer.pendingDial = this.#device.connect(this.#addressOf(peer.id));
-    if (peer.pendingDial === 0) {
-      peer.problem = 'nothing listens at its address';
+    peer.routes = routes;
+    peer.pendingDial = this.#dialer.connect(peer.id, routes[0] ?? 'direct');
+    if (peer.pendingDial !== 0) this.#pending.sendHello(peer.pendingDial, peer.id);
+    else if (peer.connectionId === 0) {
+      peer.problem = this.#dialer.explainFailure(peer.id, peer.failedDials);
       this.#events.trace?.('connection failed', peer.id, { reason: peer.problem });
       this.#scheduleDial(peer, retryMs(peer.failedDials++));
-    } else this.#pending.sendHello(peer.pendingDial, peer.id);
+    }
   }
 
   #scheduleDial(peer: Peer, delayMs: number): void {
@@ -230,6 +208,7 @@ export class Connections {
   ): void {
     this.disconnect(peer.id, 'replaced by a new connection');
     clearTimeout(peer.retryTimer);
+    const isTunnel = peer.pendingDial === connectionId && peer.routes[0] === 'tunnel';
     peer.pendingDial = 0;
     peer.failedDials = 0;
     peer.version = version;
@@ -238,21 +217,38 @@ export class Connections {
     peer.connectedAt = performance.now();
     this.#peersByConnection.set(connectionId, peer);
     this.#events.count('connections');
-    this.#events.log('connected', peer.id, version);
+    this.#events.log('connected', peer.id, isTunnel ? { route: 'TLS', ...version } : version);
     this.#events.onConnected(peer.id, connectionId, rendezvousTokens);
+    // The direct attempt may have failed only because the peer was not running yet. Now it runs.
+    if (isTunnel && this.#dialer.setRoute(peer.id, 'tunnel')) this.#dial(peer, ['direct']);
   }
 
   #onRejected(id: PeerId | undefined, connectionId: ConnectionId, reason: string): void {
+    const peer = this.#peers[id ?? -1];
+    if (peer?.pendingDial !== connectionId) {
+      this.#reportRejection(peer, reason, reason);
+      return;
+    }
+    peer.pendingDial = 0;
+    // A direct attempt beside a tunnel has failed, and the tunnel stays.
+    if (peer.connectionId !== 0) return;
+    const routes: readonly Route[] = peer.routes.slice(1);
+    if (routes.length > 0) {
+      this.#dial(peer, routes);
+      return;
+    }
+    this.#reportRejection(peer, reason, this.#dialer.explainRejection(peer.id, reason));
+    this.#scheduleDial(peer, retryMs(peer.failedDials++));
+  }
+
+  /** `why`: the reason with its details. */
+  #reportRejection(peer: Peer | undefined, reason: string, why: string): void {
     this.#events.count('strangersRefused');
     if (this.#logPauseHeartbeats === 0) {
       this.#logPauseHeartbeats = logIntervalHeartbeats;
-      this.#events.log('handshake rejected', id, { why: reason });
-    } else this.#events.trace?.('handshake rejected', id, { reason });
-    const peer = this.#peers[id ?? -1];
-    if (peer !== undefined && peer.connectionId === 0) peer.problem = reason;
-    if (peer?.pendingDial !== connectionId) return;
-    peer.pendingDial = 0;
-    this.#scheduleDial(peer, retryMs(peer.failedDials++));
+      this.#events.log('handshake rejected', peer?.id, { why });
+    } else this.#events.trace?.('handshake rejected', peer?.id, { reason });
+    if (peer !== undefined && peer.connectionId === 0) peer.problem = why;
   }
 
   #endConnection(peer: Peer, reason: string, isViolation: boolean): void {
@@ -277,12 +273,4 @@ export class Connections {
     });
     this.#events.onDisconnected(peer.id);
   }
-}
-
-function retryMs(failures: number): number {
-  return Math.min(retryMsMin * 2 ** failures, retryMsMax);
-}
-
-function banMs(violations: number): number {
-  return Math.min(banMsMin * 4 ** violations, banMsMax);
 }

@@ -12,3 +12,13 @@ export function listenAddresses(address: string): readonly [string, ...string[]]
   const isFixed = /^(\[.*\]|[\d.]+|(.+\.)?localhost)$/i.test(host);
   return isFixed ? [address] : [`[::]:${port}`, `0.0.0.0:${port}`, address];
 }
+
+/** The parts of `host:port` or `[v6]:port`. */
+export function splitAddress(address: string): { readonly host: string; readonly port: number } {
+  const colon = address.lastIndexOf(':');
+  const host = address.slice(0, colon);
+  return {
+    host: host.startsWith('[') ? host.slice(1, -1) : host,
+    port: Number(address.slice(colon + 1)),
+  };
+}

@@ -18,10 +18,12 @@ import {
 } from '../../rdma-binding/interface.ts';
 import { oldestProtocol, type PeerVersion, versionOf } from '../encoding/protocol-versions.ts';
 import { type ConnectionLog, Connections, type ConnectionTrace } from './connections.ts';
+import { Dialer } from './dialer.ts';
 import { FrameReader, FrameWriter, frameBytesMax } from './frames.ts';
 import { listenAddresses } from './listen-addresses.ts';
 import { NicMonitor } from './nic-monitor.ts';
 import { RendezvousBuffer, type RendezvousTokens } from './rendezvous.ts';
+import { isTls, type TlsTunnels } from './tls-tunnels.ts';
 import type { PeerId, PeerInfo, Receiver, Transport } from './transport.ts';
 
 export type RdmaOptions = {
@@ -41,6 +43,8 @@ export type RdmaOptions = {
   readonly accept?: ((onSocket: Device['adopt']) => () => void) | undefined;
   /** Only for `verbs`. */
   readonly nic?: NicSettings;
+  /** On `tcp` with `accept`: for peers that a direct connection does not reach. */
+  readonly tunnels?: TlsTunnels | undefined;
   readonly signer: Signer;
   /** ID of the cluster, 32 bytes: the hash of its first header. */
   readonly cluster: Uint8Array;
@@ -129,8 +133,14 @@ class RdmaTransport implements Transport {
       registerCount,
       version,
     };
-    const addressOf = (peer: PeerId): string => peers[peer]!.address;
-    this.#connections = new Connections(device, identity, addressOf, {
+    const dialer = new Dialer(device, {
+      addressOf: (peer) => peers[peer]!.address,
+      cluster,
+      hasHosts: provider !== 'shm',
+      tunnels: this.#options.tunnels,
+      onUnresolved: (peer, why) => log('connection failed', peer, { why }),
+    });
+    this.#connections = new Connections(device, identity, dialer, {
       onConnected: (peer, connectionId, rendezvousTokens) =>
         this.#onConnected(peer, connectionId, rendezvousTokens),
       onDisconnected: () => setImmediate(() => this.#reportDisconnects()),
@@ -160,11 +170,15 @@ class RdmaTransport implements Transport {
 
   /** Listens at the first address that works. Throws the error of the last one. */
   #listen(device: Device): void {
-    const { provider, self, peers, listen, accept, trace } = this.#options;
+    const { provider, self, peers, listen, accept, trace, tunnels, cluster } = this.#options;
     if (accept !== undefined) {
       this.#stopAccepting ??= accept((descriptor, received) => {
         try {
-          device.adopt(descriptor, received);
+          if (tunnels === undefined || !isTls(received)) device.adopt(descriptor, received);
+          else
+            tunnels.accept(descriptor, received, cluster, (end) =>
+              device.adopt(end, new Uint8Array(0)),
+            );
         } catch (error) {
           // An unauthenticated connection can cause this, for example with too many bytes.
           trace?.('connection rejected', undefined, { reason: (error as Error).message });

@@ -55,7 +55,7 @@ void FramedSocket::protect(std::span<const std::byte, 32> sending,
 
 bool FramedSocket::addReceived(Bytes bytes) noexcept {
   if (bytes.size() > inBuffer_.size() - receivedBytes_) return false;
-  std::memcpy(inBuffer_.data() + receivedBytes_, bytes.data(), bytes.size());
+  if (!bytes.empty()) std::memcpy(inBuffer_.data() + receivedBytes_, bytes.data(), bytes.size());
   receivedBytes_ += bytes.size();
   return true;
 }

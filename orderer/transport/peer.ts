@@ -1,0 +1,45 @@
+/** What `connections.ts` keeps of each peer, and the delays before it is dialled again. */
+import type { ConnectionId } from '../../rdma-binding/interface.ts';
+import { oldestProtocol } from '../encoding/protocol-versions.ts';
+import type { ConnectionVersion } from './pending-connections.ts';
+import type { Route } from './tls-tunnels.ts';
+import type { PeerId } from './transport.ts';
+
+const retryMsMin = 10;
+export const retryMsMax = 2000;
+const banMsMin = 1000;
+export const banMsMax = 600_000;
+
+export class Peer {
+  readonly id: PeerId;
+  /** 0 while not connected. */
+  connectionId: ConnectionId = 0;
+  /** Outgoing connection whose handshake is not complete, or 0. */
+  pendingDial: ConnectionId = 0;
+  /** The route of `pendingDial`, and those to try if it fails. */
+  routes: readonly Route[] = [];
+  retryTimer: NodeJS.Timeout | undefined;
+  connectedAt = 0;
+  /** Consecutive failures, from which the delays are computed. */
+  failedDials = 0;
+  shortConnections = 0;
+  violations = 0;
+  /** Of the last connection. */
+  version: ConnectionVersion = { release: '', protocol: oldestProtocol };
+  /** Why the last attempt to connect failed. */
+  problem: string | undefined;
+  /** Handshakes of this peer are rejected before this time. */
+  blockedUntil = 0;
+
+  constructor(id: PeerId) {
+    this.id = id;
+  }
+}
+
+export function retryMs(failures: number): number {
+  return Math.min(retryMsMin * 2 ** failures, retryMsMax);
+}
+
+export function banMs(violations: number): number {
+  return Math.min(banMsMin * 4 ** violations, banMsMax);
+}
