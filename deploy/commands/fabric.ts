@@ -17,6 +17,7 @@ import {
   requireHosts,
   requireSameNetwork,
 } from '../../fabric/network/options.ts';
+import { fetchOrdererState, waitUntilOrdering } from '../../fabric/network/orderer-states.ts';
 import {
   createdOrganisations,
   exportLines,
@@ -24,7 +25,6 @@ import {
   peerEnvironment,
 } from '../../fabric/network/peer-environment.ts';
 import {
-  fetchOrdererState,
   killOrderer,
   requireFreePorts,
   startOrderers,
@@ -37,6 +37,7 @@ import { logFileIn } from '../launch.ts';
 import { idsUpTo, orderersMax } from '../network.ts';
 import { exampleHelp, integerParser, printJson, printLogs, printTable } from '../output.ts';
 import { orderer } from './fabric-orderer.ts';
+import { restart } from './fabric-restart.ts';
 
 type CreationFlags = {
   readonly channel?: string;
@@ -120,8 +121,9 @@ const up = creatingCommand('up')
     if (!existing && network.hosts) return console.log(hostsMessage(network));
     const failures = await startOrderers(network);
     const running = network.orderers.filter((id) => !failures.has(id));
-    if (running.length > 0) console.log(readyMessage(network, running));
-    throwFailures(failures);
+    const standstill = running.length > 0 ? await waitUntilOrdering(network, running) : undefined;
+    if (standstill === undefined && running.length > 0) console.log(readyMessage(network, running));
+    throwFailures(new Map([...failures.values(), ...(standstill ? [standstill] : [])].entries()));
   });
 
 async function create(
@@ -196,7 +198,7 @@ const down = new Command('down')
   });
 
 const status = new Command('status')
-  .description('show which orderers are running and take part in the channel')
+  .description('show which orderers are running, and whether they can order')
   .option('--json', 'print JSON')
   .addHelpText('after', exampleHelp('verbatim fabric network status'))
   .action(async ({ json }: { readonly json?: boolean }) => {
@@ -254,7 +256,7 @@ const logs = new Command('logs')
 const network = new Command('network')
   .description('create and run a network of orderers for Fabric on this machine')
   .addCommand(up, { isDefault: true });
-for (const command of [init, down, status, env, kill, logs]) network.addCommand(command);
+for (const command of [init, down, status, env, kill, logs, restart]) network.addCommand(command);
 
 const fabric = new Command('fabric')
   .description('orderers for the peers and clients of Hyperledger Fabric')

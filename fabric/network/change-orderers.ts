@@ -35,12 +35,8 @@ import {
   ordererTlsRoot,
   settingsFile,
 } from './home.ts';
-import {
-  fetchOrdererState,
-  type OrdererState,
-  startOrderers,
-  stopOrderers,
-} from './run-orderers.ts';
+import { fetchOrdererState, type OrdererState } from './orderer-states.ts';
+import { startOrderers, stopOrderers } from './run-orderers.ts';
 
 /** Maximum time without a new block while an orderer copies the chain. */
 const copyTimeoutMs = 60_000;

@@ -19,12 +19,11 @@ import {
   blockFile,
   type FabricNetwork,
   operationsPort,
-  ordererAddress,
   ordererFolder,
   ordererPort,
   restPort,
 } from './home.ts';
-import { type ChannelInfo, ParticipationClient } from './participation.ts';
+import { type ChannelInfo, ParticipationClient, readAdminTls } from './participation.ts';
 
 /** The executable `orderer`. */
 export const ordererProgram = join(import.meta.dirname, '../main.js');
@@ -146,40 +145,9 @@ function exited(network: FabricNetwork, id: number): Failure {
   return new Failure('failed', `Orderer ${id} exited during its start:\n${reason}`);
 }
 
-function participationClient(network: FabricNetwork, id: number): ParticipationClient {
-  const tlsFolder = join(administratorFolder(network.home), 'tls');
-  return new ParticipationClient(adminAddress(network, id), tlsFolder);
-}
-
-export type OrdererState = {
-  readonly id: number;
-  readonly state: string;
-  readonly height: number | '';
-  readonly address: string;
-  readonly why: string;
-};
-
-/** Fetches the state of an orderer in the channel. */
-export async function fetchOrdererState(network: FabricNetwork, id: number): Promise<OrdererState> {
-  const address = ordererAddress(network, id);
-  const describe = (state: string, why = '', height: OrdererState['height'] = '') => {
-    return { id, state, height, address, why };
-  };
-  if (network.hosts === undefined && !isOrdererRunning(network, id)) {
-    const reason = exitReasonIn(ordererFolder(network.home, id));
-    return describe('stopped', reason.replaceAll('\n', ' '));
-  }
-  try {
-    const info = await participationClient(network, id).find(network.channel);
-    if (info === undefined) return describe('not joined');
-    const { consensusRelation: relation, status, height } = info;
-    const isReady = relation === 'consenter' && status === 'active';
-    return isReady
-      ? describe('ready', '', height)
-      : describe('not ready', `${relation}, ${status}`, height);
-  } catch (error) {
-    return describe('unreachable', (error as Error).message);
-  }
+export function participationClient(network: FabricNetwork, id: number): ParticipationClient {
+  const tls = readAdminTls(join(administratorFolder(network.home), 'tls'));
+  return new ParticipationClient(adminAddress(network, id), tls);
 }
 
 /** Stops all orderers on this machine. Returns the numbers of those that had to be killed. */

@@ -13,7 +13,7 @@ import {
   ordererFolder,
 } from '../../fabric/network/home.ts';
 import { parseOrganisations } from '../../fabric/network/options.ts';
-import { ParticipationClient } from '../../fabric/network/participation.ts';
+import { ParticipationClient, readAdminTls } from '../../fabric/network/participation.ts';
 import { portsOf } from '../../fabric/network/run-orderers.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -81,7 +81,7 @@ t.test('executable: serves joined channels again after a restart', async (t) => 
   const folder = ordererFolder(home, 1);
   const admin = new ParticipationClient(
     adminAddress({ basePort }, 1),
-    join(administratorFolder(home), 'tls'),
+    readAdminTls(join(administratorFolder(home), 'tls')),
   );
   const first = await start(t, folder);
   t.match(first.log, /INFO \[orderer\.common\.server\] -> Beginning to serve requests\n/);

@@ -8,7 +8,7 @@ import {
   type FabricNetwork,
   ordererFolder,
 } from '../../../fabric/network/home.ts';
-import { ParticipationClient } from '../../../fabric/network/participation.ts';
+import { ParticipationClient, readAdminTls } from '../../../fabric/network/participation.ts';
 import { ordererProgram } from '../../../fabric/network/run-orderers.ts';
 import { exitCodes, Failure } from '../../failure.ts';
 import { nodeOptions, pidFileIn, stopTimeoutMs } from '../../launch.ts';
@@ -64,10 +64,10 @@ export class Orderers {
 
   /** Resolves when all orderers take part in the channel. */
   async join(channel: string, configBlock: Uint8Array): Promise<void> {
-    const tlsFolder = join(administratorFolder(this.#network.home), 'tls');
+    const tls = readAdminTls(join(administratorFolder(this.#network.home), 'tls'));
     const deadline = performance.now() + startTimeoutMs;
     const joinOne = async (id: number): Promise<void> => {
-      const client = new ParticipationClient(adminAddress(this.#network, id), tlsFolder);
+      const client = new ParticipationClient(adminAddress(this.#network, id), tls);
       for (;;) {
         try {
           const info = (await client.find(channel)) ?? (await client.join(configBlock));
