@@ -116,7 +116,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'api/limits/': { imports: ['node:'] },
   'api/rest/': { imports: ['api/', '!api/client/', ...pureLedger, 'fastify', 'node:'] },
-  'api/dashboard/': { imports: ['node:'] },
+  'api/dashboard/': { imports: ['api/hidden-characters.ts', 'node:'] },
   'api/dashboard/browser/': {
     imports: ['api/dashboard/layout.ts', 'api/dashboard/markup.ts'],
     types: ['api/json-types.ts', 'ledger/evidence.ts'],
@@ -151,6 +151,7 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: [
       'api/client/',
       'api/dashboard/build.mjs',
+      'api/hidden-characters.ts',
       'api/operations.ts',
       'api/rest/http-server.ts',
       'api/rest/limits.ts',
@@ -213,12 +214,13 @@ const layers: Readonly<Record<string, Rule>> = {
     ],
     types: ['orderer/observability/log.ts'],
   },
+  'fabric/tls/': { imports: [...pureLedger, 'ledger/crypto/node.ts', 'node:'] },
   'fabric/settings/': {
     imports: [...pureLedger, 'ledger/crypto/node.ts', 'yaml', 'node:'],
     types: ['fabric/channels/channel.ts'],
   },
   'fabric/operations/': {
-    imports: ['api/limits/', 'orderer/observability/log.ts', 'node:'],
+    imports: ['fabric/tls/', 'api/limits/', 'orderer/observability/log.ts', 'node:'],
     types: ['fabric/channels/channel.ts', 'fabric/settings/'],
   },
   'fabric/participation/': {
@@ -234,6 +236,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'fabric/grpc/': {
     imports: [
+      'fabric/tls/',
       'api/limits/',
       ...pureLedger,
       'api/rest/response-buffers.ts',
@@ -246,6 +249,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'fabric/grpc/http2/': { imports: ['api/limits/', 'node:'] },
   'fabric/channels/': {
     imports: [
+      'fabric/tls/',
       'api/limits/',
       'ledger/',
       'orderer/',
@@ -261,6 +265,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'fabric/rest/': {
     imports: [
+      'fabric/tls/',
       'api/limits/',
       ...pureLedger,
       'api/rest/',
@@ -276,6 +281,7 @@ const layers: Readonly<Record<string, Rule>> = {
       ...pureLedger,
       'deploy/',
       '!deploy/commands/',
+      'fabric/grpc/deliver-client.ts',
       'fabric/grpc/orderer-connection.ts',
       'fabric/settings/',
       'ledger/crypto/node.ts',
@@ -283,7 +289,7 @@ const layers: Readonly<Record<string, Rule>> = {
       '@grpc/grpc-js',
       'node:',
     ],
-    types: ['fabric/channels/channel.ts'],
+    types: ['api/port.ts', 'fabric/channels/'],
     starts: ['fabric/main.ts'],
   },
   'deploy/bench/rdma/register-link.ts': { imports: ['rdma-binding/', 'node:crypto'] },
