@@ -30,7 +30,8 @@
 import type { EnvelopeIdTable } from '../ledger/bulk/bulk.ts';
 import { faultsTolerated } from '../ledger/certificate.ts';
 import type { ChannelConfig } from '../ledger/channel/config.ts';
-import { type ConfigRejection, validateUpdate } from '../ledger/channel/update.ts';
+import { checkProposedUpdate, type ProposalRejection } from '../ledger/channel/proposed-update.ts';
+import { validateUpdate } from '../ledger/channel/update.ts';
 import type { NewBlock } from '../ledger/store/store.ts';
 import type { BlockNumber } from '../ledger/types.ts';
 import { Admission, type AdmissionDependencies } from './admission/admission.ts';
@@ -207,9 +208,10 @@ export class Channel implements Receiver {
             this.#scheduleTurn();
           },
           // The origin's clock may be ahead of the local one.
-          validateConfig: (envelope) =>
-            this.#checkConfigUpdate(envelope, this.#clock.now(this.state.timeMs) + clockAheadMsMax)
-              ?.code,
+          validateConfig: (envelope) => {
+            const rejection = this.#checkProposedConfig(envelope, clockAheadMsMax);
+            return rejection?.isHazard ? 'hazard' : rejection?.code;
+          },
           onFetched: () => this.#scheduleTurn(),
           attest: (attestation) => {
             this.#consenter.attest(attestation);
@@ -275,7 +277,15 @@ export class Channel implements Receiver {
         equivocationDetector: this.#equivocationDetector,
         random,
         trace: this.#trace,
-        validateConfig: (envelope, timeMs) => this.#checkConfigUpdate(envelope, timeMs)?.code,
+        validateConfig: (envelope, timeMs) => {
+          const verdict = validateUpdate(
+            this.#dependencies.crypto,
+            this.epoch.configBlock,
+            envelope,
+            timeMs,
+          );
+          return verdict.kind === 'rejected' ? verdict.code : undefined;
+        },
         port: {
           getBatch: (digest) => this.#payload.get(digest),
           onMissing: (references) => this.#payload.fetch(references, this.#otherPeers, true),
@@ -343,8 +353,7 @@ export class Channel implements Receiver {
         this.turn();
       },
       trace: this.#trace,
-      validateConfig: (envelope) =>
-        this.#checkConfigUpdate(envelope, this.#clock.now(this.state.timeMs)),
+      validateConfig: (envelope) => this.#checkProposedConfig(envelope, 0),
       chain: {
         recentEnvelopeIds: this.#blocks.duplicates.table,
         mayHave: (envelopeIds, count, maybe) => store.mayHave(envelopeIds, count, maybe),
@@ -355,15 +364,10 @@ export class Channel implements Receiver {
     };
   }
 
-  /** Why a config envelope is invalid in a block with this time; undefined if it is valid. */
-  #checkConfigUpdate(envelope: Uint8Array, timeMs: number): ConfigRejection | undefined {
-    const result = validateUpdate(
-      this.#dependencies.crypto,
-      this.epoch.configBlock,
-      envelope,
-      timeMs,
-    );
-    return result.kind === 'rejected' ? result : undefined;
+  /** Why a config envelope must not be ordered `aheadMs` from now; undefined if it may be. */
+  #checkProposedConfig(envelope: Uint8Array, aheadMs: number): ProposalRejection | undefined {
+    const timeMs = this.#clock.now(this.state.timeMs) + aheadMs;
+    return checkProposedUpdate(this.#dependencies.crypto, this.epoch.configBlock, envelope, timeMs);
   }
 
   /** Restores the state from the ledger and the journal. Start the transport after it. */
