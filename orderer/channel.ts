@@ -132,6 +132,9 @@ export class Channel implements Receiver {
       this.#trace,
     );
 
+    // A batch may be proposed before the first tick.
+    replica.clock = dependencies.clock();
+
     this.#equivocationDetector = new EquivocationDetector(
       consenters.map(({ key }) => key),
       {

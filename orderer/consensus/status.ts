@@ -59,7 +59,8 @@ export function onStatus(state: Replica, from: ReplicaId, status: Status, out: E
   }
   if (status.decided !== peer.status?.decided) peer.lagTicks = 0;
   peer.status = status;
-  peer.clockOffset = status.clock - state.clock;
+  // Earlier versions report the clock 0 until their first tick.
+  peer.clockOffset = status.clock === 0 ? 0 : status.clock - state.clock;
   peer.requestedView = Math.max(peer.requestedView, status.requestedView);
   peer.suspectedView = status.suspectedView;
   if (state.ticks - peer.checkedAt < state.config.statusTicks) return;
