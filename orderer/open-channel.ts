@@ -15,6 +15,7 @@ import { diskFolder } from '../ledger/disk.ts';
 import { makeEvidence } from '../ledger/evidence.ts';
 import { openStore } from '../ledger/store/disk-store.ts';
 import type { Store } from '../ledger/store/store.ts';
+import { toHex } from '../ledger/text.ts';
 import { Pruner, type Retention } from './blocks/pruner.ts';
 import type { OrdererConfig } from './config.ts';
 import { EvidenceFile } from './evidence/evidence-file.ts';
@@ -35,7 +36,7 @@ import {
 } from './runtime/incarnation.ts';
 import { randomNonce } from './runtime/nonces.ts';
 import { optimiseEarly } from './runtime/optimise-early.ts';
-import { readStoredFile } from './runtime/stored-file.ts';
+import { FileError, readStoredFile } from './runtime/stored-file.ts';
 import { Ticker } from './runtime/ticker.ts';
 import { BlockVerifierPool } from './verification/block-verifier-pool.ts';
 import { SignatureVerifierPool } from './verification/signature-verifier-pool.ts';
@@ -55,6 +56,8 @@ export type ChannelSettings = Pick<
 > & {
   /** After this time a disconnected primary is replaced, even if no transaction waits. */
   readonly idleTimeoutMs?: number;
+  /** The file with block 0, for errors. */
+  readonly genesis?: string;
   /** By default, all blocks are kept. */
   readonly ledger?: OrdererConfig['ledger'];
 };
@@ -106,7 +109,8 @@ export async function openChannel(
   const onNote = (note: string): void => log({ level: 'warn', message: 'ledger', note });
   const store = await openStore({ home, crypto: fastestCrypto, onFatal, onNote });
   store.opened.notes.forEach(onNote);
-  // Throws if the ledger has another block 0: it belongs to another channel.
+  if (store.conflictsWith({ number: 0, headerHash: genesis }))
+    throw await otherGenesisError(settings, store, genesis);
   const envelopeIds = new Uint8Array(0);
   store.append({ number: 0, headerHash: genesis, parts: [genesisBlock], envelopeIds });
   const journalReplay = new JournalReplay();
@@ -240,6 +244,21 @@ export async function openChannel(
       await pruning;
     },
   };
+}
+
+async function otherGenesisError(
+  { home, genesis: file = 'the genesis block' }: ChannelSettings,
+  store: Store,
+  hash: Uint8Array,
+): Promise<FileError> {
+  const stored = await store.block(0);
+  const own =
+    stored.kind === 'block' ? toHex(readGenesis(fastestCrypto, stored.bytes).hash) : 'another one';
+  const hashes = `its hash is ${toHex(hash)}, and block 0 of the ledger has ${own}`;
+  const remedy = 'copy the right file from another orderer, or give this orderer a new folder';
+  return new FileError(
+    `${file} belongs to another network than the ledger in ${home} (${hashes}): ${remedy}`,
+  );
 }
 
 function retentionOf({ ledger }: ChannelSettings): Retention | undefined {

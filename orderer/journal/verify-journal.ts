@@ -85,12 +85,11 @@ export async function verifyJournal(
 }
 
 function checkOwner({ path }: Folder, expected: Owner, actual: Owner): void {
-  if (actual.orderer !== expected.orderer) {
-    throw new Error(`${path} is the journal of orderer ${actual.orderer}, not ${expected.orderer}`);
-  }
-  if (Buffer.compare(actual.genesis, expected.genesis) !== 0) {
-    throw new Error(`${path} is the journal of another channel`);
-  }
+  const foreign = (owner: string): Error =>
+    Object.assign(new Error(`${path} is the journal of ${owner}`), { code: 'EFOREIGNJOURNAL' });
+  if (actual.orderer !== expected.orderer)
+    throw foreign(`orderer ${actual.orderer}, not ${expected.orderer}`);
+  if (Buffer.compare(actual.genesis, expected.genesis) !== 0) throw foreign('another channel');
 }
 
 /** Describes the first inconsistency between the segments; undefined if there is none. */
