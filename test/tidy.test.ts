@@ -87,6 +87,15 @@ const layers: Readonly<Record<string, Rule>> = {
     ],
     types: ['api/rest/tls-handshakes.ts', 'orderer/config.ts', 'orderer/observability/log.ts'],
   },
+  'orderer/orderer-files.ts': {
+    imports: ['orderer/api-access.ts', 'orderer/runtime/', 'orderer/settings/', 'node:'],
+    types: [
+      'api/port.ts',
+      'orderer/api-adapter/local-status.ts',
+      'orderer/config.ts',
+      'orderer/observability/log.ts',
+    ],
+  },
   'orderer/api-servers.ts': {
     imports: [
       'api/operations.ts',
@@ -162,6 +171,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'orderer/config.ts',
       'orderer/journal/disk-journal.ts',
       'orderer/observability/log.ts',
+      'orderer/runtime/certificate-check.ts',
       'orderer/runtime/durable-folder.ts',
       'orderer/runtime/identity.ts',
       'orderer/runtime/incarnation.ts',
@@ -221,7 +231,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'fabric/operations/': {
     imports: ['fabric/tls/', 'api/limits/', 'orderer/observability/log.ts', 'node:'],
-    types: ['fabric/channels/channel.ts', 'fabric/settings/'],
+    types: ['api/port.ts', 'fabric/channels/channel.ts', 'fabric/settings/'],
   },
   'fabric/participation/': {
     imports: [
@@ -355,6 +365,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'orderer/runtime/': {
     imports: [
+      'ledger/channel/msp/x509/',
       'ledger/crypto/',
       'ledger/disk.ts',
       'ledger/store/dual-slot-file.ts',
@@ -386,11 +397,15 @@ const layers: Readonly<Record<string, Rule>> = {
   'ledger/store/': {
     imports: [...pureLedger, 'ledger/bulk/native.ts', 'ledger/crc32.ts', 'ledger/disk.ts', 'level'],
   },
+  'ledger/store/ledger-reader.ts': { imports: ['ledger/', 'node:'] },
   'rdma-binding/': { imports: ['node:'] },
 
   // Base
   'orderer/config.ts': { imports: ['orderer/settings/', 'node:net', 'node:path'] },
-  'orderer/settings/': { imports: ['node:net'] },
+  'orderer/settings/': {
+    imports: ['ledger/json-fault.ts', 'node:net'],
+    types: ['orderer/config.ts'],
+  },
   'orderer/dependencies.ts': { imports: [], types: [...pureLedger, ...services] },
   'orderer/types.ts': { imports: [], types: ['orderer/consensus/types.ts'] },
   'orderer/encoding/': { imports: [], types: ['orderer/consensus/'] },
