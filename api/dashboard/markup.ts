@@ -2,6 +2,7 @@
  * Markup as plain data. `html.ts` turns it into text on the server, and `browser/dom.ts` into nodes.
  * Neither has a way to insert markup from a string, so text from the chain or a peer stays text.
  */
+import { markHiddenCharacters } from '../hidden-characters.ts';
 
 /** Only browsers call these. Each one declares the type of its event. */
 export type Listener = (event: never) => void;
@@ -52,12 +53,9 @@ export function flatten(child: Child): (Markup | string)[] {
   return [child === false || child === null || child === undefined ? '' : makeVisible(`${child}`)];
 }
 
-/** Control characters but tab and line feed, and characters that are invisible or reorder text. */
-const invisible = /(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]/gu;
-
 /** Replaces characters that could hide or disguise text by their code points. */
 export function makeVisible(text: string): string {
-  return text.replace(invisible, (character) => {
+  return markHiddenCharacters(text, (character) => {
     const code = character.codePointAt(0) ?? 0;
     return `⟨U+${code.toString(16).toUpperCase().padStart(4, '0')}⟩`;
   });

@@ -56,11 +56,7 @@ export function drawBytes(label: string, bytes: Uint8Array, form: PayloadForm): 
   const { text, isCut } = formatPayload(bytes, form);
   return h(
     'div',
-    element(
-      form === 'Hex' ? 'pre.hex' : 'pre',
-      { tabindex: 0, role: 'group', 'aria-label': label },
-      text,
-    ),
+    element(`pre.${form.toLowerCase()}`, { tabindex: 0, role: 'group', 'aria-label': label }, text),
     isCut && h('p.note', 'Only the beginning is shown. The download is complete.'),
   );
 }
