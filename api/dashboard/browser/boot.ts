@@ -1,7 +1,9 @@
 /**
  * Runs in each page before its first paint: corrects the URL of the dashboard, sets the theme, and
- * serves the buttons of `layout.ts`. The pages that the server writes have no other script.
+ * serves the buttons of `layout.ts` and the filter of the reference. The pages that the server writes
+ * have no other script.
  */
+import { startReferenceFilter } from './reference-filter.ts';
 import { readStored, writeStored } from './storage.ts';
 
 const root = document.documentElement;
@@ -55,4 +57,5 @@ addEventListener('click', (event) => {
 addEventListener('DOMContentLoaded', () => {
   const base = new URL('.', location.origin + location.pathname).href.replaceAll("'", '%27');
   for (const place of document.querySelectorAll('.base-url')) place.textContent = base.slice(0, -1);
+  startReferenceFilter();
 });

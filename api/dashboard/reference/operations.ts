@@ -37,24 +37,35 @@ export function listEndpoints({ paths }: OpenApiDocument): Endpoint[] {
 
 export function drawEndpoint(endpoint: Endpoint): Child {
   const { id, method, path, channelPath, operation } = endpoint;
-  const { summary, description, parameters = [], requestBody, responses } = operation;
+  const { operationId, summary, description, parameters = [], requestBody, responses } = operation;
   const name = `${method} ${path}`;
   const role = roleOf(operation);
   const responseColumns: readonly Column<[string, Operation['responses'][string]]>[] = [
     ['Status', ([status]) => h('code', status === 'default' ? 'others' : status)],
     [
       'Response',
-      ([, { description, content = {} }]) => [prose(description), drawContent(name, content)],
+      ([, { description, content = {}, headers = {} }]) => [
+        prose(description),
+        drawContent(name, content),
+        Object.entries(headers).map(([header, { description }]) =>
+          h('p.note', h('code', header), ': ', prose(description)),
+        ),
+      ],
     ],
   ];
   return element(
-    'section.card',
+    'details.entry',
     { id },
-    h('h3', badge(method === 'GET' ? 'accent' : 'good', method), ' ', h('code', path)),
-    h('p', prose(`${summary}.`), description !== undefined && [' ', prose(description)]),
+    h(
+      'summary',
+      h('h3', badge(method === 'GET' ? 'accent' : 'good', method), ' ', h('code', path)),
+      h('span.note', prose(summary)),
+    ),
+    description !== undefined && h('p', prose(description)),
     h(
       'p.note',
       role === undefined ? 'Needs no role.' : ['Role: ', link('#security', role), '.'],
+      operationId !== undefined && [' Operation ', h('code.operation-id', operationId), '.'],
       channelPath !== undefined && [' Also at ', h('code', channelPath), '.'],
     ),
     command(drawExample(endpoint)),

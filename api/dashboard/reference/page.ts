@@ -4,7 +4,7 @@ import { writePage } from '../html.ts';
 import { badge, card, facts, frame } from '../layout.ts';
 import { type Child, element, h, link, prose } from '../markup.ts';
 import type { OpenApiDocument } from './document.ts';
-import { drawEndpoint, type Endpoint, listEndpoints } from './operations.ts';
+import { drawEndpoint, listEndpoints } from './operations.ts';
 import { drawSchema } from './schemas.ts';
 
 export type ProblemType = {
@@ -20,7 +20,8 @@ export function writeReference(
 ): string {
   const { info, components } = document;
   const endpoints = listEndpoints(document);
-  const part = (id: string, title: string) => element('h2.part', { id }, title);
+  const part = (title: string, ...content: readonly Child[]) =>
+    element('section.part', { id: title.toLowerCase() }, h('h2', title), content);
   const content = [
     h('h1', 'API reference'),
     h('p.lead', info.description),
@@ -31,40 +32,42 @@ export function writeReference(
       ),
     ),
   ];
+  const schemas = Object.entries(components.schemas).map(([name, schema]) =>
+    drawSchema(name, schema),
+  );
   const parts = [
-    part('routes', 'Routes'),
-    endpoints.map(drawEndpoint),
-    part('security', 'Security'),
-    drawSecurity(document),
-    part('schemas', 'Schemas'),
-    Object.entries(components.schemas).map(([name, schema]) => drawSchema(name, schema)),
-    part('problems', 'Problems'),
-    drawProblems(problems),
+    part('Routes', h('div.card.folded', endpoints.map(drawEndpoint))),
+    part('Security', drawSecurity(document)),
+    part('Schemas', h('div.card.folded', schemas)),
+    part('Problems', h('div.card.folded', drawProblems(problems))),
   ];
   const body = frame(
     { root: './', section: 'reference', footer: `${info.title} ${info.version}` },
-    h(
-      'div.page',
-      h('div.stack', content),
-      h('div.reference', drawContents(endpoints), h('div.stack', parts)),
-    ),
+    h('div.page', h('div.stack', content), h('div.stack.reference', drawContents(), parts)),
   );
   return writePage(assets, { title: `API reference · ${info.title}`, root: './', body });
 }
 
-function drawContents(endpoints: readonly Endpoint[]): Child {
-  const routes = endpoints.map(({ id, method, path }) =>
-    h('li', link(`#${id}`, h('code.method', method), ' ', h('code', path))),
-  );
-  return element(
-    'nav.contents',
-    { 'aria-label': 'Contents' },
-    h(
-      'ul',
-      h('li', link('#routes', 'Routes'), h('ul', routes)),
-      ['Security', 'Schemas', 'Problems'].map((title) =>
-        h('li', link(`#${title.toLowerCase()}`, title)),
-      ),
+/** `browser/reference-filter.ts` serves the filter. */
+function drawContents(): Child {
+  const titles = ['Routes', 'Security', 'Schemas', 'Problems'];
+  return h(
+    'div.contents',
+    element('input.scripted', {
+      id: 'filter',
+      type: 'search',
+      placeholder: 'Filter by route, member or problem',
+      'aria-label': 'Filter the reference',
+      'aria-keyshortcuts': '/',
+      autocomplete: 'off',
+      autocapitalize: 'off',
+      spellcheck: 'false',
+    }),
+    element('span.note', { id: 'matches', role: 'status' }),
+    element(
+      'nav',
+      { 'aria-label': 'Contents' },
+      titles.map((title) => link(`#${title.toLowerCase()}`, title)),
     ),
   );
 }
@@ -75,7 +78,7 @@ function drawSecurity({ components: { securitySchemes = {} } }: OpenApiDocument)
       [name, [h('code', scheme ?? type), h('p.note', prose(description))]] as const,
   );
   return h(
-    'section.card',
+    'section.card.entry',
     h(
       'p',
       prose(
@@ -89,7 +92,7 @@ function drawSecurity({ components: { securitySchemes = {} } }: OpenApiDocument)
 function drawProblems(problems: Readonly<Record<string, ProblemType>>): Child {
   const rows = Object.entries(problems).map(([code, { status, title, remedy }]) =>
     element(
-      'tr',
+      'tr.entry',
       { id: `problem-${code}` },
       h('td', drawStatus(status), ' ', h('code', code)),
       h('td', prose(title), h('p.note', prose(remedy))),
@@ -99,7 +102,12 @@ function drawProblems(problems: Readonly<Record<string, ProblemType>>): Child {
     element('th', { scope: 'col' }, title),
   );
   return h(
-    'section.card',
+    'details',
+    h(
+      'summary',
+      h('h3', `All ${rows.length} codes`),
+      h('span.note', 'Status, meaning and remedy of each'),
+    ),
     h(
       'p',
       'Each error is a ',

@@ -82,9 +82,9 @@ export function drawMembers(label: string, schema: Schema): Child {
 
 export function drawSchema(name: string, schema: Schema): Child {
   return element(
-    'section.card',
+    'details.entry',
     { id: `schema-${name}` },
-    h('h3', name),
+    h('summary', h('h3', name)),
     schema.description !== undefined && h('p', prose(schema.description)),
     drawMembers(name, schema) || h('p', drawType(schema)),
   );
