@@ -48,5 +48,10 @@ t.test('dashboard: shows how a killed primary is replaced', { skip: skipReason()
   await page.getByRole('link', { name: 'Overview' }).click();
   await page.getByRole('img', { name: /^Latency.*p99 from/ }).waitFor();
   await page.getByRole('img', { name: /^Transactions per second.* to 1,/ }).waitFor();
+  await see(page, /B free/);
+
+  killOrderer(network, ((primary + 1) % 4) + 1);
+  await see(page, 'There is no quorum: 3 of 4 orderers are needed', '.stopped');
+  t.equal(await page.locator('.good').count(), 0);
   t.strictSame(errors, []);
 });

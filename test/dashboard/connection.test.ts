@@ -171,6 +171,7 @@ t.test(
     t.equal(await page.getByRole('searchbox').inputValue(), port.main.chain().tip);
     await page.getByRole('button', { name: 'light and dark' }).click();
     await page.getByRole('link', { name: 'API', exact: true }).click();
+    await page.locator('#get-v1-chain summary').click();
     await see(page, `curl '${base}/v1/chain'`);
     t.equal(await page.evaluate('getComputedStyle(document.body).colorScheme'), 'dark');
   },

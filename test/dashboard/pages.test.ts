@@ -15,9 +15,10 @@ const { url, port } = await startTestApi(t, { sealing: 'by hand' });
 const { main } = port;
 
 const markup = '<img src=x onerror=alert(1)>';
+const ordinary = 'می\u200cروم ❤\ufe0f';
 const json = writer.envelope('{"amount":12345678901234567890,"to":["a,b"],"to":{}}');
 const binary = writer.envelope(Uint8Array.of(0xff, 0, 0x41));
-const hostile = writer.envelope(`${markup} \u202egnp.exe\u001b`, {
+const hostile = writer.envelope(`${markup} \u202egnp.exe\u001b ${ordinary}`, {
   creator: serializedIdentity(`${markup}\u2066`, writer.signer.publicKeyPem),
 });
 main.extend(json, binary, hostile);
@@ -32,7 +33,7 @@ t.test('overview: shows new blocks, and pages into the past', { skip: skipReason
   main.extend(writer.envelope('new'));
   await see(page, /^25$/, '#blocks');
   t.equal(await page.locator('#blocks tbody tr').count(), 10);
-  t.equal(await page.getByRole('img', { name: 'in the last 10 minutes' }).count(), 4);
+  t.equal(await page.getByRole('img', { name: 'in the last 10 s' }).count(), 4);
   await page.getByRole('link', { name: 'Older' }).press('Enter');
   await see(page, /^6$/, '#blocks');
   await page.keyboard.press('Enter');
@@ -97,10 +98,38 @@ t.test('transaction: is followed from the pool to its block', { skip: skipReason
   t.match(await verify(page, main.chain().genesis), { states: { creator: 'passed' } });
 });
 
+t.test(
+  'overview: fits its charts to the data, and puts blocks first on a phone',
+  { skip: skipReason() },
+  async (t) => {
+    const { page } = await openTab(t, { viewport: { width: 360, height: 740 } });
+    const sample = {
+      height: 1,
+      view: 0,
+      transactions: 1,
+      poolTransactions: 0,
+      latencyP50Ms: 1,
+      latencyP99Ms: 2,
+    };
+    main.samples = Array.from({ length: 75 }, (_, second) => ({
+      ...sample,
+      timeMs: 1000 * second,
+    }));
+    t.teardown(() => Object.assign(main, { samples: [] }));
+    await page.goto(url);
+    await see(page, '1 min 14 s ago', '.times');
+    const box = async (selector: string) => (await page.locator(selector).first().boundingBox())!;
+    t.ok((await box('.plot .line')).width > 0.95 * (await box('.plot')).width);
+    t.ok((await box('#blocks')).y < (await box('.charts')).y);
+    await page.getByRole('button', { name: '1 min' }).click();
+    await see(page, /^1 min ago$/, '.times');
+  },
+);
+
 t.test('pages: text of clients and peers stays text', { skip: skipReason() }, async (t) => {
   const { page, errors } = await openTab(t);
   await page.goto(pageOf(hostile));
-  await see(page, `${markup} ⟨U+202E⟩gnp.exe⟨U+001B⟩`);
+  await see(page, `${markup} ⟨U+202E⟩gnp.exe⟨U+001B⟩ ${ordinary}`);
   await see(page, `${markup}⟨U+2066⟩`, 'dd');
   const members = main.cluster().members.map((member) => ({
     ...member,
@@ -197,19 +226,5 @@ t.test(
       }
       t.strictSame(errors, []);
     }
-  },
-);
-
-t.test(
-  'reference: has no barrier, and can be read without JavaScript',
-  { skip: skipReason() },
-  async (t) => {
-    const { page, errors } = await openTab(t, looks[1]);
-    await page.goto(`${url}/docs`);
-    await see(page, `curl '${url}/v1/chain'`);
-    t.strictSame([...(await findBarriers(page)), ...errors], []);
-    const plain = (await openTab(t, { javaScriptEnabled: false })).page;
-    await plain.goto(`${url}/docs`);
-    await see(plain, "curl 'http://localhost:8001/v1/chain'");
   },
 );

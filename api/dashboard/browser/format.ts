@@ -19,7 +19,17 @@ export function formatMs(ms: number): string {
 export function formatSize(bytes: number | string): string {
   const size = Number(bytes);
   if (size < 1000) return `${size} B`;
-  return size < 999_500 ? `${rounded.format(size / 1e3)} kB` : `${rounded.format(size / 1e6)} MB`;
+  const power = [1, 2, 3].find((power) => size < 999.5 * 1000 ** power) ?? 4;
+  return `${rounded.format(size / 1000 ** power)} ${' kMGT'[power]}B`;
+}
+
+/** Such as "45 s", "2 min" and "2 min 5 s". */
+export function formatSeconds(seconds: number): string {
+  const parts = [
+    seconds >= 60 && `${Math.floor(seconds / 60)} min`,
+    seconds % 60 > 0 && `${seconds % 60} s`,
+  ];
+  return parts.filter(Boolean).join(' ');
 }
 
 /** Such as "1 block" and "2 blocks". */

@@ -2,11 +2,16 @@
  * What every page knows of the orderer: its chain, its view of the cluster, and the changes that were
  * seen since the page was opened.
  */
-import type { ChainJson, ClusterJson } from '../../json-types.ts';
+import type { ChainJson, ClusterJson, HealthJson } from '../../json-types.ts';
 import type { Tone } from '../layout.ts';
 import { getJson } from './api.ts';
+import { assessOrdering, isChangingView, type Ordering } from './ordering.ts';
 
-export type Status = { readonly chain: ChainJson; readonly cluster: ClusterJson };
+export type Status = {
+  readonly chain: ChainJson;
+  readonly cluster: ClusterJson;
+  readonly ordering: Ordering;
+};
 
 export type Change = {
   readonly timeMs: number;
@@ -17,6 +22,8 @@ export type Change = {
 };
 
 const changesMax = 50;
+/** Polls that are further apart were interrupted. */
+const gapMsMax = 10_000;
 
 export class Monitor {
   /** Undefined until the first response. */
@@ -26,16 +33,27 @@ export class Monitor {
   changes: readonly Change[] = [];
   /** The newest status in which a view was active. */
   #settled: ClusterJson | undefined;
+  /** When the present view change was first seen, or the newest block since then. */
+  #changingSinceMs: number | undefined;
 
   /** The requests are sent one after the other, so that a tab needs one connection. */
   async refresh(): Promise<void> {
     const chain = await getJson<ChainJson>('v1/chain');
     const cluster = await getJson<ClusterJson>('v1/cluster');
+    const isReady = cluster.members.find(({ id }) => id === cluster.self)?.notReady.length === 0;
+    const checks = isReady ? {} : (await getJson<HealthJson>('readyz')).checks;
     const before = this.status;
+    const nowMs = performance.now();
+    // After a pause, the view change may be another one.
+    const isContinued =
+      before?.chain.height === chain.height && Date.now() - this.updatedAtMs < gapMsMax;
+    const sinceMs = (isContinued ? this.#changingSinceMs : undefined) ?? nowMs;
+    this.#changingSinceMs = isChangingView(cluster) ? sinceMs : undefined;
+    const ordering = assessOrdering(cluster, checks, nowMs - (this.#changingSinceMs ?? nowMs));
     // Behind a load balancer, the previous status may be that of another orderer.
     const isComparable =
       before?.chain.genesis === chain.genesis && before.cluster.self === cluster.self;
-    const found = isComparable ? findChanges(before, { chain, cluster }) : [];
+    const found = isComparable ? findChanges(before, { chain, cluster, ordering }) : [];
     if (isInView(cluster)) {
       const settled = this.#settled;
       if (
@@ -49,7 +67,7 @@ export class Monitor {
     this.updatedAtMs = Date.now();
     const timed = found.map((change) => ({ timeMs: this.updatedAtMs, ...change }));
     this.changes = [...timed.reverse(), ...this.changes].slice(0, changesMax);
-    this.status = { chain, cluster };
+    this.status = { chain, cluster, ordering };
   }
 }
 
@@ -63,7 +81,7 @@ function newView(before: ClusterJson, { view, primary }: ClusterJson): Finding {
   return { tone: 'accent', text, isNewView: true };
 }
 
-function findChanges(before: Status, { chain, cluster }: Status): Finding[] {
+function findChanges(before: Status, { chain, cluster, ordering }: Status): Finding[] {
   const found: Finding[] = [];
   if (chain.lastConfigBlock !== before.chain.lastConfigBlock) {
     found.push({ tone: 'accent', text: `Block ${chain.lastConfigBlock} has a new config.` });
@@ -79,6 +97,14 @@ function findChanges(before: Status, { chain, cluster }: Status): Finding[] {
   }
   if (cluster.role === 'changing' && before.cluster.role !== 'changing') {
     found.push({ tone: 'warning', text: 'A view change has begun.' });
+  }
+  const isStopped = ordering.kind === 'stopped';
+  if (isStopped !== (before.ordering.kind === 'stopped')) {
+    found.push(
+      isStopped
+        ? { tone: 'bad', text: 'Ordering has stopped.' }
+        : { tone: 'accent', text: 'The cause of the stop is gone.' },
+    );
   }
   return found;
 }

@@ -1,11 +1,12 @@
 /** Everything around a page: search, the state of the connection, notices, and the curl lines. */
 import { card, command, frame, icon, type Tone } from '../layout.ts';
-import { type Child, element, h, link, makeVisible, prose } from '../markup.ts';
-import { getToken, hasCode, RequestError, rateLimit, unreachable } from './api.ts';
+import { type Child, element, h, makeVisible } from '../markup.ts';
+import { getToken, hasCode } from './api.ts';
 import { onSubmitted } from './dom.ts';
-import { formatClock } from './format.ts';
-import type { Monitor } from './monitor.ts';
-import { describeError, drawError, type Page, signInCodes } from './page.ts';
+import type { Monitor, Status } from './monitor.ts';
+import { drawNotices } from './notices.ts';
+import type { Ordering } from './ordering.ts';
+import { drawError, type Page, signInCodes } from './page.ts';
 import { searchUrl } from './pages/search.ts';
 import { drawSignIn } from './parts/sign-in.ts';
 
@@ -20,9 +21,6 @@ export type Shell = {
   readonly onToken: (token: string | undefined) => void;
 };
 
-/** The time for which every page shows a new view. */
-const newViewNoticeMs = 30_000;
-
 type Content = { readonly title: string; readonly aside?: Child; readonly content: Child };
 
 export function drawShell(shell: Shell): { readonly title: string; readonly body: Child } {
@@ -32,23 +30,27 @@ export function drawShell(shell: Shell): { readonly title: string; readonly body
   const source = chain && cluster && `Channel ${chain.channel}, as orderer ${cluster.self} sees it`;
   const body = frame(
     { root: '', section: page.section, tools: drawTools(shell), footer: source },
-    element('div.notices', { role: 'status' }, drawNotices(shell)),
+    element('div.notices', { role: 'status' }, drawNotices(page, monitor, shell.failure)),
     h('div.page-head', element('h1', { tabindex: -1 }, title), aside),
     element('div.page', { key: path }, content),
   );
   return { title: makeVisible(`${title} · Verbatim`), body };
 }
 
-function drawContent({ page, monitor: { status }, failure, onToken }: Shell): Content {
+function drawContent({ page, monitor, failure, isPaused, onToken }: Shell): Content {
   if (hasCode(failure, ...signInCodes)) {
     return { title: 'Sign in', content: drawSignIn(failure, onToken) };
   }
   try {
     const title = page.getTitle();
-    if (status === undefined) {
+    if (monitor.status === undefined) {
       const waiting = failure === undefined && h('p.placeholder', 'Loading …');
       return { title, content: waiting };
     }
+    const isOutdated = isPaused || failure !== undefined;
+    const status: Status = isOutdated
+      ? { ...monitor.status, ordering: { kind: 'unknown' } }
+      : monitor.status;
     const commands = page.getCommands();
     const content = [
       h('div.stack', page.draw(status)),
@@ -61,17 +63,14 @@ function drawContent({ page, monitor: { status }, failure, onToken }: Shell): Co
   }
 }
 
-function drawTools({ failure, isPaused, onPause, onToken }: Shell): Child {
+function drawTools(shell: Shell): Child {
+  const { failure, isPaused, onPause, onToken } = shell;
   const onsubmit = onSubmitted((text, field) => {
     if (text.trim() === '') return;
     field.value = '';
     location.hash = searchUrl(text);
   });
-  const [tone, state] = isPaused
-    ? ['plain', 'Paused']
-    : failure === undefined
-      ? ['good', 'Live']
-      : ['bad', 'Offline'];
+  const [tone, state] = describeState(shell);
   const label = `${state}: ${isPaused ? 'resume' : 'pause'} the updates`;
   return [
     element(
@@ -103,40 +102,17 @@ function drawTools({ failure, isPaused, onPause, onToken }: Shell): Child {
   ];
 }
 
-/** They are in a live region: a screen reader announces each one when it appears or changes. */
-function drawNotices({ page, monitor, failure }: Shell): Child {
-  if (hasCode(failure, ...signInCodes)) return undefined;
-  const { status, changes, updatedAtMs } = monitor;
-  const newView = changes.find(({ isNewView }) => isNewView);
-  const isChanging = status?.cluster?.role === 'changing';
-  const details = page.section !== 'orderers' && [' ', link('#/orderers', 'See the orderers')];
-  const age = status && ` The page shows the state of ${formatClock(updatedAtMs)} UTC.`;
-  const failureTitle = failure instanceof RequestError ? failure.title : 'Unexpected response';
-  return [
-    failure !== undefined &&
-      notice(
-        'bad',
-        `${failureTitle}.`,
-        prose(describeError(failure)),
-        age,
-        hasCode(failure, unreachable) && ' Trying again …',
-      ),
-    performance.now() < rateLimit.shownUntilMs &&
-      notice(
-        'warning',
-        'Rate limit reached.',
-        'The page waits as the orderer asks, and is updated less often.',
-      ),
-    status?.chain?.catchingUp === true &&
-      notice('warning', 'This orderer is catching up.', 'Other orderers have newer blocks.'),
-    isChanging
-      ? notice('warning', 'View change under way.', 'The orderers replace the primary.', details)
-      : newView !== undefined &&
-        updatedAtMs - newView.timeMs < newViewNoticeMs &&
-        notice('accent', 'View change.', newView.text, details),
-  ];
+/** Green only while the page is up to date, and transactions are being ordered. */
+function describeState({ monitor, failure, isPaused }: Shell): readonly [Tone, string] {
+  if (isPaused) return ['plain', 'Paused'];
+  if (failure !== undefined) return ['bad', 'Offline'];
+  return monitor.status ? orderingStates[monitor.status.ordering.kind] : ['plain', 'Connecting'];
 }
 
-function notice(tone: Tone, title: string, ...text: readonly Child[]): Child {
-  return h(`p.notice.${tone}`, h('strong', title), ' ', text);
-}
+const orderingStates: Readonly<Record<Ordering['kind'], readonly [Tone, string]>> = {
+  working: ['good', 'Live'],
+  changing: ['warning', 'View change'],
+  'not-ready': ['warning', 'Not ready'],
+  stopped: ['bad', 'Stopped'],
+  unknown: ['plain', 'Following'],
+};

@@ -8,6 +8,7 @@ import { saveFile } from '../dom.ts';
 import { formatClock } from '../format.ts';
 import type { Change, Status } from '../monitor.ts';
 import { Loaded, type Page, type PageContext } from '../page.ts';
+import { drawHost } from '../parts/host.ts';
 import { drawMember, drawTolerance } from '../parts/member.ts';
 
 /** Evidence is rare, and comes with all config blocks. */
@@ -27,7 +28,7 @@ export function createOrderersPage({ monitor, signal }: PageContext): Page {
       const period = `${Math.floor(nowMs / evidenceIntervalMs)}`;
       await evidence.update(period, status, () => getJson('v1/evidence', signal));
     },
-    drawAside: ({ cluster }) => drawTolerance(cluster),
+    drawAside: drawTolerance,
     draw: (status) => [
       drawSummary(status),
       h(
@@ -41,13 +42,16 @@ export function createOrderersPage({ monitor, signal }: PageContext): Page {
         card(
           `Readiness of orderer ${status.cluster.self}`,
           health.value &&
-            (health.value.status === 'pass' ? badge('good', 'ready') : badge('bad', 'not ready')),
+            (health.value.status === 'pass'
+              ? badge(status.ordering.kind === 'working' ? 'good' : 'plain', 'ready')
+              : badge('bad', 'not ready')),
           health.draw(status, ({ checks }) =>
             table('Readiness checks', checkColumns, Object.entries(checks)),
           ),
         ),
         h(
           'div.stack',
+          drawHost(status.cluster),
           drawChanges(monitor.changes),
           card('Evidence', undefined, evidence.draw(status, drawEvidence)),
         ),

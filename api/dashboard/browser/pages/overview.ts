@@ -6,6 +6,7 @@ import { formatCount } from '../format.ts';
 import type { Status } from '../monitor.ts';
 import type { Page, PageContext } from '../page.ts';
 import { createBlockList } from '../parts/block-list.ts';
+import { drawHost } from '../parts/host.ts';
 import { drawRole, drawTolerance } from '../parts/member.ts';
 import { createStatistics, statisticsPath } from '../parts/statistics.ts';
 import { blockLink } from '../parts/values.ts';
@@ -20,15 +21,24 @@ export function createOverviewPage(context: PageContext): Page {
       await blocks.refresh(status);
       await statistics.refresh(status);
     },
-    drawAside: ({ cluster }) => [drawTolerance(cluster), statistics.drawPeriods()],
-    draw: (status) => [
-      statistics.draw(status),
-      h(
-        'div.columns',
-        blocks.draw(status),
-        h('div.stack', drawOrderers(status), drawChain(status)),
-      ),
+    drawAside: (status) => [
+      drawTolerance(status),
+      h('div.periods.above', statistics.drawPeriods()),
     ],
+    draw: (status) =>
+      h(
+        'div.stack.overview',
+        h(
+          'div.stack.history',
+          h('div.periods.below', statistics.drawPeriods()),
+          statistics.draw(status),
+        ),
+        h(
+          'div.columns',
+          blocks.draw(status),
+          h('div.stack', drawOrderers(status), drawHost(status.cluster), drawChain(status)),
+        ),
+      ),
     getCommands: () => [
       curlLine('v1/chain'),
       curlLine('v1/cluster'),

@@ -1,6 +1,6 @@
 /** A line chart of the last minutes, in SVG. Its summary is also its text alternative. */
 import { type Child, element, h } from '../../markup.ts';
-import { formatClock } from '../format.ts';
+import { formatClock, formatSeconds } from '../format.ts';
 
 export type Series = {
   readonly name: string;
@@ -92,7 +92,7 @@ export function drawChart(chart: Chart, timeline: Timeline): Child {
         hidden,
         hasValues && [high, (low + high) / 2, low].map((value) => h('span', format(value))),
       ),
-      element('div.times', hidden, h('span', `${seconds / 60} min ago`), h('span', 'now')),
+      element('div.times', hidden, h('span', `${formatSeconds(seconds)} ago`), h('span', 'now')),
     ),
   );
 }
@@ -157,6 +157,5 @@ function summarise({ title, series, format, isCounter }: Chart, seconds: number)
     const range = `${name}from ${format(Math.min(...values))} to ${format(Math.max(...values))}`;
     return isCounter ? range : `${range}, last ${format(values.at(-1)!)}`;
   });
-  const period = seconds === 60 ? 'minute' : `${seconds / 60} minutes`;
-  return `${title} in the last ${period}: ${parts.join('; ')}`;
+  return `${title} in the last ${formatSeconds(seconds)}: ${parts.join('; ')}`;
 }

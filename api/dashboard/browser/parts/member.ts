@@ -3,6 +3,7 @@ import type { ClusterJson, MemberJson } from '../../../json-types.ts';
 import { badge, facts, type Tone } from '../../layout.ts';
 import { type Child, h, prose } from '../../markup.ts';
 import { formatCount, plural } from '../format.ts';
+import type { Status } from '../monitor.ts';
 
 const roleTones: Readonly<Record<MemberJson['role'], Tone>> = {
   primary: 'accent',
@@ -16,8 +17,9 @@ export function drawRole({ role }: MemberJson): Child {
   return badge(roleTones[role] ?? 'plain', role === 'changing' ? 'changing view' : role);
 }
 
-/** How many more orderers may fail. */
-export function drawTolerance({ members, n, quorum, role }: ClusterJson): Child {
+/** How many more orderers may fail. While there is a notice about the ordering, that says more. */
+export function drawTolerance({ cluster, ordering }: Status): Child {
+  const { members, n, quorum, role } = cluster;
   if (role === 'following') {
     return h(
       'p.state',
@@ -29,6 +31,7 @@ export function drawTolerance({ members, n, quorum, role }: ClusterJson): Child 
     ({ role }) => role !== 'unreachable' && role !== 'recovering',
   ).length;
   const spare = voting - quorum;
+  if (spare >= 0 && ordering.kind !== 'working') return undefined;
   const [tone, margin] =
     spare < 0
       ? ['bad', `No quorum: ${quorum} are needed.`]

@@ -7,6 +7,7 @@ import type { Status } from '../monitor.ts';
 import type { PageContext } from '../page.ts';
 import { type Chart, drawChart } from './chart.ts';
 
+const secondsMin = 10;
 const secondsMax = 600;
 export const statisticsPath = (seconds = secondsMax): string => `v1/statistics?seconds=${seconds}`;
 
@@ -67,7 +68,15 @@ export function createStatistics({ signal, redraw }: PageContext) {
       pointed = time;
       redraw();
     };
-    const timeline = { end, seconds, marks, pointed, onPoint };
+    // An orderer that has just started has fewer samples than the period has seconds.
+    const covered = Math.max(secondsMin, shown[0] === undefined ? 0 : end - secondOf(shown[0]));
+    const timeline = {
+      end,
+      seconds: covered >= seconds - 1 ? seconds : covered,
+      marks,
+      pointed,
+      onPoint,
+    };
 
     return [
       h(
