@@ -1,21 +1,34 @@
 /**
  * Selects the orderers that a command uses and the block 0 it trusts, and explains failed requests.
  */
+import { existsSync } from 'node:fs';
 import { Client } from '../api/client/client.ts';
 import { isTlsFailure, ProblemError, ResponseError } from '../api/client/request.ts';
 import { readGenesis } from '../ledger/audit.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
 import { readStoredFile } from '../orderer/runtime/stored-file.ts';
 import { errorCode, Failure } from './failure.ts';
-import { apiUrl, findNetwork, genesisFile, networkHome, readGenesisFile } from './home.ts';
+import {
+  apiUrl,
+  findNetwork,
+  genesisFile,
+  type Network,
+  networkFile,
+  networkHome,
+  readGenesisFile,
+} from './home.ts';
+import { findInstalledConfig, ownApiUrl } from './orderer-folder.ts';
+import { describeInstalled } from './unit.ts';
 
-/** The URLs in `$VERBATIM_API`, separated by commas, else those of the local network. */
+/** The URLs in `$VERBATIM_API`, separated by commas, else those of the network, else that of this machine. */
 export function ordererUrls(): string[] {
   const urls = process.env['VERBATIM_API'];
   const addresses = urls?.split(',').filter((address) => address.trim() !== '') ?? [];
   if (addresses.length > 0) return addresses.map(parseUrl);
   const network = findNetwork(networkHome());
   if (network) return network.orderers.map((id) => apiUrl(network, id));
+  const installed = findInstalledConfig(networkHome());
+  if (installed) return [ownApiUrl(installed)];
   throw new Failure(
     'configuration',
     `There is no network in ${networkHome()}. Start one with \`npm start\`, or set VERBATIM_API to the URL of an orderer.`,
@@ -30,13 +43,7 @@ export function channelInUrls(): string | undefined {
 /** `https` if the environment or the network has settings for TLS. */
 function defaultScheme(): string {
   const { VERBATIM_CA, VERBATIM_CERTIFICATE } = process.env;
-  try {
-    return VERBATIM_CA || VERBATIM_CERTIFICATE || findNetwork(networkHome())?.tls
-      ? 'https'
-      : 'http';
-  } catch {
-    return 'http'; // A URL needs no network.json, so a damaged one is no error.
-  }
+  return VERBATIM_CA || VERBATIM_CERTIFICATE || readNetwork()?.tls ? 'https' : 'http';
 }
 
 /** Adds the scheme to an address such as `localhost:8003`, and removes a final `/v1`. */
@@ -122,10 +129,30 @@ export function requestFailure(error: unknown): unknown {
     }
     return new Failure(
       'unreachable',
-      `No orderer returned a valid response: ${reasonOf(inner)}. \`verbatim network status\` shows which are running, \`verbatim network up\` starts the others.`,
+      `No orderer returned a valid response: ${reasonOf(inner)}. ${startAdvice()}`,
     );
   }
   return error;
+}
+
+/** How to start orderers that do not respond. */
+function startAdvice(): string {
+  const home = networkHome();
+  const isInstalled = !existsSync(networkFile(home)) && !process.env['VERBATIM_API'];
+  const installed = isInstalled ? describeInstalled(home) : undefined;
+  if (installed !== undefined) return installed;
+  return readNetwork()?.hosts === undefined
+    ? '`verbatim network status` shows which are running, `verbatim network up` starts the others.'
+    : '`verbatim network status` shows their addresses. Start them on their machines.';
+}
+
+/** A URL needs no network.json, so a damaged one is no error. */
+function readNetwork(): Network | undefined {
+  try {
+    return findNetwork(networkHome());
+  } catch {
+    return undefined;
+  }
 }
 
 /** The reason why `fetch` failed is in the cause of its error. */

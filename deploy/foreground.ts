@@ -24,6 +24,7 @@ import {
   replaceLostSockets,
 } from './network.ts';
 import { acquireLock } from './processes.ts';
+import { describeInstalled } from './unit.ts';
 
 /** How often to check for orderers that exited or were started by another command. */
 const pollIntervalMs = 300;
@@ -80,6 +81,8 @@ export async function prepareNetwork(home: string, options: NetworkOptions): Pro
   if (warning) console.error(warning);
   const network = findNetwork(home);
   if (network === undefined) {
+    const installed = describeInstalled(home);
+    if (installed) throw new Failure('configuration', `No network was created. ${installed}`);
     await requireFreePorts(options, idsUpTo(options.orderers));
     console.log(`Creating a network in ${home} …`);
     return initNetwork(home, options);

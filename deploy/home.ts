@@ -8,6 +8,7 @@ import { readStoredFile } from '../orderer/runtime/stored-file.ts';
 import { readTextFile } from '../orderer/runtime/text-file.ts';
 import { errorCode, Failure, fileFailure } from './failure.ts';
 import { findNicAddress } from './nics.ts';
+import { describeInstalled } from './unit.ts';
 
 /** The content of `network.json`. */
 export type Network = {
@@ -19,6 +20,8 @@ export type Network = {
   readonly orderers: readonly number[];
   /** The machine of each orderer, by id from 1. Undefined if all run on this one. */
   readonly hosts?: readonly string[];
+  /** With `hosts`: `host:port` of the API of orderers that were added or moved, by id. */
+  readonly addresses?: Readonly<Record<string, string>>;
   /** The version that created the network, or started it first; undefined before 0.2.0. */
   readonly version?: string;
   /** Undefined if the API has no TLS. */
@@ -30,7 +33,7 @@ export type Network = {
   };
 };
 
-type Endpoints = Pick<Network, 'basePort' | 'hosts' | 'tls'>;
+type Endpoints = Pick<Network, 'basePort' | 'hosts' | 'addresses' | 'tls'>;
 
 export const clientMsp = 'ClientMSP';
 export const ordererMsp = 'OrdererMSP';
@@ -86,13 +89,14 @@ export const findOrdererFolders = (home: string): number[] =>
     .flatMap((name) => /^orderer(\d+)$/.exec(name)?.[1] ?? [])
     .map(Number)
     .sort((a, b) => a - b);
-export const apiPort = ({ basePort, hosts }: Endpoints, id: number): number =>
-  hosts === undefined ? basePort + id - 1 : basePort;
+export const apiPort = ({ basePort, hosts, addresses }: Endpoints, id: number): number =>
+  hosts === undefined ? basePort + id - 1 : Number(addresses?.[id]?.split(':').at(-1) ?? basePort);
 const operationsPortOffset = 100;
 /** The port of `GET /metrics` in a local network. */
 export const operationsPort = (network: Endpoints, id: number): number =>
   apiPort(network, id) + operationsPortOffset;
-export const apiHost = ({ hosts }: Endpoints, id: number): string => hosts?.[id - 1] ?? '127.0.0.1';
+export const apiHost = ({ hosts, addresses }: Endpoints, id: number): string =>
+  addresses?.[id]?.replace(/:\d+$/, '') ?? hosts?.[id - 1] ?? '127.0.0.1';
 export const apiUrl = (network: Endpoints, id: number): string =>
   `${network.tls ? 'https' : 'http'}://${network.tls?.host ?? apiHost(network, id)}:${apiPort(network, id)}`;
 /**
@@ -189,7 +193,7 @@ export function findNetwork(home: string): Network | undefined {
     throw fileFailure(error);
   }
   try {
-    const { channel, basePort, orderers, hosts, version, tls } = JSON.parse(text);
+    const { channel, basePort, orderers, hosts, addresses, version, tls } = JSON.parse(text);
     const isValid = typeof channel === 'string' && Number.isInteger(basePort);
     if (isValid && Array.isArray(orderers) && orderers.every(Number.isInteger)) {
       return {
@@ -198,6 +202,7 @@ export function findNetwork(home: string): Network | undefined {
         basePort,
         orderers,
         ...(Array.isArray(hosts) && { hosts }),
+        ...(addresses instanceof Object && { addresses }),
         ...(typeof version === 'string' && { version }),
         ...(typeof tls?.settings === 'object' && { tls }),
       };
@@ -216,6 +221,6 @@ export function openNetwork(home: string): Network {
   if (network) return network;
   throw new Failure(
     'configuration',
-    `There is no network in ${home}. Create one with \`verbatim network init\`.`,
+    `There is no network in ${home}. ${describeInstalled(home) ?? 'Create one with `verbatim network init`.'}`,
   );
 }

@@ -5,9 +5,9 @@ import { get as getHttps } from 'node:https';
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { errorCode, Failure } from '../failure.ts';
-import { settingsFile } from '../network.ts';
+import { readFolderConfig } from '../orderer-folder.ts';
 import { exampleHelp } from '../output.ts';
-import { readOrdererConfig, type SeedResult, seedOrderer } from '../seed.ts';
+import { type SeedResult, seedOrderer } from '../seed.ts';
 import { folderRecords, kubernetesRecords } from '../seed-records.ts';
 
 const probeTimeoutMs = 4_000;
@@ -64,7 +64,7 @@ const probe = new Command('probe')
   .option('--live', 'if it responds, ready or not')
   .addHelpText('after', exampleHelp('verbatim probe --home /var/lib/verbatim/orderer2'))
   .action(async ({ home, live }: { readonly home: string; readonly live?: true }) => {
-    const { id, api, tls } = readOrdererConfig(resolve(home), settingsFile(home), process.env);
+    const { id, api, tls } = readFolderConfig(resolve(home));
     const { host, port } = api.listen;
     const request = (tls.certificateFile === undefined ? getHttp : getHttps)({
       host: { '0.0.0.0': '127.0.0.1', '::': '::1' }[host] ?? host,
