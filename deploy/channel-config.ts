@@ -5,13 +5,11 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../api/client/client.ts';
-import { ProblemError, request } from '../api/client/request.ts';
+import { ProblemError } from '../api/client/request.ts';
 import type { ChainJson } from '../api/json-types.ts';
 import { hashData, parseBlock } from '../ledger/block.ts';
-import { quorumSize } from '../ledger/certificate.ts';
 import { identityPem } from '../ledger/channel/approval.ts';
 import { type ChannelConfig, channelConfig } from '../ledger/channel/config.ts';
-import type { ConsenterEntry } from '../ledger/channel/membership.ts';
 import { type ConfigChange, configUpdate, validateUpdate } from '../ledger/channel/update.ts';
 import type { Signer } from '../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
@@ -20,16 +18,13 @@ import { equalBytes } from '../ledger/protobuf.ts';
 import { isRunning } from './cluster.ts';
 import { loadKey } from './envelopes.ts';
 import { Failure } from './failure.ts';
-import { fetchCluster, fetchHealth, notReadyReasons } from './health.ts';
 import { apiUrl, keyFile, type Network } from './home.ts';
+import { fetchJson } from './installations.ts';
 import { Progress } from './progress.ts';
+import { requireQuorum } from './quorum-check.ts';
 
 /** Maximum time without a new block until an orderer that responds uses the new config. */
 const activationTimeoutMs = 60_000;
-/** After this time, an orderer counts as unreachable. */
-const requestTimeoutMs = 2_000;
-/** Time for connections that are being set up, such as after the previous change. */
-const connectionTimeoutMs = 5_000;
 /** How often an update is created again because another change was ordered first. */
 const attemptsMax = 5;
 
@@ -55,10 +50,7 @@ export function localAccess(network: Network): ChannelAccess {
   );
 }
 
-async function fetchChain(url: string): Promise<ChainJson> {
-  const signal = AbortSignal.timeout(requestTimeoutMs);
-  return (await (await request(`${url}/v1/chain`, { signal })).json()) as ChainJson;
-}
+const fetchChain = (url: string): Promise<ChainJson> => fetchJson(`${url}/v1/chain`);
 
 /**
  * Fetches the newest config block that one of the orderers has. Its certificate is not verified: an
@@ -141,7 +133,9 @@ async function createUpdate(
   if (verdict.kind === 'rejected') {
     throw new Failure('rejected', `Invalid config update: ${verdict.why}.`);
   }
-  await requireQuorum(access, config.consenters, change.consenters ?? config.consenters, stopping);
+  const { urls, isRemote = false } = access;
+  const next = change.consenters ?? config.consenters;
+  await requireQuorum(urls, { current: config.consenters, next, stopping, isRemote });
   return envelope;
 }
 
@@ -159,59 +153,6 @@ export function findAdministrator(
     'rejected',
     `The key in ${file} is not that of an administrator of the channel.`,
   );
-}
-
-/** Waits a few seconds for a quorum, before and after the change. */
-async function requireQuorum(
-  access: ChannelAccess,
-  current: readonly ConsenterEntry[],
-  next: readonly ConsenterEntry[],
-  stopping: number | undefined,
-): Promise<void> {
-  const deadline = performance.now() + connectionTimeoutMs;
-  for (;;) {
-    const problem = await findQuorumProblem(access, current, next, stopping);
-    if (problem === undefined) return;
-    if (performance.now() > deadline) {
-      throw new Failure('failed', `${problem} The channel was not changed.`);
-    }
-    await sleep(200);
-  }
-}
-
-async function findQuorumProblem(
-  { urls, isRemote = false }: ChannelAccess,
-  current: readonly ConsenterEntry[],
-  next: readonly ConsenterEntry[],
-  stopping: number | undefined,
-): Promise<string | undefined> {
-  const connected = (await fetchConnected(urls)).filter((id) => id !== stopping);
-  const missing = current.map(({ id }) => id).filter((id) => !connected.includes(id));
-  const remedy = `Start ${missing.join(', ')} first.`;
-  const quorum = quorumSize(current.length);
-  if (connected.length < quorum) {
-    return `${connected.length} of ${current.length} orderers can vote on the change, and ${quorum} are needed. ${remedy} If they are lost for good, \`verbatim network restart --replace ${missing.join(' ')}\` continues without them.`;
-  }
-  const isNew = (member: ConsenterEntry) =>
-    !isRemote &&
-    !current.some(({ id, identity }) => id === member.id && identity === member.identity);
-  const running = next.filter((member) => connected.includes(member.id) || isNew(member)).length;
-  const nextQuorum = quorumSize(next.length);
-  if (running < nextQuorum) {
-    return `After the change ${running} of ${next.length} orderers would be running, and ${nextQuorum} are needed to order transactions. ${remedy}`;
-  }
-  const health = await Promise.all(urls.map(fetchHealth));
-  const votes = health.some((state) => state?.checks['quorum']?.status === 'pass');
-  return votes ? undefined : `No quorum of the orderers is voting: ${notReadyReasons(health[0])}.`;
-}
-
-/** Ids of the connected orderers, as the orderer with the most connections reports them. */
-export async function fetchConnected(urls: readonly string[]): Promise<readonly number[]> {
-  const clusters = await Promise.all(urls.map((url) => fetchCluster(url).catch(() => undefined)));
-  const connected = clusters.map((cluster) =>
-    (cluster?.members ?? []).filter((member) => member.connected).map(({ id }) => id),
-  );
-  return connected.sort((a, b) => b.length - a.length)[0] ?? [];
 }
 
 /** Waits until the orderers that respond use the config of this block. */

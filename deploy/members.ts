@@ -31,6 +31,7 @@ import { loadKey } from './envelopes.ts';
 import { Failure } from './failure.ts';
 import { fetchHeight } from './health.ts';
 import { apiUrl, type Network, ordererHome, readGenesisFile } from './home.ts';
+import { requireKeyProof } from './installations.ts';
 import {
   createConsenter,
   createOrdererFolder,
@@ -122,6 +123,7 @@ export async function rekeyOrderer(
   const member = isEmpty(nextKeyFile)
     ? await makeConsenter(nextKeyFile, network, id)
     : readConsenter(nextKeyFile, network, id);
+  if (isRunning(network, id)) await requireKeyProof(apiUrl(network, id), member);
   await changeConfig(access, createMemberChange(member));
   renameSync(nextKeyFile, keyFile);
   await syncEntry(folder);

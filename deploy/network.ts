@@ -9,6 +9,7 @@ import type { ConsenterEntry } from '../ledger/channel/membership.ts';
 import { generateSigner, nodeCrypto } from '../ledger/crypto/node.ts';
 import { diskFolder } from '../ledger/disk.ts';
 import { serializedIdentity } from '../ledger/envelope.ts';
+import { locateJsonFault } from '../ledger/json-fault.ts';
 import { createStore } from '../ledger/store/disk-store.ts';
 import { formatFileName, type OrdererConfig } from '../orderer/config.ts';
 import { createJournal } from '../orderer/journal/disk-journal.ts';
@@ -242,10 +243,10 @@ export function readSettingsFile(file: string): OrdererSettings {
   const json = readTextFile(file, settingsRemedy);
   try {
     return JSON.parse(json);
-  } catch (error) {
+  } catch {
     throw new Failure(
       'configuration',
-      `${file} is not valid JSON (${(error as Error).message}): ${settingsRemedy}.`,
+      `${file} is not valid JSON (${locateJsonFault(json)}): ${settingsRemedy}.`,
     );
   }
 }

@@ -1,50 +1,52 @@
 /**
- * Adds, removes, replaces and rekeys orderers on other machines, through the API of any orderer.
- * Steps that belong on another machine are returned as commands. The same command, run again,
- * continues after them.
+ * Removes and rekeys orderers on other machines, through the API of any orderer. Steps that belong on
+ * another machine are returned as commands. The same command, run again, continues after them.
  */
-import { existsSync, rmSync } from 'node:fs';
+import { createPublicKey } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChannelConfig } from '../ledger/channel/config.ts';
 import type { ConsenterEntry } from '../ledger/channel/membership.ts';
 import { publicKeyId } from '../ledger/crypto/public-key.ts';
 import { readTextFile } from '../orderer/runtime/text-file.ts';
-import {
-  type ChannelAccess,
-  changeConfig,
-  checkChange,
-  fetchConfig,
-  fetchConnected,
-} from './channel-config.ts';
-import { isRunning, joiningFile } from './cluster.ts';
+import { recordMembers } from './addresses.ts';
+import { type ChannelAccess, changeConfig, fetchConfig } from './channel-config.ts';
+import { isRunning } from './cluster.ts';
 import { ordererUrls } from './connection.ts';
-import { loadKey } from './envelopes.ts';
 import { Failure } from './failure.ts';
-import { fetchCluster, fetchHealth, fetchHeight, notReadyReasons } from './health.ts';
-import { apiUrl, findNetwork, networkHome, ordererHome, ordererMsp } from './home.ts';
-import { createMemberChange, isListed, removeMember, waitUntilCopied } from './members.ts';
-import { idsUpTo, ordererKeyFile } from './network.ts';
-import { Progress } from './progress.ts';
+import { fetchHealth, fetchHeight, notReadyReasons } from './health.ts';
+import { apiUrl, findNetwork, networkHome } from './home.ts';
 import {
-  createRemoteFolder,
-  type RemoteAddresses,
-  type RunningOrderer,
-  readAddresses,
-  startCommands,
-} from './remote-folder.ts';
-
-/** `isDone` is false if the steps in the message must be done before the command is run again. */
-export type RemoteResult = { readonly isDone: boolean; readonly message: string };
+  fetchInstallations,
+  findResponders,
+  type Responder,
+  requireKeyProof,
+  urlsOf,
+} from './installations.ts';
+import { createMemberChange, isListed, removeMember } from './members.ts';
+import { Progress } from './progress.ts';
+import { findVoters } from './quorum-check.ts';
+import type { RemoteOptions } from './remote-settings.ts';
+import { folderAt, layoutOf, listSteps, type RemoteResult, step } from './remote-steps.ts';
+import { unitName } from './unit.ts';
 
 /** Maximum time without progress until a new member, or a new key, takes part. */
 const readyTimeoutMs = 60_000;
+
+/** A channel whose orderers run on other machines, as they report it at the beginning of a command. */
+export type RemoteChannel = {
+  /** Its URLs are those of the members that respond. */
+  readonly access: ChannelAccess;
+  readonly config: ChannelConfig;
+  readonly responders: readonly Responder[];
+  readonly known: Required<Pick<RemoteOptions, 'running' | 'endpoints' | 'installations'>>;
+};
 
 /**
  * The orderers in `$VERBATIM_API`, or those of a network on several machines. Undefined if the
  * commands of this machine have started them: they are changed together with their folders and
  * processes.
  */
-export async function remoteAccess(adminKey: string): Promise<ChannelAccess | undefined> {
+export async function remoteAccess(adminKey = ''): Promise<ChannelAccess | undefined> {
   const network = findNetwork(networkHome());
   if (!process.env['VERBATIM_API'] && network?.hosts === undefined) return undefined;
   const urls = ordererUrls();
@@ -59,146 +61,113 @@ export async function remoteAccess(adminKey: string): Promise<ChannelAccess | un
   return heights.some((height) => height !== undefined) ? access : undefined;
 }
 
-export async function removeRemote(access: ChannelAccess, id: number): Promise<RemoteResult> {
-  const place = await findPlace(access.urls, id);
-  await removeMember(access, id);
-  const message = `Orderer ${id} is not in the channel. Stop it${place}: end \`verbatim start\`, or its service.`;
-  return { isDone: true, message };
-}
-
-/** `publicKeyFile`: the new key. Its private key is in `key.pem.next` in the orderer's folder. */
-export async function rekeyRemote(
-  access: ChannelAccess,
-  id: number,
-  publicKeyFile: string | undefined,
-): Promise<RemoteResult> {
-  const consenter = findConsenter(await fetchConfig(access.urls), id);
-  const place = await findPlace(access.urls, id);
-  if (publicKeyFile === undefined) {
-    const message = `The channel is not changed yet.
-1. Create the new key${place}, in the folder of orderer ${id}:
-     verbatim keygen key.pem.next > orderer${id}.pub
-2. Copy orderer${id}.pub to this machine, and run:
-     verbatim network rekey ${id} --public-key orderer${id}.pub`;
-    return { isDone: false, message };
-  }
-  const identity = readTextFile(publicKeyFile);
-  if (identity.includes('PRIVATE KEY') || publicKeyId(identity) === undefined) {
-    throw new Failure('configuration', `${publicKeyFile} is not a public key in PEM format.`);
-  }
-  await changeConfig(access, createMemberChange({ ...consenter, identity }));
-  await waitUntilConnected(access.urls, id);
-  const message = `Orderer ${id} uses the new key. Now run${place}, in the folder of the orderer:
-     mv key.pem.next key.pem`;
-  return { isDone: true, message };
-}
-
-/**
- * Adds an orderer, or replaces orderer `replacedId`: creates its folder, and changes the channel
- * when the orderer is running on its machine and has copied the chain.
- */
-export async function joinRemote(
-  access: ChannelAccess,
-  addresses: RemoteAddresses,
-  replacedId?: number,
-): Promise<RemoteResult> {
-  const home = networkHome();
+export async function openRemoteChannel(access: ChannelAccess): Promise<RemoteChannel> {
   const config = await fetchConfig(access.urls);
-  if (replacedId !== undefined) findConsenter(config, replacedId);
-  const id = replacedId ?? findNewId(home, config);
-  const folder = ordererHome(home, id);
-  const isReplacement = replacedId !== undefined;
-  const running = await findRunning(access.urls);
-  const member = await prepareRemoteMember(id, { ...addresses, isReplacement, running }, (member) =>
-    checkChange(access, createMemberChange(member), id),
+  const responders = await findResponders(access.urls, config.consenters);
+  const endpoints = config.consenters.flatMap((member) =>
+    urlsOf(member, responders)
+      .slice(0, 1)
+      .map((url) => [member.id, url]),
   );
-  const { api } = readAddresses(folder, id);
-  if (!isListed(config, member)) {
-    const cluster = await fetchCluster(api).catch(() => undefined);
-    if (cluster?.role !== 'following') {
-      const state = cluster
-        ? `Another orderer responds at ${api}. Stop it first.`
-        : `Orderer ${id} does not respond at ${api} yet.`;
-      const message = `${state} The channel is not changed yet.\n${startCommands(folder, id)}`;
-      return { isDone: false, message };
-    }
-    await waitUntilCopied(api, access.urls, `Orderer ${id}`, () => {});
-    await changeConfig(access, createMemberChange(member));
-  }
-  // `replace` can then replace it again. `add` would create another one.
-  if (isReplacement) rmSync(joiningFile(folder), { force: true });
-  await waitUntilReadyAt(api, id);
-  rmSync(joiningFile(folder), { force: true });
-  const message = `Orderer ${id} is in the channel and ready. If you copied its folder to another machine, delete the one here, which has the same key: ${folder}`;
+  const known = {
+    running: responders[0]?.cluster,
+    endpoints: Object.fromEntries(endpoints),
+    installations: await fetchInstallations(responders),
+  };
+  const urls = responders.length > 0 ? responders.map(({ url }) => url) : access.urls;
+  return { access: { ...access, urls }, config, responders, known };
+}
+
+export async function removeRemote(channel: RemoteChannel, id: number): Promise<RemoteResult> {
+  const { access, known } = channel;
+  await removeMember(access, id);
+  await recordMembers(networkHome(), (await fetchConfig(access.urls)).consenters);
+  const stop = `Orderer ${id} is not in the channel. Stop it${placeOf(channel, id)}:`;
+  const message =
+    layoutOf(known.installations, id) === 'unit'
+      ? step(stop, `systemctl disable --now ${unitName(id)}`)
+      : `${stop} end \`verbatim start\`, or its service.`;
   return { isDone: true, message };
 }
 
-/**
- * Creates the folder of an orderer for another machine, unless an earlier command has created it.
- * Returns its entry for the channel config. `check` throws if the entry cannot become a member.
- */
-export async function prepareRemoteMember(
+export type RekeyOptions = {
+  /** The file with the new key. Its private key is in `key.pem.next` in the orderer's folder. */
+  readonly publicKey?: string;
+  /** True if an orderer that does not respond gets the key, too. */
+  readonly withoutProof?: boolean;
+};
+
+export async function rekeyRemote(
+  channel: RemoteChannel,
   id: number,
-  addresses: RemoteAddresses,
-  check: (member: ConsenterEntry) => Promise<void>,
-): Promise<ConsenterEntry> {
-  const folder = ordererHome(networkHome(), id);
-  if (!existsSync(joiningFile(folder))) {
-    await createRemoteFolder(networkHome(), id, addresses, (publicKey, api) =>
-      check(createEntry(id, api, publicKey)),
-    );
+  { publicKey: file, withoutProof = false }: RekeyOptions,
+): Promise<RemoteResult> {
+  const { access, config, responders, known } = channel;
+  const consenter = findConsenter(config, id);
+  const place = placeOf(channel, id);
+  const keyFile = `${folderAt(known.installations, id)}/key.pem`;
+  if (file === undefined) {
+    const layout = layoutOf(known.installations, id);
+    // `verbatim keygen` of earlier versions leaves the file to root.
+    const isEarlier = !known.installations.some((installation) => installation.id === id);
+    const steps = [
+      step(
+        `Create the new key${place}:`,
+        `verbatim keygen ${keyFile}.next > orderer${id}.pub`,
+        ...(isEarlier && layout === 'unit' ? [`chown verbatim: ${keyFile}.next`] : []),
+      ),
+      step(
+        `Copy orderer${id}.pub to this machine, and run:`,
+        `verbatim network rekey ${id} --public-key orderer${id}.pub`,
+      ),
+    ];
+    return {
+      isDone: false,
+      message: `The channel is not changed yet.\n${listSteps(steps, layout)}`,
+    };
   }
-  return createEntry(
-    id,
-    readAddresses(folder, id).api,
-    loadKey(ordererKeyFile(folder)).publicKeyPem,
-  );
+  const member = { ...consenter, identity: readPublicKey(file) };
+  const url = responders.find((found) => found.id === id)?.url;
+  if (!isListed(config, member) && !(url === undefined && withoutProof))
+    await requireKeyProof(url, member);
+  await changeConfig(access, createMemberChange(member));
+  const rename = `mv --backup ${keyFile}.next ${keyFile}`;
+  if (url === undefined && withoutProof) {
+    const text = `The channel has the new key of orderer ${id}. Run this${place}, and start it:`;
+    return { isDone: true, message: step(text, rename) };
+  }
+  await waitUntilVoting(access.urls, config, id);
+  return {
+    isDone: true,
+    message: step(`Orderer ${id} uses the new key. Now run${place}:`, rename),
+  };
 }
 
-function createEntry(id: number, api: string, identity: string): ConsenterEntry {
-  const { hostname, port } = new URL(api);
-  const host = hostname.replace(/^\[|\]$/g, '');
-  return { id, host, port: Number(port || 80), mspId: ordererMsp, identity };
+/** In the form in which an orderer compares it with its own keys. */
+function readPublicKey(file: string): string {
+  const text = readTextFile(file);
+  const keyId = text.includes('PRIVATE KEY') ? undefined : publicKeyId(text);
+  if (keyId === undefined) {
+    throw new Failure('configuration', `${file} is not a public key in PEM format.`);
+  }
+  const key = createPublicKey({ key: Buffer.from(keyId, 'hex'), format: 'der', type: 'spki' });
+  return key.export({ format: 'pem', type: 'spki' }).toString();
 }
 
-function findConsenter({ consenters }: ChannelConfig, id: number): ConsenterEntry {
+export function findConsenter({ consenters }: ChannelConfig, id: number): ConsenterEntry {
   const consenter = consenters.find((member) => member.id === id);
   if (consenter !== undefined) return consenter;
   const ids = consenters.map((member) => member.id).join(', ');
   throw new Failure('usage', `Orderer ${id} is not in the channel. Its orderers: ${ids}.`);
 }
 
-/** An orderer that takes part in the channel. */
-async function findRunning(urls: readonly string[]): Promise<RunningOrderer | undefined> {
-  const clusters = await Promise.all(urls.map((url) => fetchCluster(url).catch(() => undefined)));
-  return clusters.find((cluster) => cluster !== undefined && cluster.role !== 'following');
-}
-
-/** Where the orderer runs, for a message; empty if its address is not known. */
-async function findPlace(urls: readonly string[], id: number): Promise<string> {
-  const clusters = await Promise.all(urls.map((url) => fetchCluster(url).catch(() => undefined)));
-  const members = clusters.flatMap((cluster) => cluster?.members ?? []);
-  const endpoint = members.find((member) => member.id === id)?.endpoint;
+/** Where the orderer runs, for a message. */
+function placeOf({ known }: RemoteChannel, id: number): string {
+  const endpoint = known.endpoints[id];
   return endpoint ? ` on its machine (${endpoint})` : ' on its machine';
 }
 
-/** An orderer that was created here and is not ready yet, or else the first free id. */
-function findNewId(home: string, { consenters }: ChannelConfig): number {
-  const ids = idsUpTo(Math.max(...consenters.map(({ id }) => id)) + 1000);
-  const isJoining = (id: number): boolean => {
-    const folder = ordererHome(home, id);
-    if (!existsSync(joiningFile(folder))) return false;
-    const consenter = consenters.find((member) => member.id === id);
-    // With another key it replaces a member.
-    const { publicKeyPem } = loadKey(ordererKeyFile(folder));
-    return consenter === undefined || consenter.identity.trim() === publicKeyPem.trim();
-  };
-  const isFree = (id: number): boolean =>
-    !consenters.some((member) => member.id === id) && !existsSync(ordererHome(home, id));
-  return ids.find(isJoining) ?? ids.find(isFree)!;
-}
-
-async function waitUntilReadyAt(url: string, id: number): Promise<void> {
+export async function waitUntilReadyAt(url: string, id: number): Promise<void> {
   const progress = new Progress(readyTimeoutMs);
   for (;;) {
     const health = await fetchHealth(url);
@@ -208,20 +177,24 @@ async function waitUntilReadyAt(url: string, id: number): Promise<void> {
     if (progress.hasTimedOut) {
       throw new Failure(
         'timeout',
-        `Orderer ${id} is in the channel, but not ready: ${notReadyReasons(health)}. Check that transport.addresses of the others has its address.`,
+        `Orderer ${id} is in the channel, but not ready: ${notReadyReasons(health)}. Check that the orderers reach each other at their transport.addresses.`,
       );
     }
     await sleep(200);
   }
 }
 
-async function waitUntilConnected(urls: readonly string[], id: number): Promise<void> {
+async function waitUntilVoting(
+  urls: readonly string[],
+  { consenters }: ChannelConfig,
+  id: number,
+): Promise<void> {
   const deadline = performance.now() + readyTimeoutMs;
-  while (!(await fetchConnected(urls)).includes(id)) {
+  while (!findVoters(await findResponders(urls, consenters)).includes(id)) {
     if (performance.now() > deadline) {
       throw new Failure(
         'timeout',
-        `The channel has the new key of orderer ${id}, but the orderer does not use it. Check that it is running, and that key.pem.next in its folder has this key.`,
+        `The channel has the new key of orderer ${id}, but the orderer does not use it. Check that key.pem.next in its folder has this key and belongs to the orderer's user, and restart it.`,
       );
     }
     await sleep(200);

@@ -1,21 +1,29 @@
 /**
- * `verbatim network restart`: restarts ordering in a local network after so many orderers are lost,
- * or have lost their votes, that the others are not a quorum.
+ * `verbatim network restart`: restarts ordering in a local network after orderers are lost, or have
+ * lost their votes, and the others are not a quorum.
  */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../api/client/client.ts';
+import type { ChainJson } from '../api/json-types.ts';
 import { quorumSize } from '../ledger/certificate.ts';
 import type { ConsenterEntry } from '../ledger/channel/membership.ts';
 import { operatorRestartBlock } from '../ledger/channel/operator-restart.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
 import { fetchConfig, findAdministrator } from './channel-config.ts';
-import { joiningFile, startStoppedOrderers, stopAllOrderers, waitUntilReady } from './cluster.ts';
+import {
+  isRunning,
+  joiningFile,
+  startStoppedOrderers,
+  stopAllOrderers,
+  waitUntilReady,
+} from './cluster.ts';
 import { writeDurably } from './durable-files.ts';
 import { Failure } from './failure.ts';
 import { fetchHealth } from './health.ts';
 import { apiUrl, type Network, ordererHome } from './home.ts';
+import { fetchJson } from './installations.ts';
 import { prepareMember, replaceMember } from './members.ts';
 import { Progress } from './progress.ts';
 
@@ -24,14 +32,23 @@ const syncTimeoutMs = 60_000;
 /** An orderer reads this file in its folder when it starts. */
 export const restartFile = 'restart.block';
 
+export type RestartOptions = {
+  /** Orderers to replace by new ones, which copy the chain from the others. */
+  readonly lost: readonly number[];
+  /** True if the command only says what a restart would risk. */
+  readonly isDryRun: boolean;
+};
+
+/** An orderer that is left. */
+export type Survivor = { readonly id: number; readonly url: string };
+
 /**
  * Signs a restart block as administrator, with which ordering continues after the newest common
- * block, and puts it into the folder of every orderer. `lost`: orderers to replace by new ones, which
- * copy the chain from the others. Returns the number of the restart block.
+ * block, and puts it into the folder of every orderer. Returns the number of the restart block.
  */
 export async function restartNetwork(
   network: Network,
-  lost: readonly number[],
+  { lost, isDryRun }: RestartOptions,
   adminKey: string,
 ): Promise<number> {
   const { home, orderers } = network;
@@ -49,10 +66,15 @@ export async function restartNetwork(
   }
   const remaining = { ...network, orderers: left };
   await startStoppedOrderers(remaining, { detached: true });
-  const urls = left.map((id) => apiUrl(network, id));
-  const { number, block } = await createRestartBlock(urls, orderers.length, adminKey, () =>
-    Promise.all(lost.map((id) => prepareMember(network, id, async () => {}))),
-  );
+  const survivors = left.map((id) => ({ id, url: apiUrl(network, id) }));
+  const urls = survivors.map(({ url }) => url);
+  const number = await waitForCommonHeight(survivors, orderers.length);
+  findAdministrator(await fetchConfig(urls), adminKey);
+  const running = lost.filter((id) => isRunning(network, id));
+  console.error(describeRisks(number, lost, running));
+  if (isDryRun) return number;
+  const members = await Promise.all(lost.map((id) => prepareMember(network, id, async () => {})));
+  const block = await createRestartBlock(urls, number, adminKey, members);
   await stopAllOrderers(network);
   await Promise.all(
     left.map((id) => writeDurably(join(ordererHome(home, id), restartFile), block)),
@@ -63,39 +85,52 @@ export async function restartNetwork(
   return number;
 }
 
+/** `number`: that of the restart block. `running`: those of the lost orderers that still run. */
+export function describeRisks(
+  number: number,
+  lost: readonly number[],
+  running: readonly number[],
+): string {
+  return [
+    `The restart continues after block ${number - 1}, the newest that is left. If later blocks were certified, their transactions are lost, and their receipts no longer match the chain.`,
+    ...(lost.length > 0
+      ? [`If the orderers ${lost.join(', ')} continue elsewhere, there will be two chains.`]
+      : []),
+    ...running.map((id) => `Orderer ${id} is named as lost, but is running.`),
+  ].join('\n');
+}
+
 /**
- * Signs the block after which ordering continues, when all orderers that are left have the same
- * blocks. `urls`: theirs. `total`: number of orderers in the channel. `createMembers` returns new
- * orderers that take the places of lost ones.
+ * Signs block `number`, with which ordering continues. `urls`: of the orderers that are left.
+ * `members`: new orderers that take the places of lost ones.
  */
 export async function createRestartBlock(
   urls: readonly string[],
-  total: number,
+  number: number,
   adminKey: string,
-  createMembers: () => Promise<readonly ConsenterEntry[]>,
-): Promise<{ readonly number: number; readonly block: Uint8Array }> {
-  const number = await waitForCommonHeight(urls, total);
+  members: readonly ConsenterEntry[],
+): Promise<Uint8Array> {
   const newest = await new Client({ orderers: urls }).blockBytes(number - 1);
   const config = await fetchConfig(urls);
   const administrator = findAdministrator(config, adminKey);
   let next = config;
-  for (const member of await createMembers()) {
+  for (const member of members)
     next = { ...next, ...replaceMember(next, member.id, member) } as typeof config;
-  }
   const { consenters, writers } = next;
-  const members = { consenters, writers };
-  const block = operatorRestartBlock(nodeCrypto, config, newest, [administrator], members);
-  return { number, block };
+  return operatorRestartBlock(nodeCrypto, config, newest, [administrator], { consenters, writers });
 }
 
 /**
  * Waits until all orderers that are left have the same blocks, and returns the height. They fetch
  * blocks without voting, too. `total`: number of orderers in the channel.
  */
-async function waitForCommonHeight(urls: readonly string[], total: number): Promise<number> {
+export async function waitForCommonHeight(
+  survivors: readonly Survivor[],
+  total: number,
+): Promise<number> {
   const progress = new Progress(syncTimeoutMs);
   for (;;) {
-    const states = await Promise.all(urls.map(fetchState));
+    const states = await Promise.all(survivors.map(({ url }) => fetchState(url)));
     if (states.some((state) => state?.hasQuorum)) {
       throw new Failure(
         'failed',
@@ -114,10 +149,16 @@ async function waitForCommonHeight(urls: readonly string[], total: number): Prom
       `Waiting until all orderers have the newest block: ${blocks} blocks in all ledgers together`,
     );
     if (progress.hasTimedOut) {
-      throw new Failure(
-        'timeout',
-        'The orderers are not voting, and did not reach the same newest block. See `verbatim status`.',
-      );
+      const reports = survivors.map(({ id, url }, index) => {
+        const state = states[index];
+        return state === undefined
+          ? `Orderer ${id} does not respond at ${url}.`
+          : `Orderer ${id} has ${state.height} blocks, the newest with the hash ${state.tip}.`;
+      });
+      const problem = isRestartNeeded
+        ? 'The orderers are not voting, and did not reach the same newest block.'
+        : 'A quorum of the orderers is left and has its votes, but does not vote. `verbatim network status` shows why.';
+      throw new Failure('timeout', [problem, ...reports].join('\n'));
     }
     await sleep(100);
   }
@@ -127,7 +168,9 @@ async function waitForCommonHeight(urls: readonly string[], total: number): Prom
 async function fetchState(url: string) {
   const health = await fetchHealth(url);
   if (health === undefined) return undefined;
-  const { height, tip } = await new Client({ orderers: [url] }).chain();
+  const chain = await fetchJson<ChainJson>(`${url}/v1/chain`).catch(() => undefined);
+  if (chain === undefined) return undefined;
+  const { height, tip } = chain;
   const hasPassed = (name: string): boolean => health.checks[name]?.status === 'pass';
   return {
     height: Number(height),

@@ -9,6 +9,7 @@ import { liveFilesAgeMaxMs } from '../../orderer/runtime/live-files.ts';
 import { createToken, hasOrderersEntry, readClients, writeClients } from '../clients.ts';
 import { Failure } from '../failure.ts';
 import { apiUrl, clientsFile, type Network, networkHome, openNetwork } from '../home.ts';
+import { fetchReport } from '../installations.ts';
 import { readSettings } from '../network.ts';
 import {
   type Access,
@@ -20,6 +21,7 @@ import {
 } from '../network-settings.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../output.ts';
 import { withLock } from '../processes.ts';
+import { unitHome } from '../unit.ts';
 
 const meanings: Readonly<Record<Access, string>> = {
   owner: 'only processes of the user that runs the orderer, and of root',
@@ -33,6 +35,16 @@ async function readAccess(network: Network): Promise<{ id: number; access: Acces
     return { id, access: api.access };
   };
   return Promise.all(findConfigured(network).map(read));
+}
+
+/** The folders of a network on several machines are only models: its orderers report their rules. */
+async function fetchAccess(network: Network): Promise<{ id: number; access: Access }[]> {
+  const reports = await Promise.all(network.orderers.map((id) => fetchReport(apiUrl(network, id))));
+  return reports.flatMap((report) =>
+    report.kind === 'reported'
+      ? [{ id: report.installation.id, access: report.installation.access }]
+      : [],
+  );
 }
 
 const access = new Command('access')
@@ -51,7 +63,7 @@ const access = new Command('access')
       await withLock(`clients ${clientsFile(network.home)}`, () => setAccess(network, rule));
       await sleep(liveFilesAgeMaxMs);
     }
-    const rows = await readAccess(network);
+    const rows = await (network.hosts === undefined ? readAccess : fetchAccess)(network);
     if (rows.length > 0) printTable(rows.map((row) => ({ ...row, meaning: meanings[row.access] })));
     if (network.hosts === undefined) return;
     const copy =
@@ -88,7 +100,9 @@ async function changeClients(
   if (flags.file !== undefined) return;
   const network = openNetwork(networkHome());
   if (network.hosts !== undefined) {
-    console.error(`Copy ${file} to the machine of each orderer. No restart is needed.`);
+    console.error(
+      `The change has no effect until ${file} is copied to the machine of each orderer, beside genesis.block (with the unit: \`install -o verbatim -m 600 clients.json ${unitHome}/\`). No restart is needed.`,
+    );
   } else if (
     (await readAccess(network).catch(() => [])).some(({ access }) => access !== 'clients')
   ) {
@@ -228,7 +242,7 @@ const tls = new Command('tls')
     const next =
       network.hosts === undefined
         ? 'Start the network with `verbatim network up`.'
-        : `Orderers on other machines are not changed: each needs the new tls and api.endpoints in its orderer.json${flags.ca === undefined ? '' : ', ca.pem beside genesis.block'}, and a restart.`;
+        : `Orderers on other machines are not changed: each needs the new tls and api.endpoints in its orderer.json${flags.ca === undefined ? '' : ', ca.pem beside genesis.block'}, and a restart. The commands of this machine reach only orderers with that setting.`;
     console.log(
       `TLS is ${off ? 'off' : 'on'}, such as at ${apiUrl(network, network.orderers[0]!)}. ${next}`,
     );

@@ -7,9 +7,15 @@ import { exitCodes, Failure } from '../failure.ts';
 import { findNetwork, keyFile, type Network, networkHome } from '../home.ts';
 import { addOrderer, rekeyOrderer, removeOrderer, replaceOrderer } from '../members.ts';
 import { exampleHelp, integerParser, parseOrdererId } from '../output.ts';
-import type { RemoteAddresses } from '../remote-folder.ts';
-import { joinRemote, type RemoteResult, rekeyRemote, removeRemote } from '../remote-members.ts';
+import { joinRemote, type TypedOptions } from '../remote-join.ts';
+import {
+  openRemoteChannel,
+  type RekeyOptions,
+  rekeyRemote,
+  removeRemote,
+} from '../remote-members.ts';
 import { restartRemote } from '../remote-restart.ts';
+import type { RemoteResult } from '../remote-steps.ts';
 import { restartNetwork } from '../restart.ts';
 import { changeCommand, type KeyOption, runChange } from './change-command.ts';
 import { settingsCommand } from './settings.ts';
@@ -46,6 +52,16 @@ function requireLocal({ orderers }: Network, id: number): void {
   throw new Failure('usage', `Orderers of this network: ${orderers.join(', ')}.`);
 }
 
+/** A local network chooses addresses and keys by itself, and would ignore these flags. */
+function rejectRemoteFlags({ key: _, ...flags }: KeyOption): void {
+  const [name] = Object.keys(flags);
+  if (name === undefined) return;
+  throw new Failure(
+    'usage',
+    `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()} is for orderers on other machines. This network runs on this one, and needs no such option.`,
+  );
+}
+
 const add = withAddresses(changeCommand('add'))
   .description('create another orderer, add it to the channel, and start it')
   .addHelpText(
@@ -55,11 +71,13 @@ const add = withAddresses(changeCommand('add'))
       'VERBATIM_API=10.0.0.1:8001 verbatim network add --api 10.0.0.5:8001 --transport 10.0.0.5:7001',
     ),
   )
-  .action(async (flags: KeyOption & RemoteAddresses) => {
+  .action(async (flags: KeyOption & TypedOptions) => {
     const result = await runChange(flags, {
-      local: async (network, access) =>
-        done(`Orderer ${await addOrderer(network, access().adminKey)} was added.`),
-      remote: (access) => joinRemote(access, flags),
+      local: async (network, access) => {
+        rejectRemoteFlags(flags);
+        return done(`Orderer ${await addOrderer(network, access().adminKey)} was added.`);
+      },
+      remote: async (access) => joinRemote(await openRemoteChannel(access), flags),
     });
     printResult(result);
   });
@@ -75,7 +93,7 @@ const remove = changeCommand('remove')
         await removeOrderer(network, id, access());
         return done(`Orderer ${id} was removed.`);
       },
-      remote: (access) => removeRemote(access, id),
+      remote: async (access) => removeRemote(await openRemoteChannel(access), id),
     });
     printResult(result);
   });
@@ -84,16 +102,17 @@ const replace = withAddresses(changeCommand('replace'))
   .description('replace a broken or lost orderer by a new one with a new key')
   .argument('<orderer>', 'number of the orderer', parseMember)
   .addHelpText('after', exampleHelp('verbatim network replace 2'))
-  .action(async (id: number, flags: KeyOption & RemoteAddresses) => {
+  .action(async (id: number, flags: KeyOption & TypedOptions) => {
     const result = await runChange(flags, {
       local: async (network, access) => {
         requireLocal(network, id);
+        rejectRemoteFlags(flags);
         await replaceOrderer(network, id, access().adminKey);
         return done(
           `Orderer ${id} was replaced. The folder of the old one was renamed to orderer${id}.old.`,
         );
       },
-      remote: (access) => joinRemote(access, flags, id),
+      remote: async (access) => joinRemote(await openRemoteChannel(access), flags, id),
     });
     printResult(result);
   });
@@ -102,18 +121,22 @@ const rekey = changeCommand('rekey')
   .description('change the key of an orderer')
   .argument('<orderer>', 'number of the orderer', parseMember)
   .option('--public-key <file>', 'for an orderer on another machine: its new public key')
+  .option('--without-proof', 'also if it does not respond, and cannot prove that it holds the key')
   .addHelpText('after', exampleHelp('verbatim network rekey 2'))
-  .action(async (id: number, flags: KeyOption & { readonly publicKey?: string }) => {
+  .action(async (id: number, flags: KeyOption & RekeyOptions) => {
     const result = await runChange(flags, {
       local: async (network, access) => {
         requireLocal(network, id);
+        rejectRemoteFlags(flags);
         await rekeyOrderer(network, id, access());
         return done(`Orderer ${id} uses a new key.`);
       },
-      remote: (access) => rekeyRemote(access, id, flags.publicKey),
+      remote: async (access) => rekeyRemote(await openRemoteChannel(access), id, flags),
     });
     printResult(result);
   });
+
+type RestartFlags = { readonly replace: readonly number[]; readonly dryRun?: true };
 
 const restart = changeCommand('restart')
   .description(
@@ -125,20 +148,23 @@ const restart = changeCommand('restart')
     (text: string, others: readonly number[]) => [...others, parseMember(text)],
     [],
   )
+  .option('--dry-run', 'only say after which block it would continue, and what that risks')
   .addHelpText(
     'after',
     exampleHelp('verbatim network restart', 'verbatim network restart --replace 3 4'),
   )
-  .action(async (flags: KeyOption & { readonly replace: readonly number[] }) => {
+  .action(async (flags: KeyOption & RestartFlags) => {
     const lost = [...new Set(flags.replace)];
+    const options = { lost, isDryRun: flags.dryRun === true };
     const result = await runChange(flags, {
       local: async (network) => {
         for (const id of lost) requireLocal(network, id);
         const adminKey = flags.key ?? keyFile(network.home, 'admin');
-        const block = await restartNetwork(network, lost, adminKey);
+        const block = await restartNetwork(network, options, adminKey);
+        if (options.isDryRun) return done('The channel was not changed.');
         return done(`Ordering continues with block ${block}, signed by the administrator.`);
       },
-      remote: (access) => restartRemote(access, lost),
+      remote: (access) => restartRemote(access, options),
     });
     printResult(result);
   });

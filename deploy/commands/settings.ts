@@ -2,6 +2,7 @@
 import { type ChannelSettings, defaultSettings } from '../../ledger/channel/settings.ts';
 import { type ChannelAccess, changeConfig, fetchConfig } from '../channel-config.ts';
 import { Failure } from '../failure.ts';
+import { findResponders } from '../installations.ts';
 import { unverifiedSettings } from '../network.ts';
 import { exampleHelp, printTable } from '../output.ts';
 import { fetchLastListedConfig, writersAfterAnyone } from '../writers.ts';
@@ -50,6 +51,7 @@ async function changeSettings(
   access: ChannelAccess,
   requested: Partial<ChannelSettings>,
 ): Promise<string | undefined> {
+  if (requested.pruning === 'allowed') await requirePruningSupport(access);
   const lastListed =
     requested.writers === 'listed' ? await fetchLastListedConfig(access.urls) : undefined;
   let writersNote: string | undefined;
@@ -66,6 +68,20 @@ async function changeSettings(
     return { settings, writers };
   });
   return writersNote;
+}
+
+/** The setting cannot be undone, and orderers of version 0.1 could no longer take part. */
+async function requirePruningSupport({ urls }: ChannelAccess): Promise<void> {
+  const responders = await findResponders(urls, (await fetchConfig(urls)).consenters);
+  // Version 0.1 uses protocol 1, and does not report it.
+  const earlier = responders.filter(
+    ({ id, cluster }) => (cluster.members.find((member) => member.id === id)?.protocol ?? 1) === 1,
+  );
+  if (earlier.length === 0) return;
+  throw new Failure(
+    'failed',
+    `The orderers ${earlier.map(({ id }) => id).join(', ')} run version 0.1, which cannot take part in a channel that allows pruning. Upgrade them first. The channel was not changed.`,
+  );
 }
 
 const enumValues = {

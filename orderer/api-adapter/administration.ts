@@ -33,9 +33,12 @@ export function createAdministration(
           key instanceof Error ? [] : [{ publicKey: key.publicKeyPem, proof: key.sign(message) }],
         ),
         keyErrors: keys.flatMap((key) => (key instanceof Error ? [key.message] : [])),
-        restartChallenge: '',
+        restartChallenge: toHex(epochs.restart.challenge),
       };
     },
-    restart: async () => 'this orderer reads a restart block only at its start',
+    restart: async (block, approval) =>
+      approval === undefined
+        ? epochs.restart.append([block])
+        : epochs.restart.announce(block, approval),
   };
 }

@@ -1,6 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import type { InstallationJson } from '../../api/json-types.ts';
 import { ordererHome } from '../../deploy/home.ts';
 import { initNetwork } from '../../deploy/network.ts';
 import { createRemoteFolder } from '../../deploy/remote-folder.ts';
@@ -25,5 +26,27 @@ t.test('network add: without an orderer folder, settings are those of the others
     durability: 'memory',
     operations: { listen: '127.0.0.1:8101' },
     transport: { provider: 'tcp', addresses: { 1: '192.0.2.1:7001', 5: '192.0.2.5:7001' } },
+  });
+});
+
+t.test('network replace: addresses are those that most running orderers use', async (t) => {
+  const home = join(await makeTempFolder(t), 'home');
+  const hosts = [1, 2, 3, 4].map((last) => `192.0.2.${last}`);
+  const options = { channel: 'main', orderers: 4, writers: 'listed', durability: 'sync' } as const;
+  await initNetwork(home, { ...options, basePort: 8001, hosts });
+  const installations = ['192.0.2.66', '192.0.2.6', '192.0.2.6'].map(
+    (host) =>
+      ({
+        addresses: { 2: `${host}:7001`, 5: '192.0.2.5:7001' },
+        fallback: {},
+      }) as unknown as InstallationJson,
+  );
+  const known = { installations, endpoints: { 2: 'http://192.0.2.6:8001' }, isReplacement: true };
+  const { folder, ...orderer } = await createRemoteFolder(home, 2, known, async () => {});
+  t.match(orderer, { member: { host: '192.0.2.6' }, hasNewAddress: false });
+  t.match(JSON.parse(readFileSync(join(folder, 'orderer.json'), 'utf8')).transport.addresses, {
+    1: '192.0.2.1:7001',
+    2: '192.0.2.6:7001',
+    5: '192.0.2.5:7001',
   });
 });
