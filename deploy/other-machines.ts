@@ -9,6 +9,7 @@ import { readIncarnation } from '../orderer/runtime/incarnation.ts';
 import { version } from '../orderer/runtime/version.ts';
 import { Failure } from './failure.ts';
 import {
+  apiHost,
   findOrdererFolders,
   isOwnAddress,
   type Network,
@@ -16,21 +17,22 @@ import {
   sharedFiles,
 } from './home.ts';
 import { type OrdererSettings, readSettings, writeNetwork } from './network.ts';
+import { unitName } from './unit.ts';
 
 type Transport = OrdererSettings['transport'];
+
+/** How the orderers of a network with `hosts` get to their machines. */
+export function describeInstallation(home: string): string {
+  const files = sharedFiles(home).map((file) => basename(file));
+  return `Machine i needs ${files.join(', ')} and orderer<i>/. Start the orderer there with \`systemctl start ${unitName('<i>')}\` if it is installed as in docs/operations.md, or else with \`verbatim start --home <folder>/orderer<i>\`.`;
+}
 
 /** Throws if the whole network runs on other machines, or may do so. */
 export async function requireThisMachine(network: Network): Promise<void> {
   if (network.hosts !== undefined) {
     throw new Failure(
       'configuration',
-      `The orderers of this network run on other machines: ${network.hosts.join(', ')}. Copy ${sharedFiles(
-        network.home,
-      )
-        .map((file) => basename(file))
-        .join(
-          ', ',
-        )} and orderer<i>/ to each, and start it there with \`verbatim start --home <folder>/orderer<i>\`. \`verbatim status\` shows them from here.`,
+      `The orderers of this network run on other machines: ${network.orderers.map((id) => apiHost(network, id)).join(', ')}. ${describeInstallation(network.home)} \`verbatim status\` shows them from here.`,
     );
   }
   if (network.version !== undefined || (await hasBeenStarted(network))) return;

@@ -3,13 +3,14 @@
  * if it is running.
  */
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../api/client/client.ts';
 import { ProblemError, request } from '../api/client/request.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
 import { diskFolder } from '../ledger/disk.ts';
 import { openStore } from '../ledger/store/disk-store.ts';
-import { apiUrl, type Network, ordererHome } from './home.ts';
+import { asOwner } from './orderer-folder.ts';
 
 export type ScrubResult = {
   readonly blocks: number;
@@ -24,13 +25,21 @@ const repairTimeoutMs = 10_000;
 
 /** `onMessage` is called for each damaged block. */
 export async function scrubStopped(
-  { home }: Network,
-  id: number,
+  folder: string,
   onMessage: (message: string) => void,
 ): Promise<ScrubResult> {
-  const folder = ordererHome(home, id);
   // Opening a store would create it.
-  if (!existsSync(folder)) throw new Error(`${folder} is missing`);
+  for (const path of [folder, join(folder, 'ledger')]) {
+    if (!existsSync(path)) throw new Error(`${path} is missing`);
+  }
+  // It creates files, too, which the orderer must be able to open.
+  return asOwner(folder, () => scrubStore(folder, onMessage));
+}
+
+async function scrubStore(
+  folder: string,
+  onMessage: (message: string) => void,
+): Promise<ScrubResult> {
   const store = await openStore({ home: diskFolder(folder), crypto: nodeCrypto });
   for (const note of store.opened.notes) onMessage(note);
   const scrubbed = await store.scrub((number, damage) => {
@@ -41,12 +50,10 @@ export async function scrubStopped(
 }
 
 export async function scrubRunning(
-  network: Network,
-  id: number,
+  url: string,
   onMessage: (message: string) => void,
 ): Promise<ScrubResult> {
-  const url = apiUrl(network, id);
-  const chain = await new Client({ orderers: [url] }).chain();
+  const chain = await new Client({ orderers: [url], firstRetryMs: 0 }).chain();
   const [oldest, height] = [Number(chain.oldest), Number(chain.height)];
   let damaged = 0;
   for (let first = oldest; first < height; first += concurrentReads) {

@@ -1,42 +1,21 @@
 /** `verbatim network …`: creates and runs a local network, for evaluation and development. */
-import { basename } from 'node:path';
 import { Command, Option } from 'commander';
 import {
-  exitReason,
   findUnfinishedOrderers,
-  isRunning,
-  killOrderer,
-  logFile,
   requireFreePorts,
   startNetwork,
-  stopAllOrderers,
   throwFailures,
 } from '../cluster.ts';
-import { exitCodes, Failure } from '../failure.ts';
+import { Failure } from '../failure.ts';
 import { prepareNetwork, runNetwork } from '../foreground.ts';
-import { fetchHealth, notReadyReasons } from '../health.ts';
-import {
-  apiUrl,
-  type Network,
-  networkBasePort,
-  networkHome,
-  openNetwork,
-  sharedFiles,
-} from '../home.ts';
+import { networkBasePort, networkHome, openNetwork } from '../home.ts';
 import { initNetwork, type NetworkOptions, orderersMax } from '../network.ts';
-import { assignToThisMachine } from '../other-machines.ts';
-import {
-  durabilityOption,
-  exampleHelp,
-  integerParser,
-  parseOrdererId,
-  printJson,
-  printLogs,
-  printTable,
-  providerOption,
-} from '../output.ts';
+import { assignToThisMachine, describeInstallation } from '../other-machines.ts';
+import { durabilityOption, exampleHelp, integerParser, providerOption } from '../output.ts';
 import { accessCommands } from './access.ts';
+import { addressCommand } from './address.ts';
 import { changeCommands } from './change.ts';
+import { processCommands } from './processes.ts';
 
 const defaults: Omit<NetworkOptions, 'basePort'> = {
   channel: 'main',
@@ -82,9 +61,13 @@ const init = new Command('init')
       'verbatim network init --hosts 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4',
     ),
   )
-  .action(async (flags: Partial<NetworkOptions>) => {
+  .action(async (flags: Partial<NetworkOptions>, command: Command) => {
     const { hosts } = flags;
     if (hosts) requireValidHosts(hosts, flags);
+    const isCountTyped = command.getOptionValueSource('orderers') === 'cli';
+    if (hosts && isCountTyped && flags.orderers !== hosts.length) {
+      throw new Failure('usage', `--orderers ${flags.orderers} needs as many machines in --hosts.`);
+    }
     const count = hosts && { orderers: hosts.length };
     const network = await initNetwork(networkHome(), networkOptions({ ...flags, ...count }));
     const { home } = network;
@@ -92,11 +75,7 @@ const init = new Command('init')
     if (!hosts) await requireFreePorts(network, network.orderers).catch(printWarning);
     console.log(
       hosts
-        ? `Created a network in ${home}. Copy ${sharedFiles(home)
-            .map((file) => basename(file))
-            .join(
-              ', ',
-            )} and orderer<i>/ to machine i, and start it there with \`verbatim start --home <folder>/orderer<i>\`.\nThe API is not encrypted: to change that, run \`verbatim network tls\` first.`
+        ? `Created a network in ${home}. ${describeInstallation(home)}\nThe API is not encrypted: to change that, run \`verbatim network tls\` first.`
         : `Created a network in ${home}. Start it with \`verbatim network up\`.`,
     );
   });
@@ -148,62 +127,6 @@ const up = new Command('up')
     throwFailures(failures);
   });
 
-const down = new Command('down')
-  .description('stop all orderers; the chain is kept')
-  .addHelpText('after', exampleHelp('verbatim network down'))
-  .action(async () => {
-    const killed = await stopAllOrderers(openNetwork(networkHome()));
-    const note = killed.length > 0 ? ` Killed after a timeout: ${killed.join(', ')}.` : '';
-    console.log(`All orderers are stopped.${note}`);
-  });
-
-const status = new Command('status')
-  .description('show which orderers are running and ready, and why not')
-  .option('--json', 'print JSON')
-  .addHelpText('after', exampleHelp('verbatim network status'))
-  .action(async ({ json }: { readonly json?: boolean }) => {
-    const network = openNetwork(networkHome());
-    const rows = await Promise.all(network.orderers.map((id) => fetchState(network, id)));
-    if (json) printJson(rows);
-    else printTable(rows);
-    if (!rows.every(({ state }) => state === 'ready')) process.exitCode = exitCodes.failed;
-  });
-
-async function fetchState(network: Network, id: number) {
-  const url = apiUrl(network, id);
-  if (network.hosts === undefined && !isRunning(network, id)) {
-    return { id, state: 'stopped', url, why: exitReason(network, id).replaceAll('\n', ' ') };
-  }
-  const health = await fetchHealth(url);
-  const state = health?.status === 'pass' ? 'ready' : 'not ready';
-  return { id, state, url, why: notReadyReasons(health) };
-}
-
-const kill = new Command('kill')
-  .description('end one orderer with SIGKILL, like a power failure')
-  .argument('<orderer>', 'number of the orderer', parseOrdererId)
-  .addHelpText('after', exampleHelp('verbatim network kill 1'))
-  .action((id: number) => {
-    if (!killOrderer(openNetwork(networkHome()), id)) {
-      throw new Failure('failed', `Orderer ${id} is not running.`);
-    }
-    console.log(`Orderer ${id} was killed. Start it again with \`verbatim network up\`.`);
-  });
-
-const logs = new Command('logs')
-  .description('show the last lines of the logs')
-  .argument('[orderer]', 'number of the orderer (default: all)', parseOrdererId)
-  .option('-f, --follow', 'continue with new lines')
-  .addHelpText('after', exampleHelp('verbatim network logs 2 --follow'))
-  .action(async (id: number | undefined, { follow }: { readonly follow?: boolean }) => {
-    const network = openNetwork(networkHome());
-    const ids = id === undefined ? network.orderers : [id];
-    await printLogs(
-      ids.map((id) => logFile(network, id)),
-      follow,
-    );
-  });
-
 const network = new Command('network').description(
   'create, run and change a network of orderers on this machine',
 );
@@ -211,11 +134,9 @@ for (const command of [
   init,
   start,
   up,
-  down,
-  status,
-  kill,
-  logs,
+  ...processCommands,
   ...changeCommands,
+  addressCommand,
   ...accessCommands,
 ]) {
   network.addCommand(command);

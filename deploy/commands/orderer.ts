@@ -1,14 +1,22 @@
 /** `verbatim start` and `verbatim scrub`: run one orderer, or check the stored blocks. */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
-import { isRunning, ordererProgram, throwFailures } from '../cluster.ts';
-import { exitCodes, Failure } from '../failure.ts';
-import { networkFile, networkHome, openNetwork } from '../home.ts';
+import { ordererProgram } from '../cluster.ts';
+import { Failure } from '../failure.ts';
+import { findNetwork, networkFile } from '../home.ts';
 import { nodeOptions } from '../launch.ts';
+import { environmentOf, findOtherOwner } from '../orderer-folder.ts';
 import { exampleHelp } from '../output.ts';
-import { scrubRunning, scrubStopped } from '../scrub.ts';
+import { unitOrdererOf } from '../unit.ts';
+import { scrubCommand } from './scrub.ts';
+
+/** True for a folder that stayed with the administrator as a model, without its key and its ledger. */
+const isModel = (folder: string): boolean =>
+  existsSync(join(folder, 'orderer.json')) &&
+  !['key.pem', 'ledger'].some((name) => existsSync(join(folder, name))) &&
+  findNetwork(dirname(folder))?.hosts !== undefined;
 
 const start = new Command('start')
   .description('run one orderer in the foreground')
@@ -23,43 +31,29 @@ const start = new Command('start')
         `${home} is the folder of a network. \`--home ${join(home, 'orderer1')}\` starts one of its orderers, \`verbatim network up\` all of them.`,
       );
     }
+    const folder = resolve(home);
+    if (isModel(folder)) {
+      throw new Failure(
+        'configuration',
+        `${home} is only the model of an orderer that runs on another machine. Start the orderer there.`,
+      );
+    }
+    // The unit could not open the files that root would create.
+    const owner = unitOrdererOf(folder) === undefined ? undefined : findOtherOwner(folder);
     const orderer = spawn(
       process.execPath,
       [...nodeOptions, ordererProgram, '--home', home, ...settings],
       {
         stdio: 'inherit',
+        env: environmentOf(folder),
+        ...owner,
       },
     );
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
       process.on(signal, () => orderer.kill(signal));
-    process.exitCode = await new Promise<number>((resolve) =>
-      orderer.on('close', (code) => resolve(code ?? 1)),
+    process.exitCode = await new Promise<number>((onExit) =>
+      orderer.on('close', (code) => onExit(code ?? 1)),
     );
   });
 
-const scrub = new Command('scrub')
-  .description(
-    'check every stored block of all orderers; running ones repair damaged blocks from the others',
-  )
-  .addHelpText('after', exampleHelp('verbatim scrub'))
-  .action(async () => {
-    const network = openNetwork(networkHome());
-    const failures = new Map<number, Failure>();
-    for (const id of network.orderers) {
-      const scrubOrderer = isRunning(network, id) ? scrubRunning : scrubStopped;
-      try {
-        const { blocks, damaged } = await scrubOrderer(network, id, (message) =>
-          console.error(`Orderer ${id}: ${message}`),
-        );
-        console.log(`Orderer ${id}: ${blocks} blocks, ${damaged} damaged`);
-        if (damaged > 0) process.exitCode = exitCodes.unverified;
-      } catch (error) {
-        // The others are checked all the same.
-        const { message } = error as Error;
-        failures.set(id, new Failure('failed', `Orderer ${id} was not checked: ${message}`));
-      }
-    }
-    throwFailures(failures);
-  });
-
-export const commands = [start, scrub];
+export const commands = [start, scrubCommand];

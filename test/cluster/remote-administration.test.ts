@@ -44,18 +44,21 @@ t.test(title, async (t: Test) => {
   };
   const run = (args: string, api = apiUrl(network, 2)) =>
     verbatim(args.split(' '), { VERBATIM_HOME: home, VERBATIM_API: api });
-  /** Sets the address of orderer 5 in the settings of another one. */
-  const setAddress = (id: number, address: string | undefined): void => {
+  /** Deletes the address of orderer 5 in the settings of another one. */
+  const deleteAddress = (id: number): void => {
     const file = join(ordererHome(home, id), 'orderer.json');
     const settings = JSON.parse(readFileSync(file, 'utf8'));
-    settings.transport.addresses[5] = address;
+    settings.transport.addresses[5] = undefined;
     writeFileSync(file, JSON.stringify(settings));
   };
 
-  for (const id of network.orderers) setAddress(id, undefined);
+  for (const id of network.orderers) deleteAddress(id);
   for (const id of network.orderers) start(id);
   await waitUntilReady();
   t.match(await run('network settings', ''), { code: 4, stderr: /set VERBATIM_API/ });
+  t.match(await run('network status', ''), { code: 0 }, 'although other processes run them');
+  t.match(await run('network down', ''), { code: 1, stderr: /Orderer 1 is running as process/ });
+  t.match(await run('scrub', ''), { code: 0, stdout: /Orderer 4: 1 blocks/ });
   t.match(await run('network settings window=128'), { code: 0, stdout: /^window +128$/m });
 
   t.match(await run('network add'), { code: 2, stderr: /--api 10.0.0.5:8001/ });
@@ -66,22 +69,23 @@ t.test(title, async (t: Test) => {
   const prepared = await run(`network add ${addresses(5)}`);
   t.match(prepared, { code: 1, stdout: /Orderer 5 does not respond .* is not changed yet/ });
   t.match(prepared.stdout, `verbatim start --home ${ordererHome(home, 5)}`);
-  for (const id of network.orderers) setAddress(id, `127.0.0.2:${apiPort(network, 5)}`);
+  t.match(prepared.stdout, `verbatim network address 5 ${addresses(5)} --home `);
+  t.match(await run(`network address 5 ${addresses(5)}`), { code: 0 });
   start(5);
-  while ((await fetchHealth(apiUrl(network, 5))) === undefined) await sleep(20);
   t.match(await run('network add'), { code: 0, stdout: /^Orderer 5 is in the channel and ready/ });
 
-  t.match(await run('network rekey 1'), { code: 1, stdout: /verbatim keygen key.pem.next/ });
+  t.match(await run(`network add ${addresses(5)}`), { code: 2, stderr: /Orderer 5 .* has this/ });
+
+  t.match(await run('network rekey 1'), { code: 1, stdout: /keygen \S*orderer1.key.pem.next/ });
   const publicKey = join(home, 'orderer1.pub');
   const key = await run(`keygen ${join(ordererHome(home, 1), 'key.pem.next')}`);
-  writeFileSync(publicKey, key.stdout);
+  writeFileSync(publicKey, key.stdout.replaceAll('\n', '\r\n'));
   t.match(await run(`network rekey 1 --public-key ${publicKey}`), { code: 0 });
 
   const replaced = await run(`network replace 4 ${addresses(4)}`);
   t.match(replaced, { code: 1, stdout: /^Another orderer responds at .* Stop it first/ });
   await stop(4);
   start(4);
-  while ((await fetchHealth(apiUrl(network, 4))) === undefined) await sleep(20);
   t.match(await run('network replace 4'), { code: 0, stdout: /^Orderer 4 is in the channel/ });
 
   t.match(await run('network remove 5'), { code: 0, stdout: /Stop it on its machine \(http/ });
@@ -90,7 +94,16 @@ t.test(title, async (t: Test) => {
   t.match(await run('network restart'), { code: 1, stderr: /nothing to restart/ });
 
   for (const id of [3, 4]) await stop(id);
-  const restarted = await run('network restart --replace 3 4');
+  t.match(await run('network restart --replace 3 9'), { code: 2, stderr: /Orderer 9 is not in/ });
+  // Without the role operator the command gets no reports, as from orderers of earlier versions.
+  await run('network access clients');
+  const token = (await run('network clients add reader --role reader')).stdout.trim();
+  const all = network.orderers.map((id) => apiUrl(network, id)).join();
+  const restarted = await verbatim('network restart --replace 3 4'.split(' '), {
+    VERBATIM_HOME: home,
+    VERBATIM_API: all,
+    VERBATIM_TOKEN: token,
+  });
   t.match(restarted, { code: 0, stdout: /Copy .*restart.block into the folder of each/ });
   for (const id of [1, 2]) {
     await stop(id);
