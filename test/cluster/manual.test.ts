@@ -1,0 +1,246 @@
+/**
+ * Takes the shell blocks from the manual, and runs each on the machine that the text names. Between
+ * them, it gives the commands the wrong conditions that they must detect.
+ */
+import { copyFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { type Machine, skipReason } from '../support/machines.ts';
+import { root } from '../support/sources.ts';
+import { Site } from './manual-site.ts';
+
+const checkouts = { 'verbatim-0.2.0': root, 'verbatim-next': root };
+const skip = skipReason();
+const folder2 = '/var/lib/verbatim/orderer2';
+const filesOfRoot = 'find /var/lib/verbatim -user root';
+
+const atAdministrator = (site: Site, command: string) =>
+  site.administrator.run(`verbatim ${command}`);
+
+async function newestBlock(site: Site): Promise<string> {
+  return JSON.parse((await atAdministrator(site, 'get block latest')).stdout).number;
+}
+
+async function requireOrdering(t: Test, site: Site, when: string): Promise<void> {
+  await site.untilReady();
+  const result = await site.administrator.run('echo data | verbatim submit');
+  t.match(result, { code: 0, stdout: /block \d+, index 0/ }, `it orders ${when}`);
+}
+
+/** Each stop would take 5 s. */
+const withoutDrain = (machine: Machine) =>
+  machine.run('echo VERBATIM_DRAIN_SECONDS=0 >> /etc/default/verbatim');
+
+/** "Prepare a new machine as in Install" */
+async function prepareMachine(site: Site, last: number, id: number): Promise<Machine> {
+  const machine = await site.boot(last);
+  for (const position of [1, 3]) await site.pasteOn(machine, id, 'Install', position);
+  await withoutDrain(machine);
+  return machine;
+}
+
+/** "Install this archive on a new machine" */
+async function installArchive(site: Site, id: number): Promise<Machine> {
+  const machine = await prepareMachine(site, id, id);
+  site.move(`orderer${id}.tgz`, site.administrator, machine);
+  await site.pasteOn(machine, id, 'Install', 4);
+  return machine;
+}
+
+async function install(t: Test, site: Site): Promise<void> {
+  const { administrator, orderers } = site;
+  for (const position of [1, 2, 3]) await site.paste('Install', position);
+  for (const [id, machine] of orderers) {
+    site.move(`orderer${id}.tgz`, administrator, machine);
+    await withoutDrain(machine);
+  }
+  await site.paste('Install', 4);
+  t.match(await site.paste('Install', 5), { stdout: /block 1, index 0/ });
+
+  const added = await atAdministrator(site, 'network clients add shop --role reader > shop.token');
+  t.match(added.stderr, /no effect until .*install -o verbatim/);
+  for (const { home } of orderers.values())
+    copyFileSync(join(administrator.home, 'ledger/clients.json'), join(home, 'clients.json'));
+  await site.paste('Install', 6);
+  t.match(await administrator.run('VERBATIM_TOKEN=$(< shop.token) verbatim get block 0'), {
+    code: 0,
+  });
+  await site.paste('Log rotation');
+  await site.untilReady();
+  t.match(await site.orderer(2).run('cat /var/log/verbatim/*'), { stdout: /ready for clients/ });
+}
+
+async function checkFolderCommands(t: Test, site: Site): Promise<void> {
+  const machine = site.orderer(2);
+  const all = /^(Orderer \d: 2 blocks, 0 damaged\n){4}$/;
+  t.match(await atAdministrator(site, 'scrub'), { code: 0, stdout: all });
+  t.match(await site.administrator.run('ls ledger/*/ledger'), { stdout: /^$/ }, 'no empty ledgers');
+  for (const command of ['up', 'down', 'kill 2', 'logs']) {
+    const refusal = { code: 3, stderr: /run on other machines.*(systemctl|journalctl)/ };
+    t.match(await atAdministrator(site, `network ${command}`), refusal, command);
+  }
+  t.match(await atAdministrator(site, 'start --home ledger/orderer2'), {
+    code: 3,
+    stderr: /model/,
+  });
+  for (const command of ['up', 'down', 'rekey 2 --public-key x']) {
+    const advice = { code: 3, stderr: /This machine has the orderer in .*verbatim-orderer@2/ };
+    t.match(await machine.run(`verbatim network ${command}`), advice, command);
+  }
+  t.match(await machine.run('verbatim status'), { code: 0, stdout: /^4 .* ready/m });
+  const own = { code: 0, stdout: /^Orderer 2: 2 blocks, 0 damaged\n$/ };
+  t.match(await machine.run('verbatim scrub'), own, 'running');
+  await machine.run('systemctl stop verbatim-orderer@2');
+  t.match(await machine.run('verbatim scrub'), own, 'stopped');
+  t.match(await atAdministrator(site, 'scrub'), { code: 1, stderr: /^Orderer 2 was not checked/ });
+  const probe = `until verbatim probe --home ${folder2}; do sleep 0.2; done`;
+  await machine.run(
+    `verbatim start --home ${folder2} > start.log 2>&1 & ${probe}; kill -INT $!; wait`,
+  );
+  t.match(await machine.run(filesOfRoot), { stdout: /^$/ }, 'root has left no files');
+  await machine.run('systemctl start verbatim-orderer@2');
+  await site.untilReady();
+}
+
+async function rekey(t: Test, site: Site): Promise<void> {
+  const { administrator } = site;
+  const machine = site.orderer(2);
+  const before = await newestBlock(site);
+  await site.orderer(4).run('systemctl stop verbatim-orderer@4');
+  await atAdministrator(site, 'keygen other.pem > other.pub');
+  t.match(await atAdministrator(site, 'network rekey 3 --public-key other.pub'), {
+    code: 1,
+    stderr: /Orderer 3 does not hold the new key/,
+  });
+  t.match(await atAdministrator(site, 'network rekey 4 --public-key other.pub'), {
+    code: 1,
+    stderr: /Orderer 4 does not respond/,
+  });
+  t.match(
+    (await atAdministrator(site, 'network rekey 2')).stdout,
+    `keygen ${folder2}/key.pem.next`,
+  );
+  await site.paste('Rekey', 1);
+  site.move('orderer2.pub', machine, administrator);
+  await machine.run(`chown root ${folder2}/key.pem.next`);
+  t.match(await atAdministrator(site, 'network rekey 2 --public-key orderer2.pub'), {
+    code: 1,
+    stderr: /may not read .*key.pem.next/,
+  });
+  await machine.run(`chown verbatim ${folder2}/key.pem.next; mv ${folder2}/key.pem{,.away}`);
+  t.match(await atAdministrator(site, 'network settings window=128'), {
+    code: 1,
+    stderr: /2 of 4 orderers would be sure to vote.*Orderer 2 lacks its key/,
+  });
+  await machine.run(`mv ${folder2}/key.pem{.away,}; rm ${folder2}/key.pem.next`);
+  t.equal(await newestBlock(site), before, 'the channel was not changed');
+
+  await site.paste('Rekey', 1);
+  site.move('orderer2.pub', machine, administrator);
+  for (const position of [2, 3]) await site.paste('Rekey', position);
+  await site.orderer(4).run('systemctl start verbatim-orderer@4');
+  await requireOrdering(t, site, 'with the new key');
+}
+
+async function replace(t: Test, site: Site): Promise<void> {
+  const { stdout } = await site.paste('Replace', 1);
+  t.match(stdout, 'systemctl enable --now verbatim-orderer@2');
+  t.notMatch(stdout, /scp|verbatim start|transport.addresses/);
+  site.move('orderer2.tgz', site.administrator, site.orderer(2));
+  for (const position of [2, 3]) await site.paste('Replace', position);
+  await requireOrdering(t, site, 'with the replaced orderer');
+}
+
+async function addAndRemove(t: Test, site: Site): Promise<void> {
+  await site.paste('Add', 1);
+  const machine = await installArchive(site, 5);
+  t.match(
+    await atAdministrator(site, 'network add --api 10.0.0.6:8001 --transport 10.0.0.6:7001'),
+    {
+      code: 1,
+      stderr: /--api 10.0.0.5:8001 .* is unfinished for orderer 5/,
+    },
+  );
+  await site.pasteOn(site.orderer(1), 1, 'Add', 2);
+  t.match(await atAdministrator(site, 'network add'), {
+    code: 1,
+    stdout: /do not know the address of orderer 5.*\n1. On the machines of the orderers 2, 3, 4,/,
+  });
+  for (const position of [2, 3]) await site.paste('Add', position);
+  site.orderers.set(5, machine);
+  await requireOrdering(t, site, 'with five');
+  t.match(await atAdministrator(site, 'network status'), { code: 0, stdout: /^5 +ready/m });
+  t.match(await site.paste('Remove', 1), { stdout: /systemctl disable --now verbatim-orderer@5/ });
+  await site.paste('Remove', 2);
+  site.orderers.delete(5);
+}
+
+async function move(t: Test, site: Site): Promise<void> {
+  const machine = await prepareMachine(site, 6, 2);
+  await site.paste('Move', 1);
+  site.move('orderer2.tgz', site.orderer(2), machine);
+  await site.orderer(2).lose();
+  site.orderers.set(2, machine);
+  for (const position of [2, 3]) await site.paste('Move', position);
+  await requireOrdering(t, site, 'with the moved orderer');
+}
+
+async function loseMachines(t: Test, site: Site): Promise<void> {
+  for (const id of [3, 4]) await site.orderer(id).lose();
+  await site.untilReady([]);
+  t.match(await site.paste('Lost machines'), { stderr: /there will be two chains/ });
+  for (const id of [3, 4]) site.orderers.set(id, await installArchive(site, id));
+  await requireOrdering(t, site, 'with two new orderers');
+  t.match(
+    await atAdministrator(site, 'network add --api 10.0.0.7:8001 --transport 10.0.0.7:7001'),
+    {
+      code: 1,
+      stdout: /^Orderer 6 does not respond at https:\/\/10.0.0.7:8001/,
+    },
+  );
+}
+
+async function backUpAndRestore(t: Test, site: Site): Promise<void> {
+  await Promise.all(
+    [...site.orderers].map(([id, m]) =>
+      m.run(
+        `systemctl stop verbatim-orderer@${id}; cd /var/lib/verbatim; mv orderer${id} x; cp -a x orderer${id}; systemctl start verbatim-orderer@${id}`,
+      ),
+    ),
+  );
+  await site.untilReady([]);
+  t.match(await site.paste('Restart'), { stderr: /their transactions are lost/ });
+  await requireOrdering(t, site, 'after all were restored');
+}
+
+t.test('manual: the steps for systemd work as pasted', { skip }, async (t) => {
+  const site = await Site.create(t, { pages: ['docs/operations.md'], checkouts });
+  await install(t, site);
+  await checkFolderCommands(t, site);
+  await rekey(t, site);
+  await replace(t, site);
+  await addAndRemove(t, site);
+  await move(t, site);
+  await loseMachines(t, site);
+  await backUpAndRestore(t, site);
+  for (const [id, machine] of site.orderers) await site.pasteOn(machine, id, 'Upgrade');
+  await requireOrdering(t, site, 'after the upgrade');
+  t.match(await atAdministrator(site, 'verify chain'), { code: 0 });
+  t.strictSame(site.unused, [], 'every block was run');
+});
+
+t.test('manual: the steps without systemd work as pasted', { skip }, async (t) => {
+  const site = await Site.create(t, { pages: ['deploy/README.md'], checkouts });
+  for (const machine of [site.administrator, ...site.orderers.values()])
+    await machine.run('ln -s /opt/verbatim-0.2.0/deploy/verbatim.mjs /usr/local/bin/verbatim');
+  await site.paste('Several machines', 1);
+  for (const [id, machine] of site.orderers)
+    site.move(`orderer${id}.tgz`, site.administrator, machine);
+  await site.paste('Several machines', 2);
+  await requireOrdering(t, site, 'without systemd');
+  t.match(await atAdministrator(site, 'network replace 2'), {
+    code: 1,
+    stdout: /scp -rp .*\n.*\n +verbatim start --home verbatim\/orderer2/,
+  });
+  t.strictSame(site.unused, [], 'every block was run');
+});

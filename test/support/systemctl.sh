@@ -1,0 +1,60 @@
+#!/bin/bash
+# Stands in for systemctl on the machines of `machines.ts`, where no systemd runs. It runs ExecStart of
+# the installed unit with its User, UMask, EnvironmentFile and StandardOutput. It applies no sandbox,
+# and does not start an orderer again that has exited.
+set -eu
+
+words=() isNow=false signal=TERM
+for word; do
+  case $word in
+    --now) isNow=true ;;
+    --signal=*) signal=${word#*=} ;;
+    -*) echo "systemctl: the stand-in has no option $word" >&2; exit 64 ;;
+    *) words+=("$word") ;;
+  esac
+done
+verb=${words[0]}
+[ "$verb" != daemon-reload ] || exit 0
+unit=${words[1]%.service}
+template=/etc/systemd/system/${unit%@*}@.service
+[ -f "$template" ] || { echo "Unit $unit.service not found." >&2; exit 5; }
+pidFile=/run/$unit.pid
+
+# The last value of a setting, in the unit or in a drop-in.
+setting() {
+  cat "$template" "$template".d/*.conf 2> /dev/null | sed -z 's/\\\n/ /g' |
+    sed -n "s/^$1=//p" | tail -n 1 | sed "s/%i/${unit#*@}/g"'; s/\$\$/$/g'
+}
+
+isActive() { [ -f "$pidFile" ] && kill -0 "$(< "$pidFile")" 2> /dev/null; }
+
+start() {
+  if isActive; then return; fi
+  local user output variables file
+  user=$(setting User) output=$(setting StandardOutput) file=$(setting EnvironmentFile) variables=()
+  [ ! -f "${file#-}" ] || mapfile -t variables < <(grep '^[A-Za-z_]' "${file#-}")
+  output=${output#append:}
+  eval "set -- $(setting ExecStart)"
+  cd /
+  umask "$(setting UMask)"
+  setsid env -i PATH=/usr/local/bin:/usr/bin "${variables[@]}" \
+    setpriv --reuid="$user" --regid="$user" --init-groups --no-new-privs "$@" \
+    < /dev/null >> "${output:-/var/log/$unit.journal}" 2>&1 &
+  echo $! > "$pidFile"
+}
+
+stop() {
+  if isActive; then kill -TERM "$(< "$pidFile")"; fi
+  while isActive; do sleep 0.05; done
+}
+
+case $verb in
+  start) start ;;
+  stop) stop ;;
+  restart) stop; start ;;
+  enable) if $isNow; then start; fi ;;
+  disable) if $isNow; then stop; fi ;;
+  kill) kill -s "$signal" "$(< "$pidFile")" ;;
+  is-active) isActive ;;
+  *) echo "systemctl: the stand-in has no command $verb" >&2; exit 64 ;;
+esac
