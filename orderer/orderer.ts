@@ -26,7 +26,8 @@ import { loadOrdererKeys } from './runtime/identity.ts';
 import { hasForeignFiles } from './runtime/incarnation.ts';
 import type { LiveFiles } from './runtime/live-files.ts';
 import { randomNonce } from './runtime/nonces.ts';
-import { readStoredFile } from './runtime/stored-file.ts';
+import { checkFoldersWritable, explainStartError } from './runtime/start-error.ts';
+import { FileError, readStoredFile } from './runtime/stored-file.ts';
 import { version } from './runtime/version.ts';
 import { FallbackTransport, type ShouldConnect } from './transport/fallback-transport.ts';
 import { type RdmaOptions, rdmaTransport } from './transport/rdma-transport.ts';
@@ -47,13 +48,25 @@ const genesisRemedy = 'copy it again from another orderer';
  * Creates and starts an orderer. After a call of `onFatal` the process must exit. `reloadConfig`
  * reads the settings again: other orderers may have new addresses, and `api.access` may have changed.
  */
-export async function openOrderer(
+export function openOrderer(
   config: OrdererConfig,
   log: Log,
   onFatal: (error: Error) => void,
   reloadConfig = () => config,
 ): Promise<Orderer> {
+  return startOrderer(config, log, onFatal, reloadConfig).catch((error) => {
+    throw explainStartError(error, config.home);
+  });
+}
+
+async function startOrderer(
+  config: OrdererConfig,
+  log: Log,
+  onFatal: (error: Error) => void,
+  reloadConfig: () => OrdererConfig,
+): Promise<Orderer> {
   const genesisBlock = readStoredFile(config.genesis, genesisRemedy);
+  checkFoldersWritable(config.home);
   if (await hasForeignFiles(diskFolder(config.home)))
     await Promise.all([config.home, config.genesis].map(makeDurable));
   const { config: channelConfig } = parseGenesis(config.genesis, genesisBlock);
@@ -217,6 +230,7 @@ function parseGenesis(file: string, block: Uint8Array): ReturnType<typeof readGe
   try {
     return readGenesis(fastestCrypto, block);
   } catch (cause) {
-    throw new Error(`${file} cannot be used: ${genesisRemedy}, as a binary file`, { cause });
+    const { message } = cause as Error;
+    throw new FileError(`${file} cannot be used (${message}): ${genesisRemedy}, as a binary file`);
   }
 }
