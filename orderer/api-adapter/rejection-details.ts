@@ -16,6 +16,7 @@ import {
 import { readVarint } from '../../ledger/protobuf.ts';
 import type { RejectionCode } from '../admission/types.ts';
 import { toHex } from '../encoding/bytes.ts';
+import { findWriterDefect } from './writer-defect.ts';
 
 /** Keyed by admission's codes and read by the API's, so that the two types cannot differ. */
 const rejectionMessages: Record<RejectionCode, string> = {
@@ -95,7 +96,7 @@ export function createRejectionDescriber(
 function findDefect(
   code: ApiRejectionCode,
   bytes: Uint8Array,
-  { channel, settings }: ChannelConfig,
+  { channel, settings, writers }: ChannelConfig,
 ): string | undefined {
   if (code === 'bad-envelope') return `${findEnvelopeDefect(bytes)} (${bytes.length} bytes in all)`;
   if (code === 'too-large') {
@@ -106,6 +107,7 @@ function findDefect(
   if (envelope === undefined || headers === undefined) return undefined;
   if (code === 'no-such-channel') return `it names "${headers.channel}", not "${channel}"`;
   if (code === 'wrong-type') return `its type is ${headers.type}`;
+  if (code === 'not-a-writer') return findWriterDefect(headers.creator, writers);
   return code === 'bad-signature'
     ? findSignatureDefect(headers.creator, envelope.signature)
     : undefined;

@@ -79,3 +79,34 @@ t.test('rejection details: an envelope for another channel has its ID', async (t
   t.equal(describe(1, item).id, toHex(computeEnvelopeId(nodeCrypto.sha256, other)));
   t.equal(describe(0, item).id, toHex(computeEnvelopeId(nodeCrypto.sha256, good)));
 });
+
+t.test('rejection details: say how a creator differs from the listed writer', async (t) => {
+  const pem = generateSigner('p256').signer.publicKeyPem;
+  const listed = { ...config, writers: [writer.creator, serializedIdentity('ClientMSP', pem)] };
+  const [begin, first, second, end] = pem.split('\n');
+  const rows = [
+    ['ClientMSP', pem.replaceAll('\n', '\r\n'), /has CRLF line ends instead of LF line ends; it/],
+    ['ClientMSP', pem.trimEnd(), /has no final newline instead of one final newline; it/],
+    ['ClientMSP', `${begin}\n${first}${second}\n${end}\n`, /124 characters .* instead of 64/],
+    ['ClientMSP', `\n${pem}`, /white space before BEGIN/],
+    ['ClientMSP', `\ufeff${pem}`, /has a byte order mark/],
+    ['Org1MSP', pem, /listed, but its MSP ID is "Org1MSP" and must be "ClientMSP"\.$/],
+    ['', pem.trimEnd(), /MSP ID is "" and must be "ClientMSP", and its PEM has no final/],
+    [
+      'ClientMSP',
+      `${first}${second}`,
+      /must be an Ed25519 or uncompressed P-256 public key in PEM/,
+    ],
+    ['ClientMSP', publicKeyPem, /its key is not listed; .*network writers add/],
+  ] as const;
+  const details = rows.map(([mspId, written, expected]) => {
+    const creator = serializedIdentity(mspId, written);
+    const headers = { type: 0, channel: 'main', timestampMs: 0, nonce: new Uint8Array(24) };
+    const envelope = encodeEnvelope(encodePayload({ ...headers, creator, data: good }), signature);
+    const describe = createRejectionDescriber(encodeList([envelope]), listed, nodeCrypto.sha256);
+    const { detail } = describe(0, { id: undefined, code: 'not-a-writer', why: undefined });
+    t.match(detail, expected);
+    return detail;
+  });
+  t.equal(JSON.parse(/must be exactly (".*")\.$/.exec(details[0]!)![1]!), pem);
+});
