@@ -19,6 +19,7 @@ const readinessByCheck = {
   quorum: 'no quorum',
   agreement: 'changing view',
   disk: 'slow disk',
+  progress: 'stalled',
 } as const;
 
 /** What an orderer reports about its disk and its files. Earlier versions report none of it. */
@@ -47,12 +48,15 @@ export type OrdererState =
 /**
  * Queries the orderers at these URLs and all members they list. Throws if none of them responds.
  */
-export async function fetchOrdererStates(urls: readonly string[]): Promise<OrdererState[]> {
+export async function fetchOrdererStates(
+  urls: readonly string[],
+  { withReasons = false } = {},
+): Promise<OrdererState[]> {
   const { members } = await Promise.any(urls.map(fetchCluster));
   const endpoints = new Set([...urls, ...members.map(({ endpoint }) => endpoint)]);
-  const reachable = (await Promise.all([...endpoints].map(fetchOrdererState))).filter(
-    (state) => !!state,
-  );
+  const reachable = (
+    await Promise.all([...endpoints].map((url) => fetchOrdererState(url, withReasons)))
+  ).filter((state) => !!state);
   const highest = Math.max(...reachable.map(({ height }) => Number(height)));
   return members.map(({ id }) => {
     const orderer = reachable.find((state) => state.id === id);
@@ -66,7 +70,10 @@ export async function fetchCluster(url: string): Promise<ClusterJson> {
   return (await (await request(`${url}/v1/cluster`, { signal })).json()) as ClusterJson;
 }
 
-async function fetchOrdererState(url: string): Promise<ReachableOrderer | undefined> {
+async function fetchOrdererState(
+  url: string,
+  withReasons: boolean,
+): Promise<ReachableOrderer | undefined> {
   const [cluster, health] = await Promise.all([
     fetchCluster(url).catch(() => undefined),
     fetchHealth(url),
@@ -78,7 +85,7 @@ async function fetchOrdererState(url: string): Promise<ReachableOrderer | undefi
   const { height = '0', version = await fetchVersion(url), protocol = 1 } = own;
   const readiness = readinessOf(health);
   const { disk, certificateExpires, clientsDigest, warnings } = cluster;
-  const why = readiness === 'ready' ? '' : notReadyReasons(health);
+  const why = withReasons && readiness !== 'ready' ? notReadyReasons(health) : '';
   return {
     ...{ id, role, view, height, transactionsPerSecond, version, protocol, readiness },
     ...(why && { why }),

@@ -147,7 +147,7 @@ const status = new Command('status')
   )
   .action(async ({ watch, json }: StatusFlags) => {
     do {
-      const states = await fetchOrdererStates(ordererUrls());
+      const states = await fetchOrdererStates(ordererUrls(), { withReasons: true });
       if (watch && process.stdout.isTTY) console.clear();
       if (json) printJson(states);
       else printTable(statusRows(states));

@@ -85,12 +85,7 @@ function findFaults(chain: Chain, use: CertificateUse, trusted: Chain | undefine
       'untrusted',
       `${nameOf(top)} is issued by ${quote(top.issuer)}, which is not a trusted CA: ${remedy}`,
     ]);
-  } else if (
-    path.length === 1 &&
-    chain.length > 1 &&
-    !isIssuer(top, top) &&
-    trusted === undefined
-  ) {
+  } else if (path.length === 1 && chain.length > 1 && !isSelfSigned(top) && trusted === undefined) {
     faults.push(['issuer', wrongIssuer(top)]);
   }
   return new Map(faults);
@@ -103,7 +98,7 @@ function findPath(chain: Chain, trusted: readonly X509Certificate[]): Chain {
   const candidates = [trusted, chain].flatMap((certificates) =>
     certificates.toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo)),
   );
-  for (let top = chain[0]; !isTrusted(top, trusted) && !isIssuer(top, top); ) {
+  for (let top = chain[0]; !isTrusted(top, trusted) && !isSelfSigned(top); ) {
     const issuer = candidates.find((other) => !path.includes(other) && isIssuer(other, top));
     if (issuer === undefined) break;
     path.push(issuer);
@@ -117,6 +112,9 @@ const isTrusted = ({ raw }: X509Certificate, trusted: readonly X509Certificate[]
 
 const isIssuer = (issuer: X509Certificate, certificate: X509Certificate): boolean =>
   certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+
+const isSelfSigned = (certificate: X509Certificate): boolean =>
+  certificate.subject === certificate.issuer && certificate.verify(certificate.publicKey);
 
 function timeFaults(certificate: X509Certificate, nowMs: number): Fault[] {
   const [from, to] = [new Date(certificate.validFrom), new Date(certificate.validTo)];
@@ -171,15 +169,15 @@ function findLostIntermediate(chain: Chain, previous: Chain, trusted: Chain): st
   const top = path.at(-1) as X509Certificate;
   if (isTrusted(top, trusted)) return undefined;
   const previousPath = findPath(previous, []);
-  if (isIssuer(top, top)) {
-    const isSelfSigned = path.length === 1 && !isIssuer(previous[0], previous[0]);
-    return isSelfSigned
+  if (isSelfSigned(top)) {
+    const isNew = path.length === 1 && !isSelfSigned(previous[0]);
+    return isNew
       ? `${nameOf(top)} is self-signed, and a CA has issued the previous one`
       : undefined;
   }
   const lost = previousPath
     .slice(1)
-    .find((other) => other.subject === top.issuer && !isIssuer(other, other));
+    .find((other) => other.subject === top.issuer && !isSelfSigned(other));
   if (lost !== undefined)
     return `the certificate of the intermediate CA ${quote(lost.subject)} is missing: append it`;
   const hadIssuers = previousPath.length === previous.length;
