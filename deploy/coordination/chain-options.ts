@@ -24,21 +24,23 @@ export type ChainFlags = {
 };
 
 /**
- * Lets each option that the command has so far be given as a variable, such as VERBATIM_GATEWAY_TLS_CERT.
- * Templates leave variables empty, and set those of switches to false: both count as not set.
+ * Adds the options that `addFlags` defines. Each can be given as a variable, too, such as
+ * VERBATIM_GATEWAY_TLS_CERT. Templates leave variables empty, and set those of switches to false: both
+ * count as not set.
  */
-export function readVariables(command: Command): Command {
-  for (const option of command.options) {
+export function withVariables(command: Command, addFlags: (command: Command) => Command): Command {
+  // Commander reads only the variable that an option has when it is added to the command.
+  for (const option of addFlags(new Command()).options) {
     const name = `VERBATIM_GATEWAY_${option.name().toUpperCase().replaceAll('-', '_')}`;
     const value = process.env[name];
     const isOff = value === '' || (option.isBoolean() && /^(false|0)$/i.test(value ?? ''));
-    if (!isOff) option.env(name);
+    command.addOption(isOff ? option : option.env(name));
   }
   return command;
 }
 
 export const chainCommand = (name: string): Command =>
-  readVariables(addChainFlags(new Command(name)));
+  withVariables(new Command(name), addChainFlags);
 
 const addChainFlags = (command: Command): Command =>
   command

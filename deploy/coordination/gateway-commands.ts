@@ -11,7 +11,7 @@ import { version } from '../../orderer/runtime/version.ts';
 import { readCredentials } from '../credentials.ts';
 import { errorCode, Failure } from '../failure.ts';
 import { exampleHelp } from '../output.ts';
-import { chainCommand, followerOptions, readVariables } from './chain-options.ts';
+import { chainCommand, followerOptions, withVariables } from './chain-options.ts';
 import { type GatewayFiles, openGatewayFiles } from './gateway-files.ts';
 import { addStartFlags, type StartFlags } from './gateway-flags.ts';
 import { gatewayMetrics } from './gateway-metrics.ts';
@@ -127,7 +127,7 @@ function announce(gateway: Gateway, { host }: Address): void {
   });
 }
 
-export const startCommand = readVariables(addStartFlags(chainCommand('start')))
+export const startCommand = withVariables(chainCommand('start'), addStartFlags)
   .description("run a gateway: it serves ZooKeeper's clients, and verifies every block itself")
   .addHelpText(
     'after',

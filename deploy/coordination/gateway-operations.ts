@@ -11,7 +11,7 @@ import { escapeControls } from '../../coordination/chain/log.ts';
 import type { Address } from '../../coordination/client/link.ts';
 import { errorCode, Failure } from '../failure.ts';
 import { exampleHelp } from '../output.ts';
-import { readVariables } from './chain-options.ts';
+import { withVariables } from './chain-options.ts';
 import { parseOperationsListen } from './gateway-flags.ts';
 
 export type OperationsPort = {
@@ -68,8 +68,8 @@ async function probe({ operationsListen: { host, port }, live }: ProbeFlags): Pr
   console.log(`The gateway is ${live ? 'running' : 'ready'}.`);
 }
 
-export const probeCommand = readVariables(
-  new Command('probe').requiredOption(
+export const probeCommand = withVariables(new Command('probe'), (command) =>
+  command.requiredOption(
     '--operations-listen <address>',
     'the address that the gateway was started with',
     parseOperationsListen,
