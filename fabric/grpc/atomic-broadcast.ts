@@ -1,6 +1,5 @@
 /** The service orderer.AtomicBroadcast, with what its calls share. */
 import { requestExists, requestProcessed } from '../channels/config-update.ts';
-import type { SubmissionResult } from '../channels/envelope-filters.ts';
 import { BlockFeeds } from './block-feeds.ts';
 import { BroadcastCall } from './broadcast.ts';
 import { BroadcastMetrics } from './broadcast-metrics.ts';
@@ -12,7 +11,7 @@ import type { Call, CallHandler } from './http2/call.ts';
 import { grpcCodes } from './http2/grpc-status.ts';
 import type { GrpcLimits, GrpcServerOptions } from './options.ts';
 import { RecentEnvelopes } from './recent-envelopes.ts';
-import { type SubmissionDependencies, submit } from './submission.ts';
+import { type BroadcastResult, type SubmissionDependencies, submit } from './submission.ts';
 import { UnreadBlocks } from './unread-blocks.ts';
 
 /** A reason may quote a part of the request. */
@@ -59,13 +58,13 @@ export class AtomicBroadcast {
     const limitRate = certificate && this.#rates?.limit(certificate);
     return new BroadcastCall(
       call,
-      (envelope) => submit(this.#submission, envelope),
+      (envelope) => submit(this.#submission, envelope, call.port),
       (result) => this.#logRefusal(call, result),
       limitRate,
     );
   }
 
-  #logRefusal(call: Call, { status, info }: SubmissionResult): void {
+  #logRefusal(call: Call, { status, info, signer }: BroadcastResult): void {
     // Gateways send duplicates all the time.
     if (info === requestExists || info === requestProcessed) return;
     const [client, why] = [call.port.socket.remoteAddress, info.slice(0, loggedCharactersMax)];
@@ -75,6 +74,7 @@ export class AtomicBroadcast {
       client,
       status,
       why,
+      ...signer,
     });
   }
 

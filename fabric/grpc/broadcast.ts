@@ -46,7 +46,8 @@ export class BroadcastCall implements CallHandler {
 
   onMessage(envelope: Buffer): void {
     if (this.#isComplete) return;
-    if (this.#limitRate === undefined) {
+    // Any client can make up certificates, and each would reduce the share of the others.
+    if (this.#limitRate === undefined || this.#call.port.isAnonymous) {
       this.#accept(envelope);
       return;
     }

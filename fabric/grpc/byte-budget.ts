@@ -26,6 +26,7 @@ export class ByteBudget<Owner> {
     this.#bytes += bytes - this.bytesOf(owner);
     if (bytes === 0) this.#owners.delete(owner);
     else this.#owners.set(owner, bytes);
+    if (this.#bytes <= this.#bytesMax) return;
     for (const [oldest, held] of this.#owners) {
       if (this.#bytes <= this.#bytesMax) return;
       this.#owners.delete(oldest);

@@ -2,9 +2,11 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type PeerCertificate, type SecureContextOptions, TLSSocket } from 'node:tls';
+import { ConnectionLimit } from '../../api/limits/connection-limit.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { Counter, Metrics } from '../operations/metrics.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
+import { TlsTrust } from '../tls/peer-certificate.ts';
 
 export type ConnectionOptions = {
   readonly tls: TlsFiles | undefined;
@@ -12,8 +14,8 @@ export type ConnectionOptions = {
   readonly connectionsMax: number;
   readonly metrics: Metrics;
   readonly log: Log;
-  /** Called after the handshake. */
-  readonly onConnection: (socket: Socket) => void;
+  /** Called after the handshake. `isAuthenticated`: mutual TLS has verified the client. */
+  readonly onConnection: (socket: Socket, isAuthenticated: boolean) => void;
 };
 
 /** Finds lost connections long before a ping of gRPC does. */
@@ -36,12 +38,22 @@ export class Connections {
   readonly #options: ConnectionOptions;
   readonly #tlsServer: ReturnType<typeof createServer> | undefined;
   readonly #accepted = new Set<Socket>();
+  readonly #limit: ConnectionLimit;
+  /** Undefined unless clients need a certificate. */
+  #trust: TlsTrust | undefined;
   readonly #opened: Counter;
   readonly #closed: Counter;
 
   constructor(options: ConnectionOptions) {
     const { tls, connectionTimeoutMs, metrics, log } = options;
     this.#options = options;
+    this.#limit = new ConnectionLimit({
+      countMax: options.connectionsMax,
+      onEvict: ({ remoteAddress: client }) => {
+        const why = 'there are too many connections, and this client has shown no credentials';
+        log({ level: 'warn', message: 'connection closed to make room', client, why });
+      },
+    });
     this.#opened = metrics
       .counter(
         'grpc_comm_conn_opened',
@@ -61,13 +73,12 @@ export class Connections {
       handshakeTimeout: connectionTimeoutMs,
       // Peers present a certificate in any case. Without mutual TLS, it may be of any origin.
       requestCert: true,
-      rejectUnauthorized: tls.clientAuthRequired,
+      rejectUnauthorized: false,
     });
-    server.on('secureConnection', (socket) => this.#open(socket));
+    this.#trust = trustOf(tls, []);
+    server.on('secureConnection', (socket) => this.#onHandshake(socket));
     server.on('tlsClientError', (error: Error & { readonly reason?: string }, socket) => {
-      const why = socket.authorizationError ?? error.reason ?? error.message;
-      log({ level: 'warn', message: 'TLS handshake failed', client: socket.remoteAddress, why });
-      socket.destroy();
+      this.#refuse(socket, error.reason ?? error.message);
     });
     this.#tlsServer = server;
   }
@@ -75,21 +86,18 @@ export class Connections {
   /** Changes what new handshakes use. `channelRoots`: the TLS authorities in channel configs, PEM. */
   setTls(tls: TlsFiles, channelRoots: readonly string[]): void {
     this.#tlsServer?.setSecureContext(secureContextOptions(tls, channelRoots));
+    this.#trust = trustOf(tls, channelRoots);
   }
 
   accept(socket: Socket): void {
-    const { connectionsMax, log } = this.#options;
-    if (this.#accepted.size >= connectionsMax) {
-      log({ level: 'warn', message: 'connection refused', why: 'there are too many connections' });
-      socket.destroy();
-      return;
-    }
+    if (socket.destroyed) return;
+    this.#limit.add(socket);
     socket.setNoDelay(true);
     socket.setKeepAlive(true, tcpKeepaliveMs);
     this.#accepted.add(socket);
     socket.once('close', () => this.#accepted.delete(socket));
     socket.on('error', () => socket.destroy());
-    if (this.#tlsServer === undefined) this.#open(socket);
+    if (this.#tlsServer === undefined) this.#open(socket, false);
     else this.#tlsServer.emit('connection', socket);
   }
 
@@ -103,11 +111,25 @@ export class Connections {
     for (const socket of this.#accepted) socket.destroy();
   }
 
-  #open(socket: Socket): void {
+  #onHandshake(socket: TLSSocket): void {
+    // RFC 9113, section 9.2.1. It would also replace the certificate after its check.
+    socket.disableRenegotiation();
+    const problem = this.#trust?.findProblem(socket, 'client');
+    if (problem === undefined) this.#open(socket, this.#trust !== undefined);
+    else this.#refuse(socket, problem);
+  }
+
+  #refuse(socket: TLSSocket, why: string): void {
+    const client = socket.remoteAddress;
+    this.#options.log({ level: 'warn', message: 'TLS handshake failed', client, why });
+    socket.destroy();
+  }
+
+  #open(socket: Socket, isAuthenticated: boolean): void {
     this.#opened.add();
     socket.on('error', () => socket.destroy());
     socket.once('close', () => this.#closed.add());
-    this.#options.onConnection(socket);
+    this.#options.onConnection(socket, isAuthenticated);
   }
 }
 
@@ -121,6 +143,11 @@ export function clientCertificate(socket: Socket): PeerCertificate | undefined {
   if (certificate?.raw === undefined) return undefined;
   certificates.set(socket, certificate);
   return certificate;
+}
+
+function trustOf(tls: TlsFiles, channelRoots: readonly string[]): TlsTrust | undefined {
+  if (!tls.clientAuthRequired) return undefined;
+  return new TlsTrust([...tls.clientRoots, ...channelRoots], tls.handshakeTimeShiftMs);
 }
 
 function secureContextOptions(

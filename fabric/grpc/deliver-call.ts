@@ -3,6 +3,9 @@ import type { Call, CallHandler } from './http2/call.ts';
 import type { GrpcStatus } from './http2/grpc-status.ts';
 import type { UnreadBlocks } from './unread-blocks.ts';
 
+/** A request is kept as long as it is served. Those of peers have about 2,000 bytes. */
+export const requestBytesMax = 65_536;
+
 export class DeliverCall implements CallHandler {
   /** True once the call has ended, also if the connection was lost. */
   isClosed = false;
@@ -25,9 +28,15 @@ export class DeliverCall implements CallHandler {
     return this.#call.port.socket.remoteAddress;
   }
 
+  /** The client has signed a request that the channel accepts. */
+  onAuthenticated(): void {
+    this.#call.port.onAuthenticated();
+  }
+
   onMessage(request: Buffer): void {
-    // A copy: requests are evaluated again when the config changes.
-    this.#requests.push(Buffer.from(request));
+    // A copy: requests are evaluated again when the config changes. One that is too long is only
+    // measured.
+    this.#requests.push(Buffer.from(request.subarray(0, requestBytesMax + 1)));
     this.#call.pause();
     this.#wake();
   }

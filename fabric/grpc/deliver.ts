@@ -13,17 +13,15 @@ import {
   readHeaders,
 } from '../channels/envelope-headers.ts';
 import type { BlockFeed, BlockResponse } from './block-feed.ts';
-import { DeliverCall } from './deliver-call.ts';
+import { DeliverCall, requestBytesMax } from './deliver-call.ts';
 import type { DeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import { ReaderAccess } from './reader-access.ts';
 import { encodeDeliverStatus, malformedMessage, type Status } from './responses.ts';
 import { readSeekInfo, resolveRange, type SeekInfo } from './seek-info.ts';
 import { hasFailed, isServed } from './served-channel.ts';
+import { type SignerDetails, signerDetails } from './signer-details.ts';
 import type { UnreadBlocks } from './unread-blocks.ts';
-
-/** A request is kept as long as it is served. Those of peers have about 2,000 bytes. */
-const requestBytesMax = 65_536;
 
 export type DeliverDependencies = {
   /** Undefined if there is no such channel, or it is not served. */
@@ -69,15 +67,18 @@ async function serveRequests(
   for (let status: Status = 200; status === 200; ) {
     const request = await call.nextRequest();
     if (request === undefined) break;
-    const envelope = readEnvelope(request);
-    if (envelope === undefined) {
-      call.end(malformedMessage);
-      return;
+    if (request.length > requestBytesMax) {
+      status = refuse(
+        dependencies,
+        call,
+        400,
+        `the request has more than ${requestBytesMax} bytes`,
+      );
+    } else {
+      const envelope = readEnvelope(request);
+      if (envelope === undefined) return call.end(malformedMessage);
+      status = await serveRequest(dependencies, call, certificateHash, envelope);
     }
-    status =
-      request.length > requestBytesMax
-        ? refuse(dependencies, call, 400, `the request has more than ${requestBytesMax} bytes`)
-        : await serveRequest(dependencies, call, certificateHash, envelope);
     call.sendStatus(encodeDeliverStatus(status));
   }
   call.end();
@@ -112,7 +113,7 @@ function refuse(
   { client }: DeliverCall,
   status: Status,
   why: string,
-  channel?: string,
+  details: SignerDetails = {},
 ): Status {
   log({
     level: 'warn',
@@ -120,7 +121,7 @@ function refuse(
     client,
     status,
     why,
-    ...(channel && { channel }),
+    ...details,
   });
   return status;
 }
@@ -147,10 +148,12 @@ async function deliver(
   const access = new ReaderAccess(channel.config, request, hasExpirationChecks);
   const isDenied = (): boolean => {
     const why = access.check(channel.config, now());
-    if (why !== undefined) refuse(dependencies, call, 403, why, channel.name);
+    if (why !== undefined)
+      refuse(dependencies, call, 403, why, { channel: channel.name, ...signerDetails(identity) });
     return why !== undefined;
   };
   if (isDenied()) return 403;
+  call.onAuthenticated();
   const range = resolveRange(info, channel.height);
   if (typeof range === 'number') return range;
   let blocks: readonly BlockResponse[] = [];

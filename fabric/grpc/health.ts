@@ -12,10 +12,14 @@ const services: ReadonlySet<string> = new Set([
   'orderer.AtomicBroadcast',
 ]);
 
-const isKnown = (request: Buffer): boolean => services.has(fromUtf8(getBytes(request, 1)));
+/** The request has only the name of a service. */
+const requestBytesMax = 4_096;
+
+const isKnown = (request: Buffer): boolean =>
+  request.length <= requestBytesMax && services.has(fromUtf8(getBytes(request, 1)));
 
 export function serveHealthCheck(call: Call): CallHandler {
-  return handler((request) => {
+  return handler(call, (request) => {
     if (!isKnown(request))
       return call.end({ code: grpcCodes.notFound, details: 'unknown service' });
     call.write(serving);
@@ -25,13 +29,19 @@ export function serveHealthCheck(call: Call): CallHandler {
 
 /** The state never changes: the call lasts until the connection is closed. */
 export function serveHealthWatch(call: Call): CallHandler {
-  return handler((request) => {
+  return handler(call, (request) => {
     // The call has one request. Responses to more would accumulate if the client does not read.
     call.pause();
     call.write(isKnown(request) ? serving : unknownService);
   });
 }
 
-function handler(onMessage: (request: Buffer) => void): CallHandler {
-  return { onMessage, onHalfClose() {}, onWritable() {}, onClose() {} };
+function handler(call: Call, onRequest: (request: Buffer) => void): CallHandler {
+  return {
+    onMessage: onRequest,
+    // After a request, the call has ended or is paused.
+    onHalfClose: () => call.end({ code: grpcCodes.internal, details: 'the call has no request' }),
+    onWritable() {},
+    onClose() {},
+  };
 }

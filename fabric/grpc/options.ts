@@ -5,6 +5,7 @@ import type { LocalIdentity, Registrar } from '../channels/channel.ts';
 import type { Metrics } from '../operations/metrics.ts';
 import type { OrdererSettings } from '../settings/orderer-settings.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
+import type { CallCounts } from './http2/call-limit.ts';
 
 /** What `orderer.yaml` sets in the section `General`. */
 export type GrpcSettings = Pick<
@@ -19,20 +20,28 @@ export type GrpcSettings = Pick<
 >;
 
 /** What Fabric does not limit. */
-export type GrpcLimits = {
+export type GrpcLimits = CallCounts & {
   readonly connectionsMax: number;
   readonly streamsPerConnectionMax: number;
   /** Bytes of blocks that all clients together have requested and not read. */
   readonly unreadBytesMax: number;
-  /** Bytes of messages that all clients together have not sent completely. */
+  /** Bytes of messages that all clients with credentials together have not sent completely. */
   readonly incompleteBytesMax: number;
+  /** Time for the first message of a call, if the client has shown no credentials yet. */
+  readonly firstMessageMs: number;
+  /** The same for Broadcast. `peer` opens the call before the endorsement, which may start a chaincode. */
+  readonly firstEnvelopeMs: number;
 };
 
 export const defaultLimits: GrpcLimits = {
   connectionsMax: 20_000,
   streamsPerConnectionMax: 10_000,
+  callsMax: 100_000,
+  anonymousCallsMax: 10_000,
   unreadBytesMax: 256 << 20,
   incompleteBytesMax: 256 << 20,
+  firstMessageMs: 20_000,
+  firstEnvelopeMs: 360_000,
 };
 
 export type GrpcServerOptions = {

@@ -12,8 +12,9 @@ import { watchClientRoots } from './client-roots.ts';
 import { Connections } from './connections.ts';
 import { serveHealthCheck, serveHealthWatch } from './health.ts';
 import type { Call } from './http2/call.ts';
+import { CallLimit } from './http2/call-limit.ts';
 import { Connection, type ConnectionDependencies } from './http2/connection.ts';
-import { defaultLimits, type GrpcServerOptions } from './options.ts';
+import { defaultLimits, type GrpcLimits, type GrpcServerOptions } from './options.ts';
 import { ServiceMetrics } from './service-metrics.ts';
 
 export interface GrpcServer {
@@ -27,6 +28,8 @@ export interface GrpcServer {
   close(): Promise<void>;
 }
 
+/** Besides its largest message, a call can hold those that wait behind it. */
+const heldBytesExtra = 16 << 20;
 /** Time for responses that are under way when the server closes. */
 const closeTimeoutMs = 500;
 
@@ -52,13 +55,11 @@ class FabricGrpcServer implements GrpcServer {
     this.#tls = tls;
     this.#log = log;
     this.#atomicBroadcast = new AtomicBroadcast({ ...options, limits });
-    const incomplete = new ByteBudget<Call>(limits.incompleteBytesMax, (call) =>
-      call.port.reset(call),
-    );
     const dependencies: ConnectionDependencies = {
       limits: { ...limits, ...settings },
-      methods: createMethods(new ServiceMetrics(metrics), this.#atomicBroadcast),
-      hold: (call, bytes) => incomplete.set(call, bytes),
+      methods: createMethods(new ServiceMetrics(metrics), this.#atomicBroadcast, limits),
+      callLimit: new CallLimit(limits),
+      hold: limitHeldBytes(limits, settings.receiveBytesMax),
       onFault: ({ remoteAddress: client }, why) =>
         log({ level: 'warn', message: 'connection closed', client, why }),
       now,
@@ -69,8 +70,9 @@ class FabricGrpcServer implements GrpcServer {
       connectionsMax: limits.connectionsMax,
       metrics,
       log,
-      onConnection: (socket) => {
+      onConnection: (socket, isAuthenticated) => {
         const connection = new Connection(socket, dependencies);
+        if (isAuthenticated) connection.onAuthenticated();
         this.#connections.add(connection);
         socket.once('close', () => this.#connections.delete(connection));
       },
@@ -133,18 +135,37 @@ class FabricGrpcServer implements GrpcServer {
   }
 }
 
+/**
+ * Clients without credentials have a budget of their own, which fits one message of the largest size.
+ * They cannot end the calls of other clients by using it up.
+ */
+function limitHeldBytes(
+  { incompleteBytesMax }: GrpcLimits,
+  receiveBytesMax: number,
+): ConnectionDependencies['hold'] {
+  const budget = (bytesMax: number) =>
+    new ByteBudget<Call>(bytesMax, (call) => call.port.reset(call));
+  const anonymous = budget(Math.min(incompleteBytesMax, receiveBytesMax + heldBytesExtra));
+  const authenticated = budget(incompleteBytesMax);
+  return (call, bytes) => {
+    anonymous.set(call, call.port.isAnonymous ? bytes : 0);
+    if (!call.port.isAnonymous) authenticated.set(call, bytes);
+  };
+}
+
 function createMethods(
   metrics: ServiceMetrics,
   atomicBroadcast: AtomicBroadcast,
+  { firstMessageMs, firstEnvelopeMs }: GrpcLimits,
 ): ConnectionDependencies['methods'] {
   return new Map([
-    metrics.method('stream', '/orderer.AtomicBroadcast/Broadcast', (call) =>
+    metrics.method('stream', '/orderer.AtomicBroadcast/Broadcast', firstEnvelopeMs, (call) =>
       atomicBroadcast.serveBroadcast(call),
     ),
-    metrics.method('stream', '/orderer.AtomicBroadcast/Deliver', (call) =>
+    metrics.method('stream', '/orderer.AtomicBroadcast/Deliver', firstMessageMs, (call) =>
       atomicBroadcast.serveDeliver(call),
     ),
-    metrics.method('unary', '/grpc.health.v1.Health/Check', serveHealthCheck),
-    metrics.method('stream', '/grpc.health.v1.Health/Watch', serveHealthWatch),
+    metrics.method('unary', '/grpc.health.v1.Health/Check', firstMessageMs, serveHealthCheck),
+    metrics.method('stream', '/grpc.health.v1.Health/Watch', firstMessageMs, serveHealthWatch),
   ]);
 }

@@ -50,6 +50,7 @@ export class ServiceMetrics {
   method(
     kind: 'stream' | 'unary',
     path: string,
+    firstMessageMs: number,
     serve: (call: Call) => CallHandler,
   ): readonly [string, Method] {
     const labels = path.slice(1).replaceAll('.', '_').split('/');
@@ -61,6 +62,7 @@ export class ServiceMetrics {
     const isStream = kind === 'stream';
     const method: Method = {
       serve,
+      firstMessageMs,
       onReceived: () => isStream && messagesReceived.add(),
       onSent: () => isStream && messagesSent.add(),
       onStart() {

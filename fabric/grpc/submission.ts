@@ -36,8 +36,10 @@ import {
   readHeaders,
 } from '../channels/envelope-headers.ts';
 import type { BroadcastMetrics } from './broadcast-metrics.ts';
+import type { CallPort } from './http2/call.ts';
 import type { RecentEnvelopes } from './recent-envelopes.ts';
 import { isServed } from './served-channel.ts';
+import { type SignerDetails, signerDetails } from './signer-details.ts';
 
 export type SubmissionDependencies = {
   readonly registrar: Registrar;
@@ -50,7 +52,13 @@ export type SubmissionDependencies = {
   readonly now: () => number;
 };
 
-type Result = SubmissionResult | Promise<SubmissionResult>;
+/** `signer`: for the log, if the signer may not write. */
+export type BroadcastResult = SubmissionResult & { readonly signer?: SignerDetails };
+
+type Result = BroadcastResult | Promise<BroadcastResult>;
+
+/** The connection that an envelope came from. */
+type Client = Pick<CallPort, 'isAnonymous' | 'onAuthenticated'>;
 
 const accepted: SubmissionResult = { status: 200, info: '' };
 
@@ -60,7 +68,11 @@ const badRequest = (info: string): SubmissionResult => ({ status: 400, info });
  * Returns a result at once if the envelope does not reach the channel. Undefined if the bytes are no
  * envelope.
  */
-export function submit(dependencies: SubmissionDependencies, bytes: Buffer): Result | undefined {
+export function submit(
+  dependencies: SubmissionDependencies,
+  bytes: Buffer,
+  client: Client,
+): Result | undefined {
   const { registrar, metrics } = dependencies;
   const startedAt = performance.now();
   const envelope = readEnvelope(bytes);
@@ -78,10 +90,10 @@ export function submit(dependencies: SubmissionDependencies, bytes: Buffer): Res
     metrics.record('unknown', type, 400, startedAt);
     return badRequest('channel does not exist');
   }
-  const result = trySubmit(dependencies, channel, { bytes, envelope, headers });
+  const result = trySubmit(dependencies, channel, { bytes, envelope, headers, client });
   if (!(result instanceof Promise)) {
     metrics.record(channel.name, type, result.status, startedAt);
-    return result;
+    return withSigner(result, headers);
   }
   const validatedAt = performance.now();
   return result
@@ -92,14 +104,20 @@ export function submit(dependencies: SubmissionDependencies, bytes: Buffer): Res
     })
     .then((final) => {
       metrics.record(channel.name, type, final.status, startedAt, validatedAt);
-      return final;
+      return withSigner(final, headers);
     });
+}
+
+function withSigner(result: SubmissionResult, { creator }: EnvelopeHeaders): BroadcastResult {
+  const isDenied = result.status === 403 || result.info.endsWith('identity expired');
+  return isDenied && creator !== undefined ? { ...result, signer: signerDetails(creator) } : result;
 }
 
 type Submission = {
   readonly bytes: Uint8Array;
   readonly envelope: Envelope;
   readonly headers: EnvelopeHeaders;
+  readonly client: Client;
 };
 
 /** An envelope must not stop the process, whatever it contains. */
@@ -130,7 +148,7 @@ function submitToChannel(
 function order(
   { hasExpirationChecks, recent, now }: SubmissionDependencies,
   channel: Channel,
-  { bytes, envelope, headers }: Submission,
+  { bytes, envelope, headers, client }: Submission,
 ): Result {
   const { config } = channel;
   if (isInMaintenance(config))
@@ -142,6 +160,13 @@ function order(
   // Blocks contain no unsigned envelopes, even if the policy needs no signature.
   if (envelope.signature.length === 0)
     return checkWriter(config, envelope, creator) ?? badRequest('the envelope has no signature');
+  // Only signed envelopes take room in the queue of the channel. One proves its connection, so that
+  // this second verification is not repeated.
+  if (client.isAnonymous) {
+    const denial = checkWriter(config, envelope, creator);
+    if (denial !== undefined) return denial;
+    client.onAuthenticated();
+  }
   if (isLeaderless(channel)) return checkWriter(config, envelope, creator) ?? noLeader;
   // In Raft channels, a Gateway takes no other status than 200 for success.
   const acceptsDuplicates = isRaft(channel);

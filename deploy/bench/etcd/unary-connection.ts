@@ -110,7 +110,7 @@ export class UnaryConnection implements Connection<UnaryResult> {
     const result = this.#headers.read(frame);
     if (result === undefined || 'why' in result) return result;
     const { headers, isLast } = result;
-    if (!isLast || headers === 'tooLarge') return undefined;
+    if (!isLast || typeof headers === 'string') return undefined;
     const status = Number(headers.get('grpc-status') ?? Number.NaN);
     this.#finish({ status, why: headers.get('grpc-message') ?? '' });
     return undefined;

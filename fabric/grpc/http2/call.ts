@@ -1,7 +1,10 @@
 /** One gRPC call: a stream of an HTTP/2 connection. Requests and responses are encoded messages. */
 import type { Socket } from 'node:net';
+import { CallTimers } from './call-timers.ts';
+import { errorCodes } from './frames.ts';
 import { codeName, encodeTrailers, type GrpcStatus, grpcCodes, okStatus } from './grpc-status.ts';
-import { MessageReader, messagePrefixBytes } from './message-reader.ts';
+import { copyOf, MessageReader, messagePrefixBytes } from './message-reader.ts';
+import type { CallRequest } from './request-rules.ts';
 
 /** What a service does with a call. */
 export interface CallHandler {
@@ -16,6 +19,8 @@ export interface CallHandler {
 }
 
 export interface Method {
+  /** Time in which a client without credentials must send its first message. */
+  readonly firstMessageMs?: number;
   serve(call: Call): CallHandler;
   /** For metrics. Returns the function to call at the end, with the name of the status. */
   onStart(): (code: string) => void;
@@ -31,20 +36,24 @@ export type CallLimits = {
 /** The connection, as its calls see it. */
 export interface CallPort {
   readonly socket: Socket;
+  /** True until the client has shown credentials. */
+  readonly isAnonymous: boolean;
+  /** The client has a trusted TLS certificate, or has signed a request that a channel accepts. */
+  onAuthenticated(): void;
   /** The call has something to send. */
   schedule(call: Call): void;
-  /** The client may send so many more bytes on this stream. */
+  /** The client may send this number of further bytes on this stream. */
   grant(call: Call, bytes: number): void;
-  /** The call holds so many received bytes. */
+  /** The call holds this number of received bytes. */
   hold(call: Call, bytes: number): void;
-  /** Ends the call at once, and drops what it has not sent. */
-  reset(call: Call): void;
+  /** Ends the call at once, and drops what it has not sent. `code`: one of `errorCodes`. */
+  reset(call: Call, code?: number): void;
 }
 
 /** Bytes that a client may send before they are processed. */
 export const receiveWindowBytes = 262_144;
 /** What a waiting message needs besides its bytes. */
-const messageBytesExtra = 128;
+const messageBytesExtra = 256;
 /** Responses beyond this wait until the client has read some. */
 const writableBytesMax = 65_536;
 
@@ -59,6 +68,9 @@ export class Call {
   isHalfClosed = false;
   /** True once the headers of the response are sent. */
   hasHeaders = false;
+  /** What `content-length` has announced, and the client has not sent yet. */
+  missingContentBytes: number | undefined;
+  readonly timers: CallTimers | undefined;
   readonly #method: Method;
   readonly #limits: CallLimits;
   readonly #handler: CallHandler;
@@ -80,13 +92,26 @@ export class Call {
   #status: GrpcStatus | undefined;
   #isClosed = false;
 
-  constructor(id: number, port: CallPort, method: Method, limits: CallLimits, sendWindow: number) {
+  constructor(
+    id: number,
+    port: CallPort,
+    method: Method,
+    request: CallRequest,
+    limits: CallLimits,
+    sendWindow: number,
+  ) {
     this.id = id;
     this.port = port;
     this.sendWindow = sendWindow;
     this.#method = method;
     this.#limits = limits;
-    this.#reader = new MessageReader(limits.receiveBytesMax);
+    this.#reader = new MessageReader(limits.receiveBytesMax, request.hasEncoding);
+    this.missingContentBytes = request.contentBytes;
+    const firstMessageMs = port.isAnonymous ? method.firstMessageMs : undefined;
+    if (request.timeoutMs !== undefined || firstMessageMs !== undefined)
+      this.timers = new CallTimers(request.timeoutMs, firstMessageMs, (status) =>
+        this.#expire(status),
+      );
     this.#onEnd = method.onStart();
     this.#handler = method.serve(this);
   }
@@ -139,8 +164,7 @@ export class Call {
 
   /** Called by the connection with the data of a frame. `frameBytes` includes padding. */
   receive(data: Buffer, frameBytes: number, isLast: boolean): void {
-    if (this.#status !== undefined || this.isHalfClosed) return;
-    const refusal = this.#reader.read(data, (message) => this.#onMessage(message));
+    const refusal = this.#status ?? this.#reader.read(data, (message) => this.#onMessage(message));
     const isIncomplete = isLast && this.#reader.heldBytes > 0;
     this.isHalfClosed = isLast;
     this.#processedBytes += frameBytes;
@@ -185,20 +209,28 @@ export class Call {
   /** Called by the connection, once. */
   close(): void {
     this.#isClosed = true;
+    this.timers?.stop();
     this.#hold(0);
     this.#onEnd(codeName(this.hasData ? undefined : this.#status?.code));
     this.#handler.onClose();
   }
 
+  /** Trailers would have to wait behind messages that the client does not read. */
+  #expire(status: GrpcStatus): void {
+    if (this.hasData) this.port.reset(this, errorCodes.cancel);
+    else this.end(status);
+  }
+
   #onMessage(message: Buffer): void {
     if (this.#status !== undefined || this.#isClosed) return;
+    this.timers?.stopWaitingForMessage();
     this.#method.onReceived();
     if (!this.#isPaused) {
       this.#handler.onMessage(message);
       return;
     }
     // A copy: the view keeps the memory of all that was received with it.
-    this.#waiting.push(Buffer.from(message));
+    this.#waiting.push(copyOf(message));
     this.#waitingBytes += message.length + messageBytesExtra;
   }
 
@@ -209,8 +241,10 @@ export class Call {
       this.#waitingBytes -= message.length + messageBytesExtra;
       this.#handler.onMessage(message);
     }
+    if (this.#isClosed) return;
     this.#hold(this.#waitingBytes + this.#reader.heldBytes + this.#keptBytes);
-    if (this.#isPaused || this.#waiting.length > 0) return;
+    // Holding bytes can end the call.
+    if (this.#isPaused || this.#isClosed || this.#waiting.length > 0) return;
     if (this.isHalfClosed) {
       if (!this.#hasReportedHalfClose) this.#handler.onHalfClose();
       this.#hasReportedHalfClose = true;

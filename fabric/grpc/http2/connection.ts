@@ -3,7 +3,9 @@
  * after a thousand cancelled streams, and Fabric's Gateway cancels one for each transaction.
  */
 import type { Socket } from 'node:net';
-import { Call, type CallLimits, type CallPort, type Method, receiveWindowBytes } from './call.ts';
+import { keepConnection } from '../../../api/limits/connection-limit.ts';
+import { type Call, receiveWindowBytes } from './call.ts';
+import { checkFrame, protocolFault } from './frame-rules.ts';
 import { FrameWriter, windowBytesMax } from './frame-writer.ts';
 import {
   encodeFrameHeader,
@@ -17,22 +19,26 @@ import {
   frameTypes,
   unpad,
 } from './frames.ts';
-import { HeaderReader, type Request } from './header-reader.ts';
-import { encodeHeaders, headerListBytesMax } from './headers.ts';
+import { HeaderReader } from './header-reader.ts';
+import { headerListBytesMax } from './headers.ts';
+import { OverheadLimit } from './overhead-limit.ts';
+import { PacedInput } from './paced-input.ts';
 import { type Keepalive, PingGuard } from './ping-guard.ts';
-import { refusedMethod } from './refused-method.ts';
 import { encodeSettings, readSettings, settingNumbers } from './settings.ts';
+import {
+  initialWindowBytes,
+  type StreamDependencies,
+  type StreamPort,
+  Streams,
+} from './streams.ts';
 
-export type ConnectionDependencies = {
-  readonly limits: CallLimits & {
-    readonly streamsPerConnectionMax: number;
-    /** For the preface of the client. */
+export type ConnectionDependencies = StreamDependencies & {
+  readonly limits: {
+    /** For the preface of the client, with its settings. */
     readonly connectionTimeoutMs: number;
     readonly keepalive: Keepalive;
   };
-  /** By path, such as `/orderer.AtomicBroadcast/Broadcast`. */
-  readonly methods: ReadonlyMap<string, Method>;
-  /** A call holds so many received bytes. */
+  /** A call holds this number of received bytes. */
   readonly hold: (call: Call, bytes: number) => void;
   readonly onFault: (socket: Socket, why: string) => void;
   readonly now: () => number;
@@ -40,36 +46,32 @@ export type ConnectionDependencies = {
 
 /** Bytes that all calls of a client together may send before they are received. */
 const connectionWindowBytes = 16 << 20;
-const initialWindowBytes = 65_535;
 const pingBytes = 8;
-/** Frames with settings. Each can change the windows of all calls, and clients send a few. */
-const settingsFramesMax = 100;
-const noData = Buffer.alloc(0);
 
-const protocolFault = (why: string): Fault => ({ code: errorCodes.protocol, why });
-
-export class Connection implements CallPort {
+export class Connection implements StreamPort {
   readonly socket: Socket;
+  isAnonymous = true;
   readonly #dependencies: ConnectionDependencies;
+  readonly #input: PacedInput;
   readonly #frames = new FrameReader();
   readonly #headers = new HeaderReader();
   readonly #writer: FrameWriter;
+  readonly #streams: Streams;
   readonly #pings: PingGuard;
-  readonly #calls = new Map<number, Call>();
-  #lastStream = 0;
-  /** Bytes that the client accepts on a new stream. */
-  #callWindow = initialWindowBytes;
+  readonly #overhead: OverheadLimit;
   /** Bytes that the client may send now. */
   #receiveWindow = connectionWindowBytes;
-  #settingsFrames = 0;
-  #isClosing = false;
+  #hasSettings = false;
+  #state: 'open' | 'closing' | 'ended' = 'open';
 
   constructor(socket: Socket, dependencies: ConnectionDependencies) {
     const { limits, now } = dependencies;
     this.socket = socket;
     this.#dependencies = dependencies;
     this.#pings = new PingGuard(limits.keepalive, now);
-    this.#writer = new FrameWriter(socket, (call) => this.#remove(call));
+    this.#overhead = new OverheadLimit(now);
+    this.#writer = new FrameWriter(this, (call) => this.#streams.remove(call));
+    this.#streams = new Streams(this, this.#writer, dependencies);
     this.#writer.push(
       encodeSettings([
         [settingNumbers.concurrentStreamsMax, limits.streamsPerConnectionMax],
@@ -79,19 +81,25 @@ export class Connection implements CallPort {
       encodeNumber(frameTypes.windowUpdate, 0, connectionWindowBytes - initialWindowBytes),
     );
     const timer = setTimeout(() => {
-      if (!this.#frames.isOpen) socket.destroy();
+      if (!this.#hasSettings) socket.destroy();
     }, limits.connectionTimeoutMs).unref();
-    socket.on('data', (bytes: Buffer) => {
+    this.#input = new PacedInput(socket, (bytes) => {
       this.#pings.onReceived();
       const fault = this.#frames.read(bytes, (frame) => this.#onFrame(frame));
       if (fault !== undefined) this.#fail(fault);
     });
-    // It may have been paused where it was accepted.
-    socket.resume();
     socket.once('close', () => {
       clearTimeout(timer);
-      for (const call of [...this.#calls.values()]) this.#remove(call);
+      this.#streams.removeAll();
     });
+  }
+
+  onAuthenticated(): void {
+    if (!this.isAnonymous) return;
+    this.isAnonymous = false;
+    keepConnection(this.socket);
+    this.#streams.onAuthenticated();
+    this.#input.release();
   }
 
   schedule(call: Call): void {
@@ -107,9 +115,18 @@ export class Connection implements CallPort {
     this.#dependencies.hold(call, bytes);
   }
 
-  reset(call: Call): void {
-    this.#remove(call);
-    this.#writer.push(encodeNumber(frameTypes.resetStream, call.id, errorCodes.enhanceYourCalm));
+  reset(call: Call, code: number = errorCodes.enhanceYourCalm): void {
+    this.#streams.reset(call.id, code);
+  }
+
+  addOverhead(count: number): Fault | undefined {
+    if (this.#overhead.add(count, this.isAnonymous)) return undefined;
+    const why = 'the client sends settings, resets or invalid requests too often';
+    return { code: errorCodes.enhanceYourCalm, why };
+  }
+
+  onIdle(): void {
+    if (this.#state === 'closing') process.nextTick(() => this.#end(errorCodes.none));
   }
 
   /** Sends a ping to a silent client, and closes the connection if the last one was not answered. */
@@ -121,9 +138,9 @@ export class Connection implements CallPort {
 
   /** Ends the connection after its calls, and asks the client to open no new ones. */
   close(): void {
-    if (this.#isClosing) return;
-    this.#isClosing = true;
-    if (this.#calls.size === 0) this.#end(errorCodes.none);
+    if (this.#state !== 'open') return;
+    this.#state = 'closing';
+    if (this.#streams.isEmpty) this.#end(errorCodes.none);
     else this.#writer.push(encodeGoAway(windowBytesMax, errorCodes.none));
   }
 
@@ -135,9 +152,12 @@ export class Connection implements CallPort {
 
   /** The client repeats calls that it has opened after the last stream. */
   #end(code: number, why = ''): void {
-    this.socket.removeAllListeners('data');
-    this.#writer.push(encodeGoAway(this.#lastStream, code, why));
+    if (this.#state === 'ended') return;
+    this.#state = 'ended';
+    this.#input.stop();
+    this.#writer.push(encodeGoAway(this.#streams.lastStream, code, why));
     this.#writer.flush();
+    this.#streams.removeAll();
     this.socket.destroySoon();
     // The client may read nothing any more.
     const { connectionTimeoutMs } = this.#dependencies.limits;
@@ -145,31 +165,26 @@ export class Connection implements CallPort {
     this.socket.once('close', () => clearTimeout(timer));
   }
 
-  #remove(call: Call): void {
-    if (!this.#calls.delete(call.id)) return;
-    this.#writer.remove(call);
-    call.close();
-    if (this.#isClosing && this.#calls.size === 0)
-      process.nextTick(() => this.#end(errorCodes.none));
-  }
-
   #onFrame(frame: Frame): Fault | undefined {
-    const { type, stream } = frame;
+    const { type, flags, stream } = frame;
+    if (!this.#hasSettings && (type !== frameTypes.settings || flags & frameFlags.acknowledged))
+      return protocolFault('the first frame must be SETTINGS');
     if (this.#headers.isOpen && type !== frameTypes.continuation)
       return protocolFault('headers are not continued');
+    const fault = checkFrame(frame, this.#streams.lastStream);
+    if (fault !== undefined) return fault;
     switch (type) {
       case frameTypes.data:
         return this.#onData(frame);
       case frameTypes.headers:
       case frameTypes.continuation: {
         const request = this.#headers.read(frame);
-        return request === undefined || 'why' in request ? request : this.#onRequest(request);
+        return request === undefined || 'why' in request
+          ? request
+          : this.#streams.onHeaders(request);
       }
-      case frameTypes.resetStream: {
-        const call = this.#calls.get(stream);
-        if (call !== undefined) this.#remove(call);
-        return stream > this.#lastStream ? protocolFault('a closed stream is unknown') : undefined;
-      }
+      case frameTypes.resetStream:
+        return this.#streams.onReset(stream);
       case frameTypes.settings:
         return this.#onSettings(frame);
       case frameTypes.ping:
@@ -185,75 +200,29 @@ export class Connection implements CallPort {
   #onData(frame: Frame): Fault | undefined {
     const { stream, flags, payload } = frame;
     const data = unpad(frame);
-    if (data === undefined || stream === 0 || stream > this.#lastStream)
-      return protocolFault('a frame with data is malformed');
-    const call = this.#calls.get(stream);
+    if (data === undefined) return protocolFault('the padding of DATA is longer than the frame');
+    // The window is renewed long before a client could exceed it: the calls have limits of their own.
     this.#receiveWindow -= payload.length;
-    if (call !== undefined) call.receiveWindow -= payload.length;
-    if (this.#receiveWindow < 0 || (call?.receiveWindow ?? 0) < 0)
-      return { code: errorCodes.flowControl, why: 'the client sends more than it may' };
     if (this.#receiveWindow <= connectionWindowBytes / 2) {
       const bytes = connectionWindowBytes - this.#receiveWindow;
       this.#receiveWindow += bytes;
       this.#writer.push(encodeNumber(frameTypes.windowUpdate, 0, bytes));
     }
-    // The client may not know yet that the call has ended.
-    call?.receive(data, payload.length, (flags & frameFlags.endStream) !== 0);
-    return undefined;
-  }
-
-  #onRequest({ stream, isLast, headers }: Request): Fault | undefined {
-    if (stream <= this.#lastStream) {
-      // Headers after the data: they only end the stream.
-      this.#calls.get(stream)?.receive(noData, 0, true);
-      return undefined;
-    }
-    if (stream % 2 === 0) return protocolFault('a client opens a stream of the server');
-    this.#lastStream = stream;
-    const { limits, methods } = this.#dependencies;
-    if (this.#calls.size >= limits.streamsPerConnectionMax) {
-      this.#writer.push(encodeNumber(frameTypes.resetStream, stream, errorCodes.refusedStream));
-      return undefined;
-    }
-    if (headers !== 'tooLarge' && !headers.get('content-type')?.startsWith('application/grpc')) {
-      const block = encodeHeaders({ ':status': '415' });
-      const flags = frameFlags.endHeaders | frameFlags.endStream;
-      this.#writer.push(
-        encodeFrameHeader(frameTypes.headers, flags, stream, block.length),
-        block,
-        encodeNumber(frameTypes.resetStream, stream, errorCodes.none),
-      );
-      return undefined;
-    }
-    const path = headers === 'tooLarge' ? undefined : (headers.get(':path') ?? '');
-    const method = methods.get(path ?? '') ?? refusedMethod(path, methods.keys());
-    const call = new Call(stream, this, method, limits, this.#callWindow);
-    this.#calls.set(stream, call);
-    if (isLast) call.receive(noData, 0, true);
-    return undefined;
+    return this.#streams.onData(stream, data, payload.length, (flags & frameFlags.endStream) !== 0);
   }
 
   #onSettings({ flags, payload }: Frame): Fault | undefined {
     if (flags & frameFlags.acknowledged) return undefined;
-    if (++this.#settingsFrames > settingsFramesMax)
-      return { code: errorCodes.enhanceYourCalm, why: 'the client changes its settings too often' };
+    this.#hasSettings = true;
     const settings = readSettings(payload);
     if ('why' in settings) return settings;
-    this.#writer.frameBytesMax =
-      settings.get(settingNumbers.frameBytesMax) ?? this.#writer.frameBytesMax;
-    const window = settings.get(settingNumbers.initialWindow) ?? this.#callWindow;
-    for (const call of this.#calls.values()) {
-      call.sendWindow += window - this.#callWindow;
-      this.schedule(call);
-    }
-    this.#callWindow = window;
-    this.#writer.push(encodeFrameHeader(frameTypes.settings, frameFlags.acknowledged, 0, 0));
-    return undefined;
+    this.#writer.acknowledge(settings);
+    const window = settings.get(settingNumbers.initialWindow);
+    const fault = window === undefined ? undefined : this.#streams.onInitialWindow(window);
+    return fault ?? this.addOverhead(1);
   }
 
   #onPing({ flags, payload }: Frame): Fault | undefined {
-    if (payload.length !== pingBytes)
-      return { code: errorCodes.frameSize, why: `a ping has ${payload.length} bytes` };
     if (flags & frameFlags.acknowledged) return undefined;
     this.#sendPing(frameFlags.acknowledged, Buffer.from(payload));
     const isAccepted = this.#pings.accept(this.#writer.hasResponded);
@@ -266,15 +235,10 @@ export class Connection implements CallPort {
   }
 
   #onWindowUpdate({ stream, payload }: Frame): Fault | undefined {
-    const bytes = payload.length === 4 ? payload.readUInt32BE() % 2 ** 31 : 0;
-    if (bytes === 0) return protocolFault('a window update is malformed');
-    const call = this.#calls.get(stream);
-    if (call !== undefined) {
-      call.sendWindow += bytes;
-      this.schedule(call);
-    }
-    const isValid = stream === 0 ? this.#writer.addWindow(bytes) : true;
-    if (isValid && (call?.sendWindow ?? 0) <= windowBytesMax) return undefined;
+    const bytes = payload.readUInt32BE() % 2 ** 31;
+    if (stream !== 0) return this.#streams.onWindowUpdate(stream, bytes);
+    if (bytes === 0) return protocolFault('WINDOW_UPDATE has no increment');
+    if (this.#writer.addWindow(bytes)) return undefined;
     return { code: errorCodes.flowControl, why: 'a window is too large' };
   }
 }

@@ -2,24 +2,32 @@
  * Sends the frames of one connection: what accumulates in one turn of the event loop in one write,
  * and the messages of all calls in turns, as fast as the client reads.
  */
-import type { Socket } from 'node:net';
-import type { Call } from './call.ts';
+import type { Call, CallPort } from './call.ts';
 import { encodeFrameHeader, encodeNumber, errorCodes, frameFlags, frameTypes } from './frames.ts';
 import { responseHeaders } from './grpc-status.ts';
+import { emptyTableUpdate } from './headers.ts';
+import { settingNumbers } from './settings.ts';
 
 /** Limit of HTTP/2 for what a client accepts. */
 export const windowBytesMax = 2 ** 31 - 1;
 /** Bytes of messages and trailers in one write. */
-const writeBytesMax = 262_144;
-/** If the client leaves more unread, such as responses to pings, nothing more is read from it. */
+const writeBytesMax = { anonymous: 16_384, authenticated: 262_144 };
+/**
+ * If the client leaves more unread, such as responses to pings, nothing more is read from it. A client
+ * without credentials may leave only what fits the buffer of its socket.
+ */
 const unreadBytesMax = 1 << 20;
+
+type Port = Pick<CallPort, 'socket' | 'isAnonymous'>;
 
 export class FrameWriter {
   /** True if a response was sent since the last ping of the client. */
   hasResponded = false;
   /** Largest frame that the client accepts. */
-  frameBytesMax = 16_384;
-  readonly #socket: Socket;
+  #frameBytesMax = 16_384;
+  /** True if the client has set the size of its header table since the last headers. */
+  #owesTableUpdate = false;
+  readonly #port: Port;
   readonly #onEnd: (call: Call) => void;
   #frames: Buffer[] = [];
   #isScheduled = false;
@@ -31,8 +39,9 @@ export class FrameWriter {
   #window = 65_535;
 
   /** `onEnd` is called when the last frame of a call is sent. */
-  constructor(socket: Socket, onEnd: (call: Call) => void) {
-    this.#socket = socket;
+  constructor(port: Port, onEnd: (call: Call) => void) {
+    const { socket } = port;
+    this.#port = port;
     this.#onEnd = onEnd;
     socket.on('drain', () => {
       socket.resume();
@@ -42,6 +51,21 @@ export class FrameWriter {
 
   push(...frames: readonly Buffer[]): void {
     this.#frames.push(...frames);
+    this.#schedule();
+  }
+
+  /** Applies the client's settings to all frames behind their acknowledgement. */
+  acknowledge(settings: ReadonlyMap<number, number>): void {
+    this.#frameBytesMax = settings.get(settingNumbers.frameBytesMax) ?? this.#frameBytesMax;
+    this.#owesTableUpdate ||= settings.has(settingNumbers.headerTableBytes);
+    this.push(encodeFrameHeader(frameTypes.settings, frameFlags.acknowledged, 0, 0));
+  }
+
+  /** Sends the last headers of a stream. `isHalfClosed`: the client has sent all of its request. */
+  endStream(id: number, block: Buffer, isHalfClosed: boolean): void {
+    this.#addHeaders(id, frameFlags.endStream, block);
+    // The client need not send the rest.
+    if (!isHalfClosed) this.#frames.push(encodeNumber(frameTypes.resetStream, id, errorCodes.none));
     this.#schedule();
   }
 
@@ -64,15 +88,17 @@ export class FrameWriter {
 
   flush(): void {
     this.#isScheduled = false;
-    const socket = this.#socket;
+    const { socket, isAnonymous } = this.#port;
     // After GOAWAY, a write would be an error, and the client would not get the reason.
-    if (!socket.writable) return;
-    if (!socket.writableNeedDrain) this.#addMessages();
+    if (!socket.writable) this.#frames = [];
+    else if (!socket.writableNeedDrain)
+      this.#addMessages(isAnonymous ? writeBytesMax.anonymous : writeBytesMax.authenticated);
     if (this.#frames.length > 0) {
       const bytes = Buffer.concat(this.#frames);
       this.#frames = [];
       socket.write(bytes);
-      if (socket.writableLength > unreadBytesMax) socket.pause();
+      if (isAnonymous ? socket.writableNeedDrain : socket.writableLength > unreadBytesMax)
+        socket.pause();
     }
   }
 
@@ -83,11 +109,11 @@ export class FrameWriter {
   }
 
   /** Adds one frame of each call at a time. */
-  #addMessages(): void {
-    for (let room = writeBytesMax; room > 0; ) {
+  #addMessages(roomBytes: number): void {
+    for (let room = roomBytes; room > 0; ) {
       const call = this.#nextCall();
       if (call === undefined) return;
-      const bytesMax = Math.min(room, this.frameBytesMax, this.#window, call.sendWindow);
+      const bytesMax = Math.min(room, this.#frameBytesMax, this.#window, call.sendWindow);
       room -= this.#addFrames(call, bytesMax);
     }
     this.#schedule();
@@ -120,10 +146,7 @@ export class FrameWriter {
     const { trailers } = call;
     if (trailers !== undefined) {
       const block = call.hasHeaders ? trailers : Buffer.concat([responseHeaders, trailers]);
-      this.#addHeaders(id, frameFlags.endStream, block);
-      // The client need not send the rest.
-      if (!call.isHalfClosed)
-        this.#frames.push(encodeNumber(frameTypes.resetStream, id, errorCodes.none));
+      this.endStream(id, block, call.isHalfClosed);
       this.#onEnd(call);
       return sent + block.length;
     }
@@ -132,7 +155,10 @@ export class FrameWriter {
     return sent;
   }
 
-  #addHeaders(id: number, flags: number, block: Buffer): void {
+  #addHeaders(id: number, flags: number, headers: Buffer): void {
+    // RFC 9113, section 4.3.1. The table is not used, so that a size of 0 fits every setting.
+    const block = this.#owesTableUpdate ? Buffer.concat([emptyTableUpdate, headers]) : headers;
+    this.#owesTableUpdate = false;
     const allFlags = flags | frameFlags.endHeaders;
     this.hasResponded = true;
     this.#frames.push(encodeFrameHeader(frameTypes.headers, allFlags, id, block.length), block);

@@ -25,8 +25,10 @@ export const errorCodes = {
   none: 0,
   protocol: 1,
   flowControl: 3,
+  streamClosed: 5,
   frameSize: 6,
   refusedStream: 7,
+  cancel: 8,
   compression: 9,
   enhanceYourCalm: 11,
 } as const;
@@ -83,39 +85,63 @@ export function encodeGoAway(lastStream: number, code: number, why = ''): Buffer
 export class FrameReader {
   /** True after the preface. */
   isOpen = false;
-  #rest: Buffer = Buffer.alloc(0);
+  /** Has room for the preface, frame header or frame that has arrived in part. */
+  #partial: Buffer | undefined;
+  #filledBytes = 0;
 
   /** Passes each complete frame to `onFrame`, until one is a fault. */
   read(bytes: Buffer, onFrame: (frame: Frame) => Fault | undefined): Fault | undefined {
-    const input = this.#rest.length === 0 ? bytes : Buffer.concat([this.#rest, bytes]);
-    let at = 0;
-    if (!this.isOpen) {
-      const known = input.subarray(0, preface.length);
-      if (!known.equals(preface.subarray(0, known.length)))
-        return { code: errorCodes.protocol, why: 'the client does not speak HTTP/2' };
-      if (known.length === preface.length) {
-        this.isOpen = true;
-        at = preface.length;
+    for (let at = 0; at < bytes.length; ) {
+      let unit: Buffer;
+      if (this.#partial === undefined) {
+        unit = bytes.subarray(at, at + this.#unitBytes(bytes, at));
+        at += unit.length;
+      } else {
+        const copied = bytes.copy(this.#partial, this.#filledBytes, at);
+        at += copied;
+        this.#filledBytes += copied;
+        unit = this.#partial.subarray(0, this.#filledBytes);
       }
-    }
-    while (this.isOpen && input.length - at >= frameHeaderBytes) {
-      const length = input.readUIntBE(at, 3);
-      if (length > frameBytesMax)
-        return { code: errorCodes.frameSize, why: `a frame has ${length} bytes` };
-      const end = at + frameHeaderBytes + length;
-      if (end > input.length) break;
-      const fault = onFrame({
-        type: input[at + 3] ?? 0,
-        flags: input[at + 4] ?? 0,
-        stream: input.readUInt32BE(at + 5) % 2 ** 31,
-        payload: input.subarray(at + frameHeaderBytes, end),
-      });
+      const fault = this.#readUnit(unit, onFrame);
       if (fault !== undefined) return fault;
-      at = end;
     }
-    // A copy, so that the rest does not keep the memory of all received bytes.
-    this.#rest = Buffer.from(input.subarray(at));
     return undefined;
+  }
+
+  /** The size of the preface or frame that begins here. That of a header, if it is incomplete. */
+  #unitBytes(bytes: Buffer, at: number): number {
+    if (!this.isOpen) return preface.length;
+    return frameHeaderBytes + (bytes.length - at < frameHeaderBytes ? 0 : bytes.readUIntBE(at, 3));
+  }
+
+  /** `unit`: the preface or a frame, or their beginning. */
+  #readUnit(unit: Buffer, onFrame: (frame: Frame) => Fault | undefined): Fault | undefined {
+    if (!this.isOpen && !unit.equals(preface.subarray(0, unit.length)))
+      return { code: errorCodes.protocol, why: 'the client does not speak HTTP/2' };
+    const unitBytes = this.#unitBytes(unit, 0);
+    if (unitBytes > frameHeaderBytes + frameBytesMax)
+      return {
+        code: errorCodes.frameSize,
+        why: `a frame has ${unitBytes - frameHeaderBytes} bytes`,
+      };
+    if (unit.length < unitBytes) {
+      // Each byte is copied once, however small the pieces are in which a frame arrives.
+      if (this.#partial?.length === unitBytes) return undefined;
+      this.#partial = Buffer.allocUnsafe(unitBytes);
+      this.#filledBytes = unit.copy(this.#partial);
+      return undefined;
+    }
+    this.#partial = undefined;
+    if (!this.isOpen) {
+      this.isOpen = true;
+      return undefined;
+    }
+    return onFrame({
+      type: unit[3] ?? 0,
+      flags: unit[4] ?? 0,
+      stream: unit.readUInt32BE(5) % 2 ** 31,
+      payload: unit.subarray(frameHeaderBytes),
+    });
   }
 }
 

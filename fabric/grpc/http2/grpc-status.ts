@@ -3,6 +3,8 @@ import { encodeHeaders } from './headers.ts';
 
 export const grpcCodes = {
   ok: 0,
+  invalidArgument: 3,
+  deadlineExceeded: 4,
   notFound: 5,
   resourceExhausted: 8,
   unimplemented: 12,
@@ -16,6 +18,8 @@ export type GrpcStatus = {
 
 const names: Readonly<Record<GrpcStatus['code'], string>> = {
   0: 'OK',
+  3: 'InvalidArgument',
+  4: 'DeadlineExceeded',
   5: 'NotFound',
   8: 'ResourceExhausted',
   12: 'Unimplemented',
@@ -33,6 +37,7 @@ export const okStatus: GrpcStatus = { code: grpcCodes.ok, details: '' };
 export const responseHeaders = encodeHeaders({
   ':status': '200',
   'content-type': 'application/grpc',
+  'grpc-accept-encoding': 'identity',
 });
 
 const okTrailers = encodeHeaders({ 'grpc-status': '0' });

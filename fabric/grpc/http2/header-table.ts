@@ -1,6 +1,12 @@
 /** The static table of header compression (RFC 7541, appendix A), from index 1 on. */
 
-export type Header = { readonly name: string; readonly value: string };
+export type Header = {
+  readonly name: string;
+  readonly value: string;
+  /** True if name or value has characters that HTTP/2 forbids (RFC 9113, section 8.2.1). */
+  readonly hasBadName?: boolean;
+  readonly hasBadValue?: boolean;
+};
 
 const withValues: readonly (readonly [string, ...string[]])[] = [
   [':authority', ''],

@@ -12,6 +12,18 @@ export const headerListBytesMax = 16_384;
 /** The headers by name; the last value of a repeated one. */
 export type Headers = ReadonlyMap<string, string>;
 
+/** Sets the size of the table of a decoder to 0. */
+export const emptyTableUpdate = Buffer.of(0x20);
+
+/** They have a meaning in HTTP/1.1 only (RFC 9113, section 8.2.2). */
+const connectionHeaders: ReadonlySet<string> = new Set([
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'transfer-encoding',
+  'upgrade',
+]);
+
 export class HeaderDecoder {
   /** The newest last. */
   readonly #table: Header[] = [];
@@ -23,18 +35,21 @@ export class HeaderDecoder {
 
   /**
    * Undefined if the block is malformed, which ends the connection. Must see all blocks in their
-   * order. `tooLarge`: the headers exceed the limit, and were dropped.
+   * order. `tooLarge`: the headers exceed the limit, and were dropped. `malformed`: they break
+   * a rule of RFC 9113, section 8.2 or 8.3, which ends their stream only.
    */
-  decode(block: Buffer): Headers | 'tooLarge' | undefined {
+  decode(block: Buffer): Headers | 'tooLarge' | 'malformed' | undefined {
     this.#input = block;
     this.#at = 0;
     const headers = new Map<string, string>();
     let bytes = 0;
+    let isMalformed = false;
+    let hasRegular = false;
     while (this.#at < block.length) {
       const first = block[this.#at] ?? 0;
       if (first >= 0x20 && first < 0x40) {
         const size = this.#integer(5);
-        if (size === undefined || size > tableBytesMax || headers.size > 0) return undefined;
+        if (size === undefined || size > tableBytesMax || bytes > 0) return undefined;
         this.#tableBytesMax = size;
         this.#evict();
         continue;
@@ -42,18 +57,26 @@ export class HeaderDecoder {
       const header = first >= 0x80 ? this.#header(this.#integer(7)) : this.#literal(first);
       if (header === undefined) return undefined;
       bytes += sizeOf(header);
-      if (bytes <= headerListBytesMax) headers.set(header.name, header.value);
+      if (bytes > headerListBytesMax) continue;
+      const isPseudo = header.name.startsWith(':');
+      isMalformed ||= isForbidden(header) || (isPseudo && (hasRegular || headers.has(header.name)));
+      hasRegular ||= !isPseudo;
+      headers.set(header.name, header.value);
     }
+    if (isMalformed) return 'malformed';
     return bytes > headerListBytesMax ? 'tooLarge' : headers;
   }
 
   #literal(first: number): Header | undefined {
     const isIndexed = first >= 0x40;
     const index = this.#integer(isIndexed ? 6 : 4);
-    const name = index === 0 ? this.#text() : this.#header(index)?.name;
+    const known = this.#header(index);
+    const name = index === 0 ? this.#text() : known?.name;
     const value = this.#text();
     if (name === undefined || value === undefined) return undefined;
-    const header = { name, value };
+    // Checked once, here: a single byte can refer to a long name or value in the table.
+    const hasBadName = known ? known.hasBadName === true : !/^:?[!-9;-@[-~]+$/.test(name);
+    const header = { name, value, hasBadName, hasBadValue: /[\0\n\r]|^[\t ]|[\t ]$/.test(value) };
     if (isIndexed) {
       this.#table.push(header);
       this.#tableBytes += sizeOf(header);
@@ -99,6 +122,11 @@ export class HeaderDecoder {
     this.#at += length;
     return isHuffman ? decodeHuffman(bytes) : bytes.toString('latin1');
   }
+}
+
+function isForbidden({ name, value, hasBadName = false, hasBadValue = false }: Header): boolean {
+  if (hasBadName || hasBadValue) return true;
+  return name === 'te' ? value !== 'trailers' : connectionHeaders.has(name);
 }
 
 function sizeOf({ name, value }: Header): number {

@@ -3,15 +3,29 @@ import { type GrpcStatus, grpcCodes } from './grpc-status.ts';
 
 export const messagePrefixBytes = 5;
 /** A shorter part is joined with the next one: each needs memory besides its bytes. */
-const partBytesMin = 4_096;
+const partBytesMin = 1_024;
+
+/**
+ * A copy in memory of its own. Node cuts small buffers from a shared block of 8 KiB, and one that is
+ * kept would keep the whole block.
+ */
+export function copyOf(first: Buffer, second?: Buffer): Buffer {
+  const copy = Buffer.allocUnsafeSlow(first.length + (second?.length ?? 0));
+  second?.copy(copy, first.length);
+  first.copy(copy);
+  return copy;
+}
 
 export class MessageReader {
   readonly #bytesMax: number;
+  readonly #hasEncoding: boolean;
   /** Copies of the received parts of a message that is not complete, with its prefix. */
   #parts: Buffer[] = [];
   #partBytes = 0;
 
-  constructor(bytesMax: number) {
+  /** `hasEncoding`: the client has named a compression. */
+  constructor(bytesMax: number, hasEncoding = false) {
+    this.#hasEncoding = hasEncoding;
     this.#bytesMax = bytesMax;
   }
 
@@ -22,6 +36,7 @@ export class MessageReader {
 
   /** Passes complete messages to `onMessage`. Returns the status that ends the call, if one is refused. */
   read(data: Buffer, onMessage: (message: Buffer) => void): GrpcStatus | undefined {
+    if (data.length === 0) return undefined;
     let input = data;
     if (this.#partBytes > 0) {
       this.#keep(data);
@@ -47,8 +62,8 @@ export class MessageReader {
 
   #keep(data: Buffer): void {
     const last = this.#parts.at(-1);
-    if (last === undefined || last.length >= partBytesMin) this.#parts.push(Buffer.from(data));
-    else this.#parts[this.#parts.length - 1] = Buffer.concat([last, data]);
+    if (last === undefined || last.length >= partBytesMin) this.#parts.push(copyOf(data));
+    else this.#parts[this.#parts.length - 1] = copyOf(last, data);
     this.#partBytes += data.length;
   }
 
@@ -63,9 +78,11 @@ export class MessageReader {
   }
 
   #messageBytes(input: Buffer, at: number): number | GrpcStatus {
+    if (input[at] === 1 && this.#hasEncoding)
+      return { code: grpcCodes.unimplemented, details: 'compressed messages are not supported' };
     if (input[at] !== 0) {
-      const details = 'compressed messages are not supported';
-      return { code: grpcCodes.unimplemented, details };
+      const details = `a message has the compression flag ${input[at]} without an encoding for it`;
+      return { code: grpcCodes.internal, details };
     }
     const length = input.readUInt32BE(at + 1);
     if (length <= this.#bytesMax) return length;

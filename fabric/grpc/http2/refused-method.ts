@@ -33,8 +33,9 @@ export function refusedMethod(path: string | undefined, methods: Iterable<string
 }
 
 function explain(path: string, methods: readonly string[]): string {
-  const [, service, method] = /^\/(.+)\/([^/]*)$/.exec(path) ?? [];
-  if (service === undefined) return `malformed method name: "${path}"`;
+  const slash = path.lastIndexOf('/');
+  const [service, method] = [path.slice(1, slash), path.slice(slash + 1)];
+  if (!path.startsWith('/') || slash < 2) return `malformed method name: "${path}"`;
   const isKnown = methods.some((known) => known.startsWith(`/${service}/`));
   return isKnown ? `unknown method ${method} for service ${service}` : `unknown service ${service}`;
 }

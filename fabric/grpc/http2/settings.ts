@@ -2,6 +2,8 @@
 import { encodeFrameHeader, errorCodes, type Fault, frameTypes } from './frames.ts';
 
 export const settingNumbers = {
+  headerTableBytes: 1,
+  enablePush: 2,
   concurrentStreamsMax: 3,
   initialWindow: 4,
   frameBytesMax: 5,
@@ -9,8 +11,6 @@ export const settingNumbers = {
 } as const;
 
 const settingBytes = 6;
-/** Clients send about five. */
-const settingsMax = 32;
 const frameBytesRange = { min: 16_384, max: 16_777_215 };
 const windowMax = 2 ** 31 - 1;
 
@@ -23,17 +23,27 @@ export function encodeSettings(settings: readonly (readonly [number, number])[])
   return Buffer.concat([encodeFrameHeader(frameTypes.settings, 0, 0, payload.length), payload]);
 }
 
+/** The last value of a repeated setting counts, and each must be valid. */
 export function readSettings(payload: Buffer): ReadonlyMap<number, number> | Fault {
-  if (payload.length % settingBytes !== 0 || payload.length > settingsMax * settingBytes)
+  if (payload.length % settingBytes !== 0)
     return { code: errorCodes.frameSize, why: `the settings have ${payload.length} bytes` };
   const settings = new Map<number, number>();
-  for (let at = 0; at < payload.length; at += settingBytes)
-    settings.set(payload.readUInt16BE(at), payload.readUInt32BE(at + 2));
-  const frameBytes = settings.get(settingNumbers.frameBytesMax) ?? frameBytesRange.min;
-  if (frameBytes < frameBytesRange.min || frameBytes > frameBytesRange.max)
-    return { code: errorCodes.protocol, why: `the largest frame has ${frameBytes} bytes` };
-  const window = settings.get(settingNumbers.initialWindow) ?? 0;
-  if (window > windowMax)
-    return { code: errorCodes.flowControl, why: `the initial window has ${window} bytes` };
+  for (let at = 0; at < payload.length; at += settingBytes) {
+    const [number, value] = [payload.readUInt16BE(at), payload.readUInt32BE(at + 2)];
+    const fault = checkSetting(number, value);
+    if (fault !== undefined) return fault;
+    settings.set(number, value);
+  }
   return settings;
+}
+
+function checkSetting(number: number, value: number): Fault | undefined {
+  if (number === settingNumbers.enablePush && value > 1)
+    return { code: errorCodes.protocol, why: `the setting for push is ${value}` };
+  if (number === settingNumbers.initialWindow && value > windowMax)
+    return { code: errorCodes.flowControl, why: `the initial window has ${value} bytes` };
+  const { min, max } = frameBytesRange;
+  if (number === settingNumbers.frameBytesMax && (value < min || value > max))
+    return { code: errorCodes.protocol, why: `the largest frame has ${value} bytes` };
+  return undefined;
 }

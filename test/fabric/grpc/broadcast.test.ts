@@ -1,5 +1,5 @@
 /** Each status and text of Broadcast, as Fabric's orderers send them. */
-import { createHash, createPrivateKey } from 'node:crypto';
+import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import { signers } from '@hyperledger/fabric-gateway';
 import { common } from '@hyperledger/fabric-protos';
 import t, { type Test } from 'tap';
@@ -314,7 +314,16 @@ t.test('Broadcast: a refused client leaves one log line, a duplicate none', asyn
   await send(t, fixture, transaction, transaction);
   await send(t, fixture, signedEnvelope({}, expired), signedEnvelope({}, expired));
   const why = 'broadcast client identity expired';
+  const { serialNumber } = new X509Certificate(expired.certificate);
+  const signer = { msp: 'Org1MSP', subject: 'CN=old', issuer: 'CN=ca.Org1MSP', serialNumber };
   t.strictSame(fixture.logged, [
-    { level: 'warn', message: 'Broadcast request refused', client: '127.0.0.1', status: 400, why },
+    {
+      level: 'warn',
+      message: 'Broadcast request refused',
+      client: '127.0.0.1',
+      status: 400,
+      why,
+      ...signer,
+    },
   ]);
 });

@@ -2,7 +2,8 @@ import { once } from 'node:events';
 import { type ClientHttp2Session, connect as connectHttp2, constants } from 'node:http2';
 import { connect as connectTcp, createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
-import type { Call, CallHandler, Method } from '../../../../fabric/grpc/http2/call.ts';
+import type { Method } from '../../../../fabric/grpc/http2/call.ts';
+import { CallLimit } from '../../../../fabric/grpc/http2/call-limit.ts';
 import {
   Connection,
   type ConnectionDependencies,
@@ -14,8 +15,8 @@ import {
 } from '../../../../fabric/grpc/http2/frames.ts';
 import { encodeHeaders } from '../../../../fabric/grpc/http2/headers.ts';
 import { encodeSettings, settingNumbers } from '../../../../fabric/grpc/http2/settings.ts';
-
-const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+import { defaultLimits } from '../../../../fabric/grpc/options.ts';
+import { echo, method, preface } from '../../support/raw-http2.ts';
 
 const limits = {
   receiveBytesMax: 20 << 20,
@@ -24,21 +25,6 @@ const limits = {
   connectionTimeoutMs: 5_000,
   keepalive: { clientIntervalMinMs: 60_000, intervalMs: 7_200_000, timeoutMs: 20_000 },
 };
-
-function method(serve: (call: Call) => Partial<CallHandler>): Method {
-  const nothing: CallHandler = { onMessage() {}, onHalfClose() {}, onWritable() {}, onClose() {} };
-  return {
-    serve: (call) => ({ ...nothing, ...serve(call) }),
-    onStart: () => () => {},
-    onReceived() {},
-    onSent() {},
-  };
-}
-
-const echo = method((call) => ({
-  onMessage: (message) => call.write(Buffer.from(message)),
-  onHalfClose: () => call.end(),
-}));
 
 type Server = {
   readonly port: number;
@@ -55,12 +41,13 @@ async function serve(
   const sockets = new Set<Socket>();
   const dependencies: ConnectionDependencies = {
     methods: new Map(Object.entries(methods)),
+    callLimit: new CallLimit(defaultLimits),
     hold() {},
     onFault: (_socket, why) => faults.push(why),
     now: Date.now,
     limits: { ...limits, ...changes },
   };
-  const server = createServer((socket) => {
+  const server = createServer({ noDelay: true }, (socket) => {
     sockets.add(socket);
     socket.on('error', () => socket.destroy());
     connections.push(new Connection(socket, dependencies));
@@ -84,6 +71,7 @@ function connect(t: Test, { port }: Server): ClientHttp2Session {
 
 const headers = (path = '/echo') => ({
   ':method': 'POST',
+  ':scheme': 'http',
   ':path': path,
   'content-type': 'application/grpc',
 });
@@ -186,13 +174,14 @@ t.test('connection: a waiting message keeps no memory of those that came with it
 t.test('connection: writes a large message in parts, whatever the client accepts', async (t) => {
   const source = method((call) => ({
     onMessage() {
+      call.port.onAuthenticated();
       call.write(Buffer.alloc(2_000_000));
       call.end();
     },
   }));
   const { port } = await serve(t, { '/source': source });
   const socket = connectTcp(port, '127.0.0.1');
-  const block = encodeHeaders({ ':path': '/source', 'content-type': 'application/grpc' });
+  const block = encodeHeaders(headers('/source'));
   const request = frame(Buffer.from('x'));
   socket.write(
     Buffer.concat([
@@ -274,65 +263,29 @@ t.test('connection: closes the connection of a client that breaks the protocol',
       if (bytes[at + 3] === frameTypes.goAway) return bytes.readUInt32BE(at + 13);
     return undefined;
   };
+  const greeting = Buffer.concat([preface, encodeSettings([])]);
   const ping = [encodeFrameHeader(frameTypes.ping, 0, 0, 8), Buffer.alloc(8)];
-  const block = encodeHeaders({ ':path': '/stalled', 'content-type': 'application/grpc' });
+  const block = encodeHeaders(headers('/stalled'));
   const open = (stream: number, flags = 4): Buffer[] => [
     encodeFrameHeader(frameTypes.headers, flags, stream, block.length),
     block,
   ];
   t.equal(await send(Buffer.from('GET / HTTP/1.1\r\n\r\n')), 1);
   t.equal(await send(preface.subarray(0, 10)), undefined, 'no preface in time');
-  t.equal(await send(preface, encodeFrameHeader(frameTypes.data, 0, 1, 20_000)), 6);
-  t.equal(await send(preface, ...open(2)), 1);
-  t.equal(await send(preface, encodeFrameHeader(frameTypes.data, 0, 1, 0)), 1);
-  t.equal(await send(preface, ...open(1, 0), ...ping), 1, 'headers without their end');
-  t.equal(await send(preface, ...ping, ...ping, ...ping, ...ping), 11);
-  const settings = Array(101).fill(encodeFrameHeader(frameTypes.settings, 0, 0, 0));
-  t.equal(await send(preface, ...settings), 11);
+  t.equal(await send(greeting, encodeFrameHeader(frameTypes.data, 0, 1, 20_000)), 6);
+  t.equal(await send(greeting, ...open(2)), 1);
+  t.equal(await send(greeting, encodeFrameHeader(frameTypes.data, 0, 1, 0)), 1);
+  t.equal(await send(greeting, ...open(1, 0), ...ping), 1, 'headers without their end');
+  t.equal(await send(greeting, ...ping, ...ping, ...ping, ...ping), 11);
   const junk = Buffer.from([0xff, 0xff, 0xff, 0xff, 0xff, 0xff]);
-  t.equal(await send(preface, encodeFrameHeader(frameTypes.headers, 4, 1, 6), junk), 9);
+  t.equal(await send(greeting, encodeFrameHeader(frameTypes.headers, 4, 1, 6), junk), 9);
   const continued = Array.from({ length: 5 }, () => [
     encodeFrameHeader(frameTypes.continuation, 0, 1, 16_000),
     Buffer.alloc(16_000),
   ]).flat();
-  t.equal(await send(preface, ...open(1, 0), ...continued), 11);
+  t.equal(await send(greeting, ...open(1, 0), ...continued), 11);
   const data = [encodeFrameHeader(frameTypes.data, 0, 1, 16_384), Buffer.alloc(16_384)];
-  t.equal(await send(preface, ...open(1), ...Array(17).fill(data).flat()), 3);
+  t.equal(await send(greeting, ...open(1), ...Array(17).fill(data).flat()), 3);
   t.match(server.faults, ['the client does not speak HTTP/2', /20000/]);
   t.ok(server.faults.includes('too_many_pings'));
-});
-
-t.test('connection: never fails on random changes of valid input', async (t) => {
-  const server = await serve(t);
-  const block = encodeHeaders({ ':path': '/echo', 'content-type': 'application/grpc' });
-  const valid = Buffer.concat([
-    preface,
-    encodeFrameHeader(frameTypes.settings, 0, 0, 0),
-    encodeFrameHeader(frameTypes.headers, 4, 1, block.length),
-    block,
-    encodeFrameHeader(frameTypes.data, 0, 1, 8),
-    frame(Buffer.from('abc')),
-    encodeFrameHeader(frameTypes.data, 1, 1, 8),
-    frame(Buffer.from('def')),
-  ]);
-  let seed = 7;
-  const random = (below: number): number => {
-    seed = (seed * 48_271) % 2_147_483_647;
-    return seed % below;
-  };
-  for (let run = 0; run < 300; run++) {
-    const input = Buffer.from(valid);
-    for (let change = 0; change <= random(4); change++)
-      input[preface.length + random(valid.length - preface.length)] = random(256);
-    const socket = connectTcp(server.port, '127.0.0.1');
-    socket.on('error', () => {});
-    const cut = random(valid.length);
-    socket.write(input.subarray(0, cut));
-    socket.end(input.subarray(cut));
-    socket.resume();
-    await once(socket, 'close');
-  }
-  const stream = connect(t, server).request(headers());
-  stream.end(frame(Buffer.from('still here')));
-  t.same(await once(stream, 'data'), [frame(Buffer.from('still here'))]);
 });

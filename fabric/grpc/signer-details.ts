@@ -1,0 +1,20 @@
+/** What the log says about the signer of a refused request, so that an operator can find its certificate. */
+import { parsePem } from '../../ledger/channel/msp/certificate-authorities.ts';
+import { parseDeferringKey } from '../../ledger/channel/msp/x509/certificate.ts';
+import { describeCertificate } from '../../ledger/channel/msp/x509/description.ts';
+import { nodeCertificates } from '../../ledger/crypto/node.ts';
+import { fromUtf8, getBytes } from '../../ledger/protobuf.ts';
+
+export type SignerDetails = Readonly<Record<string, string>>;
+
+/** Fabric allows 249 characters. */
+const mspIdBytesMax = 256;
+
+/** `creator`: msp.SerializedIdentity, as the client has sent it. */
+export function signerDetails(creator: Uint8Array): SignerDetails {
+  const msp = fromUtf8(getBytes(creator, 1).subarray(0, mspIdBytesMax));
+  const certificate = parsePem(nodeCertificates, getBytes(creator, 2), parseDeferringKey);
+  if (typeof certificate === 'string') return { msp, certificate: 'missing or malformed' };
+  const { subject, issuer, serialNumber } = describeCertificate(certificate);
+  return { msp, subject, issuer, serialNumber };
+}
