@@ -155,11 +155,11 @@ async function deliver(
   if (isDenied()) return 403;
   call.onAuthenticated();
   const range = resolveRange(info, channel.height);
-  if (typeof range === 'number') return range;
+  if (typeof range === 'number') return range === 404 ? missingBlockStatus(feed, info) : range;
   let blocks: readonly BlockResponse[] = [];
   for (let number = range.start; ; number++) {
     while (number >= channel.height) {
-      if (info.failsIfNotReady) return 404;
+      if (info.failsIfNotReady) return missingBlockStatus(feed, info);
       await call.waitFor(feed.waiting);
       if (call.isClosed || isUnavailable(feed, info)) return 503;
     }
@@ -173,6 +173,14 @@ async function deliver(
     metrics.onBlockSent(channel.name);
     if (number === range.stop) return 200;
   }
+}
+
+/**
+ * After a start, a block that is missing here may have been certified all the same. Other orderers
+ * ask with best effort, and only want to know what this one has.
+ */
+function missingBlockStatus({ channel }: BlockFeed, { isBestEffort }: SeekInfo): Status {
+  return channel.health.isRebuilding && !isBestEffort ? 503 : 404;
 }
 
 /** True if the client should request the blocks from another orderer. */

@@ -253,6 +253,14 @@ t.test('Deliver: a Raft channel without a leader sends peers to other orderers',
   t.same(await deliver(t, fixture, request(seek(0, 0, { isBestEffort: true }))), ['#0', 200]);
 });
 
+t.test('Deliver: denies no block while the channel rebuilds its newest ones', async (t) => {
+  const fixture = await startChain(t);
+  t.same(await deliver(t, fixture, request(seek(9, 9))), [404]);
+  fixture.channel.health = { checks: [], standstillMs: 0, isRebuilding: true };
+  t.same(await deliver(t, fixture, request(seek(9, 9))), [503]);
+  t.same(await deliver(t, fixture, request(seek(4, 5, { failsIfNotReady: true }))), ['#4', 503]);
+});
+
 t.test('Deliver: ends streams that are not read when memory is short', async (t) => {
   const fixture = await startServer(t, { limits: { unreadBytesMax: 2_000_000 } });
   for (let number = 1; number <= 30; number++)
