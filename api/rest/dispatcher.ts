@@ -340,7 +340,8 @@ export class Dispatcher {
       const handle = () => (response.destroyed ? undefined : route.handler(channelRequest));
       return route.isLarge === true ? this.#largeResponses.run(handle) : handle();
     }
-    const body = await this.#readBody(exchange, channel, channelRequest.contentType, consumes);
+    const isPoolFull = (): boolean => !route.isForOperators && channel.port.isPoolFull;
+    const body = await this.#readBody(exchange, isPoolFull, channelRequest.contentType, consumes);
     if (body === undefined || isProblem(body)) return body;
     channelRequest.body = body;
     return route.handler(channelRequest);
@@ -349,7 +350,7 @@ export class Dispatcher {
   /** Undefined if the client disconnected before the body was complete. */
   async #readBody(
     { request, response }: HttpExchange,
-    { port }: ChannelContext,
+    isPoolFull: () => boolean,
     contentType: string,
     supported: readonly string[],
   ): Promise<Uint8Array | Problem | undefined> {
@@ -369,10 +370,10 @@ export class Dispatcher {
     // Checked before the body is read or even sent: that is most of the cost of a request under
     // overload.
     const contentLength = Number(request.headers['content-length'] ?? 0);
-    if (port.isPoolFull) return this.#poolFullProblem(contentLength);
+    if (isPoolFull()) return this.#poolFullProblem(contentLength);
     const body = await this.#bodyReader.read(request, response);
     if (body === undefined || isProblem(body)) return body;
-    return port.isPoolFull ? this.#poolFullProblem(contentLength) : body;
+    return isPoolFull() ? this.#poolFullProblem(contentLength) : body;
   }
 
   #poolFullProblem(contentLength: number): Problem {

@@ -31,19 +31,20 @@ export function checkRequest(
  */
 export function authorise(
   access: AccessControl,
-  { scope, method }: Route,
+  route: Route,
   channel: ChannelPort | undefined,
   request: AccessRequest,
   responseHeaders: CommonHeaders,
 ): Client | Problem {
-  if (scope === 'orderer') {
+  if (route.scope === 'orderer') {
     // Probes and the page that asks for a token need no credentials, and have no limit.
     const client = access.identify(request);
     return isProblem(client) ? clientWithoutRoles : client;
   }
   const client = access.admit(request, responseHeaders);
   if (isProblem(client)) return client;
-  if (method === 'GET' || channel === undefined) return checkRole(client, 'reader') ?? client;
+  if (route.isForOperators) return checkRole(client, 'operator') ?? client;
+  if (route.method === 'GET' || channel === undefined) return checkRole(client, 'reader') ?? client;
   // The signature of an envelope proves its writer, unless the channel does not verify it.
   if (client.roles.has('writer') || channel.writersAt(channel.height) === 'listed') return client;
   return checkRole(client, 'writer') ?? client;

@@ -1,7 +1,8 @@
 /** The table of all routes. `server.ts` registers them, and `openapi.ts` documents them. */
 import { jsonType } from './media-types.ts';
-import { createOpenApi } from './openapi.ts';
+import { createOpenApi, openApiSchema } from './openapi.ts';
 import { httpResponse, methodsOf, noCache, pathsOf, type Route } from './route.ts';
+import { installationRoute, restartRoute } from './routes/administration.ts';
 import { blockRangeRoute, blockRoute, headerRoute } from './routes/blocks.ts';
 import { chainRoute, clusterRoute, statisticsRoute } from './routes/chain.ts';
 import { evidenceRoute } from './routes/evidence.ts';
@@ -32,6 +33,8 @@ const apiRoutes: readonly Route[] = [
   clusterRoute,
   statisticsRoute,
   evidenceRoute,
+  installationRoute,
+  restartRoute,
   livenessRoute,
   readinessRoute,
   ...guideRoutes,
@@ -44,8 +47,9 @@ export const routes: readonly Route[] = [
     scope: 'orderer',
     method: 'GET',
     path: '/openapi.json',
+    operationId: 'getOpenApi',
     summary: 'OpenAPI 3.1 document of this interface',
-    produces: { [jsonType]: { type: 'object' } },
+    produces: { [jsonType]: openApiSchema },
     handler: ({ port, prefix }) =>
       httpResponse(jsonType, JSON.stringify(createOpenApi(routes, port.version, prefix)), noCache),
   },
