@@ -99,7 +99,7 @@ export async function fetchBlock(
   return { status: 200, headers: notStored, body: await findBlock(channel, id) };
 }
 
-function findChannel({ registrar }: ParticipationContext, name: string): Channel {
+export function findChannel({ registrar }: ParticipationContext, name: string): Channel {
   checkName(name);
   const channel = registrar.find(name);
   if (channel === undefined) throw new ApiError(404, 'channel does not exist');
@@ -121,7 +121,7 @@ function created(channel: Channel): Answer {
 }
 
 /** The file with this name, which is the only part of the form. */
-async function readUpload(
+export async function readUpload(
   request: IncomingMessage,
   name: string,
   bytesMax: number,

@@ -18,6 +18,7 @@ import {
   removeChannel,
   updateChannel,
 } from './channel-requests.ts';
+import { restartMethods } from './restart-requests.ts';
 
 export type ParticipationOptions = ParticipationContext & {
   /** Host names of this orderer. Web pages under other names are refused. */
@@ -32,6 +33,7 @@ type Methods = Readonly<Record<string, (request: IncomingMessage) => Answer | Pr
 
 const basePattern = /^\/participation\/v1(\/|$)/;
 const channelsPattern = /^\/participation\/v1\/channels(?:\/([^/]+)(?:\/blocks\/([^/]+))?)?$/;
+const restartPattern = /^\/participation\/v1\/channels\/([^/]+)\/restart$/;
 
 /** The caller calls `listen`. */
 export function createParticipationServer(options: ParticipationOptions): Server {
@@ -59,6 +61,8 @@ function findMethods(context: ParticipationContext, path: string): Methods | und
     const headers = { Location: '/participation/v1/channels' };
     return { GET: () => ({ status: 302, headers }) };
   }
+  const restarted = restartPattern.exec(path)?.[1];
+  if (restarted !== undefined) return restartMethods(context, decodeText(restarted));
   const match = channelsPattern.exec(path);
   if (match === null) return undefined;
   const [name, block] = match.slice(1).map((text) => text && decodeText(text));

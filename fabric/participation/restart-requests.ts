@@ -1,0 +1,64 @@
+/**
+ * The resource `/participation/v1/channels/<name>/restart`, which Fabric's orderers do not have.
+ * `verbatim fabric network restart` continues a channel with it (`docs/backup.md`):
+ *
+ *     GET    the state of this orderer with its readiness checks, as JSON
+ *     POST   signs the restart block in the form's file `block`, or a new one if that is empty
+ *     PUT    appends the certified blocks in the file `blocks`, each preceded by its length
+ */
+import type { IncomingMessage } from 'node:http';
+import { splitList } from '../../ledger/envelope.ts';
+import type { RestartStep } from '../channels/restart-steps.ts';
+import { ApiError } from './api-error.ts';
+import {
+  type Answer,
+  findChannel,
+  type ParticipationContext,
+  readUpload,
+} from './channel-requests.ts';
+
+/** Fabric's limit for a message, and so for a block, with room for the form around it. */
+const uploadBytesMax = 101 << 20;
+const blocksMax = 1_000;
+/** The servers that are reading an upload of that size. Each reads one at a time. */
+const uploading = new WeakSet<ParticipationContext>();
+
+export function restartMethods(context: ParticipationContext, name: string) {
+  const take = async (step: RestartStep): Promise<Answer> => {
+    const channel = findChannel(context, name);
+    const answer = await channel.restart(step);
+    if (answer.kind === 'refused') throw new ApiError(409, answer.why);
+    const { checks } = channel.health;
+    const body = answer.kind === 'signed' ? answer.block : { ...answer.state, checks };
+    return { status: 200, headers: { 'Cache-Control': 'no-store' }, body };
+  };
+  const takeUpload = async (
+    request: IncomingMessage,
+    file: string,
+    toStep: (bytes: Uint8Array) => RestartStep,
+  ): Promise<Answer> => {
+    findChannel(context, name);
+    if (uploading.has(context)) throw new ApiError(409, 'another restart request is under way');
+    uploading.add(context);
+    try {
+      return await take(toStep(await readUpload(request, file, uploadBytesMax)));
+    } finally {
+      uploading.delete(context);
+    }
+  };
+  return {
+    GET: () => take({ kind: 'describe' }),
+    POST: (request: IncomingMessage) =>
+      takeUpload(request, 'block', (block) => ({
+        kind: 'sign',
+        block: block.length > 0 ? block : undefined,
+      })),
+    PUT: (request: IncomingMessage) =>
+      takeUpload(request, 'blocks', (list) => {
+        const blocks = splitList(list, blocksMax);
+        if (blocks === undefined)
+          throw new ApiError(400, `the file is not a list of at most ${blocksMax} blocks`);
+        return { kind: 'append', blocks };
+      }),
+  };
+}
