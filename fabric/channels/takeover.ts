@@ -3,7 +3,11 @@
  * block that they order is a config block: all consenters continue from it.
  */
 import { parseBlock } from '../../ledger/block.ts';
-import { isOwnCertificate, parseCertificate } from '../../ledger/certificate.ts';
+import {
+  isOwnCertificate,
+  parseCertificate,
+  parseConsenterMetadata,
+} from '../../ledger/certificate.ts';
 import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Store } from '../../ledger/store/store.ts';
@@ -15,17 +19,25 @@ export function isOwnBlock(bytes: Uint8Array): boolean {
   return certificate !== undefined && isOwnCertificate(certificate);
 }
 
+/** Earlier versions could give block 1 the time 0, with which it looks like a block of Fabric's. */
+function hasTimeZero(bytes: Uint8Array): boolean {
+  const certificate = parseCertificate(parseBlock(bytes)?.metadata ?? []);
+  return (
+    certificate !== undefined && parseConsenterMetadata(certificate.consenterMetadata)?.timeMs === 0
+  );
+}
+
 /** Why this orderer only follows under a config; undefined if it may order. */
 export async function findStandbyCause(
   { config, configBlock }: Pick<Epoch, 'config' | 'configBlock'>,
   store: Pick<Store, 'height' | 'block'>,
 ): Promise<string | undefined> {
   const { block: number, consenters } = config;
-  if (consenters.length === 0)
-    return 'the config lists TLS certificates with other keys than P-256 and Ed25519';
+  if (consenters.length === 0) return 'the config has more than 33 consenters';
   if (number === 0 || isOwnBlock(configBlock)) return undefined;
   const { consensus } = fabricConfigOfBlock(fastestCrypto, configBlock);
-  if (consensus.state !== 'maintenance')
+  const mayBeOwn = number === 1 && consensus.type === 'BFT' && hasTimeZero(configBlock);
+  if (consensus.state !== 'maintenance' && !mayBeOwn)
     return `other orderers ordered config block ${number}, and the channel is not in maintenance mode`;
   if (store.height <= number + 1) return undefined;
   const next = await store.block(number + 1);

@@ -3,7 +3,7 @@ import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } fr
 import { join } from 'node:path';
 import { readMsp } from '../../ledger/channel/msp/msp.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
-import { nodeCrypto, signerFromKey } from '../../ledger/crypto/node.ts';
+import { identitySignerFromKey, nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { LocalIdentity } from '../channels/channel.ts';
 import { readMspFolder, readPemFiles } from './msp-folder.ts';
 import { SettingsError } from './yaml-file.ts';
@@ -54,7 +54,7 @@ function readOrganisation(folder: string, id: string): ReturnType<typeof readMsp
 
 function createSigner(key: KeyObject, keystore: string): Signer {
   try {
-    return signerFromKey(key);
+    return identitySignerFromKey(key);
   } catch (error) {
     throw new SettingsError(`the key in ${keystore} cannot sign: ${(error as Error).message}`);
   }
