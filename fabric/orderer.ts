@@ -9,7 +9,7 @@ import { submitConfigUpdate } from './channels/config-update.ts';
 import type { Credentials, RestOptions } from './channels/thread-messages.ts';
 import { createGrpcServer } from './grpc/server.ts';
 import { type NamedCertificate, watchExpiry } from './operations/certificate-expiry.ts';
-import { addChannelMetrics, addStorageTimes } from './operations/channel-metrics.ts';
+import { addChannelMetrics, addDurations, addStorageTimes } from './operations/channel-metrics.ts';
 import { closeHttpServer, setHttpTls } from './operations/http-server.ts';
 import { listen } from './operations/listen.ts';
 import type { LogLevels } from './operations/log-levels.ts';
@@ -48,10 +48,13 @@ export type OpenChannels = (
     readonly folder: string;
     /** A channel refuses envelopes when it could order none for this long. */
     readonly standstillMs: number;
+    /** True if envelopes wait for `BatchTimeout` or a full batch. */
+    readonly honoursBatchTimeout: boolean;
     readonly log: Log;
     readonly logs: (component: string) => Log;
     /** Blocks of a channel are on disk, after as many seconds since their certificate. */
     readonly onStored: (channel: string, seconds: readonly number[]) => void;
+    readonly onDurations: ReturnType<typeof addDurations>;
   },
 ) => Promise<OrdererChannels>;
 
@@ -137,11 +140,13 @@ async function open(
   const registrar = await openChannels({
     folder: settings.ledgerFolder,
     standstillMs: settings.standstillMs,
+    honoursBatchTimeout: settings.honoursBatchTimeout,
     identity,
     clientTls: readClientTls(settings),
     log: logs('orderer.consensus'),
     logs,
     onStored: addStorageTimes(metrics),
+    onDurations: addDurations(metrics, (name) => serving?.find(name)),
   });
   closers.push(() => registrar.close());
   addChannelMetrics(metrics, registrar);

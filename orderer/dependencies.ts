@@ -15,6 +15,9 @@ import type { BlockVerifier } from './verification/block-verifier-pool.ts';
 import type { SignatureVerifier } from './verification/signature-verifier-pool.ts';
 
 /** The settings of this orderer that a channel needs. */
+/** The batch to which an orderer adds the envelopes of its clients. */
+export type OpenBatch = { readonly count: number; readonly bytes: number };
+
 export type NodeOptions = {
   readonly self: ReplicaId;
   /** Incarnation number of this process: part of the IDs of its batches. */
@@ -26,6 +29,8 @@ export type NodeOptions = {
   /** Duration of a tick. Default: 10. */
   readonly tickMs?: number;
   readonly sealTicks: number;
+  /** True while the open batch is to wait for more envelopes. By default it never does. */
+  readonly isBatchHeld?: ((batch: OpenBatch) => boolean) | undefined;
   /** Maximum bytes of own envelopes that are not certified yet. */
   readonly poolBytesMax: number;
 };

@@ -3,15 +3,11 @@
  * (`thread-channel.ts`).
  */
 import { strict as assert } from 'node:assert';
-import { createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ChannelPort } from '../../api/port.ts';
 import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
-import { signerFromKey } from '../../ledger/crypto/node.ts';
-import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';
@@ -27,11 +23,14 @@ import { version } from '../../orderer/runtime/version.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import { TlsTunnels } from '../../orderer/transport/tls-tunnels.ts';
 import type { ChannelRest } from '../rest/channel-rest.ts';
+import { BatchHold } from './batch-hold.ts';
 import type { LocalIdentity } from './channel.ts';
 import { genesisFile, journalOwner } from './channel-folder.ts';
+import { DurationBuffer } from './duration-buffer.ts';
 import { copyChain, readJoinBlock } from './onboarding.ts';
 import { OrderQueue } from './order-queue.ts';
 import { addressOf, OtherOrderers } from './other-orderers.ts';
+import { OwnCredentials } from './own-credentials.ts';
 import { copyForPeers } from './peer-signature.ts';
 import { raftIds } from './raft-ids.ts';
 import { ReadinessReporter } from './readiness-reporter.ts';
@@ -67,29 +66,10 @@ function onFatal(error: Error): void {
   process.exit(1);
 }
 
-/** Of this orderer, the newest last: the config decides which ones are in force. */
-const credentials: Credentials<LocalIdentity>[] = [];
-const addCredentials = ({ identity, clientTls }: Credentials): void =>
-  void credentials.push({
-    identity: { ...identity, signer: signerFromKey(identity.privateKey) },
-    clientTls,
-  });
-setup.credentials.forEach(addCredentials);
-const newest = (): Credentials<LocalIdentity> => credentials.at(-1) as Credentials<LocalIdentity>;
-
-const signerOf = ({ identity }: { readonly identity: string }): Signer | undefined => {
-  const id = publicKeyId(identity);
-  const isOwn = ({ certificate }: { readonly certificate: string }): boolean =>
-    id !== undefined && publicKeyId(certificate) === id;
-  for (const { identity: own, clientTls } of credentials) {
-    if (isOwn(own)) return own.signer;
-    // Some channels list the TLS certificates of their orderers only.
-    if (clientTls && isOwn(clientTls)) return signerFromKey(createPrivateKey(clientTls.privateKey));
-  }
-  return undefined;
-};
+const credentials = new OwnCredentials(setup.credentials);
+const newest = (): Credentials<LocalIdentity> => credentials.newest;
 const isSelf = (consenter: { readonly identity: string }): boolean =>
-  signerOf(consenter) !== undefined;
+  credentials.signerOf(consenter) !== undefined;
 
 const firstTls = newest().clientTls;
 /** Undefined if the orderers of this network use no TLS. */
@@ -107,7 +87,7 @@ let earlyReports: ClusterReport[] | undefined = [];
 
 const connectionsWith = (others: OtherOrderers): ChannelConnections => ({
   isSelf,
-  signer: signerOf,
+  signer: (consenter) => credentials.signerOf(consenter),
   writer() {
     const { mspId, certificate, signer } = newest().identity;
     return { creator: serializedIdentity(mspId, certificate), signer };
@@ -185,6 +165,7 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
     if (signal.aborted) return undefined;
   }
   const genesisBlock = await readFile(join(folder, genesisFile));
+  const batchHold = setup.honoursBatchTimeout ? new BatchHold(() => others.config) : undefined;
   const settings = {
     id: journalOwner,
     home: setup.folder,
@@ -195,9 +176,14 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
     idleTimeoutMs: 2_000,
     paceMs: 30,
     sealMs: 5,
+    isBatchHeld: batchHold?.isHeld.bind(batchHold),
     poolBytes: 64 << 20,
   } as const;
   const opened = await openChannel(settings, genesisBlock, connectionsWith(others), log, onFatal);
+  const durations = new DurationBuffer((name, seconds) =>
+    send({ kind: 'durations', name, seconds }),
+  );
+  opened.metrics.onDuration = (name, ms) => durations.add(name, ms / 1000);
   const readinessMonitor = new ReadinessMonitor();
   const dependencies: ApiDependencies = {
     ...opened,
@@ -284,7 +270,7 @@ async function main(): Promise<void> {
         send({ kind: 'taken', descriptor: command.descriptor });
         break;
       case 'credentials':
-        addCredentials(command.credentials);
+        credentials.add(command.credentials);
         break;
       case 'rest': {
         const { dependencies } = (await opening) ?? {};

@@ -31,6 +31,8 @@ export type ConsenterStatus = {
   /** The numbers of this orderer and of the primary; 0 if there is none. */
   readonly self: number;
   readonly leader: number;
+  /** Of this orderer in the config; −1 if it is not listed. */
+  readonly position?: number;
   /** How often `leader` has changed since the start. */
   readonly leaderChanges: number;
   /** True if there has been no primary for seconds. */
@@ -60,6 +62,8 @@ export interface Channel {
   readonly height: number;
   readonly consenters: ConsenterStatus;
   readonly health: ChannelHealth;
+  /** Calls of `order` since the start, and how many of them had the result `unavailable`. */
+  readonly submitted: Readonly<Record<'transactions' | 'configs' | 'failures', number>>;
   /** The config in force after the newest block. */
   readonly config: FabricConfig;
   /** The envelope of type CONFIG_UPDATE that made it. */
@@ -68,7 +72,7 @@ export interface Channel {
    * Takes over an envelope, which must be canonical. Calls within one turn of the event loop travel
    * to the channel together.
    */
-  order(envelope: Uint8Array): Promise<OrderResult>;
+  order(envelope: Uint8Array, isConfig?: boolean): Promise<OrderResult>;
   /**
    * Consecutive encoded common.Blocks: at most `countMax`, ending with the one that reaches
    * `bytesMax`, or before one that is missing.

@@ -42,6 +42,10 @@ export class ClusterWatch {
     this.#now = now;
   }
 
+  get position(): number {
+    return this.#ids.indexOf(this.self);
+  }
+
   /** By position in the config: true for consenters that are connected, or were a moment ago. */
   get active(): readonly boolean[] {
     const sinceMs = this.#now() - reconnectMs;

@@ -23,6 +23,10 @@ export class OtherOrderers {
     this.#isSelf = isSelf;
   }
 
+  get config(): FabricConfig {
+    return this.#config;
+  }
+
   /** Another config is in force, perhaps with other addresses and certificates. */
   setConfig(configBlock: Uint8Array): void {
     const config = fabricConfigOfBlock(fastestCrypto, configBlock);

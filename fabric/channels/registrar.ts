@@ -6,8 +6,10 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
 import { checkJoinedRaftConfig } from '../../ledger/channel/fabric/raft-rules.ts';
+import { findJoinHazard } from '../../ledger/channel/proposed-update.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log, LogLevel } from '../../orderer/observability/log.ts';
+import type { DurationName } from '../../orderer/observability/metrics.ts';
 import { type Channel, type LocalIdentity, ParticipationError, type Registrar } from './channel.ts';
 import {
   createChannelFolder,
@@ -16,7 +18,8 @@ import {
   listChannelFolders,
 } from './channel-folder.ts';
 import { readJoinBlock } from './onboarding.ts';
-import { isListed, ThreadChannel } from './thread-channel.ts';
+import { isListed } from './own-credentials.ts';
+import { ThreadChannel } from './thread-channel.ts';
 import type { Credentials, RestOptions } from './thread-messages.ts';
 
 export type RegistrarOptions = Credentials<LocalIdentity> & {
@@ -25,11 +28,14 @@ export type RegistrarOptions = Credentials<LocalIdentity> & {
   readonly logLevel?: LogLevel;
   /** A channel refuses envelopes when it could order none for this long. Default: never. */
   readonly standstillMs?: number;
+  /** True if envelopes wait for `BatchTimeout` or a full batch. */
+  readonly honoursBatchTimeout?: boolean;
   readonly log: Log;
   /** The logs of Fabric's components. Default: `log`. */
   readonly logs?: (component: string) => Log;
   /** Blocks of a channel are on disk, after as many seconds since their certificate. */
   readonly onStored?: (channel: string, seconds: readonly number[]) => void;
+  readonly onDurations?: (channel: string, name: DurationName, seconds: readonly number[]) => void;
 };
 
 export interface ThreadRegistrar extends Registrar {
@@ -92,16 +98,18 @@ class ChannelRegistrar implements ThreadRegistrar {
 
   async open(name: string): Promise<ThreadChannel> {
     const { log, logs = () => log, logLevel = 'info', onStored } = this.#options;
+    const { honoursBatchTimeout = false, onDurations } = this.#options;
     const folder = join(this.#options.folder, name);
     const channel = new ThreadChannel({
       name,
-      setup: { folder, credentials: this.#credentials, logLevel },
+      setup: { folder, credentials: this.#credentials, logLevel, honoursBatchTimeout },
       config: fabricConfigOfBlock(fastestCrypto, await readFirstConfig(folder)),
       standstillMs: this.#options.standstillMs ?? Number.POSITIVE_INFINITY,
       log,
       logs,
       onChange: () => this.#notify(),
       onStored: (seconds) => onStored?.(name, seconds),
+      onDurations: (duration, seconds) => onDurations?.(name, duration, seconds),
     });
     this.#channels.set(name, channel);
     await channel.open();
@@ -117,6 +125,8 @@ class ChannelRegistrar implements ThreadRegistrar {
       throw new ParticipationError('exists', 'channel already exists');
     try {
       checkJoinedRaftConfig(fastestCrypto, config);
+      const hazard = findJoinHazard(fastestCrypto, configBlock);
+      if (hazard !== undefined) throw new Error(hazard);
     } catch (error) {
       const context = 'failed to determine cluster membership from join-block';
       throw new ParticipationError('invalid', `${context}: ${(error as Error).message}`);

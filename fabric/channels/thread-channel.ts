@@ -2,14 +2,15 @@
 import { Worker } from 'node:worker_threads';
 import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
 import { fabricConfigOfBlock, lastUpdateOfBlock } from '../../ledger/channel/fabric/config.ts';
-import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../../orderer/observability/log.ts';
+import type { DurationName } from '../../orderer/observability/metrics.ts';
 import type { Channel, OrderResult } from './channel.ts';
 import { HealthWatch } from './channel-health.ts';
 import { ClusterLog } from './cluster-log.ts';
 import { ClusterWatch } from './cluster-watch.ts';
-import { EnvelopeList } from './envelope-list.ts';
+import { isListed } from './own-credentials.ts';
+import { PendingOrders } from './pending-orders.ts';
 import type { RestartAnswer, RestartStep } from './restart-steps.ts';
 import type {
   ChannelEvent,
@@ -33,33 +34,13 @@ export type ThreadChannelOptions = {
   readonly onChange: () => void;
   /** Blocks are on disk, after as many seconds since their certificate. */
   readonly onStored: (seconds: readonly number[]) => void;
+  readonly onDurations: (name: DurationName, seconds: readonly number[]) => void;
 };
 
-/** Envelopes that travel to the thread in one message. */
-const listEnvelopesMax = 10_000;
-/** Bytes of envelopes without a result. Above it, clients are turned away. */
-const pendingBytesMax = 64 << 20;
 /** Connections of other orderers that the thread has not taken yet. Further ones are closed. */
 const handedOverMax = 64;
 /** Pauses before a channel that failed is opened again, ms. */
 const restartPauses = { first: 1_000, longest: 60_000 };
-
-type Submission = {
-  readonly bytes: number;
-  readonly resolve: (result: OrderResult) => void;
-};
-
-/** True if the config has a consenter with one of these certificates, or with another for its key. */
-export function isListed(
-  { consenters }: FabricConfig,
-  credentials: readonly Credentials[],
-): boolean {
-  // Some channels list the TLS certificates of their orderers only.
-  const own = credentials
-    .flatMap(({ identity, clientTls }) => (clientTls ? [identity, clientTls] : [identity]))
-    .map(({ certificate }) => publicKeyId(certificate));
-  return consenters.some(({ identity }) => own.includes(publicKeyId(identity)));
-}
 
 export class ThreadChannel implements Channel {
   readonly name: string;
@@ -78,12 +59,9 @@ export class ThreadChannel implements Channel {
   readonly #listeners = new Set<(height: number) => void>();
   #worker: Worker | undefined;
   #nextId = 0;
-  /** Submitted in this turn. */
-  #waiting: Submission[] = [];
-  /** The envelopes of `#waiting`. */
-  readonly #envelopes = new EnvelopeList();
-  #pendingBytes = 0;
-  readonly #ordering = new Map<number, readonly Submission[]>();
+  readonly #orders = new PendingOrders((id, list) =>
+    this.#send({ kind: 'order', id, list }, [list.buffer]),
+  );
   readonly #reading = new Map<number, (blocks: readonly Uint8Array[]) => void>();
   readonly #restarting = new Map<number, (answer: RestartAnswer) => void>();
   readonly #connections = new Map<number, () => void>();
@@ -158,33 +136,20 @@ export class ThreadChannel implements Channel {
     return this.#closed;
   }
 
-  order(envelope: Uint8Array): Promise<OrderResult> {
-    if (this.#worker === undefined || this.status !== 'active')
-      return Promise.resolve({ kind: 'unavailable', why: `channel ${this.name} is not running` });
-    if (this.health.blockedMs >= this.#options.standstillMs) {
-      const why = `channel ${this.name} cannot order: /readyz at the operations port names the cause`;
-      return Promise.resolve({ kind: 'unavailable', why });
-    }
-    const bytes = envelope.length;
-    if (this.#pendingBytes + bytes > pendingBytesMax)
-      return Promise.resolve({ kind: 'unavailable', why: 'too many transactions are under way' });
-    this.#pendingBytes += bytes;
-    this.#envelopes.add(envelope);
-    return new Promise((resolve) => {
-      this.#waiting.push({ bytes, resolve });
-      if (this.#waiting.length === 1) setImmediate(() => this.#sendWaiting());
-      else if (this.#waiting.length === listEnvelopesMax) this.#sendWaiting();
-    });
+  get submitted(): Channel['submitted'] {
+    return this.#orders.counts;
   }
 
-  #sendWaiting(): void {
-    const submissions = this.#waiting;
-    if (submissions.length === 0) return;
-    this.#waiting = [];
-    const id = this.#nextId++;
-    this.#ordering.set(id, submissions);
-    const list = this.#envelopes.take();
-    this.#send({ kind: 'order', id, list }, [list.buffer]);
+  order(envelope: Uint8Array, isConfig = false): Promise<OrderResult> {
+    const orders = this.#orders;
+    if (isConfig) orders.counts.configs++;
+    else orders.counts.transactions++;
+    if (this.#worker === undefined || this.status !== 'active')
+      return orders.refuse(`channel ${this.name} is not running`);
+    if (this.health.blockedMs < this.#options.standstillMs) return orders.add(envelope);
+    return orders.refuse(
+      `channel ${this.name} cannot order: /readyz at the operations port names the cause`,
+    );
   }
 
   blocks(from: number, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]> {
@@ -279,6 +244,9 @@ export class ThreadChannel implements Channel {
       case 'stored':
         this.#options.onStored(event.seconds);
         break;
+      case 'durations':
+        this.#options.onDurations(event.name, event.seconds);
+        break;
       case 'config':
         this.cluster = event.cluster;
         this.#setConfig(event.block, event.self > 0);
@@ -298,11 +266,7 @@ export class ThreadChannel implements Channel {
         this.#setStatus('active');
         break;
       case 'ordered':
-        this.#ordering.get(event.id)?.forEach(({ bytes, resolve }, index) => {
-          this.#pendingBytes -= bytes;
-          resolve(event.results[index] ?? { kind: 'accepted' });
-        });
-        this.#ordering.delete(event.id);
+        this.#orders.onResults(event.id, event.results);
         break;
       case 'blocks':
         this.#reading.get(event.id)?.(event.blocks);
@@ -333,12 +297,7 @@ export class ThreadChannel implements Channel {
   /** The thread has ended: nothing that waits for it gets a result. */
   #releaseAll(): void {
     const why = `channel ${this.name} has stopped: the transaction may or may not be ordered`;
-    for (const { resolve } of [...this.#ordering.values(), this.#waiting].flat())
-      resolve({ kind: 'unavailable', why });
-    this.#ordering.clear();
-    this.#waiting = [];
-    this.#envelopes.take();
-    this.#pendingBytes = 0;
+    this.#orders.failAll(why);
     for (const resolve of this.#reading.values()) resolve([]);
     this.#reading.clear();
     for (const resolve of this.#restarting.values())

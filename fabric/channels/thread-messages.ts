@@ -4,6 +4,7 @@ import type { Check } from '../../api/port.ts';
 import type { BrowserAccessOptions } from '../../api/rest/browser-access.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { LogEntry, LogLevel } from '../../orderer/observability/log.ts';
+import type { DurationName } from '../../orderer/observability/metrics.ts';
 import type { OrderResult } from './channel.ts';
 import type { RestartAnswer, RestartStep } from './restart-steps.ts';
 
@@ -20,6 +21,8 @@ export type ClientTls = {
   readonly privateKey: string;
   /** Authorities of other orderers, besides those that the channel config lists. */
   readonly roots: readonly string[];
+  /** Their certificates may have expired this long ago. */
+  readonly handshakeTimeShiftMs?: number;
 };
 
 /** What this orderer presents to others. */
@@ -35,6 +38,8 @@ export type ThreadSetup = {
   /** The newest last. The previous ones are in force until the config lists renewed ones. */
   readonly credentials: readonly Credentials[];
   readonly logLevel: LogLevel;
+  /** True if envelopes wait for `BatchTimeout` or a full batch. */
+  readonly honoursBatchTimeout: boolean;
 };
 
 export type RestOptions = {
@@ -67,6 +72,7 @@ export type ChannelEvent =
   | { readonly kind: 'height'; readonly height: number }
   /** Blocks are on disk, after as many seconds since their certificate. */
   | { readonly kind: 'stored'; readonly seconds: readonly number[] }
+  | { readonly kind: 'durations'; readonly name: DurationName; readonly seconds: readonly number[] }
   /** Another config is in force. `cluster` identifies the connections of its consenters. */
   | {
       readonly kind: 'config';

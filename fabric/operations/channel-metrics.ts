@@ -1,4 +1,5 @@
 /** Metrics of the channels, with the names that dashboards for Fabric's orderers use. */
+import type { DurationName } from '../../orderer/observability/metrics.ts';
 import type { Channel, Registrar } from '../channels/channel.ts';
 import type { Metrics } from './metrics.ts';
 import { isReady } from './readiness.ts';
@@ -22,17 +23,71 @@ export function addStorageTimes(
   };
 }
 
+/** Returns the function that records durations. `find` returns a channel by its name. */
+export function addDurations(
+  metrics: Metrics,
+  find: (channel: string) => Channel | undefined,
+): (channel: string, name: DurationName, seconds: readonly number[]) => void {
+  const histograms = {
+    batchFill: metrics.histogram(
+      'blockcutter_block_fill_duration',
+      'Seconds from the first transaction of a batch of this orderer until the batch is sealed.',
+      ['channel'],
+    ),
+    journalWrite: metrics.histogram(
+      'consensus_etcdraft_data_persist_duration',
+      'Seconds that a durable write of the journal takes.',
+      ['channel'],
+    ),
+  };
+  return (channel, name, seconds) => {
+    if (name === 'journalWrite' && find(channel)?.config.consensus.type !== 'etcdraft') return;
+    const series = histograms[name].with(channel);
+    for (const value of seconds) series.observe(value);
+  };
+}
+
+/** The counters of Raft channels, without their prefix. */
+const raftCounters: readonly (readonly [string, string, (channel: Channel) => number])[] = [
+  [
+    'leader_changes',
+    'Changes of the primary since the start.',
+    ({ consenters }) => consenters.leaderChanges,
+  ],
+  [
+    'normal_proposals_received',
+    'Transactions that Broadcast has passed to the channel.',
+    ({ submitted }) => submitted.transactions,
+  ],
+  [
+    'config_proposals_received',
+    'Configs that were passed to the channel.',
+    ({ submitted }) => submitted.configs,
+  ],
+  [
+    'proposal_failures',
+    'Transactions and configs that the channel could not take.',
+    ({ submitted }) => submitted.failures,
+  ],
+];
+
 export function addChannelMetrics(metrics: Metrics, registrar: Pick<Registrar, 'channels'>): void {
   const perChannel = (
     name: string,
     help: string,
     read: (channel: Channel) => number,
     isIncluded: (channel: Channel) => boolean = () => true,
+    kind: 'gauge' | 'counter' = 'gauge',
   ): void =>
-    metrics.gauge(name, help, ['channel'], () =>
-      registrar.channels
-        .filter(isIncluded)
-        .map((channel) => ({ labels: [channel.name], value: read(channel) })),
+    metrics.gauge(
+      name,
+      help,
+      ['channel'],
+      () =>
+        registrar.channels
+          .filter(isIncluded)
+          .map((channel) => ({ labels: [channel.name], value: read(channel) })),
+      kind,
     );
   perChannel('ledger_blockchain_height', 'Blocks in the ledger.', ({ height }) => height);
   perChannel(
@@ -79,6 +134,8 @@ export function addChannelMetrics(metrics: Metrics, registrar: Pick<Registrar, '
       isConsenter,
     );
     if (type === 'etcdraft') {
+      for (const [name, help, read] of raftCounters)
+        perChannel(`consensus_etcdraft_${name}`, help, read, isConsenter, 'counter');
       perChannel(
         'consensus_etcdraft_active_nodes',
         'Consenters that this orderer reaches, itself included.',

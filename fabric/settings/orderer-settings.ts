@@ -44,6 +44,8 @@ export type OrdererSettings = {
   readonly ledgerFolder: string;
   /** After a standstill of this length, `/healthz` fails and Broadcast refuses envelopes. */
   readonly standstillMs: number;
+  /** True if envelopes wait for `BatchTimeout` or a full batch, as in Fabric. */
+  readonly honoursBatchTimeout: boolean;
   readonly operations: ServerSettings;
   /** True if the operations server has them. */
   readonly hasMetrics: boolean;
@@ -110,6 +112,7 @@ export function readOrdererSettings(path: string, environment: Environment): Ord
     },
     ledgerFolder: file.path('FileLedger.Location', '/var/hyperledger/production/orderer'),
     standstillMs: file.milliseconds('Verbatim.StandstillTimeout', 15_000),
+    honoursBatchTimeout: file.flag('Verbatim.HonourBatchTimeout'),
     operations: {
       listen: file.address('Operations.ListenAddress', anyPort),
       tls: readTls(file, 'Operations.TLS'),

@@ -27,7 +27,9 @@ export class BatchTimer {
   }
 
   onSealed({ digest }: Reference): void {
-    this.#start(digest, this.#openedAtMs ?? this.#metrics.clockMs());
+    const openedAtMs = this.#openedAtMs ?? this.#metrics.clockMs();
+    this.#metrics.onDuration?.('batchFill', this.#metrics.clockMs() - openedAtMs);
+    this.#start(digest, openedAtMs);
     this.#openedAtMs = undefined;
   }
 

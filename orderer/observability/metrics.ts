@@ -23,7 +23,16 @@ class Counter {
   }
 }
 
+/**
+ * `batchFill`: from the first envelope of an own batch until it is sealed. `journalWrite`: one durable
+ * write of the journal.
+ */
+export type DurationName = 'batchFill' | 'journalWrite';
+export type OnDuration = (name: DurationName, ms: number) => void;
+
 export class Metrics {
+  /** Set by a host that keeps histograms of these durations. */
+  onDuration: OnDuration | undefined;
   readonly #counters = new Map<string, Counter>();
   readonly clockMs: () => number;
   readonly statistics = new Statistics();

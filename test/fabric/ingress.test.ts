@@ -1,36 +1,25 @@
 /** Orderers behind haproxy, which passes TLS through and routes by the server name. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { signConfigUpdate } from '../../fabric/network/config-update.ts';
 import { administratorMspFolder, blockFile, ordererMsp } from '../../fabric/network/home.ts';
 import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
-import { encodeGroup, parseConfig } from '../../ledger/channel/fabric/config-tree.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { concat, messageField, textField } from '../../ledger/protobuf.ts';
+import { textField } from '../../ledger/protobuf.ts';
 import { skipReason, until } from '../deployment/tools.ts';
-import { changed, value } from '../ledger/fabric/test-channel.ts';
-import { computeUpdate } from '../ledger/fabric/test-update.ts';
+import { createUpdate } from './support/config-updates.ts';
 import { IngressNetwork } from './support/ingress-network.ts';
 
 const consenters = [1, 2, 3, 4];
 
 /** An update of the first config that sets another `BatchTimeout`. */
-function createUpdate({ network }: IngressNetwork): Uint8Array {
+function createTimeoutUpdate({ network }: IngressNetwork): Uint8Array {
   const config = fabricConfigOfBlock(nodeCrypto, readFileSync(blockFile(network)));
-  const { channelGroup } = parseConfig(config.bytes);
-  const next = changed(channelGroup, 'Orderer/values/BatchTimeout', value(textField(1, '3s')));
-  const { readSet, writeSet } = computeUpdate(channelGroup, next);
-  const update = concat([
-    textField(1, 'mychannel'),
-    messageField(2, encodeGroup(readSet)),
-    messageField(3, encodeGroup(writeSet)),
-  ]);
   const { identity } = loadLocalMsp({
     id: ordererMsp,
     folder: administratorMspFolder(network.home),
   });
-  return signConfigUpdate('mychannel', update, [identity]);
+  return createUpdate(config, identity, 'Orderer/values/BatchTimeout', textField(1, '3s'));
 }
 
 const options = { skip: skipReason('haproxy', 'containers'), timeout: 180_000 };
@@ -60,7 +49,7 @@ t.test(
     t.match(orderers.logs.get(1), /connected .*route=TLS/);
 
     // Each config has connections of its own.
-    t.equal(await orderers.update(1, createUpdate(orderers)), 201);
+    t.equal(await orderers.update(1, createTimeoutUpdate(orderers)), 201);
     await untilHeight(3, 3);
     t.equal(await orderers.join(5, await orderers.block(3, 2)), 201);
     await untilHeight(5, 3);

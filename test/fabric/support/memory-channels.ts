@@ -48,6 +48,7 @@ export class MemoryChannel implements Channel {
     active: [true, true, true, true],
   };
   health: ChannelHealth = { checks: [], standstillMs: 0, isRebuilding: false };
+  readonly submitted = { transactions: 0, configs: 0, failures: 0 };
   /** If set, `order` returns it. */
   nextResult: OrderResult | undefined;
   /** Number of calls of `blocks`. */

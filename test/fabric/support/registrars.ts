@@ -9,7 +9,11 @@ import type { Test } from 'tap';
 import { createEnvelope } from '../../../api/client/create-envelope.ts';
 import { findFreeBasePort } from '../../../deploy/ports.ts';
 import type { LocalIdentity } from '../../../fabric/channels/channel.ts';
-import { openRegistrar, type ThreadRegistrar } from '../../../fabric/channels/registrar.ts';
+import {
+  openRegistrar,
+  type RegistrarOptions,
+  type ThreadRegistrar,
+} from '../../../fabric/channels/registrar.ts';
 import { createSharedPort } from '../../../fabric/channels/shared-port.ts';
 import { createGrpcServer, type GrpcServer } from '../../../fabric/grpc/server.ts';
 import { metaPolicy } from '../../../fabric/network/config-group.ts';
@@ -67,7 +71,11 @@ export class FabricOrderers {
     this.configBlock = configBlock;
   }
 
-  static async start(t: Test, kind: ChannelKind = '3'): Promise<FabricOrderers> {
+  static async start(
+    t: Test,
+    kind: ChannelKind = '3',
+    options: Partial<RegistrarOptions> = {},
+  ): Promise<FabricOrderers> {
     const peers = kind === '3' ? '3' : '2.5';
     const folder = await mkdtemp(join(tmpdir(), 'fabric-'));
     const home = join(folder, 'network');
@@ -86,11 +94,11 @@ export class FabricOrderers {
       await Promise.all(network.orderers.map((orderer) => network.stop(orderer)));
       await rm(folder, { recursive: true, force: true });
     });
-    for (const id of [1, 2, 3, 4]) await network.startOrderer(id);
+    for (const id of [1, 2, 3, 4]) await network.startOrderer(id, options);
     return network;
   }
 
-  async startOrderer(id: number): Promise<Orderer> {
+  async startOrderer(id: number, options: Partial<RegistrarOptions> = {}): Promise<Orderer> {
     const tls = (file: string): string =>
       readFileSync(join(ordererFolder(this.home, id), 'tls', file), 'utf8');
     const registrar = await openRegistrar({
@@ -100,6 +108,7 @@ export class FabricOrderers {
       log: (entry) => this.lines.push(entry),
       onStored: (_, seconds) =>
         this.storageTimes.set(id, [...(this.storageTimes.get(id) ?? []), ...seconds]),
+      ...options,
     });
     // An orderer that misses the last block of an epoch gets it from Deliver only.
     const grpc = createGrpcServer({
