@@ -91,7 +91,7 @@ type RouteDescription = {
   /** In the syntax of OpenAPI, such as `/blocks/{block}`. */
   readonly path: string;
   /** Generated clients name their functions by it, so a released one never changes. */
-  readonly operationId?: string;
+  readonly operationId: string;
   /** One phrase, also used in `api/README.md`. */
   readonly summary: string;
   /** Schemas of the response by media type. The first is the default. */
@@ -112,7 +112,7 @@ export type OrdererRoute = RouteDescription & {
 
 /**
  * A route of a channel: under `/v1` for the default channel, and under `/v1/channels/{channel}`. A GET
- * route needs the role `reader`.
+ * route needs the role `reader`, unless it is for operators.
  */
 export type ChannelRoute<P extends QueryParameters = QueryParameters> = RouteDescription & {
   readonly scope: 'channel';

@@ -74,7 +74,7 @@ t.test('OpenAPI: each operation has an ID of its own, and each object its member
   const operations = Object.values(document.paths).flatMap((methods) => Object.values(methods));
   const ids = operations.map(({ operationId }) => operationId ?? '');
   t.strictSame(
-    ids.filter((id, index) => !/^(?!undefined)[a-z][A-Za-z]+$/.test(id) || ids.indexOf(id) < index),
+    ids.filter((id, index) => !/^[a-z][A-Za-z]+$/.test(id) || ids.indexOf(id) < index),
     [],
   );
   const bareObjects: object[] = [];
