@@ -5,6 +5,7 @@ import { JuteWriter } from '../wire/jute.ts';
 
 /** No further requests are served while the client has this much to read. */
 const unreadBytesPause = 1 << 20;
+const outputBytesMin = 512;
 /** Time for a client to read the last reply. */
 const endTimeoutMs = 5_000;
 
@@ -19,23 +20,26 @@ export class ClientSocket {
   input = new FrameReader();
   #output: JuteWriter | undefined;
   #isPaused = false;
+  readonly #onWritten: (error?: Error | null) => void;
 
   constructor(socket: Socket, listener: SocketListener) {
     this.socket = socket;
+    this.#onWritten = (error) => {
+      if (!error && (this.#output !== undefined || this.#isPaused)) listener.onReady();
+    };
     socket.setNoDelay(true);
     socket.on('data', (chunk: Buffer) => {
       if (socket.writableEnded) return;
       this.input.push(chunk);
       listener.onReady();
     });
-    socket.on('drain', () => listener.onReady());
     socket.on('close', () => listener.onClose());
     socket.on('error', () => {}); // `close` follows.
   }
 
   /** Collects bytes until `flush`. */
   get output(): JuteWriter {
-    this.#output ??= new JuteWriter(512);
+    this.#output ??= new JuteWriter(outputBytesMin);
     return this.#output;
   }
 
@@ -48,17 +52,29 @@ export class ClientSocket {
   }
 
   get bufferedBytes(): number {
-    return this.socket.readableLength + this.input.heldBytes + this.#unreadBytes;
+    const { readableLength, writableLength } = this.socket;
+    return readableLength + this.input.heldBytes + (this.#output?.heldBytes ?? 0) + writableLength;
   }
 
   get isPaused(): boolean {
     return this.#isPaused;
   }
 
+  /**
+   * One write waits for the kernel at a time, and `onReady` follows it. Many short ones would each take
+   * far more memory than their bytes.
+   */
   flush(): void {
+    if (this.socket.writableLength === 0) this.#write();
+  }
+
+  #write(): void {
     const output = this.#output;
     this.#output = undefined;
-    if (output !== undefined && output.length > 0) this.socket.write(output.finish());
+    if (output === undefined || output.length === 0) return;
+    // A long reply that was replaced by an error has left a large buffer.
+    const isSparse = output.heldBytes > output.length + outputBytesMin;
+    this.socket.write(isSparse ? Buffer.from(output.finish()) : output.finish(), this.#onWritten);
   }
 
   /** While it is paused, further requests wait in the kernel. */
@@ -72,7 +88,7 @@ export class ClientSocket {
   /** Closes the connection after the collected bytes. */
   end(): void {
     const { socket } = this;
-    this.flush();
+    this.#write();
     this.setPaused(false);
     const timer = setTimeout(() => socket.destroy(), endTimeoutMs).unref();
     socket.once('close', () => clearTimeout(timer)).end();

@@ -92,7 +92,7 @@ export class Connection implements OpeningConnection, QueueOwner {
     const turn = turns.begin(this);
     this.#turn = turn;
     if (this.timeoutMs === 0) this.#readHandshake();
-    // The kernel may take all replies at once, and then no `drain` follows.
+    // The kernel may take all replies at once, which ends the congestion.
     for (let isAgain = this.session !== 0; isAgain && !this.isClosed; ) {
       this.#readRequests(turn.startedAtMs);
       const { isCongested } = socket;
@@ -178,7 +178,8 @@ export class Connection implements OpeningConnection, QueueOwner {
     this.statistics.addReply(now - receivedAtMs);
     this.#port.statistics.addReply(now - receivedAtMs);
     this.#port.totals.addReply(now - receivedAtMs);
-    this.#afterOutput();
+    // Within a turn, congestion ends the replies, and `serve` counts them.
+    if (this.#turn === undefined) this.#afterOutput();
   }
 
   sendEvent(frame: Uint8Array): void {
@@ -189,10 +190,8 @@ export class Connection implements OpeningConnection, QueueOwner {
     this.#afterOutput();
   }
 
-  /** Within a turn, congestion ends the output, and `serve` counts it. */
   #afterOutput(): void {
-    if (this.#turn !== undefined) return;
-    this.#port.serveSoon(this);
+    if (this.#turn === undefined) this.#port.serveSoon(this);
     this.#port.buffers.update(this);
   }
 

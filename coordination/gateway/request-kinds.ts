@@ -1,6 +1,7 @@
 /** How each kind of request is scheduled: which are ordered, which wait, and which can take long. */
 import { dataLength, type Tree } from '../state/tree.ts';
 import { JuteReader } from '../wire/jute.ts';
+import { pathLengthMax } from '../wire/paths.ts';
 import { opcodes } from '../wire/protocol.ts';
 
 export type Request = {
@@ -17,6 +18,15 @@ export const requestHeaderBytes = 8;
 
 export const bodyOf = ({ bytes }: Request): JuteReader =>
   new JuteReader(bytes.subarray(requestHeaderBytes));
+
+/** For requests that begin with a path. It makes no reader, which would take a tenth of a read's time. */
+function pathOf({ bytes }: Request): string {
+  const start = requestHeaderBytes + 4;
+  if (bytes.length < start) return '';
+  const length = bytes.readUInt32BE(requestHeaderBytes);
+  // No node has a longer path: a character takes at most three bytes.
+  return length > 3 * pathLengthMax ? '' : bytes.toString('utf8', start, start + length);
+}
 
 export const orderedOpcodes: ReadonlySet<number> = new Set([
   ...[opcodes.create, opcodes.create2, opcodes.createContainer, opcodes.createTtl],
@@ -43,14 +53,14 @@ const estimatedNameBytes = 64;
 /** True if a request of a few bytes can take long. */
 export function isCostly(tree: Tree, request: Request): boolean {
   if (!listsChildren(request.opcode)) return costlyOpcodes.has(request.opcode);
-  return tree.childrenOf(bodyOf(request).text()).size > cheapChildrenMax;
+  return tree.childrenOf(pathOf(request)).size > cheapChildrenMax;
 }
 
 /** About the size of the reply to a read that is not costly, if it were served now. */
 export function estimateReplyBytes(tree: Tree, request: Request): number {
   const { opcode } = request;
-  if (opcode === opcodes.getData) return dataLength(tree.get(bodyOf(request).text()));
-  if (opcode === opcodes.getAcl) return tree.get(bodyOf(request).text())?.acl.length ?? 0;
+  if (opcode === opcodes.getData) return dataLength(tree.get(pathOf(request)));
+  if (opcode === opcodes.getAcl) return tree.get(pathOf(request))?.acl.length ?? 0;
   if (!listsChildren(opcode)) return 0;
-  return estimatedNameBytes * tree.childrenOf(bodyOf(request).text()).size;
+  return estimatedNameBytes * tree.childrenOf(pathOf(request)).size;
 }

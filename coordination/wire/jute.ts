@@ -102,6 +102,11 @@ export class JuteWriter {
     this.#bytes = Buffer.allocUnsafe(capacity);
   }
 
+  /** At least half of the memory in use, also after `length` was set back. */
+  get heldBytes(): number {
+    return Math.max(this.length, this.#bytes.length >>> 1);
+  }
+
   /** The offset of `count` new bytes. */
   #advance(count: number): number {
     const at = this.length;

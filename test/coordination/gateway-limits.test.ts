@@ -5,7 +5,7 @@ import { PathTrie } from '../../coordination/gateway/path-trie.ts';
 import { Turns } from '../../coordination/gateway/turns.ts';
 import { writeText } from '../../coordination/wire/jute.ts';
 import { isInSubtree } from '../../coordination/wire/paths.ts';
-import { codes, opcodes, watchModes } from '../../coordination/wire/protocol.ts';
+import { codes, opcodes, watchModes, xids } from '../../coordination/wire/protocol.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { until } from '../support/test-api.ts';
 import { jute, RawClient, sendWord } from './raw-client.ts';
@@ -115,6 +115,28 @@ t.test('gateway: busy connections share one slice in each round of the event loo
   t.ok(turns.begin({ serve() {} }).allows(false), 'a cheap request does not wait');
   await until(() => order.length === 8);
   t.strictSame(order, [0, 0, 1, 2, 3, 1, 2, 3]);
+});
+
+t.test('gateway: replies to a client that does not read wait in one buffer', async (t) => {
+  const started = await startGateway(t);
+  const bystander = await connectClient(t, [started]);
+  await bystander.create('/large', 'x'.repeat(200_000));
+  const slow = await RawClient.connect(started.port);
+  const { socket } = [...started.gateway.view.connections].at(-1)!;
+  const awaitRead = async (opcode: number, body = jute()): Promise<void> => {
+    const before = socket.bytesRead;
+    slow.send(opcode, body);
+    await until(() => socket.bytesRead > before);
+  };
+  slow.socket.pause();
+  while (socket.writableLength === 0)
+    await awaitRead(opcodes.getData, jute().text('/large').bool(false));
+  const waitingBytes = socket.writableLength;
+  for (let i = 0; i < 20; i++) await awaitRead(opcodes.whoAmI);
+  t.ok(socket.writableLength <= waitingBytes, 'Node has got no further write');
+  slow.socket.resume();
+  slow.send(opcodes.ping, jute(), xids.ping);
+  while ((await slow.reply()).xid !== xids.ping);
 });
 
 t.test('gateway: a write above a quota is logged and counted, also in a multi', async (t) => {
