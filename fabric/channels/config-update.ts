@@ -176,7 +176,7 @@ async function orderUpdate(options: Update): Promise<Attempt> {
     (await findQuorumLoss(channel, proposal.next, options.isListening));
   const context = `error applying config update to existing channel '${channel.name}'`;
   if (hazard !== undefined) return { status: 400, info: `${context}: ${hazard}` };
-  return resultOfConfig(await channel.order(configEnvelope));
+  return resultOfConfig(await channel.order(configEnvelope, true));
 }
 
 function applyFilters(

@@ -15,6 +15,8 @@ export type OwnBatchesOptions = {
   readonly batchEnvelopesMax: number;
   readonly sealTicks: number;
   readonly paceTicks: number;
+  /** True while the open batch is to wait for more envelopes. */
+  readonly isBatchHeld?: ((batch: PendingBatch) => boolean) | undefined;
   /** Own batches that may be sealed and not decided. */
   readonly undecidedBatchesMax: number;
 };
@@ -64,8 +66,14 @@ export class OwnBatches {
   /** Seals the open batch if it is due. */
   sealIfDue(): void {
     const { openBatch, undecidedCount } = this.#pool;
-    if (openBatch.hasConfig || sealReason(openBatch, undecidedCount, this.#options) !== 'wait')
-      this.sealOpenBatch();
+    const reason = sealReason(openBatch, undecidedCount, this.#options);
+    // A full pool admits nothing more, so that a held batch could not grow.
+    const isHeld =
+      openBatch.count > 0 &&
+      this.#options.isBatchHeld?.(openBatch) === true &&
+      reason !== 'full' &&
+      !this.#pool.isFull();
+    if (openBatch.hasConfig || (reason !== 'wait' && !isHeld)) this.sealOpenBatch();
   }
 
   /** Seals and broadcasts the open batch. False if too many own batches are undecided. */
