@@ -184,6 +184,11 @@ export interface ChannelPort {
   readonly height: number;
   /** True while other orderers have certified blocks that this one is still fetching. */
   readonly isCatchingUp: boolean;
+  /**
+   * Returns a test that is true once this orderer has all blocks that may have been certified before
+   * this call, here or elsewhere. Until then it must not deny a block or a transaction.
+   */
+  watchNewestBlocks(): () => boolean;
   readonly envelopeBytesMax: number;
   /** True while the pool has no capacity: every submission would be rejected. */
   readonly isPoolFull: boolean;

@@ -52,6 +52,10 @@ class ChannelApi implements ChannelPort {
     return this.#dependencies.epochs.isCatchingUp;
   }
 
+  watchNewestBlocks(): () => boolean {
+    return this.#dependencies.epochs.watchNewestBlocks();
+  }
+
   get isPoolFull(): boolean {
     const { pool, admission } = this.#activeChannel;
     const { incoming, queue } = admission;
