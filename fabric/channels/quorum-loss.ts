@@ -69,8 +69,7 @@ export function findIdentityMismatch(
 ): string | undefined {
   if (hasConsenterIdentities(config) || !hasConsenterIdentities(next)) return undefined;
   const own = compareConsenters(config, next).find(
-    (change) =>
-      change.kind === 'kept' && change.position === (consenters as { position?: number }).position,
+    (change) => change.kind === 'kept' && change.position === consenters.position,
   );
   if (own === undefined || publicKeyId(own.consenter.identity) === publicKeyId(certificate))
     return undefined;

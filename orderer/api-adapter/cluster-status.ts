@@ -99,6 +99,7 @@ function peerProblems(
   const earlierHeight = metrics.statistics.samples.at(-lagSeconds)?.height ?? 0;
   return [
     status.recovering && 'It may have lost votes, and does not vote until a new epoch begins.',
+    epochs.backlog.isSilent(peer) && 'It is connected, but has stopped reporting its status.',
     status.isAwaitingPeerHistory && 'It has just started, and does not vote yet.',
     status.requestedView > status.view && `It is changing to view ${status.requestedView}.`,
     height < earlierHeight && `It lags behind: its height is ${height} of ${store.height}.`,
