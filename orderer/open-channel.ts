@@ -56,6 +56,7 @@ export type ChannelSettings = Pick<
 > & {
   /** After this time a disconnected primary is replaced, even if no transaction waits. */
   readonly idleTimeoutMs?: number;
+  readonly isBatchHeld?: Environment['options']['isBatchHeld'];
   /** The file with block 0, for errors. */
   readonly genesis?: string;
   /** By default, all blocks are kept. */
@@ -113,6 +114,7 @@ export async function openChannel(
     throw await otherGenesisError(settings, store, genesis);
   const envelopeIds = new Uint8Array(0);
   store.append({ number: 0, headerHash: genesis, parts: [genesisBlock], envelopeIds });
+  const metrics = new Metrics();
   const journalReplay = new JournalReplay();
   const intactHeight = store.opened.notes.length === 0 ? store.opened.height : undefined;
   const isCopy =
@@ -126,6 +128,7 @@ export async function openChannel(
       mode: settings.durability,
       lossCause: isCopy ? copyCause : undefined,
       onFatal,
+      onWritten: (ms) => metrics.onDuration?.('journalWrite', ms),
     },
     (record) => journalReplay.visit(record),
   );
@@ -150,7 +153,6 @@ export async function openChannel(
     onFatal(new Error(`a newer process uses ${settings.home}: this one ends`));
   }, folderCheckMs);
 
-  const metrics = new Metrics();
   const evidence = await EvidenceFile.open(home, onFatal);
   if (evidence.isReplaced) {
     const why = 'the file cannot be read: moved it to evidence.aside';
@@ -175,6 +177,7 @@ export async function openChannel(
         statusTicks: toTicks(100),
         tickMs: settings.tickMs,
         sealTicks: toTicks(settings.sealMs),
+        isBatchHeld: settings.isBatchHeld,
         poolBytesMax: settings.poolBytes / 4,
       },
       crypto: fastestCrypto,

@@ -47,6 +47,8 @@ export type JournalOptions = JournalLocation & {
   readonly onFatal?: (error: Error) => void;
   /** Monotonic, in ms. Default: `performance.now`. */
   readonly clock?: () => number;
+  /** Called after each durable write. */
+  readonly onWritten?: (durationMs: number) => void;
 };
 
 const segmentBytesDefault = 64 << 20;
@@ -97,6 +99,7 @@ export async function openJournal(
     segmentBytes: options.segmentBytes ?? segmentBytesDefault,
     onFatal: options.onFatal ?? throwLater,
     clock: options.clock ?? (() => performance.now()),
+    onWritten: options.onWritten,
   });
   free();
   const isCut = result.segments.some(({ scan }) => scan.tail.kind === 'torn');

@@ -22,6 +22,7 @@ export type JournalWriterOptions = {
   readonly onFatal: (error: Error) => void;
   /** Monotonic, in ms. */
   readonly clock: () => number;
+  readonly onWritten?: ((durationMs: number) => void) | undefined;
 };
 
 export class JournalWriter implements Journal {
@@ -148,6 +149,7 @@ export class JournalWriter implements Journal {
       const durationMs = endedAt - this.#writeStartedAt;
       this.#lastWrite = { endedAt, durationMs };
       this.#groupsWritten += 1;
+      this.#options.onWritten?.(durationMs);
       this.#durations[this.#groupsWritten % durationSamples] = durationMs;
       // `#writing` stays set meanwhile: a callback registered by one of these is called after them.
       for (const callback of group.durableCallbacks) callback();

@@ -90,8 +90,11 @@ export class Backlog {
     const nowMs = clock();
     const elapsedMs = Math.min(Math.max(0, nowMs - (this.#lastTickMs ?? nowMs)), tickGapMsMax);
     this.#lastTickMs = nowMs;
+    // The open batch may be held on purpose.
     const hasWork =
-      pool.envelopes > 0 || replica.accepted > state.sequence || state.chain.height > store.height;
+      pool.envelopes > pool.openBatch.count ||
+      replica.accepted > state.sequence ||
+      state.chain.height > store.height;
     this.#stalledMs = hasWork && store.height === this.#height ? this.#stalledMs + elapsedMs : 0;
     this.#height = store.height;
     for (const [peer, { status }] of replica.peers.entries()) {
