@@ -22,15 +22,18 @@ const nativeTests = /^(rdma-binding|cluster|ledger\/bulk)\/|transport-(shm|tcp)|
 const longTests = [
   'cluster/access',
   'cluster/applications',
+  'cluster/backup',
   'cluster/bench',
   'cluster/bench-coordination',
   'cluster/coordination-clients',
   'cluster/coordination-faults',
   'cluster/disk-damage',
   'cluster/fabric',
+  'cluster/fabric-restart',
   'cluster/four-hosts',
   'cluster/interrupted-changes',
   'cluster/lost-orderers',
+  'cluster/manual',
   'cluster/other-languages',
   'cluster/power-cuts',
   'cluster/pruning',
@@ -49,7 +52,9 @@ const longTests = [
   'deployment/compose',
   'deployment/helm',
   'deployment/proxies',
+  'fabric/channels/operation',
   'fabric/channels/registrar',
+  'fabric/ingress',
 ].map((name) => `${name}.test.js`);
 
 const here = import.meta.dirname;

@@ -268,6 +268,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'deploy/durable-files.ts',
       'fabric/grpc/deliver-client.ts',
       'fabric/rest/channel-rest.ts',
+      'rdma-binding/sockets.ts',
       'node:',
     ],
     types: ['api/port.ts', 'api/rest/browser-access.ts'],
@@ -391,7 +392,16 @@ const layers: Readonly<Record<string, Rule>> = {
     starts: ['orderer/verification/'],
   },
   'orderer/transport/': {
-    imports: [...pureLedger, 'orderer/encoding/', 'rdma-binding/', 'node:assert', 'node:crypto'],
+    imports: [
+      ...pureLedger,
+      'orderer/encoding/',
+      'rdma-binding/',
+      'node:assert',
+      'node:crypto',
+      'node:dns/promises',
+      'node:net',
+      'node:tls',
+    ],
   },
   'orderer/journal/': { imports: ['ledger/bulk/native.ts', 'ledger/crc32.ts', 'ledger/disk.ts'] },
   'ledger/store/': {
