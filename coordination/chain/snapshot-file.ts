@@ -41,10 +41,7 @@ const magicOf = ({ limits }: State): string => (areDefaultLimits(limits) ? 'VZS1
 const signedBytes = (digest: Uint8Array): Uint8Array =>
   Buffer.concat([Buffer.from('verbatim/coordination-snapshot/1'), digest]);
 
-/**
- * Writes the state that the replica has at the time of this call. Resolves to the digest in hex. A
- * crash leaves no file with this name, or a complete one.
- */
+/** Writes the state that the replica has at the time of this call. Resolves to the digest in hex. */
 export async function writeSnapshot(
   file: string,
   { head, configBlocks, state }: Replica,
@@ -55,9 +52,7 @@ export async function writeSnapshot(
   position.list(configBlocks, (writer, block) => writer.buffer(block));
   const chunks = [[position.finish()], encodeState(state)];
   const magic = magicOf(state);
-  const unfinished = `${file}.${randomUUID()}.unfinished`;
-  const handle = await open(unfinished, 'wx', 0o600);
-  try {
+  return replaceFile(file, async (handle) => {
     const hash = createHash('sha256');
     await handle.writeFile(magic);
     for (const part of chunks) {
@@ -73,10 +68,23 @@ export async function writeSnapshot(
       .buffer(creator)
       .buffer(signer.sign(signedBytes(digest)));
     await handle.writeFile(trailer.finish());
+    return digest.toString('hex');
+  });
+}
+
+/** A crash leaves no file with this name, or a complete one. */
+export async function replaceFile<T>(
+  file: string,
+  write: (handle: FileHandle) => Promise<T>,
+): Promise<T> {
+  const unfinished = `${file}.${randomUUID()}.unfinished`;
+  const handle = await open(unfinished, 'wx', 0o600);
+  try {
+    const result = await write(handle);
     await handle.datasync();
     await rename(unfinished, file);
     await syncFolder(dirname(file));
-    return digest.toString('hex');
+    return result;
   } finally {
     await handle.close();
     await rm(unfinished, { force: true });

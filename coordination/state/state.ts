@@ -5,7 +5,6 @@ import { Tree } from './tree.ts';
 
 /** These are part of the rules: gateways with other limits would reach other states. */
 export const limits = {
-  treeBytes: defaultLimits.treeBytes,
   identitiesPerSession: 32,
   /** Of scheme and id together. */
   identityLength: 512,

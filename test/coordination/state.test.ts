@@ -160,7 +160,7 @@ t.test('state: a full tree takes no more, and can be emptied', async (t) => {
   const write = (opcode: number, body: JuteWriter) =>
     machine.run(request(session, tagged(opcode, body))).code;
   write(opcodes.create, createBody('/a', 'data'));
-  machine.state.tree.bytes = limits.treeBytes;
+  machine.state.tree.bytes = machine.state.limits.treeBytes;
   t.equal(write(opcodes.create, createBody('/b')), codes.quotaExceeded);
   t.equal(write(opcodes.setData, jute().text('/a').text('longer').int(-1)), codes.quotaExceeded);
   t.equal(write(opcodes.delete, jute().text('/a').int(-1)), codes.ok);

@@ -1,0 +1,91 @@
+/** Checks a snapshot that was copied from another gateway, and puts it into the own folder. */
+import { createReadStream } from 'node:fs';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { auditNextBlock } from '../../ledger/audit.ts';
+import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { FollowerOptions } from './follower.ts';
+import { describeError, escapeControls } from './log.ts';
+import { OperatorError } from './operator-link.ts';
+import { isPruned, type OrdererConnection } from './orderer-selector.ts';
+import type { Replica } from './replica.ts';
+import { type Credentials, readSnapshot, replaceFile } from './snapshot-file.ts';
+import { snapshotName } from './snapshots.ts';
+
+export type InstalledSnapshot = {
+  readonly file: string;
+  readonly zxid: number;
+  readonly height: number;
+  readonly nodeCount: number;
+  readonly digest: string;
+};
+
+const fetchTimeoutMs = 5_000;
+
+/**
+ * Throws an OperatorError unless a client of the channel has signed the file, and an orderer has the
+ * blocks after it. `expectedDigest`: what another gateway reports.
+ */
+export async function installSnapshot(
+  source: string,
+  { credentials, orderers, snapshotFolder }: FollowerOptions & { readonly snapshotFolder: string },
+  expectedDigest?: string,
+): Promise<InstalledSnapshot> {
+  const { replica, digest } = await readSnapshot(source, credentials).catch((error) => {
+    throw new OperatorError(`${source}: ${describeError(error)}`);
+  });
+  if (expectedDigest !== undefined && expectedDigest !== digest)
+    throw new OperatorError(`${source} has the digest ${digest}, not ${expectedDigest}`);
+  await confirmPosition(replica, credentials, orderers);
+  await mkdir(snapshotFolder, { recursive: true, mode: 0o700 });
+  const file = join(snapshotFolder, snapshotName(replica));
+  await replaceFile(file, (handle) => writeFile(handle, createReadStream(source)));
+  const { state, head } = replica;
+  return { file, zxid: state.zxid, height: head.height, nodeCount: state.tree.size, digest };
+}
+
+async function confirmPosition(
+  replica: Replica,
+  credentials: Credentials,
+  orderers: readonly OrdererConnection[],
+): Promise<void> {
+  const attempts = orderers.map((orderer) => confirmAt(orderer, replica, credentials));
+  const errors: unknown[] | undefined = await Promise.any(attempts).then(
+    () => undefined,
+    (error: AggregateError) => error.errors,
+  );
+  if (errors === undefined) return;
+  const { height } = replica.head;
+  if (errors.some(isPruned))
+    throw new OperatorError(
+      `the snapshot is too old: the orderers that respond have pruned block ${height}. Copy the newest one of a running gateway`,
+    );
+  const why = escapeControls(describeError(errors[0]).slice(0, 300));
+  throw new OperatorError(
+    `no orderer confirms that the snapshot belongs before block ${height} (${orderers[0]?.url}: ${why})`,
+  );
+}
+
+/** Rejects unless the orderer has a certified block that follows the snapshot, or is its last one. */
+async function confirmAt(
+  orderer: OrdererConnection,
+  { head }: Replica,
+  { crypto }: Credentials,
+): Promise<void> {
+  const fetchBlock = async (number: number): Promise<Uint8Array | undefined> =>
+    (await orderer.blocks(number, 1, AbortSignal.timeout(fetchTimeoutMs)))[0];
+  const next = await fetchBlock(head.height).catch((error) => {
+    if (isPruned(error)) throw error;
+    return undefined;
+  });
+  if (next !== undefined) {
+    const audited = auditNextBlock(crypto, head, next);
+    if (typeof audited === 'string') throw new Error(audited);
+    return;
+  }
+  // The chain may end with the snapshot.
+  const last = parseRawDataBlock((await fetchBlock(head.height - 1)) ?? new Uint8Array());
+  if (last === undefined || !equalBytes(headerHash(crypto.sha256, last.header), head.tip))
+    throw new Error(`its block ${head.height - 1} is another one`);
+}

@@ -1,0 +1,105 @@
+/** A follower without clients, through which a command of an operator reads and changes the state. */
+import { randomBytes } from 'node:crypto';
+import type { BundleVerdict } from '../state/apply.ts';
+import type { Result } from '../state/execute.ts';
+import type { Operation } from '../state/operations.ts';
+import type { State } from '../state/state.ts';
+import { JuteWriter, toBlob } from '../wire/jute.ts';
+import { codes, type Identity, opcodes } from '../wire/protocol.ts';
+import { Follower, type FollowerOptions } from './follower.ts';
+import type { Lane } from './sequencer.ts';
+
+/** The command cannot go on. The message is for the user. */
+export class OperatorError extends Error {
+  override readonly name = 'OperatorError';
+}
+
+/** The link fails when a bundle waits, and no block has arrived for this long. */
+const silenceMsMax = 20_000;
+const checkIntervalMs = 100;
+
+export class OperatorLink {
+  /** Called for the bundles of all gateways. */
+  onBundle: (verdict: BundleVerdict) => void = () => {};
+  readonly #follower: Follower;
+  readonly #lane: Lane = [];
+  readonly #rejecters = new Set<(error: Error) => void>();
+  #timer: NodeJS.Timeout | undefined;
+
+  private constructor(follower: Follower) {
+    this.#follower = follower;
+  }
+
+  /** Calls `work` when the state is that at the end of the chain, and closes the link afterwards. */
+  static async use<T>(
+    options: FollowerOptions,
+    work: (link: OperatorLink) => Promise<T>,
+  ): Promise<T> {
+    const link = new OperatorLink(await Follower.open(options));
+    try {
+      await link.#start();
+      return await work(link);
+    } finally {
+      clearInterval(link.#timer);
+      await link.#follower.close();
+    }
+  }
+
+  get state(): State {
+    return this.#follower.replica.state;
+  }
+
+  #start(): Promise<void> {
+    const follower = this.#follower;
+    let silentChecks = 0;
+    this.#timer = setInterval(() => {
+      const { selector, sequencer } = follower;
+      silentChecks = sequencer.waitingMs > 0 ? silentChecks + 1 : 0;
+      if (selector.isNextBlockPruned) this.#fail(follower.obstacle!);
+      else if (silentChecks * checkIntervalMs >= silenceMsMax)
+        this.#fail(`the orderers confirm nothing (${selector.lastFailure})`);
+    }, checkIntervalMs);
+    return new Promise((resolve, reject) => {
+      this.#rejecters.add(reject);
+      follower.start({
+        onEvent: (event) => {
+          if (event.kind === 'bundle') this.onBundle(event);
+        },
+        onConfirmed: () => resolve(),
+        onBlockEnd: () => {
+          silentChecks = 0;
+        },
+      });
+    });
+  }
+
+  #fail(message: string): void {
+    for (const reject of this.#rejecters) reject(new OperatorError(message));
+    this.#rejecters.clear();
+  }
+
+  /** Rejects with an OperatorError if the orderers do not respond. */
+  submit(operation: Operation): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.#rejecters.add(reject);
+      this.#follower.sequencer.submit(this.#lane, operation, (result) => {
+        this.#rejecters.delete(reject);
+        resolve(result);
+      });
+    });
+  }
+
+  /** Resolves to the ID of a new session. */
+  async openSession(timeoutMs: number, identities: readonly Identity[]): Promise<number> {
+    const passwordHash = toBlob(randomBytes(32));
+    const operation = { kind: 'connect', session: 0, passwordHash, timeoutMs, identities } as const;
+    const { code, session } = await this.submit(operation);
+    if (code !== codes.ok) throw new OperatorError('the service has too many sessions');
+    return session;
+  }
+
+  async closeSession(session: number): Promise<void> {
+    const bytes = new JuteWriter().int(opcodes.closeSession).finish();
+    await this.submit({ kind: 'request', session, bytes });
+  }
+}
