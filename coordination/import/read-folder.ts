@@ -1,27 +1,40 @@
-/** Finds the state of a stopped ZooKeeper in its data folder. */
+/**
+ * Finds the state of a stopped ZooKeeper in its folders, as that server would at its next start: the
+ * newest snapshot that can be read, and the transactions after it.
+ */
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
-import { importedZxidMax } from '../state/execute.ts';
-import { lastWriteIn, parseSnapshot, type ZooKeeperTree } from './zookeeper-files.ts';
+import type { Node } from '../state/tree.ts';
+import { ImportError } from './import-error.ts';
+import { Replay, type ReplayStart } from './replay.ts';
+import { SourceTree } from './source-tree.ts';
+import { parseSnapshot, snapshotBytesMax } from './zookeeper-snapshot.ts';
 
-export type ZooKeeperState = ZooKeeperTree & {
-  readonly file: string;
+export type ZooKeeperState = {
+  /** Each after its parent. Ephemeral nodes are left out. */
+  readonly nodes: readonly Node[];
+  readonly ephemeralCount: number;
+  /** The snapshot; undefined if the logs have all transactions. */
+  readonly file: string | undefined;
   /** No write of that ZooKeeper has a higher one. */
   readonly zxid: number;
+  /** Number of transactions after the snapshot. */
+  readonly transactionCount: number;
   /** False if no transaction log was there, so that later writes cannot be ruled out. */
   readonly hasLogs: boolean;
+  /** True if the tree has the digest that ZooKeeper has recorded for it. */
+  readonly isVerified: boolean;
+  /** Why the nodes may not be the last state of that server. */
+  readonly defect: string | undefined;
+  /** What was passed over, as ZooKeeper passes over it. */
+  readonly warnings: readonly string[];
 };
-
-/** The input cannot be imported. The message is for the user. */
-export class ImportError extends Error {
-  override readonly name = 'ImportError';
-}
 
 /** Of `snapshot.1a` and `log.1a`; undefined for other files. */
 function zxidOf(file: string, kind: 'snapshot' | 'log'): number | undefined {
   const [, name, digits] =
-    /^(snapshot|log)\.([\da-f]+)(\.gz|\.snappy)?$/.exec(basename(file)) ?? [];
+    /^(snapshot|log)\.([\da-f]{1,16})(\.gz|\.snappy)?$/.exec(basename(file)) ?? [];
   return name === kind ? Number.parseInt(digits!, 16) : undefined;
 }
 
@@ -36,39 +49,69 @@ async function listFiles(folder: string, kind: 'snapshot' | 'log'): Promise<stri
 }
 
 /**
- * `path`: a snapshot, or a data folder, of which the newest snapshot is read. `logFolder`: by default
- * that of the snapshot. Throws an ImportError if the logs have writes that the snapshot may lack.
+ * `path`: a data folder, or one snapshot. `logFolder`: by default that of the snapshots. Throws an
+ * ImportError if there is nothing to begin with.
  */
 export async function readZooKeeper(path: string, logFolder?: string): Promise<ZooKeeperState> {
-  const file = (await stat(path)).isDirectory() ? (await listFiles(path, 'snapshot')).at(-1) : path;
-  if (file === undefined) throw new ImportError(`${path} has no snapshot of ZooKeeper`);
-  const tree = parseSnapshot(decompress(file, await readFile(file)));
-  if (typeof tree === 'string') throw new ImportError(`${file}: ${tree}`);
-  const newest = tree.nodes.reduce((max, { mzxid, pzxid }) => Math.max(max, mzxid, pzxid), 0);
-  // ZooKeeper goes on while it writes a snapshot: only the writes up to its name are certainly in it.
-  const completeZxid = zxidOf(file, 'snapshot') ?? newest;
-  const zxid = Math.max(newest, completeZxid);
-  if (zxid > importedZxidMax) throw new ImportError(`${file}: its zxids are above 2^52`);
-  const logs = await listFiles(logFolder ?? dirname(file), 'log');
-  const first = logs.findLastIndex((log) => zxidOf(log, 'log')! <= completeZxid);
-  for (const log of logs.slice(Math.max(0, first))) {
-    if (lastWriteIn(await readFile(log)) <= completeZxid) continue;
-    throw new ImportError(
-      `${log} has writes after the snapshot. Stop the clients, restart that server so that it writes a snapshot, and stop it`,
-    );
-  }
-  return { file, zxid, hasLogs: logs.length > 0, ...tree };
+  const isFolder = (await stat(path)).isDirectory();
+  const snapshots = isFolder ? await listFiles(path, 'snapshot') : [path];
+  const logs = await listFiles(logFolder ?? (isFolder ? path : dirname(path)), 'log');
+  const { file, start, failures } = await readNewestSnapshot(snapshots);
+  if (file === undefined && (!isFolder || logs.length === 0))
+    throw new ImportError(failures[0] ?? `${path} has no snapshot and no log of ZooKeeper`);
+  const replay = new Replay(start);
+  const first = logs.findLastIndex((log) => zxidOf(log, 'log')! <= start.zxid + 1);
+  for (const log of logs.slice(Math.max(0, first))) applyLogFile(replay, log);
+  const warnings = failures.map((failure) => `${failure}, and was passed over`);
+  if (replay.tornAt !== undefined)
+    warnings.push(`the server did not finish its last transaction, in ${replay.tornAt}`);
+  const nodes = [...replay.tree.nodes.values()].filter(({ owner }) => owner === 0);
+  return {
+    nodes: nodes.sort((a, b) => a.path.length - b.path.length),
+    ephemeralCount: replay.tree.nodes.size - nodes.length,
+    file,
+    zxid: Math.max(replay.zxid, start.newestZxid),
+    transactionCount: replay.transactionCount,
+    hasLogs: logs.length > 0,
+    warnings,
+    ...replay.conclude(),
+  };
 }
 
-function decompress(file: string, bytes: Buffer): Buffer {
-  if (file.endsWith('.snappy'))
-    throw new ImportError(
-      `${file}: Snappy is not supported. Restart that server without snapshot.compression.method`,
-    );
-  if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return bytes;
+/** `files`: oldest first. If none can be read, the start is the tree of a new ZooKeeper. */
+async function readNewestSnapshot(
+  files: readonly string[],
+): Promise<{ file: string | undefined; start: ReplayStart; failures: string[] }> {
+  const failures: string[] = [];
+  const requiredZxids: number[] = [];
+  for (const file of files.toReversed()) {
+    const named = zxidOf(file, 'snapshot');
+    const snapshot =
+      (await stat(file)).size > snapshotBytesMax
+        ? 'the snapshot has more than 2 GiB'
+        : parseSnapshot(await readFile(file));
+    if (typeof snapshot !== 'string') {
+      const zxid = named ?? snapshot.newestZxid;
+      return { file, start: { ...snapshot, zxid, isInitial: false, requiredZxids }, failures };
+    }
+    failures.push(`${file}: ${snapshot}`);
+    if (named !== undefined) requiredZxids.push(named);
+  }
+  const initial = { tree: SourceTree.initial(), zxid: 0, newestZxid: 0, digest: undefined };
+  return { file: undefined, start: { ...initial, isInitial: true, requiredZxids }, failures };
+}
+
+function applyLogFile(replay: Replay, file: string): void {
+  const descriptor = openSync(file, 'r');
   try {
-    return gunzipSync(bytes);
-  } catch {
-    throw new ImportError(`${file}: the snapshot is incomplete or damaged`);
+    const length = fstatSync(descriptor).size;
+    const read = (at: number, count: number): Buffer => {
+      const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(count, length - at)));
+      if (readSync(descriptor, bytes, 0, bytes.length, at) === bytes.length) return bytes;
+      throw new ImportError(`${file} has become shorter while it was read. Stop that server`);
+    };
+    replay.applyLog(file, { length, read });
+  } finally {
+    closeSync(descriptor);
   }
 }

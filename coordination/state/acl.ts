@@ -84,7 +84,8 @@ export function resolveAcl(
   return resolved.length > entriesMax ? undefined : toAclBlob(resolved);
 }
 
-function isValidIdentity(identity: Identity): boolean {
+/** True if an ACL may name it. */
+export function isValidIdentity(identity: Identity): boolean {
   const { scheme, id } = identity;
   if (scheme === 'digest') return /^[^:]*:[^:]+:*$/.test(id);
   if (scheme === 'ip') return parseAddressRange(id) !== undefined;

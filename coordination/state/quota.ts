@@ -9,6 +9,9 @@ import { copyNode, dataLength, type Node, type Tree } from './tree.ts';
 const limitsName = '/zookeeper_limits';
 const statisticsName = '/zookeeper_stats';
 
+export const isQuotaStatistics = (path: string): boolean =>
+  isInSubtree(path, quotaRoot) && path.endsWith(statisticsName);
+
 /** −1 if the node does not have it. */
 function readValue(node: Node | undefined, name: string): number {
   const pair = node?.data?.split(/[,;]/).find((each) => each.startsWith(`${name}=`));
@@ -44,7 +47,7 @@ export function quotaStatistics(
   count: number,
   bytes: number,
 ): Node | undefined {
-  if (count > 0 && isInSubtree(path, quotaRoot) && path.endsWith(statisticsName)) {
+  if (count > 0 && isQuotaStatistics(path)) {
     const root = path.slice(quotaRoot.length, -statisticsName.length);
     const paths = tree.get(root) === undefined ? [] : tree.subtree(root);
     const total = paths.reduce((sum, each) => sum + dataLength(tree.get(each)), 0);

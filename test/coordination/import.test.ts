@@ -1,78 +1,51 @@
-/** Imports a real ZooKeeper, and the test vectors, into a service on orderers in memory. */
-import { join } from 'node:path';
-import t, { type Test } from 'tap';
-import { importZooKeeper } from '../../coordination/import/import.ts';
+/** Imports the test vectors into a service on orderers in memory. */
+import t from 'tap';
+import { changeLimits } from '../../coordination/chain/change-limits.ts';
+import type { FollowerOptions } from '../../coordination/chain/follower.ts';
+import { OperatorLink } from '../../coordination/chain/operator-link.ts';
+import { type ImportOptions, importZooKeeper } from '../../coordination/import/import.ts';
 import { readZooKeeper, type ZooKeeperState } from '../../coordination/import/read-folder.ts';
-import { JuteReader, readText } from '../../coordination/wire/jute.ts';
-import { childPath, configPath } from '../../coordination/wire/paths.ts';
-import { codes, opcodes, readAcl, readStat, xids } from '../../coordination/wire/protocol.ts';
-import { serverScript, skipReason, startReference, superDigest } from './installed-zookeeper.ts';
+import { toAclBlob } from '../../coordination/state/acl.ts';
+import { toStoredAcl } from '../../coordination/state/sasl.ts';
+import { type Node, newNode } from '../../coordination/state/tree.ts';
+import { JuteReader } from '../../coordination/wire/jute.ts';
+import { codes, opcodes } from '../../coordination/wire/protocol.ts';
+import { until } from '../support/test-api.ts';
+import { readTree } from './ensemble-writes.ts';
+import { superDigest } from './installed-zookeeper.ts';
 import { MemoryChain } from './memory-chain.ts';
-import { createBody, jute, RawClient } from './raw-client.ts';
-import { writeSampleTree } from './sample-tree.ts';
+import { createBody, jute, RawClient, sendWord } from './raw-client.ts';
 import { connectClient, startGateway } from './service.ts';
+import { vectors } from './zookeeper-files.ts';
 
-const vectors = join(import.meta.dirname, '../../../test/vectors/zookeeper');
+const source = await readZooKeeper(vectors);
 
-const importInto = (chain: MemoryChain, source: ZooKeeperState): Promise<number> =>
-  importZooKeeper(source, {
-    credentials: chain.credentials,
-    orderers: [chain.connect()],
-    log: () => {},
-  });
+const followerOf = (chain: MemoryChain): FollowerOptions => ({
+  credentials: chain.credentials,
+  orderers: [chain.connect()],
+  log: () => {},
+});
 
-async function connectAsSuper(t: Test, port: number): Promise<RawClient> {
-  const client = await RawClient.connect(port);
-  t.teardown(() => client.socket.destroy());
-  await client.request(opcodes.auth, jute().int(0).text('digest').text('super:test'), xids.auth);
-  return client;
-}
+const importInto = (chain: MemoryChain, from: ZooKeeperState, options?: ImportOptions) =>
+  importZooKeeper(from, followerOf(chain), options);
 
-/** All nodes but the one that names the servers. */
-async function readTree(client: RawClient) {
-  const read = async (opcode: number, path: string): Promise<JuteReader> => {
-    const body = opcode === opcodes.getAcl ? jute().text(path) : jute().text(path).bool(false);
-    return new JuteReader((await client.request(opcode, body)).body);
-  };
-  const readNode = async (path: string) => {
-    const reply = await read(opcodes.getData, path);
-    const fields = { data: reply.blob(), ...readStat(reply) };
-    return { ...fields, acl: readAcl(await read(opcodes.getAcl, path)) };
-  };
-  const nodes: Record<string, Awaited<ReturnType<typeof readNode>>> = {};
-  const paths = ['/'];
-  for (const path of paths) {
-    if (path !== configPath) nodes[path] = await readNode(path);
-    const names = (await read(opcodes.getChildren, path)).list(readText);
-    paths.push(...names.map((name) => childPath(path, name)));
-  }
-  return nodes;
-}
-
-t.test(
-  'import: copies the nodes of a ZooKeeper once its snapshot has all writes',
-  { skip: skipReason(serverScript) },
-  async (t) => {
-    const zookeeper = await startReference(t);
-    const [port, folder] = [zookeeper.ports[0]!, zookeeper.dataFolders[0]!];
-    await writeSampleTree(port);
-    const before = await readTree(await connectAsSuper(t, port));
-    await t.rejects(readZooKeeper(folder), /has writes after the snapshot/);
-    await zookeeper.restart();
-    const source = await readZooKeeper(folder);
-    t.match(source, { ephemeralCount: 1, hasLogs: true });
-    const chain = new MemoryChain();
-    const { '/members/ephemeral': _, ...expected } = before;
-    t.equal(await importInto(chain, source), Object.keys(expected).length);
-    // The ephemeral node counts as deleted.
-    expected['/members'] = { ...before['/members']!, cversion: 2, numChildren: 0 };
-    const gateway = await startGateway(t, chain, { superDigest });
-    t.strictSame(await readTree(await connectAsSuper(t, gateway.port)), expected);
+/** It fails when it has written its nodes, and has not removed its mark yet. */
+const interrupted: ImportOptions = {
+  onProgress() {
+    throw new Error('interrupted');
   },
-);
+};
+
+const withNodes = (...nodes: readonly (Partial<Node> & { path: string })[]): ZooKeeperState => ({
+  ...source,
+  nodes: [...source.nodes, ...nodes.map((node) => ({ ...newNode('', '', 1, 1), ...node }))],
+});
+
+const aclOf = (scheme: string, id: string): string =>
+  toAclBlob(toStoredAcl([{ permissions: 31, scheme, id }]));
 
 t.test('import: sequence numbers, zxids, quotas and ACLs go on from the snapshot', async (t) => {
-  const [chain, source] = [new MemoryChain(), await readZooKeeper(vectors)];
+  const chain = new MemoryChain();
   // As after several elections: the upper half of a zxid is the epoch.
   const zxid = 7 * 2 ** 32 + source.zxid;
   await importInto(chain, { ...source, zxid });
@@ -88,12 +61,11 @@ t.test('import: sequence numbers, zxids, quotas and ACLs go on from the snapshot
 });
 
 t.test('import: can be repeated, also after only a part of the nodes', async (t) => {
-  const source = await readZooKeeper(vectors);
   const treeAfter = async (...imports: readonly ZooKeeperState[]) => {
     const chain = new MemoryChain();
     for (const each of imports) await importInto(chain, each);
     const { port } = await startGateway(t, chain, { superDigest });
-    return readTree(await connectAsSuper(t, port));
+    return readTree(port);
   };
   const expected = await treeAfter(source);
   t.strictSame(await treeAfter(source, source), expected);
@@ -101,7 +73,6 @@ t.test('import: can be repeated, also after only a part of the nodes', async (t)
 });
 
 t.test('import: refuses a service in which a client has written', async (t) => {
-  const source = await readZooKeeper(vectors);
   const used = await startGateway(t);
   const client = await connectClient(t, [used]);
   await client.create('/mine');
@@ -113,4 +84,54 @@ t.test('import: refuses a service in which a client has written', async (t) => {
   await importInto(imported.chain, source);
   await (await connectClient(t, [imported])).set('/app', 'three');
   await t.rejects(importInto(imported.chain, source), /the service is in use: \/app/);
+});
+
+t.test('import: an unfinished one is not served, and is continued from any files', async (t) => {
+  const complete = await startGateway(t, new MemoryChain(), { superDigest });
+  await importInto(complete.chain, source);
+  const { chain, port, gateway } = await startGateway(t, new MemoryChain(), { superDigest });
+  const other = withNodes({ path: '/queue/extra' }, { path: '/app', ttlMs: 5 }, { path: '/gone' });
+  await t.rejects(importInto(chain, other, interrupted), /interrupted/);
+  await until(() => gateway.follower.obstacle !== undefined);
+  t.match(gateway.follower.obstacle, /import from ZooKeeper is unfinished/);
+  t.match(await sendWord(port, 'srvr'), 'not currently serving');
+  t.equal((await RawClient.connect(port)).response, undefined);
+  await importInto(chain, source);
+  await until(async () => (await sendWord(port, 'srvr')).includes('Mode'));
+  t.strictSame(await readTree(port), await readTree(complete.port));
+});
+
+t.test('import: names all that it cannot take, and the remedies, before it writes', async (t) => {
+  const chain = new MemoryChain();
+  const large = { path: '/large', data: 'x'.repeat(2 << 20) };
+  const custom = { path: '/custom', acl: aclOf('token', 'a') };
+  const faulty = withNodes(
+    large,
+    custom,
+    { path: '/no/parent' },
+    { path: `/${'n'.repeat(9_000)}` },
+  );
+  const { message } = await importInto(chain, { ...faulty, defect: 'a gap' }).catch(
+    (error) => error,
+  );
+  t.match(
+    message,
+    /"\/large". Raise the limit: `verbatim coordination limits --request-bytes 4194304`/,
+  );
+  t.match(message, /no client of a gateway can match \("token"\): "\/custom".*--force/);
+  t.match(message, /without a parent: "\/no\/parent"/);
+  t.match(message, /more than 8192 characters: "\/nnn/);
+  t.match(message, /a gap. Import from another server/);
+  await importInto(chain, source, { isCheckOnly: true });
+  t.equal(await OperatorLink.use(followerOf(chain), async ({ state }) => state.zxid), 0);
+
+  await changeLimits(followerOf(chain), { requestBytes: 4 << 20 });
+  const warnings: string[] = [];
+  const accepted = withNodes(large, custom, { path: '/kafka', acl: aclOf('sasl', 'kafka') });
+  await importInto(chain, accepted, { isForced: true, onWarning: (text) => warnings.push(text) });
+  t.match(warnings, [/"\/custom"/, /SASL users "kafka": "\/kafka"/]);
+  t.match(await readTree((await startGateway(t, chain, { superDigest })).port), {
+    '/large': { dataLength: 2 << 20 },
+    '/kafka': { acl: [{ scheme: 'sasl', id: 'kafka' }] },
+  });
 });

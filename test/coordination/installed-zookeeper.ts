@@ -18,19 +18,22 @@ export function skipReason(...files: readonly string[]): string | false {
   return missing !== undefined && `${missing} is not installed`;
 }
 
-/** A standalone server that deletes no containers or nodes with a TTL. It ends after the test. */
+/** With these, a server deletes no containers or nodes with a TTL. */
+export const referenceProperties = {
+  'zookeeper.extendedTypesEnabled': 'true',
+  'zookeeper.enforceQuota': 'true',
+  'zookeeper.DigestAuthenticationProvider.superDigest': superDigest,
+  // The cache returns old statistics of quotas, because their Stat does not change.
+  'zookeeper.maxResponseCacheSize': '0',
+  'znode.container.checkIntervalMs': String(24 * 3_600_000),
+};
+
+/** A standalone server. It ends after the test. */
 export async function startReference(t: Test): Promise<ZooKeeperServers> {
   const servers = await startZooKeeper(await findZooKeeper('ZooKeeper', serverScript), {
     servers: 1,
     settings: { forceSync: 'no', preAllocSize: '8' },
-    properties: {
-      'zookeeper.extendedTypesEnabled': 'true',
-      'zookeeper.enforceQuota': 'true',
-      'zookeeper.DigestAuthenticationProvider.superDigest': superDigest,
-      // The cache returns old statistics of quotas, because their Stat does not change.
-      'zookeeper.maxResponseCacheSize': '0',
-      'znode.container.checkIntervalMs': String(24 * 3_600_000),
-    },
+    properties: referenceProperties,
   });
   t.teardown(() => servers.close());
   return servers;
