@@ -4,6 +4,7 @@ import { ProblemError } from '../../api/client/request.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import type { Credentials } from '../../coordination/chain/snapshot-file.ts';
 import { makeGenesis } from '../../ledger/channel/genesis.ts';
+import type { ChannelSettings } from '../../ledger/channel/settings.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { fastestCrypto, fastestSigner } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -27,7 +28,7 @@ export class MemoryChain {
   /** Envelopes that wait during a pause. */
   #held: Uint8Array[] | undefined;
 
-  constructor(settings: { readonly envelopeBytesMax?: number } = {}) {
+  constructor(settings: Partial<ChannelSettings> = {}) {
     const signers = { ClientMSP: newSigner(), OrdererMSP: this.#consenters[0]!.signer };
     const [client, orderer] = Object.entries(signers).map(([msp, signer]) => ({
       signer,
@@ -62,12 +63,12 @@ export class MemoryChain {
   }
 
   /** Nothing is ordered until the returned function is called. */
-  pause(): () => void {
+  pause(order: 'arrival' | 'reversed' = 'arrival'): () => void {
     const held: Uint8Array[] = [];
     this.#held = held;
     return () => {
       this.#held = undefined;
-      for (const envelope of held) this.append(envelope);
+      for (const envelope of order === 'reversed' ? held.reverse() : held) this.append(envelope);
     };
   }
 
