@@ -3,12 +3,16 @@
  * one is alive. All times are of this machine's monotonic clock, and fractions of a session's
  * timeout T:
  *
- * - Each bundle is a heartbeat for all sessions of its gateway. One is sent at least every T/8.
- * - A gateway sends nothing to a client later than T/4 after it sent its last confirmed bundle, and
- *   closes the connection after T/2. So a client notices that it is cut off before its session ends.
+ * - Each bundle is a heartbeat for all sessions of its gateway. A gateway without sessions sends none.
+ * - A gateway sends nothing to a client later than T/4 after it sent its last confirmed bundle (the
+ *   lease), and closes the connection after 5T/8. A client gives up after 2T/3 of silence, so that it
+ *   notices that it is cut off before its session ends.
+ * - A heartbeat is sent when a reply or an event finds the last bundle older than T/5, and otherwise
+ *   after 3T/8. ZooKeeper's clients ping every T/3, so that an idle one costs one block for each ping.
  * - Any gateway ends a session T after it saw the last bundle of the session's gateway. The own
  *   gateway ends it T after the client's last request.
- * - These times begin again after a bundle has taken longer than T/8: the orderers may have paused.
+ * - These times begin again after a bundle has taken longer than T/8: the orderers may have paused. To
+ *   notice that, every gateway sends a bundle each T/8 while a session has been silent for T/2.
  */
 import type { Lane, Sequencer } from '../chain/sequencer.ts';
 import { isDue } from '../state/execute.ts';
@@ -16,10 +20,14 @@ import { unfinishedImportZxid } from '../state/import-mark.ts';
 import type { Session, State } from '../state/state.ts';
 
 export const timeoutShares = {
-  heartbeat: 1 / 8,
   renewal: 1 / 5,
   lease: 1 / 4,
-  cutOff: 1 / 2,
+  heartbeat: 3 / 8,
+  cutOff: 5 / 8,
+  /** A session that is silent for longer may end soon. */
+  overdue: 1 / 2,
+  /** A bundle that takes longer shows a pause of the orderers. */
+  pause: 1 / 8,
 } as const;
 
 /**
@@ -82,7 +90,7 @@ export class SessionKeeper {
     if (delayMs < sweepIntervalMs) return;
     const now = performance.now();
     for (const { id, timeoutMs } of this.#state.sessions.values())
-      if (delayMs > timeoutShares.heartbeat * timeoutMs) this.markAlive(id, now);
+      if (delayMs > timeoutShares.pause * timeoutMs) this.markAlive(id, now);
   }
 
   /** Call every `sweepIntervalMs`. */
@@ -93,10 +101,9 @@ export class SessionKeeper {
     const { waitingMs, confirmedAtMs } = this.#sequencer;
     const bundles = this.#bundles;
     this.#bundles = new Map();
-    let timeoutMsMin = Number.POSITIVE_INFINITY;
+    let heartbeatMs = Number.POSITIVE_INFINITY;
     for (const session of this.#state.sessions.values()) {
       const { id, gateway, timeoutMs } = session;
-      timeoutMsMin = Math.min(timeoutMsMin, timeoutMs);
       if (!this.#bundles.has(gateway)) {
         const number = this.#state.gateways.get(gateway)!.lastBundle;
         const known = bundles.get(gateway);
@@ -107,11 +114,14 @@ export class SessionKeeper {
         ? this.#connections.get(id)?.heardAtMs
         : this.#bundles.get(gateway)!.seenAtMs;
       this.markAlive(id, heardAtMs ?? this.#aliveAtMs.get(id) ?? now);
-      const isSilent = now - this.#aliveAtMs.get(id)! >= timeoutMs;
-      if (isSilent && waitingMs <= timeoutShares.heartbeat * timeoutMs) this.#expire(session);
+      const silentMs = now - this.#aliveAtMs.get(id)!;
+      const pauseMs = timeoutShares.pause * timeoutMs;
+      if (silentMs >= timeoutMs && waitingMs <= pauseMs) this.#expire(session);
+      if (silentMs >= timeoutShares.overdue * timeoutMs)
+        heartbeatMs = Math.min(heartbeatMs, pauseMs);
+      else if (isOwn) heartbeatMs = Math.min(heartbeatMs, timeoutShares.heartbeat * timeoutMs);
     }
     // At the last sweep before the heartbeat is due.
-    const heartbeatMs = timeoutShares.heartbeat * timeoutMsMin;
     if (now + sweepIntervalMs - confirmedAtMs > heartbeatMs) this.#sequencer.heartbeat();
   }
 

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { codes, createFlags, opcodes } from '../../coordination/wire/protocol.ts';
+import { codes, createFlags, opcodes, xids } from '../../coordination/wire/protocol.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { createBody, jute, RawClient, sendWord } from './raw-client.ts';
 import { connectClient, startGateway } from './service.ts';
@@ -110,3 +110,35 @@ t.test(
     t.strictSame(await client.children('/'), ['kept', 'zookeeper']);
   },
 );
+
+t.test('sessions: an idle one costs a block for each ping, and only at its gateway', async (t) => {
+  const own = await startGateway(t);
+  const other = await startGateway(t, own.chain);
+  const { blocks } = own.chain;
+  // The pings below are 2.1 s apart, which is above the lease. Nothing else is due within 3 s.
+  const client = await RawClient.connect(own.port, { timeoutMs: 8_000 });
+  const [before, heartbeats] = [blocks.length, other.gateway.follower.sequencer.heartbeats];
+  for (let ping = 0; ping < 2; ping++) {
+    await sleep(2_100);
+    await client.request(opcodes.ping, jute(), xids.ping);
+  }
+  t.ok(blocks.length - before <= 4, 'two, or twice as many on a slow machine');
+  t.equal(other.gateway.follower.sequencer.heartbeats, heartbeats);
+  await client.request(opcodes.closeSession);
+  const after = blocks.length;
+  await sleep(1_500);
+  t.equal(blocks.length, after, 'none without sessions');
+});
+
+t.test('sessions: a gateway without clients ends none because the orderers pause', async (t) => {
+  const own = await startGateway(t);
+  const other = await startGateway(t, own.chain);
+  const client = await connectClient(t, [own], { sessionTimeoutMs: 2_000 });
+  // The pause ends with the bundles of the other gateway, before those of the session's own.
+  const resume = own.chain.pause('reversed');
+  await sleep(3_000);
+  resume();
+  await client.sync();
+  t.equal((await client.sessions()).length, 1);
+  t.equal(other.gateway.follower.replica.state.sessions.size, 1);
+});
