@@ -34,12 +34,19 @@ export const isSuper = (identities: readonly Identity[]): boolean =>
 
 /** True if the list gives one of the identities at least one of the wanted permissions. */
 export function permits(acl: string, wanted: number, identities: readonly Identity[]): boolean {
-  if (acl === openAclBlob || isSuper(identities)) return true;
-  return decodeAcl(acl).some(
-    (entry) =>
-      (entry.permissions & wanted) !== 0 &&
-      (isAnyone(entry) || identities.some((identity) => matches(identity, entry))),
-  );
+  return (grantedPermissions(acl, identities) & wanted) !== 0;
+}
+
+/** The permissions that the list gives to at least one of the identities. */
+export function grantedPermissions(acl: string, identities: readonly Identity[]): number {
+  if (acl === openAclBlob || isSuper(identities)) return permissions.all;
+  let granted = 0;
+  for (const entry of decodeAcl(acl)) {
+    if ((entry.permissions & ~granted) === 0) continue;
+    if (isAnyone(entry) || identities.some((identity) => matches(identity, entry)))
+      granted |= entry.permissions;
+  }
+  return granted;
 }
 
 function matches(identity: Identity, entry: AclEntry): boolean {
@@ -80,8 +87,9 @@ export function resolveAcl(
       resolved.push(...proven.map((identity) => ({ permissions: entry.permissions, ...identity })));
     else if (isValidIdentity(entry)) resolved.push(entry);
     else return undefined;
+    if (resolved.length > entriesMax) return undefined;
   }
-  return resolved.length > entriesMax ? undefined : toAclBlob(resolved);
+  return toAclBlob(resolved);
 }
 
 /** True if an ACL may name it. */

@@ -3,8 +3,11 @@
  * /zookeeper/quota/p/zookeeper_limits, and the service counts in zookeeper_stats beside it. Both have
  * texts such as `count=5,bytes=-1=;countHardLimit=9`.
  */
+import { JuteReader, toBuffer } from '../wire/jute.ts';
 import { isInSubtree, parentOf, quotaRoot } from '../wire/paths.ts';
+import { opcodes } from '../wire/protocol.ts';
 import { copyNode, dataLength, type Node, type Tree } from './tree.ts';
+import { readParts } from './write-requests.ts';
 
 const limitsName = '/zookeeper_limits';
 const statisticsName = '/zookeeper_stats';
@@ -12,10 +15,18 @@ const statisticsName = '/zookeeper_stats';
 export const isQuotaStatistics = (path: string): boolean =>
   isInSubtree(path, quotaRoot) && path.endsWith(statisticsName);
 
+/** A client may fill the node of a limit with a megabyte, and each write below it reads that node. */
+const parsedValues = new WeakMap<Node, Record<string, number>>();
+
 /** −1 if the node does not have it. */
-function readValue(node: Node | undefined, name: string): number {
-  const pair = node?.data?.split(/[,;]/).find((each) => each.startsWith(`${name}=`));
-  return Number(/=(-?\d{1,15})(=|$)/.exec(pair ?? '')?.[1] ?? -1);
+function readValue(node: Node, name: string): number {
+  const values = parsedValues.get(node) ?? {};
+  parsedValues.set(node, values);
+  if (values[name] === undefined) {
+    const pair = node.data?.split(/[,;]/).find((each) => each.startsWith(`${name}=`));
+    values[name] = Number(/=(-?\d{1,15})(=|$)/.exec(pair ?? '')?.[1] ?? -1);
+  }
+  return values[name];
 }
 
 /** The nodes of the nearest quota that covers the path. */
@@ -57,6 +68,25 @@ export function quotaStatistics(
   if (statistics === undefined) return undefined;
   const used = (name: string): number => readValue(statistics, name);
   return withUsage(statistics, used('count') + count, used('bytes') + bytes);
+}
+
+/** ZooKeeper's own commands create one quota with each request. */
+const newQuotasMax = 4;
+
+/**
+ * The request (opcode and body) that a gateway has ordered in place of this one. A new quota counts its
+ * whole subtree, so that a `multi` with thousands of them would occupy every gateway for hours. The
+ * rules for old blocks cannot change: such a request loses its parts here, and gets the code −5.
+ */
+export function limitNewQuotas(request: Uint8Array): Uint8Array {
+  const reader = new JuteReader(request);
+  let opcode = reader.int();
+  if (opcode === opcodes.once) [, , opcode] = [reader.long(), reader.long(), reader.int()];
+  if (opcode !== opcodes.multi || !toBuffer(request).includes(statisticsName)) return request;
+  const header = request.subarray(0, request.length - reader.remaining);
+  const parts = readParts(reader) ?? [];
+  const quotas = parts.filter(({ kind, path }) => kind === 'create' && isQuotaStatistics(path));
+  return quotas.length > newQuotasMax ? header : request;
 }
 
 function withUsage(statistics: Node, count: number, bytes: number): Node {

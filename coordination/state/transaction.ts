@@ -1,6 +1,7 @@
 /** The changes of the tree that have one zxid. They are undone if a part of a `multi` fails. */
 import { parentOf } from '../wire/paths.ts';
-import { type EventType, eventTypes } from '../wire/protocol.ts';
+import { type EventType, eventTypes, type Identity } from '../wire/protocol.ts';
+import { grantedPermissions, openAclBlob } from './acl.ts';
 import type { Limits } from './limits.ts';
 import { quotaStatistics } from './quota.ts';
 import type { State } from './state.ts';
@@ -23,12 +24,26 @@ export class Transaction {
   readonly timeMs: number;
   readonly changes: Change[] = [];
   readonly #replaced: (readonly [before: Node | undefined, after: Node | undefined])[] = [];
+  /** By path. The parts of a `multi` may name a node with a long ACL thousands of times. */
+  #granted: Map<string, { readonly acl: string; readonly permissions: number }> | undefined;
 
   constructor({ tree, limits }: State, zxid: number, timeMs: number) {
     this.tree = tree;
     this.limits = limits;
     this.zxid = zxid;
     this.timeMs = timeMs;
+  }
+
+  /** True if the node gives this permission. `identities`: the same in all calls. */
+  permits({ path, acl }: Node, permission: number, identities: readonly Identity[]): boolean {
+    if (acl === openAclBlob) return true;
+    this.#granted ??= new Map();
+    let known = this.#granted.get(path);
+    if (known?.acl !== acl) {
+      known = { acl, permissions: grantedPermissions(acl, identities) };
+      this.#granted.set(path, known);
+    }
+    return (known.permissions & permission) !== 0;
   }
 
   create(node: Node): void {

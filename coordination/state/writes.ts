@@ -14,7 +14,7 @@ import {
   writeEndOfParts,
   writePartHeader,
 } from '../wire/protocol.ts';
-import { permits, resolveAcl } from './acl.ts';
+import { resolveAcl } from './acl.ts';
 import { exceedsQuota } from './quota.ts';
 import type { Session } from './state.ts';
 import type { Transaction } from './transaction.ts';
@@ -80,7 +80,7 @@ function execute(context: WriteContext, request: WriteRequest): Code {
   const node = transaction.tree.get(request.path);
   if (node === undefined) return codes.noNode;
   const permission = request.kind === 'check' ? permissions.read : permissions.write;
-  if (!permits(node.acl, permission, session.identities)) return codes.noAuth;
+  if (!transaction.permits(node, permission, session.identities)) return codes.noAuth;
   if (request.kind === 'add') return add(context, node, request.amount);
   if (request.kind !== 'setData') return checkVersion(node.version, request.version);
   const bytes = (request.data?.length ?? 0) - dataLength(node);
@@ -108,7 +108,7 @@ function create({ transaction, session, reply }: WriteContext, request: CreateRe
   if (acl === undefined) return codes.invalidAcl;
   const parent = tree.get(parentOf(request.path));
   if (parent === undefined) return codes.noNode;
-  if (!permits(parent.acl, permissions.create, session.identities)) return codes.noAuth;
+  if (!transaction.permits(parent, permissions.create, session.identities)) return codes.noAuth;
   const path = isSequential(flags) ? request.path + formatSequence(parent.creates) : request.path;
   if (!isValidPath(path)) return codes.badArguments;
   if (tree.get(path) !== undefined) return codes.nodeExists;
@@ -149,7 +149,7 @@ function remove({ transaction, session }: WriteContext, path: string, version: n
   if (!hasParent(path) || systemPaths.includes(path)) return codes.badArguments;
   const parent = tree.get(parentOf(path));
   if (parent === undefined) return codes.noNode;
-  if (!permits(parent.acl, permissions.delete, session.identities)) return codes.noAuth;
+  if (!transaction.permits(parent, permissions.delete, session.identities)) return codes.noAuth;
   const node = tree.get(path);
   if (node === undefined) return codes.noNode;
   if (checkVersion(node.version, version) !== codes.ok) return codes.badVersion;
@@ -166,7 +166,7 @@ function setAcl(
   if (acl === undefined) return codes.invalidAcl;
   const node = transaction.tree.get(request.path);
   if (node === undefined) return codes.noNode;
-  if (!permits(node.acl, permissions.admin, session.identities)) return codes.noAuth;
+  if (!transaction.permits(node, permissions.admin, session.identities)) return codes.noAuth;
   if (checkVersion(node.aversion, request.version) !== codes.ok) return codes.badVersion;
   const after = copyNode(node);
   after.acl = acl;
@@ -179,7 +179,7 @@ function setAcl(
 
 /** Adds to the decimal number in a node, in which no data stands for 0. Replies with the sum. */
 function add({ transaction, session, reply }: WriteContext, node: Node, amount: number): Code {
-  if (!permits(node.acl, permissions.read, session.identities)) return codes.noAuth;
+  if (!transaction.permits(node, permissions.read, session.identities)) return codes.noAuth;
   const text = node.data || '0';
   const value = /^-?\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
   if (![value, amount, value + amount].every(Number.isSafeInteger)) return codes.badArguments;

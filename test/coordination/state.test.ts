@@ -10,14 +10,16 @@ import {
   writeBundleHeader,
   writeOperation,
 } from '../../coordination/state/operations.ts';
+import { limitNewQuotas } from '../../coordination/state/quota.ts';
 import { addNodes, decodeState, encodeState } from '../../coordination/state/snapshot.ts';
 import { createState, limits, type State } from '../../coordination/state/state.ts';
 import { newNode, nodeBytes } from '../../coordination/state/tree.ts';
-import type { JuteWriter } from '../../coordination/wire/jute.ts';
+import { JuteReader, type JuteWriter } from '../../coordination/wire/jute.ts';
 import { isValidPath, parentOf } from '../../coordination/wire/paths.ts';
 import {
   codes,
   opcodes,
+  writeAcl,
   writeEndOfParts,
   writePartHeader,
 } from '../../coordination/wire/protocol.ts';
@@ -166,6 +168,43 @@ t.test('state: a full tree takes no more, and can be emptied', async (t) => {
   t.equal(write(opcodes.delete, jute().text('/a').int(-1)), codes.ok);
   t.equal(write(opcodes.create, createBody('/b')), codes.ok);
 });
+
+function multiOf(count: number, opcode: number, bodyAt: (index: number) => JuteWriter): JuteWriter {
+  const writer = jute().int(opcodes.multi);
+  for (let index = 0; index < count; index++)
+    writePartHeader(writer, opcode, -1).raw(bodyAt(index).finish());
+  return writeEndOfParts(writer);
+}
+
+t.test(
+  'state: a multi reads the ACL of a node once, however often it names the node',
+  async (t) => {
+    const machine = new Machine();
+    const { session } = machine.run(connect());
+    const acl = [{ permissions: 1, scheme: 'world', id: 'anyone' }];
+    machine.run(
+      request(session, writeAcl(jute().int(opcodes.create).text('/a').text(''), acl).int(0)),
+    );
+    const checks = multiOf(1_000, opcodes.check, () => jute().text('/a').int(-1));
+    const lists = t.capture(JuteReader.prototype, 'list', JuteReader.prototype.list);
+    t.equal(machine.run(request(session, checks)).code, codes.ok);
+    t.equal(lists().length, 1);
+  },
+);
+
+t.test(
+  'state: a multi that would count subtrees again and again is not ordered whole',
+  async (t) => {
+    const quotas = (count: number) =>
+      multiOf(count, opcodes.create, (at) => createBody(`/zookeeper/quota/${at}/zookeeper_stats`));
+    const few = quotas(4).finish();
+    t.equal(limitNewQuotas(few), few);
+    const machine = new Machine();
+    const { session } = machine.run(connect());
+    const bytes = limitNewQuotas(quotas(5).finish());
+    t.equal(machine.run({ kind: 'request', session, bytes }).code, codes.malformed);
+  },
+);
 
 function randomOperation(random: SeededRandom, state: State): Operation {
   const session = random.pick([0, ...state.sessions.keys()]);
