@@ -80,22 +80,27 @@ t.test('snapshots: a tree that only grows gets them, too', async (t) => {
   t.ok(gateway.gateway.follower.snapshots.newest);
 });
 
-t.test(
-  'snapshots: the chain and the snapshot of format 5 have the state that they had',
-  async (t) => {
-    const vector = await readFile(join(root, 'test/vectors/released/coordination-5.json.br'));
-    const { digest, blocks, snapshot } = JSON.parse(brotliDecompressSync(vector).toString());
-    const [genesis, ...others] = (blocks as string[]).map((block) => Buffer.from(block, 'base64'));
-    const credentials = { ...new MemoryChain().credentials, genesis: genesis! };
-    const file = join(await makeTempFolder(t), 'snapshot');
-    const applied = Replica.initial(credentials.crypto, genesis!);
-    t.strictSame(
-      others.flatMap((block) => applied.append(block, () => {}) ?? []),
-      [],
-    );
-    t.equal(await writeSnapshot(file, applied, credentials), digest);
-    await writeFile(file, snapshot, 'base64');
-    const { replica } = await readSnapshot(file, credentials);
-    t.equal(await writeSnapshot(file, replica, credentials), digest);
-  },
-);
+for (const format of [5, 8])
+  t.test(
+    `snapshots: the chain and the snapshot of format ${format} have the state that they had`,
+    async (t) => {
+      const vector = await readFile(
+        join(root, `test/vectors/released/coordination-${format}.json.br`),
+      );
+      const { digest, blocks, snapshot } = JSON.parse(brotliDecompressSync(vector).toString());
+      const [genesis, ...others] = (blocks as string[]).map((block) =>
+        Buffer.from(block, 'base64'),
+      );
+      const credentials = { ...new MemoryChain().credentials, genesis: genesis! };
+      const file = join(await makeTempFolder(t), 'snapshot');
+      const applied = Replica.initial(credentials.crypto, genesis!);
+      t.strictSame(
+        others.flatMap((block) => applied.append(block, () => {}) ?? []),
+        [],
+      );
+      t.equal(await writeSnapshot(file, applied, credentials), digest);
+      await writeFile(file, snapshot, 'base64');
+      const { replica } = await readSnapshot(file, credentials);
+      t.equal(await writeSnapshot(file, replica, credentials), digest);
+    },
+  );
