@@ -2,7 +2,6 @@
  * The folders of channels: `<ledger folder>/<channel>/` with block 0, ledger and journal. A folder is
  * complete as soon as it has its final name.
  */
-import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
@@ -65,26 +64,49 @@ export async function createChannelFolder(
 }
 
 /**
- * The names of all channels, sorted. Removes what an interrupted call left behind. Throws an error if
- * other software has its data there, such as Fabric's own orderer.
+ * The names of all channels, sorted. Removes what an interrupted call left behind. Other folders are
+ * ignored, such as those that charts prepare for Fabric's own orderer. Throws an error if a channel
+ * would be missed: one of Fabric's own orderer, or one whose folder is incomplete or unreadable.
  */
 export async function listChannelFolders(ledgerFolder: string): Promise<string[]> {
   await mkdir(ledgerFolder, { recursive: true });
-  const entries = await readdir(ledgerFolder, { withFileTypes: true });
-  for (const { name } of entries)
+  const entries = (await readdir(ledgerFolder)).sort((a, b) => (a < b ? -1 : 1));
+  for (const name of entries)
     if (name.startsWith(unfinished) || name.startsWith(deleted))
       await rm(join(ledgerFolder, name), { recursive: true, force: true });
-  const names = entries
-    .filter((entry) => entry.isDirectory() && channelNameError(entry.name) === undefined)
-    .map(({ name }) => name)
-    .sort((a, b) => (a < b ? -1 : 1));
-  const others = names.filter(
-    (name) => ![genesisFile, joinFile].some((file) => existsSync(join(ledgerFolder, name, file))),
-  );
-  if (others.length === 0) return names;
+  const names: string[] = [];
+  for (const name of entries.filter((entry) => channelNameError(entry) === undefined))
+    if (await isChannelFolder(join(ledgerFolder, name))) names.push(name);
+  // Where Fabric's own orderer keeps its blocks, and those with which it is joining.
+  const places = ['chains', 'pendingops/join'].filter((place) => !names.includes(place));
+  for (const place of places) {
+    const others = await listFolder(join(ledgerFolder, place));
+    if (others.length === 0) continue;
+    throw new Error(
+      `${ledgerFolder} contains channels of Fabric's own orderer, in ${place}: ${others.join(', ')}. Set FileLedger.Location to an empty folder, and join the channels again with osnadmin.`,
+    );
+  }
+  return names;
+}
+
+async function isChannelFolder(folder: string): Promise<boolean> {
+  const files = await listFolder(folder);
+  if (files.includes(genesisFile) || files.includes(joinFile)) return true;
+  if (!files.includes('journal')) return false;
   throw new Error(
-    `${ledgerFolder} contains data of other software, such as Fabric's own orderer: ${others.join(', ')}. Set FileLedger.Location to an empty folder, and join the channels again with osnadmin.`,
+    `${folder} is the folder of a channel, and has no ${genesisFile}. Copy that file from another orderer, or delete the folder and join the channel again.`,
   );
+}
+
+/** Follows symbolic links. Empty if there is no such folder. */
+async function listFolder(folder: string): Promise<string[]> {
+  try {
+    return await readdir(folder);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') return [];
+    throw new Error(`${folder} cannot be read: ${message}. Give it to the user of the orderer.`);
+  }
 }
 
 export async function deleteChannelFolder(ledgerFolder: string, channel: string): Promise<void> {

@@ -1,6 +1,6 @@
 /** Opens, joins and removes the channels of this orderer. Each has a folder and a thread. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -57,6 +57,15 @@ function sent({ identity, clientTls }: Credentials<LocalIdentity>): Credentials 
 /** The config block with which this orderer joined, or block 0. */
 async function readFirstConfig(folder: string): Promise<Uint8Array> {
   return (await readJoinBlock(folder)) ?? readFile(join(folder, genesisFile));
+}
+
+/** An empty folder is replaced. */
+function isOccupied(path: string): boolean {
+  try {
+    return existsSync(path) && readdirSync(path).length > 0;
+  } catch {
+    return true;
+  }
 }
 
 /** Opens the channels that were joined before. */
@@ -121,8 +130,13 @@ class ChannelRegistrar implements ThreadRegistrar {
     const { channel: name } = config;
     if (this.#changing.has(name) && !this.#channels.has(name))
       throw new ParticipationError('pending-removal', 'channel pending removal');
-    if (this.#channels.has(name) || existsSync(join(this.#options.folder, name)))
-      throw new ParticipationError('exists', 'channel already exists');
+    if (this.#channels.has(name)) throw new ParticipationError('exists', 'channel already exists');
+    const folder = join(this.#options.folder, name);
+    if (isOccupied(folder))
+      throw new ParticipationError(
+        'exists',
+        `channel already exists, or other data is in ${folder}`,
+      );
     try {
       checkJoinedRaftConfig(fastestCrypto, config);
       const hazard = findJoinHazard(fastestCrypto, configBlock);

@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import {
@@ -17,10 +17,28 @@ t.test('channel folders: those of channels are listed', async (t) => {
   t.strictSame(await listChannelFolders(folder), ['chains', 'mychannel']);
 });
 
-t.test("channel folders: the ledger of Fabric's own orderer is an error", async (t) => {
+t.test(
+  'channel folders: what charts and an unused orderer of Fabric leave is ignored',
+  async (t) => {
+    const [folder, volume] = [await makeTempFolder(t), await makeTempFolder(t)];
+    for (const name of ['chains', 'index', 'pendingops/join', 'etcdraft/wal', 'msp', '..data'])
+      mkdirSync(join(folder, name), { recursive: true });
+    for (const name of ['index/CURRENT', 'notes']) writeFileSync(join(folder, name), '');
+    symlinkSync(
+      await createChannelFolder(volume, 'mychannel', fabricGenesis),
+      join(folder, 'mychannel'),
+    );
+    await createChannelFolder(folder, 'msp', fabricGenesis);
+    t.strictSame(await listChannelFolders(folder), ['msp', 'mychannel']);
+  },
+);
+
+t.test('channel folders: a channel that would be missed is an error', async (t) => {
   const folder = await makeTempFolder(t);
-  for (const name of ['chains', 'index', 'pendingops']) mkdirSync(join(folder, name));
+  mkdirSync(join(folder, 'chains/trade'), { recursive: true });
   await t.rejects(listChannelFolders(folder), {
-    message: /chains, index, pendingops\. Set FileLedger\.Location to an empty folder/,
+    message: /own orderer, in chains: trade\. Set FileLedger\.Location to an empty folder/,
   });
+  rmSync(join(await createChannelFolder(folder, 'mychannel', fabricGenesis), 'genesis.block'));
+  await t.rejects(listChannelFolders(folder), { message: /mychannel .* has no genesis\.block/ });
 });
