@@ -7,29 +7,25 @@ import type { Log } from '../orderer/observability/log.ts';
 import type { LocalIdentity, Registrar } from './channels/channel.ts';
 import { submitConfigUpdate } from './channels/config-update.ts';
 import type { Credentials, RestOptions } from './channels/thread-messages.ts';
-import { createGrpcServer } from './grpc/server.ts';
-import { type NamedCertificate, watchExpiry } from './operations/certificate-expiry.ts';
+import { createGrpcServer, type GrpcServer } from './grpc/server.ts';
+import { watchExpiry } from './operations/certificate-expiry.ts';
 import { addChannelMetrics, addDurations, addStorageTimes } from './operations/channel-metrics.ts';
+import { addFileMetrics } from './operations/file-metrics.ts';
 import { closeHttpServer, setHttpTls } from './operations/http-server.ts';
 import { listen } from './operations/listen.ts';
 import type { LogLevels } from './operations/log-levels.ts';
-import type { Metrics } from './operations/metrics.ts';
+import { Metrics } from './operations/metrics.ts';
 import { createOperationsServer } from './operations/operations-server.ts';
 import { addCollectionCount, addProcessMetrics } from './operations/process-metrics.ts';
 import { startStatsd } from './operations/statsd.ts';
 import type { Version } from './operations/version.ts';
 import { createParticipationServer } from './participation/participation-server.ts';
 import { createRestServer } from './rest/rest-server.ts';
-import { loadLocalMsp } from './settings/local-msp.ts';
+import { OrdererFiles } from './settings/orderer-files.ts';
 import type { OrdererSettings } from './settings/orderer-settings.ts';
 import { RenewableIdentity } from './settings/renewable-identity.ts';
 import type { Address } from './settings/settings-file.ts';
-import {
-  findIncompleteChains,
-  readClientTls,
-  readServerTls,
-  type ServerTls,
-} from './settings/tls-files.ts';
+import type { TlsFiles } from './settings/tls-files.ts';
 
 /** The channels of this orderer, and the port that they share with the clients. */
 export interface OrdererChannels extends Registrar {
@@ -106,12 +102,12 @@ async function open(
   const crypto = fastestCrypto;
   const log = logs('orderer.common.server');
   addProcessMetrics(metrics, version);
-  const { identity: loaded, warnings } = loadLocalMsp(settings.msp);
-  const identity = new RenewableIdentity(loaded);
-  let tls = readServerTls(settings);
-  for (const message of [...settings.warnings, ...warnings, ...findIncompleteChains(tls)])
-    log({ level: 'warn', message });
-  closers.push(watchExpiry(() => certificatesInUse(identity, tls), log));
+  const files = new OrdererFiles(settings);
+  const { servers: tls, clientTls, warnings } = files.current;
+  const identity = new RenewableIdentity(files.current.identity);
+  for (const message of [...settings.warnings, ...warnings]) log({ level: 'warn', message });
+  closers.push(watchExpiry(() => files.current.certificates, log));
+  addFileMetrics(metrics, files);
 
   /** Set when all servers listen. */
   let serving: Registrar | undefined;
@@ -122,6 +118,8 @@ async function open(
     version,
     metrics: settings.hasMetrics ? metrics : undefined,
     channels: () => serving?.channels,
+    warnings: () =>
+      files.rejection ? [`renewed files are not in force: ${files.rejection.message}`] : [],
     standstillMs: settings.standstillMs,
   });
   closers.push(() => closeHttpServer(operationsServer));
@@ -142,7 +140,7 @@ async function open(
     standstillMs: settings.standstillMs,
     honoursBatchTimeout: settings.honoursBatchTimeout,
     identity,
-    clientTls: readClientTls(settings),
+    clientTls,
     log: logs('orderer.consensus'),
     logs,
     onStored: addStorageTimes(metrics),
@@ -155,16 +153,22 @@ async function open(
     closers.push(startStatsd(metrics, settings.statsd, logs('orderer.operations')));
   }
 
-  const grpc = createGrpcServer({
-    registrar,
-    identity,
-    crypto,
-    tls: tls.general,
-    settings: general,
-    metrics,
-    log: logs('comm.grpc.server'),
-  });
-  closers.push(() => grpc.close());
+  const openGrpc = (serverTls: TlsFiles | undefined, serverMetrics: Metrics): GrpcServer => {
+    const server = createGrpcServer({
+      registrar,
+      identity,
+      crypto,
+      tls: serverTls,
+      settings: general,
+      metrics: serverMetrics,
+      log: logs('comm.grpc.server'),
+    });
+    closers.push(() => server.close());
+    return server;
+  };
+  const grpc = openGrpc(tls.general, metrics);
+  // The metrics count the calls of clients, and not those at a port for other orderers.
+  const clusterGrpc = tls.cluster === undefined ? grpc : openGrpc(tls.cluster, new Metrics());
 
   const { hasExpirationChecks } = general;
   const adminServer = createParticipationServer({
@@ -202,15 +206,19 @@ async function open(
     restAddress = await listen(restServer, address, 'Verbatim.ListenAddress', log);
   }
 
-  const openPort = (address: Address, key: string): Promise<AddressInfo> => {
-    const port = registrar.createPort((socket) => grpc.accept(socket), general.connectionTimeoutMs);
+  const openPort = (address: Address, key: string, server: GrpcServer): Promise<AddressInfo> => {
+    const port = registrar.createPort(
+      (socket) => server.accept(socket),
+      general.connectionTimeoutMs,
+    );
     // Its connections end with the gRPC server and the channels.
     closers.push(() => void port.close());
     return listen(port, address, key, log);
   };
   // The addresses of consenters in a channel config have this port, if it is set.
-  if (cluster.listen.port !== 0) await openPort(cluster.listen, 'General.Cluster.ListenAddress');
-  const generalAddress = await openPort(general.listen, 'General.ListenAddress');
+  if (cluster.listen.port !== 0)
+    await openPort(cluster.listen, 'General.Cluster.ListenAddress', clusterGrpc);
+  const generalAddress = await openPort(general.listen, 'General.ListenAddress', grpc);
   serving = registrar;
 
   return {
@@ -221,24 +229,16 @@ async function open(
       ...(restAddress && { rest: restAddress }),
     },
     async reload() {
-      const { identity: next } = loadLocalMsp(settings.msp);
-      const clientTls = readClientTls(settings);
-      tls = readServerTls(settings);
-      if (tls.general !== undefined) grpc.setTls(tls.general);
-      if (tls.admin !== undefined) setHttpTls(adminServer, tls.admin);
-      if (tls.operations !== undefined) setHttpTls(operationsServer, tls.operations);
-      if (restServer && tls.rest) setHttpTls(restServer, tls.rest);
+      const roots = registrar.channels.flatMap(({ config }) => config.tlsRoots);
+      const channelRoots = new Set(roots.map((root) => Buffer.from(root).toString()));
+      const { identity: next, servers, clientTls } = files.reload([...channelRoots]);
+      if (servers.general) grpc.setTls(servers.general);
+      if (servers.cluster && clusterGrpc !== grpc) clusterGrpc.setTls(servers.cluster);
+      if (servers.admin) setHttpTls(adminServer, servers.admin);
+      if (servers.operations) setHttpTls(operationsServer, servers.operations);
+      if (restServer && servers.rest) setHttpTls(restServer, servers.rest);
       identity.renew(next);
       await registrar.addCredentials({ identity: next, clientTls });
     },
   };
-}
-
-function certificatesInUse(identity: LocalIdentity, tls: ServerTls): NamedCertificate[] {
-  const servers = Object.entries(tls).flatMap(([server, files]) =>
-    files === undefined
-      ? []
-      : [{ name: `TLS certificate of the ${server} server`, pem: files.certificate }],
-  );
-  return [{ name: 'identity of this orderer', pem: identity.certificate }, ...servers];
 }

@@ -29,7 +29,9 @@ export type DeliverClientOptions = {
   /** Signs the requests. Its organisation must be a reader of the channel. */
   readonly identity: LocalIdentity;
   /** Undefined: without TLS. */
-  readonly tls: Required<OrdererTls> | undefined;
+  readonly tls:
+    | (OrdererTls & { readonly certificate: string; readonly privateKey: string })
+    | undefined;
   /** True for a peer, which has the same service under another name. */
   readonly isPeer?: boolean;
   readonly now?: () => number;

@@ -1,7 +1,8 @@
 /** Opens gRPC clients of orderers. */
 import { isIP } from 'node:net';
-import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import { ChannelCredentials, type ChannelOptions, Client, type VerifyOptions } from '@grpc/grpc-js';
+import { checkServerIdentity, type TLSSocket } from 'node:tls';
+import { ChannelCredentials, Client } from '@grpc/grpc-js';
+import { TlsTrust } from '../tls/peer-certificate.ts';
 
 /** Fabric's limit for a message. */
 const messageBytesMax = 100 << 20;
@@ -12,42 +13,50 @@ export type OrdererTls = {
   /** PEM. Undefined: the orderer asks for no certificate. */
   readonly certificate?: string;
   readonly privateKey?: string;
+  /** The orderer's certificate may have expired this long ago. */
+  readonly handshakeTimeShiftMs?: number;
 };
 
 /** `address`: host and port. `tls` is undefined for a connection without TLS. */
 export function connectToOrderer(address: string, tls: OrdererTls | undefined): Client {
-  const { verification, options } = tlsNameOptions(address);
-  const pem = (text: string | undefined): Buffer | null =>
-    text === undefined ? null : Buffer.from(text);
-  const credentials = tls
-    ? ChannelCredentials.createSsl(
-        Buffer.from(tls.roots.join('\n')),
-        pem(tls.privateKey),
-        pem(tls.certificate),
-        verification,
-      )
-    : ChannelCredentials.createInsecure();
+  const host = address.replace(/:\d+$/, '').replace(/[[\]]/g, '');
+  const credentials = tls ? createCredentials(host, tls) : ChannelCredentials.createInsecure();
   return new Client(address, credentials, {
-    ...options,
+    // TLS has no server names that are IP addresses, so another name is sent for these.
+    ...(isIP(host) !== 0 && { 'grpc.ssl_target_name_override': 'orderer' }),
     'grpc.max_receive_message_length': messageBytesMax,
     // It would use the proxy of the environment even for addresses of this machine.
     'grpc.enable_http_proxy': 0,
   });
 }
 
-/**
- * TLS has no server names that are IP addresses, so another name is sent for these, and the
- * certificate must have the address.
- */
-function tlsNameOptions(address: string): {
-  readonly verification: VerifyOptions;
-  readonly options: ChannelOptions;
-} {
-  const host = address.replace(/:\d+$/, '').replace(/[[\]]/g, '');
-  if (isIP(host) === 0) return { verification: {}, options: {} };
-  const verification = {
-    checkServerIdentity: (_name: string, certificate: PeerCertificate) =>
-      checkServerIdentity(host, certificate),
+/** Credentials that verify the certificate of the orderer at `host` by Fabric's rules. */
+function createCredentials(host: string, tls: OrdererTls): ChannelCredentials {
+  const pem = (text: string | undefined): Buffer | null =>
+    text === undefined ? null : Buffer.from(text);
+  const credentials = ChannelCredentials.createSsl(
+    Buffer.from(tls.roots.join('\n')),
+    pem(tls.privateKey),
+    pem(tls.certificate),
+    { rejectUnauthorized: false, checkServerIdentity: () => undefined },
+  );
+  const trust = new TlsTrust(tls.roots, tls.handshakeTimeShiftMs);
+  // gRPC has no option for a check of the whole chain, so it is added to each new connection.
+  const createConnector = credentials._createSecureConnector.bind(credentials);
+  credentials._createSecureConnector = (...parameters) => {
+    const connector = createConnector(...parameters);
+    const connect = connector.connect.bind(connector);
+    connector.connect = async (plain) => {
+      const result = await connect(plain);
+      const socket = result.socket as TLSSocket;
+      const problem =
+        trust.findProblem(socket, 'server') ??
+        checkServerIdentity(host, socket.getPeerCertificate())?.message;
+      if (problem === undefined) return result;
+      socket.destroy();
+      throw new Error(problem);
+    };
+    return connector;
   };
-  return { verification, options: { 'grpc.ssl_target_name_override': 'orderer' } };
+  return credentials;
 }

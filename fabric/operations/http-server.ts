@@ -10,8 +10,10 @@ import {
   type ServerOptions,
 } from 'node:https';
 import type { TLSSocket } from 'node:tls';
+import { ConnectionLimit, keepConnection } from '../../api/limits/connection-limit.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
+import { TlsTrust } from '../tls/peer-certificate.ts';
 
 export type Handler = (
   request: IncomingMessage,
@@ -23,6 +25,11 @@ const connectionsMax = 500;
 /** For a whole request. */
 const requestTimeoutMs = 10_000;
 const closeTimeoutMs = 5_000;
+
+/** By server: the authorities of its clients. */
+const trusts = new WeakMap<Server, TlsTrust>();
+/** Connections with a client certificate that these authorities have issued. */
+const verified = new WeakSet<object>();
 
 /** Those of TLS 1.2 with forward secrecy that Fabric accepts, and all of TLS 1.3. */
 const ciphers = [
@@ -46,26 +53,49 @@ export function createHttpServer(tls: TlsFiles | undefined, log: Log, handler: H
     connectionsCheckingInterval: 1_000,
   };
   const listener = (request: IncomingMessage, response: ServerResponse): void => {
-    void serve(request, response, handler, log);
+    if (!request.socket.destroyed) void serve(request, response, handler, log);
   };
   const server =
     tls === undefined
       ? createServer(limits, listener)
-      : createTlsServer({ ...limits, ...tlsOptions(tls) }, listener);
-  server.maxConnections = connectionsMax;
-  server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
-    const { remoteAddress } = socket;
-    log({ level: 'warn', message: 'TLS handshake failed', reason: error.message, remoteAddress });
-  });
-  // Node accepts any certificate unless all clients must have one.
-  server.on('secureConnection', (socket: TLSSocket) => {
-    if (socket.getPeerX509Certificate() !== undefined && !socket.authorized) {
-      const reason = String(socket.authorizationError);
-      log({ level: 'warn', message: 'client certificate refused', reason });
-      socket.destroy();
+      : createTlsServer(
+          // `onHandshake` verifies certificates, by Fabric's rules.
+          {
+            ...limits,
+            ...tlsOptions(tls),
+            rejectUnauthorized: false,
+            handshakeTimeout: requestTimeoutMs,
+          },
+          listener,
+        );
+  const limit = new ConnectionLimit({ countMax: connectionsMax });
+  server.prependListener('connection', (socket) => limit.add(socket));
+  if (tls === undefined) return server;
+  trusts.set(server, trustOf(tls));
+  const refuse = ({ remoteAddress }: TLSSocket, message: string, reason: string): void =>
+    log({ level: 'warn', message, reason, remoteAddress });
+  const onHandshake = (socket: TLSSocket): void => {
+    // It would replace the certificate after its check.
+    socket.disableRenegotiation();
+    if (!tls.clientAuthRequired && socket.getPeerCertificate()?.raw === undefined) return;
+    const problem = (trusts.get(server) as TlsTrust).findProblem(socket, 'client');
+    if (problem === undefined) {
+      verified.add(socket);
+      keepConnection(socket);
+      return;
     }
-  });
+    refuse(socket, 'client certificate refused', problem);
+    socket.destroy();
+  };
+  server.prependListener('secureConnection', onHandshake);
+  server.on('tlsClientError', (error: Error & { readonly reason?: string }, socket: TLSSocket) =>
+    refuse(socket, 'TLS handshake failed', error.reason ?? error.message),
+  );
   return server;
+}
+
+function trustOf({ clientRoots, handshakeTimeShiftMs }: TlsFiles): TlsTrust {
+  return new TlsTrust(clientRoots, handshakeTimeShiftMs);
 }
 
 /** Options of a server with these files. */
@@ -91,6 +121,7 @@ export function tlsOptions({
 /** Uses other certificates for new connections. `clientAuthRequired` stays. */
 export function setHttpTls(server: Server, tls: TlsFiles): void {
   if (server instanceof HttpsServer) server.setSecureContext(tlsOptions(tls));
+  trusts.set(server, trustOf(tls));
 }
 
 async function serve(
@@ -112,7 +143,7 @@ async function serve(
 
 /** True if the client has a certificate that the server's authorities issued. */
 export function hasClientCertificate(request: IncomingMessage): boolean {
-  return (request.socket as Partial<TLSSocket>).authorized === true;
+  return verified.has(request.socket);
 }
 
 /** Ends the response with one line of JSON, as Fabric does. */

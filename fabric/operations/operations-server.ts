@@ -20,6 +20,8 @@ export type OperationsOptions = {
   readonly metrics: Metrics | undefined;
   /** Undefined while the orderer starts. */
   readonly channels: () => readonly Channel[] | undefined;
+  /** For `/readyz`. */
+  readonly warnings?: () => readonly string[];
   /** `/healthz` fails when a channel has stood still for this long. */
   readonly standstillMs: number;
 };
@@ -36,7 +38,8 @@ export function createOperationsServer(options: OperationsOptions): Server {
         findChannelFailures(channels() ?? [], standstillMs, prober),
       );
     }
-    if (path === '/readyz') return serveReadiness(request, response, channels());
+    if (path === '/readyz')
+      return serveReadiness(request, response, channels(), options.warnings?.() ?? []);
     if (path === '/version') return serveVersion(request, response, version);
     const isKnown = path === '/logspec' || (path === '/metrics' && metrics !== undefined);
     if (!isKnown) return sendNotFound(response);
@@ -53,10 +56,14 @@ function serveReadiness(
   { method }: IncomingMessage,
   response: ServerResponse,
   channels: readonly Channel[] | undefined,
+  warnings: readonly string[],
 ): void {
   const readiness = channels === undefined ? { ready: false, channels: [] } : readinessOf(channels);
   if (method === 'GET' || method === 'HEAD')
-    sendJson(response, readiness.ready ? 200 : 503, readiness);
+    sendJson(response, readiness.ready ? 200 : 503, {
+      ...readiness,
+      ...(warnings.length > 0 && { warnings }),
+    });
   else response.writeHead(405).end();
 }
 

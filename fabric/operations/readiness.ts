@@ -6,6 +6,8 @@ import type { FailedCheck, Prober } from './health.ts';
 /** The body of `/readyz`. */
 export type Readiness = {
   readonly ready: boolean;
+  /** What needs attention although the orderer may be ready, such as rejected files. */
+  readonly warnings?: readonly string[];
   readonly channels: readonly {
     readonly name: string;
     readonly relation: Channel['relation'];

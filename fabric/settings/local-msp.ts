@@ -27,7 +27,8 @@ export function loadLocalMsp({
   const msp = readOrganisation(folder, id);
   const signcerts = join(folder, 'signcerts');
   const [pem] = readPemFiles(signcerts);
-  if (pem === undefined) throw new SettingsError(`no certificate found in ${signcerts}`);
+  if (pem === undefined)
+    throw new SettingsError(`no certificate found in ${signcerts}, or this user may not read it`);
   const member = msp.member(pem);
   if (member === undefined) {
     throw new SettingsError(
@@ -73,7 +74,7 @@ function findPrivateKey(keystore: string, certificate: X509Certificate): string 
   });
   if (found === undefined)
     throw new SettingsError(
-      `no private key in ${keystore} belongs to the certificate in signcerts`,
+      `no private key in ${keystore} belongs to the certificate in signcerts, or this user may not read it`,
     );
   return found.toString('utf8');
 }

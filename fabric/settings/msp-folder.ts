@@ -1,6 +1,7 @@
 /** Reads the certificates and rules of an organisation from an MSP folder, as Fabric's tools lay it out. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { readPem } from '../../ledger/channel/msp/x509/pem.ts';
 import { bytesField, concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
 import { isSection, readYaml, type Section, SettingsError } from './yaml-file.ts';
 
@@ -11,10 +12,8 @@ const folders = [
   [4, 'admincerts'],
   [5, 'crls'],
 ] as const;
-const tlsFolders = [
-  [9, 'tlscacerts'],
-  [10, 'tlsintermediatecerts'],
-] as const;
+/** What the YAML reader of Fabric takes for true in `config.yaml`. */
+const truePattern = /^(true|yes|y|on)$/i;
 
 /** Fields of msp.FabricNodeOUs, with their keys in `config.yaml`. */
 const nodeOus = [
@@ -31,26 +30,39 @@ export function readMspFolder(folder: string, id: string): Uint8Array {
   const config = existsSync(configFile) ? readYaml(configFile) : undefined;
   const rules = isSection(config) ? config : {};
   const hashes = concat([textField(1, 'SHA2'), textField(2, 'SHA256')]);
+  const tlsRoots = pemFields(9, join(folder, 'tlscacerts'));
   const fabricConfig = concat([
     textField(1, id),
     ...folders.flatMap(([field, name]) => pemFields(field, join(folder, name))),
     ...organizationalUnits(folder, rules),
     messageField(8, hashes),
-    ...tlsFolders.flatMap(([field, name]) => pemFields(field, join(folder, name))),
+    ...tlsRoots,
+    // Fabric ignores intermediate authorities without a root.
+    ...(tlsRoots.length > 0 ? pemFields(10, join(folder, 'tlsintermediatecerts')) : []),
     ...nodeOuField(folder, rules),
   ]);
   return bytesField(2, fabricConfig);
 }
 
-/** Contents of the PEM files in a folder, by name. Other files are ignored; the folder may be missing. */
+/**
+ * Contents of the PEM files in a folder, by name. As in Fabric, files that are unreadable or of another
+ * format are ignored, and the folder may be missing.
+ */
 export function readPemFiles(folder: string): Buffer[] {
   if (!existsSync(folder)) return [];
   return readdirSync(folder)
     .sort()
-    .map((name) => join(folder, name))
-    .filter((file) => statSync(file, { throwIfNoEntry: false })?.isFile())
-    .map((file) => readFileSync(file))
-    .filter((bytes) => bytes.includes('-----BEGIN '));
+    .map((name) => readIfPossible(join(folder, name)))
+    .filter((bytes) => readPem(bytes) !== undefined);
+}
+
+/** Empty if there is no such file, or it cannot be read. */
+function readIfPossible(file: string): Buffer {
+  try {
+    return statSync(file).isFile() ? readFileSync(file) : Buffer.alloc(0);
+  } catch {
+    return Buffer.alloc(0);
+  }
 }
 
 function pemFields(field: number, folder: string): Uint8Array[] {
@@ -68,7 +80,7 @@ function organizationalUnits(folder: string, rules: Section): Uint8Array[] {
 /** Units that tell clients, peers, administrators and orderers apart. */
 function nodeOuField(folder: string, rules: Section): Uint8Array[] {
   const section = rules['NodeOUs'];
-  if (!isSection(section) || String(section['Enable']) !== 'true') return [];
+  if (!isSection(section) || !truePattern.test(String(section['Enable']))) return [];
   const units = nodeOus.flatMap(([field, key]) => {
     const unit = section[key];
     const isNamed = isSection(unit) && Boolean(unit['OrganizationalUnitIdentifier']);
@@ -82,7 +94,6 @@ function ouIdentifier(folder: string, unit: unknown): Uint8Array {
   const { Certificate: certificate, OrganizationalUnitIdentifier: name } = isSection(unit)
     ? unit
     : {};
-  const file = join(folder, String(certificate ?? ''));
-  const pem = certificate && existsSync(file) ? readFileSync(file) : new Uint8Array(0);
+  const pem = readIfPossible(join(folder, String(certificate ?? '')));
   return concat([bytesField(1, pem), textField(2, String(name ?? ''))]);
 }

@@ -2,16 +2,8 @@
 import { join } from 'node:path';
 import { type Address, type Environment, findSettingsFile, SettingsFile } from './settings-file.ts';
 import { readStatsd, type StatsdSettings } from './statsd-settings.ts';
+import { type ClusterSettings, readCluster, readTls, type TlsSettings } from './tls-settings.ts';
 import { SettingsError } from './yaml-file.ts';
-
-/** TLS of one server. The texts are paths. */
-export type TlsSettings = {
-  readonly enabled: boolean;
-  readonly certificate: string;
-  readonly privateKey: string;
-  readonly clientAuthRequired: boolean;
-  readonly clientRootCas: readonly string[];
-};
 
 export type ServerSettings = { readonly listen: Address; readonly tls: TlsSettings };
 
@@ -33,13 +25,7 @@ export type OrdererSettings = {
     readonly timeWindowMs: number;
     readonly hasExpirationChecks: boolean;
   };
-  /** Connections between orderers. Empty texts and port 0 if the file does not name them. */
-  readonly cluster: {
-    readonly listen: Address;
-    readonly clientCertificate: string;
-    readonly clientPrivateKey: string;
-    readonly rootCas: readonly string[];
-  };
+  readonly cluster: ClusterSettings;
   readonly msp: { readonly id: string; readonly folder: string; readonly keystore: string };
   readonly ledgerFolder: string;
   /** After a standstill of this length, `/healthz` fails and Broadcast refuses envelopes. */
@@ -101,10 +87,11 @@ export function readOrdererSettings(path: string, environment: Environment): Ord
   const file = new SettingsFile(path, environment);
   refuseUnsupported(file);
   const mspFolder = file.path('General.LocalMSPDir', 'msp');
+  const general = readGeneral(file);
   const settings = {
     file: path,
-    general: readGeneral(file),
-    cluster: readCluster(file),
+    general,
+    cluster: readCluster(file, general.tls),
     msp: {
       id: file.text('General.LocalMSPID', 'SampleOrg'),
       folder: mspFolder,
@@ -140,7 +127,7 @@ export function readOrdererSettings(path: string, environment: Environment): Ord
 function readGeneral(file: SettingsFile): OrdererSettings['general'] {
   return {
     listen: {
-      host: file.text('General.ListenAddress', '127.0.0.1'),
+      host: file.host('General.ListenAddress', '127.0.0.1'),
       port: file.integer('General.ListenPort', 7050, 65_535),
     },
     tls: readTls(file, 'General.TLS'),
@@ -158,28 +145,6 @@ function readGeneral(file: SettingsFile): OrdererSettings['general'] {
     },
     timeWindowMs: file.milliseconds('General.Authentication.TimeWindow', 900_000),
     hasExpirationChecks: !file.flag('General.Authentication.NoExpirationChecks'),
-  };
-}
-
-function readCluster(file: SettingsFile): OrdererSettings['cluster'] {
-  const listen = {
-    host: file.text('General.Cluster.ListenAddress'),
-    port: file.integer('General.Cluster.ListenPort', 0, 65_535),
-  };
-  const files = ['ServerCertificate', 'ServerPrivateKey'].map((key) =>
-    file.text(`General.Cluster.${key}`),
-  );
-  const listener = [listen.host, listen.port, ...files];
-  if (listener.some(Boolean) && !listener.every(Boolean)) {
-    throw file.error(
-      'General.Cluster.ListenPort, ListenAddress, ServerCertificate and ServerPrivateKey must be set together, or not at all',
-    );
-  }
-  return {
-    listen,
-    clientCertificate: file.path('General.Cluster.ClientCertificate'),
-    clientPrivateKey: file.path('General.Cluster.ClientPrivateKey'),
-    rootCas: [...file.paths('General.TLS.RootCAs'), ...file.paths('General.Cluster.RootCAs')],
   };
 }
 
@@ -201,24 +166,6 @@ function readRest(file: SettingsFile): OrdererSettings['rest'] {
   );
 }
 
-function readTls(file: SettingsFile, section: string): TlsSettings {
-  const tls = {
-    enabled: file.flag(`${section}.Enabled`),
-    certificate: file.path(`${section}.Certificate`),
-    privateKey: file.path(`${section}.PrivateKey`),
-    clientAuthRequired: file.flag(`${section}.ClientAuthRequired`),
-    clientRootCas: file.paths(`${section}.ClientRootCAs`),
-  };
-  for (const [key, value] of [
-    ['Certificate', tls.certificate],
-    ['PrivateKey', tls.privateKey],
-  ]) {
-    if (tls.enabled && !value)
-      throw file.error(`${section}.${key} must name a file if ${section}.Enabled is true`);
-  }
-  return tls;
-}
-
 /** Throws for settings without which the orderer would not do what its operator expects. */
 function refuseUnsupported(file: SettingsFile): void {
   const method = file.text('General.BootstrapMethod') || file.text('General.GenesisMethod', 'none');
@@ -234,15 +181,8 @@ function refuseUnsupported(file: SettingsFile): void {
 
 function findWarnings(file: SettingsFile): string[] {
   const provider = file.text('Metrics.Provider', 'disabled');
-  const shifts = ['General.TLS', 'General.Cluster', 'Admin.TLS'].map(
-    (section) => `${section}.TLSHandshakeTimeShift`,
-  );
-  const clusterCertificate = file.path('General.Cluster.ServerCertificate');
-  const isOther = !['', file.path('General.TLS.Certificate')].includes(clusterCertificate);
   const ineffective = [
-    // Both ports have the same certificate.
-    ...(isOther ? ['General.Cluster.ServerCertificate'] : []),
-    ...shifts.filter((key) => file.milliseconds(key, 0) > 0),
+    ...['Verbatim.TLS.TLSHandshakeTimeShift'].filter((key) => file.milliseconds(key, 0) > 0),
     ...['Debug.BroadcastTraceDir', 'Debug.DeliverTraceDir'].filter((key) => file.text(key) !== ''),
     ...['General.Profile.Enabled'].filter((key) => file.flag(key)),
   ];
@@ -252,6 +192,11 @@ function findWarnings(file: SettingsFile): string[] {
     ...(['disabled', 'prometheus', 'statsd'].includes(provider)
       ? []
       : [`Metrics.Provider ${provider} is not supported: metrics are disabled`]),
+    ...(file.flag('ChannelParticipation.Enabled', true)
+      ? []
+      : [
+          'ChannelParticipation.Enabled is false: osnadmin cannot join channels. Fabric 3 ignores this setting',
+        ]),
     ...file.unknownKeys().map((key) => `${key} is unknown and has no effect`),
   ];
 }

@@ -2,7 +2,7 @@
  * Reads values of `orderer.yaml` as Fabric does. The environment variable `ORDERER_SECTION_KEY`
  * overrides `Section.Key`, names ignore case, and an empty value or 0 means the default.
  */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseDuration } from '../../ledger/channel/fabric/duration.ts';
 import { isSection, readYaml, type Section, SettingsError } from './yaml-file.ts';
@@ -51,10 +51,21 @@ export class SettingsFile {
     this.#settings = readYaml(file);
   }
 
+  /** `{ File: path }` stands for the content of that file, as does the variable `ORDERER_…_FILE`. */
   text(key: string, fallback = ''): string {
-    return this.#read(key, 'a text', fallback, (value) =>
-      typeof value === 'string' || typeof value === 'number' ? String(value) : undefined,
-    );
+    const variable = `${variableOf(key)}_FILE`;
+    const path = this.#environment[variable];
+    if (path && this.#find(key) === undefined) return readValueFile(path, variable);
+    return this.#read(key, 'a text', fallback, (value) => {
+      const file = isSection(value) ? member(value, 'File') : undefined;
+      if (typeof file === 'string') return readValueFile(file, `${key} in ${this.#file}`);
+      return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
+    });
+  }
+
+  /** A name or an IP address. Fabric needs brackets around one of IPv6. */
+  host(key: string, fallback = ''): string {
+    return this.text(key, fallback).replace(/^\[(.*)\]$/, '$1');
   }
 
   flag(key: string, fallback = false): boolean {
@@ -70,7 +81,7 @@ export class SettingsFile {
 
   integer(key: string, fallback: number, max = 2 ** 31 - 1): number {
     return this.#read(key, `an integer from 0 to ${max}`, fallback, (value) => {
-      const number = /^\d+$/.test(String(value)) ? Number(value) : -1;
+      const number = /^(\d+|0x[\da-f]+)$/i.test(String(value)) ? Number(value) : -1;
       return number >= 0 && number <= max ? number || fallback : undefined;
     });
   }
@@ -86,6 +97,8 @@ export class SettingsFile {
 
   milliseconds(key: string, fallback: number): number {
     return this.#read(key, 'a duration with its unit, such as 15m', fallback, (value) => {
+      // A number counts nanoseconds, as programs write it. A small one is a forgotten unit.
+      if (typeof value === 'number' && value >= 1_000_000) return value / 1_000_000;
       const nanoseconds = parseDuration(String(value));
       if (nanoseconds === undefined || nanoseconds < 0n) return undefined;
       return Number(nanoseconds) / 1_000_000 || fallback;
@@ -161,7 +174,7 @@ export class SettingsFile {
 
   #find(key: string): Value | undefined {
     this.#known.add(key.toLowerCase());
-    const variable = `ORDERER_${key.toUpperCase().replaceAll('.', '_')}`;
+    const variable = variableOf(key);
     const override = this.#environment[variable];
     if (override) return { value: override, source: `environment variable ${variable}` };
     let value = this.#settings;
@@ -181,6 +194,18 @@ export class SettingsFile {
   #resolve(key: string, path: string): string {
     const inWorkingFolder = workingFolderKeys.test(key) && existsSync(resolve(path));
     return inWorkingFolder ? resolve(path) : resolve(dirname(this.#file), path);
+  }
+}
+
+const variableOf = (key: string): string => `ORDERER_${key.toUpperCase().replaceAll('.', '_')}`;
+
+function readValueFile(path: string, source: string): string {
+  try {
+    return readFileSync(path, 'utf8').trim();
+  } catch (error) {
+    throw new SettingsError(
+      `${source} names a file that cannot be read: ${(error as Error).message}`,
+    );
   }
 }
 

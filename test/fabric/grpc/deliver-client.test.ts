@@ -3,6 +3,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import t, { type Test } from 'tap';
 import { DeliverClient } from '../../../fabric/grpc/deliver-client.ts';
 import { bytesField, messageField } from '../../../ledger/protobuf.ts';
+import { type CertificateRequest, TestAuthority } from '../support/certificates.ts';
 import {
   type Fixture,
   ordererOrganisation,
@@ -107,4 +108,32 @@ t.test('deliver client: authenticates with mutual TLS', async (t) => {
     privateKey: client.privateKeyPem,
   };
   t.equal(await open(t, fixture, { tls }).height(-1), 1);
+});
+
+t.test('deliver client: verifies the certificate of the orderer by Fabric’s rules', async (t) => {
+  const root = new TestAuthority('root');
+  const intermediate = new TestAuthority('intermediate', root);
+  const { certificate, privateKeyPem: privateKey } = root.issue({ name: 'client' });
+  const heightAt = async (
+    request: Partial<CertificateRequest>,
+    trusted: TestAuthority,
+    handshakeTimeShiftMs = 0,
+  ) => {
+    const server = intermediate.issue({ name: 'x', hosts: ['localhost', '127.0.0.1'], ...request });
+    const files = {
+      certificate: Buffer.from(server.certificate),
+      privateKey: Buffer.from(server.privateKeyPem),
+    };
+    const fixture = await startServer(t, {
+      tls: { ...files, clientAuthRequired: false, clientRoots: [] },
+    });
+    const tls = { roots: [trusted.certificate], certificate, privateKey, handshakeTimeShiftMs };
+    return open(t, fixture, { tls }).height(-1);
+  };
+  const expired = { notAfterMs: Date.now() - 3_600_000 };
+  t.equal(await heightAt({}, intermediate), 1);
+  t.equal(await heightAt(expired, intermediate, 7_200_000), 1);
+  await t.rejects(heightAt(expired, intermediate), { message: /expired/ });
+  await t.rejects(heightAt({}, new TestAuthority('other')), { message: /unknown authority/ });
+  await t.rejects(heightAt({ hosts: ['other'] }, intermediate), { message: /does not match/ });
 });

@@ -251,6 +251,18 @@ t.test('settings: a wrong value is an error that names key and file', async (t) 
   });
 });
 
+t.test('settings: values may have the other forms that Fabric reads', async (t) => {
+  const idFile = join(await makeTempFolder(t), 'id');
+  writeFileSync(idFile, 'BankMSP\n');
+  const yaml = `General: { ListenAddress: "[::]", ConnectionTimeout: 7000000000, LocalMSPID: { File: ${idFile} } }`;
+  t.match(await read(t, yaml, { ORDERER_GENERAL_LISTENPORT: '0x1b8b' }), {
+    general: { listen: { host: /^::$/, port: 7051 }, connectionTimeoutMs: 7_000 },
+    msp: { id: /^BankMSP$/ },
+    warnings: { length: 0 },
+  });
+  t.equal((await read(t, '', { ORDERER_GENERAL_LOCALMSPID_FILE: idFile })).msp.id, 'BankMSP');
+});
+
 t.test('settings: a file that expands without bound is refused', async (t) => {
   const levels = Array.from('bcdefghij', (name, index) => {
     const previous = String.fromCharCode(97 + index);
@@ -274,8 +286,6 @@ Debug: { BroadcastTraceDir: /tmp/trace }
 `,
   );
   t.strictSame(settings.warnings, [
-    'General.Cluster.ServerCertificate is not supported and has no effect',
-    'General.TLS.TLSHandshakeTimeShift is not supported and has no effect',
     'Debug.BroadcastTraceDir is not supported and has no effect',
     'General.Profile.Enabled is not supported and has no effect',
     'Metrics.Provider graphite is not supported: metrics are disabled',

@@ -1,16 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import {
-  readOrdererSettings,
-  type TlsSettings,
-} from '../../../fabric/settings/orderer-settings.ts';
+import { readOrdererSettings } from '../../../fabric/settings/orderer-settings.ts';
 import {
   findIncompleteChains,
   readClientTls,
   readTlsFiles,
-  type TlsFiles,
 } from '../../../fabric/settings/tls-files.ts';
+import type { TlsSettings } from '../../../fabric/settings/tls-settings.ts';
 import { SettingsError } from '../../../fabric/settings/yaml-file.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { TestAuthority } from '../support/certificates.ts';
@@ -35,9 +32,7 @@ t.test('TLS files: wrong files are errors that name the key and the file', async
     readTlsFiles('Admin.TLS', { ...settings, ...changes });
   const files = read({})!;
   t.equal(String(files.privateKey), server.privateKeyPem);
-  const warningsOf = (admin: TlsFiles) =>
-    findIncompleteChains({ general: undefined, admin, operations: undefined, rest: undefined });
-  t.strictSame(warningsOf(files), []);
+  t.strictSame(findIncompleteChains(files), []);
   t.equal(read({ enabled: false, certificate: '' }), undefined);
   const wrong = [
     [{ certificate: join(folder, 'missing') }, /^Admin\.TLS\.Certificate cannot .*\/missing/],
@@ -48,7 +43,9 @@ t.test('TLS files: wrong files are errors that name the key and the file', async
   for (const [changes, message] of wrong)
     t.throws(() => read(changes), { constructor: SettingsError, message });
   const alone = write('alone.crt', intermediate.certificate);
-  t.match(warningsOf(read({ clientRootCas: [alone] })!), [/CN=intermediate are refused: its root/]);
+  t.match(findIncompleteChains(read({ clientRootCas: [alone] })), [
+    /CN=intermediate are refused: its root/,
+  ]);
 });
 
 t.test(
@@ -64,6 +61,8 @@ t.test(
       'ca.crt',
     ];
     for (const name of names) writeFileSync(join(folder, name), `-----BEGIN ${name}`);
+    const roots = [new TestAuthority('root').certificate];
+    writeFileSync(join(folder, 'ca.crt'), roots[0]!);
     const read = (yaml: string) => {
       writeFileSync(join(folder, 'orderer.yaml'), yaml);
       return readClientTls(readOrdererSettings(join(folder, 'orderer.yaml'), {}));
@@ -71,7 +70,6 @@ t.test(
     const tls = 'Certificate: server.crt, PrivateKey: server.key, RootCAs: [ca.crt]';
     t.equal(read(`General: { TLS: { Enabled: false, ${tls} } }`), undefined);
     const own = { certificate: '-----BEGIN server.crt', privateKey: '-----BEGIN server.key' };
-    const roots = ['-----BEGIN ca.crt'];
     t.strictSame(read(`General: { TLS: { Enabled: true, ${tls} } }`), { ...own, roots });
     const cluster = 'Cluster: { ClientCertificate: client.crt, ClientPrivateKey: client.key }';
     t.match(read(`General: { TLS: { Enabled: true, ${tls} }, ${cluster} }`), {

@@ -1,0 +1,86 @@
+/** The settings of TLS, and of the connections between orderers. */
+import type { Address, SettingsFile } from './settings-file.ts';
+
+/** TLS of one server. The texts are paths. */
+export type TlsSettings = {
+  readonly enabled: boolean;
+  readonly certificate: string;
+  readonly privateKey: string;
+  readonly clientAuthRequired: boolean;
+  readonly clientRootCas: readonly string[];
+  /** Certificates of clients may have expired this long ago. */
+  readonly handshakeTimeShiftMs?: number;
+};
+
+/** Connections between orderers. Empty texts and port 0 if the file does not name them. */
+export type ClusterSettings = {
+  readonly listen: Address;
+  /** Undefined if that port is off, or has the certificate of `General.TLS`. */
+  readonly serverTls: TlsSettings | undefined;
+  readonly clientCertificate: string;
+  readonly clientPrivateKey: string;
+  readonly rootCas: readonly string[];
+  /** Certificates of other orderers may have expired this long ago. */
+  readonly handshakeTimeShiftMs: number;
+};
+
+export function readTls(file: SettingsFile, section: string): TlsSettings {
+  const tls = {
+    enabled: file.flag(`${section}.Enabled`),
+    certificate: file.path(`${section}.Certificate`),
+    privateKey: file.path(`${section}.PrivateKey`),
+    clientAuthRequired: file.flag(`${section}.ClientAuthRequired`),
+    clientRootCas: file.paths(`${section}.ClientRootCAs`),
+    handshakeTimeShiftMs: file.milliseconds(`${section}.TLSHandshakeTimeShift`, 0),
+  };
+  for (const [key, value] of [
+    ['Certificate', tls.certificate],
+    ['PrivateKey', tls.privateKey],
+  ]) {
+    if (tls.enabled && !value)
+      throw file.error(`${section}.${key} must name a file if ${section}.Enabled is true`);
+  }
+  return tls;
+}
+
+export function readCluster(file: SettingsFile, general: TlsSettings): ClusterSettings {
+  const listen = {
+    host: file.host('General.Cluster.ListenAddress'),
+    port: file.integer('General.Cluster.ListenPort', 0, 65_535),
+  };
+  const files = ['ServerCertificate', 'ServerPrivateKey'].map((key) =>
+    file.text(`General.Cluster.${key}`),
+  );
+  const listener = [listen.host, listen.port, ...files];
+  if (listener.some(Boolean) && !listener.every(Boolean)) {
+    throw file.error(
+      'General.Cluster.ListenPort, ListenAddress, ServerCertificate and ServerPrivateKey must be set together, or not at all',
+    );
+  }
+  const generalShiftMs = general.handshakeTimeShiftMs ?? 0;
+  const ownShiftMs = file.milliseconds('General.Cluster.TLSHandshakeTimeShift', 0);
+  const serverTls = {
+    ...general,
+    enabled: true,
+    certificate: file.path('General.Cluster.ServerCertificate'),
+    privateKey: file.path('General.Cluster.ServerPrivateKey'),
+    handshakeTimeShiftMs: ownShiftMs,
+  };
+  const clientCertificate = file.path('General.Cluster.ClientCertificate');
+  const isLikeGeneral =
+    general.enabled &&
+    serverTls.certificate === general.certificate &&
+    ownShiftMs === generalShiftMs;
+  // Without a certificate for it, this orderer and probably the others connect without TLS.
+  const hasTls = general.enabled || clientCertificate !== '';
+  const generalRootCas = file.paths('General.TLS.RootCAs');
+  return {
+    listen,
+    serverTls: listen.port !== 0 && hasTls && !isLikeGeneral ? serverTls : undefined,
+    clientCertificate,
+    clientPrivateKey: file.path('General.Cluster.ClientPrivateKey'),
+    rootCas: [...(general.enabled ? generalRootCas : []), ...file.paths('General.Cluster.RootCAs')],
+    // Fabric takes the first with a port for the cluster, and otherwise the second.
+    handshakeTimeShiftMs: Math.max(ownShiftMs, generalShiftMs),
+  };
+}
