@@ -9,7 +9,7 @@ import { ClientSocket } from './client-socket.ts';
 import { addressOf } from './identities.ts';
 import type { LimitName } from './limit-log.ts';
 import { type OpeningConnection, type OpeningPort, openSession } from './opening.ts';
-import { requestHeaderBytes } from './request-kinds.ts';
+import { isCostly, type Request, requestHeaderBytes } from './request-kinds.ts';
 import { type QueueOwner, type QueuePort, RequestQueue } from './request-queue.ts';
 import { renewLease, timeoutShares } from './session-keeper.ts';
 import { Statistics, type Totals } from './statistics.ts';
@@ -107,14 +107,17 @@ export class Connection implements OpeningConnection, QueueOwner {
     socket.setPaused(isOpening || this.#queue.isFull || socket.isCongested || turn.isOver);
   }
 
-  mustWait(isCostly: boolean): boolean {
-    return this.#socket.isCongested || this.#turn?.allows(isCostly) === false;
+  mustWait(request?: Request): boolean {
+    const turn = this.#turn!;
+    if (this.#socket.isCongested) return true;
+    const { tree } = this.#port.state;
+    return !turn.allows(request !== undefined && turn.hasFreeSteps && isCostly(tree, request));
   }
 
   #readRequests(now: number): void {
     const [{ input }, queue] = [this.#socket, this.#queue];
     queue.advance();
-    while (!this.isClosed && input.pendingBytes > 0 && !queue.isFull && !this.mustWait(false)) {
+    while (!this.isClosed && input.pendingBytes > 0 && !queue.isFull && !this.mustWait()) {
       const frame = input.next(this.#port.state.limits.requestBytes);
       if (frame === undefined) return;
       if (frame === 'too-large') this.closeAtLimit('request_bytes');
@@ -156,7 +159,7 @@ export class Connection implements OpeningConnection, QueueOwner {
   }
 
   #answerWord(word: string): void {
-    if (this.mustWait(this.#port.isCostlyWord(word))) return;
+    if (!this.#turn!.allows(this.#port.isCostlyWord(word))) return;
     const answer = this.#port.answerWord(word, this.address);
     if (answer === undefined) this.close("the first bytes are not of ZooKeeper's protocol");
     else this.end(Buffer.from(answer));

@@ -139,6 +139,7 @@ export class Gateway {
       state: this.follower.replica.state,
       history: this.#history,
       turns: this.#turns,
+      enclosedTotal: { bytes: 0 },
       answerWord: (word, address) => answerWord(this.view, word, address),
       onSession: (connection) => this.#bySession.set(connection.session, connection),
       serveSoon: (connection) => this.#serveSoon(connection),

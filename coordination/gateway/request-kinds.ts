@@ -43,24 +43,20 @@ const costlyOpcodes: ReadonlySet<number> = new Set([
   ...[opcodes.getChildrenPage, opcodes.multiRead, opcodes.getChanges],
 ]);
 
-const listsChildren = (opcode: number): boolean =>
-  opcode === opcodes.getChildren || opcode === opcodes.getChildren2;
-
-/** Sorting this many names takes about a tenth of a millisecond. */
-const cheapChildrenMax = 500;
 const estimatedNameBytes = 64;
 
-/** True if a request of a few bytes can take long. */
-export function isCostly(tree: Tree, request: Request): boolean {
-  if (!listsChildren(request.opcode)) return costlyOpcodes.has(request.opcode);
-  return tree.childrenOf(pathOf(request)).size > cheapChildrenMax;
-}
-
-/** About the size of the reply to a read that is not costly, if it were served now. */
+/** About the size of the reply to a read if it were served now; infinite if that can take long. */
 export function estimateReplyBytes(tree: Tree, request: Request): number {
   const { opcode } = request;
   if (opcode === opcodes.getData) return dataLength(tree.get(pathOf(request)));
   if (opcode === opcodes.getAcl) return tree.get(pathOf(request))?.acl.length ?? 0;
-  if (!listsChildren(opcode)) return 0;
-  return estimatedNameBytes * tree.childrenOf(pathOf(request)).size;
+  if (opcode === opcodes.getChildren || opcode === opcodes.getChildren2)
+    return estimatedNameBytes * tree.childrenOf(pathOf(request)).size;
+  return costlyOpcodes.has(opcode) ? Number.POSITIVE_INFINITY : 0;
 }
+
+const cheapReplyBytesMax = 16 << 10;
+
+/** True if a request of a few bytes takes much more than other requests. */
+export const isCostly = (tree: Tree, request: Request): boolean =>
+  estimateReplyBytes(tree, request) > cheapReplyBytesMax;

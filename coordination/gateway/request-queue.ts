@@ -1,8 +1,7 @@
 /**
  * Serves the requests of one client in their order. Writes are passed on at once, without waiting for
  * earlier ones. A read between two writes is served while the block is applied: after the first has
- * taken effect, and before the second does. Such a read cannot wait for a turn or for a slow client. So
- * a write is held back while reads before it are costly or have large replies.
+ * taken effect, and before the second does.
  */
 import type { Follower } from '../chain/follower.ts';
 import type { Lane } from '../chain/sequencer.ts';
@@ -12,13 +11,13 @@ import type { JuteReader, JuteWriter } from '../wire/jute.ts';
 import { type Code, codes, hasFailedPart, opcodes } from '../wire/protocol.ts';
 import { Authentication, type AuthenticationPort } from './authentication.ts';
 import type { ClientSocket } from './client-socket.ts';
+import { EnclosedReads, type EnclosedTotal } from './enclosed-reads.ts';
 import type { History } from './history.ts';
 import { type Read, type ReadContext, treeReads } from './reads.ts';
 import {
   bodyOf,
   estimateReplyBytes,
   isBarrier,
-  isCostly,
   orderedOpcodes,
   type Request,
 } from './request-kinds.ts';
@@ -26,11 +25,15 @@ import { watchRequests } from './watch-requests.ts';
 
 /** What the connections of a gateway share. */
 export type QueuePort = AuthenticationPort &
-  Omit<ReadContext, 'client'> & { readonly follower: Follower; readonly history: History };
+  Omit<ReadContext, 'client'> & {
+    readonly follower: Follower;
+    readonly history: History;
+    readonly enclosedTotal: EnclosedTotal;
+  };
 
 export type QueueOwner = ReadContext['client'] & {
-  /** True if the next request may not be served now. `advance` is called again later. */
-  mustWait(isCostly: boolean): boolean;
+  /** True if the request may not be served now. `advance` is called again later. */
+  mustWait(request: Request): boolean;
   /** A request that arrived at this time was answered. `advance` is called soon. */
   onAnswered(receivedAtMs: number): void;
   /** No request may follow the one that was just answered. */
@@ -42,8 +45,6 @@ const unimplemented: Read = () => codes.unimplemented;
 
 /** Above these, the client's further requests are not read. */
 const queueMax = { requests: 4_096, bytes: 2 << 20 } as const;
-/** Of the replies to the reads between the writes that were passed on. */
-const replyBytesAheadMax = 8 << 20;
 /** Memory of a queued request besides its frame. */
 const requestOverheadBytes = 256;
 const replyHeaderBytes = 20;
@@ -56,20 +57,19 @@ export class RequestQueue {
   readonly #client: QueueOwner;
   readonly #socket: ClientSocket;
   readonly #context: ReadContext;
+  readonly #enclosed: EnclosedReads;
   #requests: Request[] = [];
   #bytes = 0;
   /** The writes among this many requests were passed on. The first of them is a write or a barrier. */
   #started = 0;
   /** Number of these writes. */
   #writes = 0;
-  /** Since the last time without such writes: the largest one, and an estimate for the reads. */
-  #writeBytesMax = 0;
-  #replyBytesAhead = 0;
 
   constructor(port: QueuePort, client: QueueOwner, socket: ClientSocket) {
     this.#port = port;
     this.#client = client;
     this.#socket = socket;
+    this.#enclosed = new EnclosedReads(port.enclosedTotal);
     this.#context = { state: port.state, watches: port.watches, limitLog: port.limitLog, client };
     this.authentication = new Authentication(port, client, (identity, onResult) => {
       const operation = { kind: 'authenticate', session: client.session, identity } as const;
@@ -106,7 +106,7 @@ export class RequestQueue {
     const [requests, client] = [this.#requests, this.#client];
     while (this.#started === 0 && requests.length > 0 && !client.isClosed) {
       const request = requests[0]!;
-      if (client.mustWait(isCostly(this.#port.state.tree, request))) return;
+      if (client.mustWait(request)) return;
       if (!this.authentication.admits(request.opcode)) this.#finishBarrier(codes.saslRequired);
       else if (orderedOpcodes.has(request.opcode)) break;
       else if (isBarrier(request.opcode)) this.#startBarrier(request);
@@ -119,21 +119,16 @@ export class RequestQueue {
     const { state, follower } = this.#port;
     for (; this.#started < this.#requests.length; this.#started++) {
       const request = this.#requests[this.#started]!;
-      if (this.#replyBytesAhead > replyBytesAheadMax) return;
       // Only the first request was checked, and may be one that needs no authentication.
       if (this.#started > 0 && this.authentication.isPending) return;
       if (orderedOpcodes.has(request.opcode)) {
+        if (!this.#enclosed.addWrite(request.bytes.length)) return;
         this.#writes++;
-        this.#writeBytesMax = Math.max(this.#writeBytesMax, request.bytes.length);
         const bytes = toStoredRequest(request.bytes.subarray(4));
         const operation = { kind: 'request', session: this.#client.session, bytes } as const;
         follower.sequencer.submit(this.lane, operation, this.#onResult);
-      } else if (isBarrier(request.opcode) || isCostly(state.tree, request)) return;
-      else {
-        // The read may return what a write before it stores.
-        const replyBytes = estimateReplyBytes(state.tree, request);
-        this.#replyBytesAhead += Math.max(replyBytes, this.#writeBytesMax);
-      }
+      } else if (isBarrier(request.opcode)) return;
+      else this.#enclosed.addRead(estimateReplyBytes(state.tree, request));
     }
   }
 
@@ -149,8 +144,7 @@ export class RequestQueue {
     if (opcode === opcodes.closeSession || isGone) client.end();
     else if (this.#writes === 0) {
       this.#started = 0;
-      this.#writeBytesMax = 0;
-      this.#replyBytesAhead = 0;
+      this.#enclosed.reset();
     } else {
       while (!client.isClosed && !orderedOpcodes.has(this.#requests[0]!.opcode)) this.#serveRead();
     }
@@ -241,6 +235,7 @@ export class RequestQueue {
   close(): void {
     this.#requests = [];
     this.#bytes = 0;
+    this.#enclosed.reset();
     this.#port.follower.sequencer.cancel(this.lane);
   }
 }

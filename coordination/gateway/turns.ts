@@ -29,6 +29,11 @@ export class Turn {
     this.#endsAtMs = this.startedAtMs + remainingMs;
   }
 
+  /** If false, it does not matter whether a step is costly. */
+  get hasFreeSteps(): boolean {
+    return this.#freeSteps > 0;
+  }
+
   /** False if the next step must wait. */
   allows(isCostly: boolean): boolean {
     if (this.isOver) return false;

@@ -1,6 +1,7 @@
 /** The limits of a gateway: they are far above what users bring, visible, and fair among addresses. */
 import t from 'tap';
 import { Admission } from '../../coordination/gateway/admission.ts';
+import { EnclosedReads } from '../../coordination/gateway/enclosed-reads.ts';
 import { PathTrie } from '../../coordination/gateway/path-trie.ts';
 import { Turns } from '../../coordination/gateway/turns.ts';
 import { writeText } from '../../coordination/wire/jute.ts';
@@ -137,6 +138,20 @@ t.test('gateway: replies to a client that does not read wait in one buffer', asy
   slow.socket.resume();
   slow.send(opcodes.ping, jute(), xids.ping);
   while ((await slow.reply()).xid !== xids.ping);
+});
+
+t.test('gateway: the reads between the writes of all clients are bounded together', (t) => {
+  const total = { bytes: 0 };
+  const clients = Array.from({ length: 20 }, () => new EnclosedReads(total));
+  const passed = clients.filter((client) => {
+    const isFirstPassed = client.addWrite(10);
+    client.addRead(1 << 20);
+    return isFirstPassed && client.addWrite(10);
+  });
+  t.equal(passed.length, 16);
+  clients[0]!.reset();
+  t.ok(clients[19]!.addWrite(10));
+  t.end();
 });
 
 t.test('gateway: a write above a quota is logged and counted, also in a multi', async (t) => {
