@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 
 type Group = () => Promise<{ readonly commands: readonly Command[] }>;
 
+const backup: Group = () => import('./commands/backup.ts');
 const container: Group = () => import('./commands/container.ts');
 const orderer: Group = () => import('./commands/orderer.ts');
 const read: Group = () => import('./commands/read.ts');
@@ -21,6 +22,8 @@ export const commandGroups: Readonly<Record<string, Group>> = {
   verify: () => import('./commands/verify.ts'),
   start: orderer,
   scrub: orderer,
+  backup,
+  restore: backup,
   seed: container,
   probe: container,
   coordination: () => import('./commands/coordination.ts'),

@@ -20,6 +20,7 @@ const nativeTests = /^(rdma-binding|cluster|ledger\/bulk)\/|transport-(shm|tcp)|
 
 /** These take about twelve minutes together. */
 const longTests = [
+  'backup/commands',
   'cluster/access',
   'cluster/applications',
   'cluster/backup',

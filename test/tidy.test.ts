@@ -231,7 +231,12 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'fabric/operations/': {
     imports: ['fabric/tls/', 'api/limits/', 'orderer/observability/log.ts', 'node:'],
-    types: ['api/port.ts', 'fabric/channels/channel.ts', 'fabric/settings/'],
+    types: [
+      'api/port.ts',
+      'fabric/channels/channel.ts',
+      'fabric/settings/',
+      'orderer/observability/metrics.ts',
+    ],
   },
   'fabric/participation/': {
     imports: [
@@ -242,7 +247,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'fabric/operations/',
       'node:',
     ],
-    types: ['fabric/settings/', 'orderer/observability/log.ts'],
+    types: ['fabric/channels/', 'fabric/settings/', 'orderer/observability/log.ts'],
   },
   'fabric/grpc/': {
     imports: [
@@ -250,6 +255,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'api/limits/',
       ...pureLedger,
       'api/rest/response-buffers.ts',
+      'ledger/crypto/node.ts',
       'fabric/channels/',
       '@grpc/grpc-js',
       'node:',

@@ -18,6 +18,11 @@ const currentFile = 'CURRENT';
 const manifestFile = 'FORMAT-3';
 const orderOfKeys = 'stored format 3, which a later version of Verbatim has written,';
 
+/** True if `blocks/` has these files in formats 1 and 2, or if it is empty. */
+export function isEarlierFormat(files: readonly string[]): boolean {
+  return !files.includes(manifestFile) && !files.some(parseSegmentName);
+}
+
 /**
  * Brings the ledger's folder into format 3. Does nothing if it is. No other process may use it.
  * Returns true if there are blocks in an earlier format.
@@ -27,10 +32,9 @@ export async function upgradeFolder(ledger: Folder, notes: string[]): Promise<bo
   const files = await blocks.list();
   let hasEarlier = (await ledger.list()).includes(earlierFolder);
   if (files.includes(currentFile) && files.includes(manifestFile)) return hasEarlier;
-  const isEarlier = !files.includes(manifestFile) && !files.some(parseSegmentName);
   if (!hasEarlier && files.length === 0) {
     notes.push(`${blocks.path} is missing: created an empty folder`);
-  } else if (!hasEarlier && isEarlier) {
+  } else if (!hasEarlier && isEarlierFormat(files)) {
     await ledger.rename(blocksFolder, earlierFolder);
     hasEarlier = true;
     notes.push(`${ledger.path} has stored format 3 from now on: earlier versions cannot open it`);

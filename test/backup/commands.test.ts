@@ -1,0 +1,172 @@
+/** `verbatim backup` and `verbatim restore` on the folders of stopped orderers. */
+import { execFileSync } from 'node:child_process';
+import {
+  chmodSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { headerHash, parseBlock } from '../../ledger/block.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { diskFolder } from '../../ledger/disk.ts';
+import { openStore } from '../../ledger/store/disk-store.ts';
+import { toHex } from '../../ledger/text.ts';
+import { verbatim } from '../support/command-line.ts';
+import {
+  type ReleasedContents,
+  releasedFormats,
+  unpackReleased,
+} from '../support/released-network.ts';
+import { root } from '../support/sources.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+const open = (folder: string) => openStore({ home: diskFolder(folder), crypto: nodeCrypto });
+/** Names, sizes and contents of all files. */
+const fingerprint = (folder: string): string =>
+  execFileSync('sh', ['-c', 'find . -type f -exec cksum {} + | sort'], { cwd: folder }).toString();
+
+/** Compares the ledger of a folder with the blocks and transactions of a released network. */
+async function findDifferences(folder: string, { blocks, transactions }: ReleasedContents) {
+  const store = await open(folder);
+  const differences = [...store.opened.notes];
+  for (const [number, expected] of blocks.slice(0, store.height).entries()) {
+    const found = await store.block(number);
+    const header = found.kind === 'block' ? parseBlock(found.bytes)?.header : undefined;
+    if (
+      expected !== null &&
+      (!header || toHex(headerHash(nodeCrypto.sha256, header)) !== expected.hash)
+    )
+      differences.push(`block ${number} is ${found.kind}`);
+  }
+  for (const { id, block, index } of transactions.filter(
+    ({ block }) => Number(block) < store.height,
+  )) {
+    const place = await store.transaction(Buffer.from(id, 'hex'));
+    if (place?.block !== Number(block) || place.index !== index) differences.push(id);
+  }
+  await store.close();
+  return { differences, height: store.height };
+}
+
+for (const format of releasedFormats) {
+  t.test(`backup: a folder of ${format} is not changed, and comes back whole`, async (t) => {
+    const [home, lost] = [await makeTempFolder(t), await makeTempFolder(t)];
+    const contents = await unpackReleased(format, home);
+    const [file, folder] = [join(lost, 'backup'), join(home, 'orderer2')];
+    const before = fingerprint(folder);
+    t.match(await verbatim(['backup', file, '--home', folder], {}), {
+      code: 0,
+      stdout: /verified/,
+    });
+    t.equal(fingerprint(folder), before);
+    t.equal(statSync(file).mode & 0o777, 0o600);
+    const target = join(lost, 'orderer2');
+    t.match(await verbatim(['restore', '-', '--home', target], {}, readFileSync(file)), {
+      code: 0,
+    });
+    t.strictSame(
+      await findDifferences(target, contents),
+      await findDifferences(folder, contents).then(({ height }) => ({ differences: [], height })),
+    );
+    t.notOk(existsSync(join(target, 'journal')), 'without a journal, it cannot vote');
+    for (const name of ['orderer2/key.pem', 'orderer2/orderer.json', 'genesis.block'])
+      t.strictSame(readFileSync(join(lost, name)), readFileSync(join(home, name)), name);
+    t.equal(
+      existsSync(join(target, 'format')),
+      existsSync(join(folder, 'format')),
+      'it keeps its default for access',
+    );
+  });
+}
+
+t.test('restore: the backup of format 7 has the pruned chain of format 4', async (t) => {
+  const vectors = join(root, 'test/vectors/released');
+  const folder = join(await makeTempFolder(t), 'orderer2');
+  t.match(await verbatim(['restore', join(vectors, 'format-7.backup'), '--home', folder], {}), {
+    code: 0,
+  });
+  const contents: ReleasedContents = JSON.parse(
+    readFileSync(join(vectors, 'format-4.json'), 'utf8'),
+  );
+  t.strictSame(await findDifferences(folder, contents), {
+    differences: [],
+    // That orderer was killed with the last block in its journal only.
+    height: contents.blocks.length - 1,
+  });
+});
+
+t.test('backup and restore: what is refused changes nothing', async (t) => {
+  const [home, other, files] = [
+    await makeTempFolder(t),
+    await makeTempFolder(t),
+    await makeTempFolder(t),
+  ];
+  await Promise.all([unpackReleased('format-6', home), unpackReleased('format-3', other)]);
+  const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: home });
+  const [file, cut, folder] = [join(files, 'backup'), join(files, 'cut'), join(home, 'orderer1')];
+  t.match(await run('backup', file, '--orderer', '1'), {
+    code: 0,
+    stdout: /all keys of the network/,
+  });
+  writeFileSync(cut, readFileSync(file).subarray(0, -40));
+
+  const store = await open(folder);
+  t.match(await run('restore', file), { code: 1, stderr: /is running. Stop it first/ });
+  await store.close();
+  const before = fingerprint(folder);
+  t.match(await run('restore', cut), { code: 6, stderr: /cut is damaged: it ends too early/ });
+  t.match(await run('restore', join(home, 'network.json')), { code: 3, stderr: /not a file of/ });
+  t.match(await run('restore', file, '--home', other), { code: 3, stderr: /another network/ });
+  t.match(await run('restore', file, '--home', join(files, 'orderer3')), {
+    code: 3,
+    stderr: /lacks its own settings and key/,
+  });
+  t.match(await run('backup', join(folder, 'key.pem')), { code: 2, stderr: /is not a backup/ });
+  t.equal(fingerprint(folder), before);
+
+  const blocks = join(folder, 'ledger/blocks');
+  const segment = join(
+    blocks,
+    readdirSync(blocks)
+      .filter((name) => name.startsWith('segment'))
+      .sort()[0]!,
+  );
+  writeFileSync(segment, readFileSync(segment).fill(0xff, 1000, 1010));
+  const earlier = readFileSync(file);
+  t.match(await run('backup', file, '--orderer', '1'), { code: 6, stderr: /block \d+ is damaged/ });
+  t.strictSame(readFileSync(file), earlier, 'the earlier backup stays');
+  t.strictSame(readdirSync(files).sort(), ['backup', 'cut']);
+});
+
+t.test('restore: keeps newer keys and earlier ledgers, and the owner of the folder', async (t) => {
+  const home = await makeTempFolder(t);
+  await unpackReleased('format-6', home);
+  const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: home });
+  const [file, folder] = [join(home, 'backup'), join(home, 'orderer1')];
+  await run('backup', file, '--orderer', '1');
+  writeFileSync(join(folder, 'key.pem'), 'a newer key');
+  writeFileSync(join(folder, 'restart.block'), 'it would let the orderer vote');
+  rmSync(join(home, 'orderer3'), { recursive: true });
+  const uid = process.getuid?.() === 0 ? 12_345 : statSync(home).uid;
+  chmodSync(join(home, '..'), statSync(join(home, '..')).mode | 0o011);
+  execFileSync('chown', ['-R', String(uid), home]);
+  t.match(await run('restore', file, '--orderer', '1', '3'), {
+    code: 0,
+    stdout: /What comes next/,
+  });
+  t.match(await run('restore', file), { code: 0, stdout: /orderer1\/replaced-2/ });
+  t.equal(readFileSync(join(folder, 'key.pem'), 'utf8'), 'a newer key');
+  t.strictSame(readdirSync(join(folder, 'replaced-1')).sort(), [
+    'journal',
+    'ledger',
+    'restart.block',
+    'tip',
+  ]);
+  t.match(readFileSync(join(home, 'orderer3/orderer.json'), 'utf8'), /"id": 3/);
+  t.equal(execFileSync('find', [home, '!', '-uid', String(uid)]).toString(), '');
+});
