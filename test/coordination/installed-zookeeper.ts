@@ -22,6 +22,7 @@ export function skipReason(...files: readonly string[]): string | false {
 export const referenceProperties = {
   'zookeeper.extendedTypesEnabled': 'true',
   'zookeeper.enforceQuota': 'true',
+  'zookeeper.authProvider.1': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
   'zookeeper.DigestAuthenticationProvider.superDigest': superDigest,
   // The cache returns old statistics of quotas, because their Stat does not change.
   'zookeeper.maxResponseCacheSize': '0',
