@@ -26,6 +26,8 @@ export type ServiceProcesses = {
   startGateway(
     args?: readonly string[],
     environment?: Record<string, string>,
+    /** A command that runs it, such as `prlimit`. */
+    wrapper?: readonly string[],
   ): Promise<GatewayProcess>;
 };
 
@@ -45,9 +47,14 @@ export async function startNetwork(t: Test): Promise<ServiceProcesses> {
   });
   const { code, stderr } = await run('network', 'up');
   if (code !== 0) throw new Error(`the network has not started: ${stderr}`);
-  const startGateway: ServiceProcesses['startGateway'] = async (args = [], more = {}) => {
+  const startGateway: ServiceProcesses['startGateway'] = async (
+    args = [],
+    more = {},
+    wrapper = [],
+  ) => {
     const command = [commandLine, 'coordination', 'start', '--listen', '127.0.0.1:0', ...args];
-    const child = spawn(process.execPath, command, {
+    const [program, ...programArgs] = [...wrapper, process.execPath, ...command];
+    const child = spawn(program!, programArgs, {
       env: { ...process.env, ...environment, ...more },
     });
     gateways.push(child);
