@@ -1,0 +1,173 @@
+/** Fabric networks that were restored or moved continue with blocks that peers accept. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
+import t, { type Test } from 'tap';
+import { findFreeBasePort } from '../../deploy/ports.ts';
+import { DeliverClient } from '../../fabric/grpc/deliver-client.ts';
+import { loadAdministrator } from '../../fabric/network/change-consenters.ts';
+import {
+  adminAddress,
+  administratorFolder,
+  blockFile,
+  openFabricNetwork,
+  ordererAddress,
+  ordererFolder,
+  restUrl,
+} from '../../fabric/network/home.ts';
+import { readAdminTls } from '../../fabric/network/participation.ts';
+import { portsOf } from '../../fabric/network/run-orderers.ts';
+import { encodeBlock, parseBlock } from '../../ledger/block.ts';
+import { verifyBlockSignatures } from '../../ledger/channel/fabric/block-signatures.ts';
+import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import {
+  bytesField,
+  empty,
+  getBytes,
+  getMessage,
+  getUint,
+  uintField,
+} from '../../ledger/protobuf.ts';
+import { verbatim } from '../support/command-line.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+const organisation = 'organizations/peerOrganizations/org1.example.com';
+
+async function startNetwork(t: Test, ...options: string[]) {
+  const folder = await makeTempFolder(t);
+  const home = join(folder, 'home');
+  const basePort = await findFreeBasePort(4, undefined, portsOf);
+  const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
+  const run = (...args: string[]) => verbatim(args, environment);
+  const fabric = (...args: string[]) => run('fabric', 'network', ...args);
+  t.teardown(() => fabric('down'));
+  t.match(await fabric(...options), { code: 0 });
+  const network = openFabricNetwork(home);
+  const user = join(home, organisation, 'users/User1@org1.example.com/msp');
+  const submit = async (id: number): Promise<string> => {
+    const args = ['submit', '--wait', 'certified', '--msp', 'Org1MSP', '--msp-folder', user];
+    const { stdout, stderr } = await verbatim(
+      args,
+      { ...environment, VERBATIM_API: restUrl(network, id) },
+      'data',
+    );
+    return /block \d+/.exec(stdout)?.[0] ?? stderr;
+  };
+  /** The chain as an orderer delivers it to peers. */
+  const fetchChain = async (id: number): Promise<readonly Uint8Array[]> => {
+    const { ca, cert, key } = readAdminTls(join(administratorFolder(home), 'tls'));
+    const tls = { roots: [`${ca}`], certificate: `${cert}`, privateKey: `${key}` };
+    const identity = loadAdministrator('Org1MSP', user);
+    const client = new DeliverClient({
+      address: ordererAddress(network, id),
+      channel: 'mychannel',
+      identity,
+      tls,
+    });
+    return client.blocks(0, await client.height(0), 1 << 24).finally(() => client.close());
+  };
+  /** Why peers of this version reject each block; the restarts change nothing in the config. */
+  const findRejections = (chain: readonly Uint8Array[], peers: 'v2.5' | 'v3') => {
+    const config = fabricConfigOfBlock(nodeCrypto, readFileSync(blockFile(network)));
+    return chain
+      .slice(1)
+      .flatMap((block) => verifyBlockSignatures(config, parseBlock(block)!, peers) ?? []);
+  };
+  return { folder, home, network, run, fabric, submit, fetchChain, findRejections };
+}
+
+/** The Deliver service of a peer that has committed these blocks. Returns its address. */
+async function servePeer(t: Test, home: string, chain: readonly Uint8Array[]): Promise<string> {
+  const committed = chain.map((bytes) => {
+    const block = parseBlock(bytes)!;
+    const marks = [new Uint8Array(block.data.length), empty, bytesField(1, new Uint8Array(32))];
+    return encodeBlock({ ...block, metadata: [...block.metadata.slice(0, 2), ...marks] });
+  });
+  const deliver = (call: ServerDuplexStream<Buffer, Uint8Array>) =>
+    call.on('data', (envelope: Buffer) => {
+      const specified = getMessage(getBytes(getBytes(getBytes(envelope, 1), 2), 1), 3);
+      const blocks = committed.slice(specified === undefined ? -1 : getUint(specified, 1));
+      for (const block of blocks) call.write(bytesField(2, block));
+      call.write(uintField(1, 404));
+    });
+  const server = new Server();
+  server.register('/protos.Deliver/Deliver', deliver, Buffer.from, (bytes) => bytes, 'bidi');
+  const read = (name: string) =>
+    readFileSync(join(home, organisation, 'peers/peer0.org1.example.com/tls', name));
+  const pair = { private_key: read('server.key'), cert_chain: read('server.crt') };
+  const port = await promisify(server.bindAsync.bind(server))(
+    '127.0.0.1:0',
+    ServerCredentials.createSsl(null, [pair]),
+  );
+  t.teardown(() => server.forceShutdown());
+  return `127.0.0.1:${port}`;
+}
+
+t.test('fabric restart: restored orderers take back the later blocks of a peer', async (t) => {
+  const { folder, home, run, fabric, submit, fetchChain, findRejections } = await startNetwork(t);
+  const file = join(folder, 'backup');
+  t.equal(await submit(1), 'block 1');
+  t.match(await run('backup', file), { code: 0, stdout: /blocks 0 to 1 of channel "mychannel"/ });
+  t.equal(await submit(2), 'block 2');
+  const before = await fetchChain(2);
+  const peer = await servePeer(t, home, before);
+  t.match(await fabric('restart', '--peer', peer), { code: 1, stderr: /nothing to restart/ });
+
+  await fabric('down');
+  rmSync(home, { recursive: true });
+  t.match(await run('restore', file), { code: 0, stdout: /verbatim fabric network restart/ });
+  t.match(await fabric(), { code: 1, stderr: /orders nothing.*verbatim fabric network restart/ });
+  t.match(await fabric('status'), { code: 1, stdout: /^4 +recovering +2 /m });
+  t.match(await fabric('restart', '--peer', peer, '--dry-run'), {
+    code: 0,
+    stdout: /will continue after block 2.*peer node rollback -c mychannel -b 2.*was not changed/s,
+  });
+  t.equal((await fetchChain(1)).length, 2);
+  t.match(await fabric('restart', '--peer', peer), { code: 0, stdout: /after the config block 3/ });
+  t.equal(await submit(3), 'block 4');
+  const after = await fetchChain(3);
+  t.strictSame(after.slice(0, 3), before);
+  t.strictSame(findRejections(after, 'v3'), []);
+});
+
+t.test('fabric restart: the operators of moved orderers sign one after another', async (t) => {
+  const { folder, home, network, fabric, submit, fetchChain, findRejections } = await startNetwork(
+    t,
+    '--peers',
+    '2.5',
+  );
+  t.equal(await submit(1), 'block 1');
+  await fabric('down');
+  for (const moved of [2, 3, 4].map((id) => ordererFolder(home, id))) {
+    execFileSync('cp', ['-a', moved, `${moved}.copy`]);
+    rmSync(moved, { recursive: true });
+    renameSync(`${moved}.copy`, moved);
+  }
+  t.match(await fabric(), { code: 1, stderr: /orderers 2, 3.* may have lost votes/ });
+  const tls = (name: string): string => join(administratorFolder(home), 'tls', name);
+  const restartAt = (ids: number[], ...options: string[]) =>
+    fabric(
+      'restart',
+      '--orderer',
+      ...ids.map((id) => adminAddress(network, id)),
+      ...['--ca-file', tls('ca.crt'), '--client-cert', tls('client.crt')],
+      ...['--client-key', tls('client.key'), '--channel', 'mychannel', ...options],
+    );
+  const [block, rival] = [
+    ['--block', join(folder, 'restart.pb')],
+    ['--block', join(folder, 'rival.pb')],
+  ];
+  t.match(await restartAt([2]), { code: 1, stderr: /needs the signatures of 3 consenters/ });
+  t.match(await restartAt([1, 2], ...block), { code: 0, stdout: /has 2 of the 3 signatures/ });
+  t.match(await restartAt([4], ...rival), { code: 0, stdout: /has 1 of the 3 signatures/ });
+  t.match(await restartAt([2], ...rival), {
+    code: 7,
+    stderr: /has signed another restart block 2/,
+  });
+  t.match(await restartAt([3], ...block), { code: 0, stdout: /orders again/ });
+  t.match(await submit(1), /^block \d+$/);
+  t.strictSame(findRejections(await fetchChain(1), 'v2.5'), []);
+});
