@@ -8,7 +8,7 @@ import type { CancelSignal } from '../port.ts';
 import type { ParsedBlock } from './block-cache.ts';
 import { isProblem, schemaProblem } from './errors.ts';
 import { formatEvent, formatPosition, parseCursor, retryText } from './event-stream.ts';
-import { waitUntilCaughtUp } from './height-waiters.ts';
+import { pollUntil } from './height-waiters.ts';
 import type { Limits } from './limits.ts';
 import { textType } from './media-types.ts';
 import type { BlockStart, QueryParameters } from './parameters.ts';
@@ -83,7 +83,7 @@ export async function* streamChain(
 ): AsyncGenerator<string | Uint8Array, void, boolean> {
   let inTime = yield retryText;
   while (from === 'latest' && inTime && !signal.aborted) {
-    if (await waitUntilCaughtUp(port, heartbeatIntervalMs, signal)) break;
+    if (await pollUntil(() => !port.isCatchingUp, heartbeatIntervalMs, signal)) break;
     inTime = yield heartbeat;
   }
   const first = resolveBlockNumber({ port }, from);

@@ -19,7 +19,7 @@ import { HeightWaiters } from './height-waiters.ts';
 import type { Limits } from './limits.ts';
 import { bodyEncodingOf, mediaTypeOf, negotiateMediaType } from './media-types.ts';
 import { type QueryParameters, readQuery } from './parameters.ts';
-import { waitBeforeRead } from './read-waits.ts';
+import { readWithoutFalseDenial, waitBeforeRead } from './read-waits.ts';
 import { authorise, checkRequest } from './request-checks.ts';
 import {
   type CommonHeaders,
@@ -338,7 +338,9 @@ export class Dispatcher {
       const waitProblem = await waitBeforeRead(route, channelRequest);
       if (waitProblem !== undefined) return waitProblem;
       const handle = () => (response.destroyed ? undefined : route.handler(channelRequest));
-      return route.isLarge === true ? this.#largeResponses.run(handle) : handle();
+      return readWithoutFalseDenial(channelRequest, () =>
+        route.isLarge === true ? this.#largeResponses.run(handle) : handle(),
+      );
     }
     const isPoolFull = (): boolean => !route.isForOperators && channel.port.isPoolFull;
     const body = await this.#readBody(exchange, isPoolFull, channelRequest.contentType, consumes);

@@ -4,20 +4,19 @@
  */
 import type { CancelSignal, ChannelPort } from '../port.ts';
 
-const pollIntervalMs = 50;
+const pollIntervalMsMax = 50;
 
-/**
- * Resolves to true when the newest block of this orderer is the newest one of the channel, as far as
- * it knows; to false on timeout or abort.
- */
-export async function waitUntilCaughtUp(
-  port: Pick<ChannelPort, 'isCatchingUp'>,
+/** Resolves to true when the condition holds; to false on timeout or abort. */
+export async function pollUntil(
+  isDone: () => boolean,
   timeoutMs: number,
   signal: CancelSignal,
 ): Promise<boolean> {
-  for (let waitedMs = 0; port.isCatchingUp; waitedMs += pollIntervalMs) {
+  for (let waitedMs = 0; !isDone(); ) {
     if (signal.aborted || waitedMs >= timeoutMs) return false;
-    await sleep(pollIntervalMs, signal);
+    const pauseMs = Math.min(waitedMs + 2, pollIntervalMsMax);
+    await sleep(pauseMs, signal);
+    waitedMs += pauseMs;
   }
   return true;
 }
