@@ -41,7 +41,7 @@ export function mutate(random: SeededRandom, original: Uint8Array): Buffer {
 
 /** The input in the pieces in which a socket may deliver it: whole, byte by byte, or in between. */
 export function inPieces(random: SeededRandom, input: Buffer): Buffer[] {
-  const bytesMax = random.pick([1, 7, 1_400, input.length]);
+  const bytesMax = random.chance(0.1) ? 1 : random.pick([30, 1_400, input.length]);
   const pieces: Buffer[] = [];
   for (let at = 0; at < input.length; at += (pieces.at(-1) as Buffer).length)
     pieces.push(input.subarray(at, at + 1 + random.below(bytesMax)));

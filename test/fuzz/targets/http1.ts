@@ -1,0 +1,118 @@
+/** HTTP/1.1: the fast path for submissions, and the readers of headers, queries and forms. */
+import { strict as assert } from 'node:assert';
+import { BlockList, type Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { findClientAddress } from '../../../api/rest/access/rate-limits.ts';
+import { BrowserAccess } from '../../../api/rest/browser-access.ts';
+import { defaultLimits } from '../../../api/rest/limits.ts';
+import { bodyEncodingOf, mediaTypeOf, negotiateMediaType } from '../../../api/rest/media-types.ts';
+import { integerParameter, readQuery } from '../../../api/rest/parameters.ts';
+import { forwardedPrefix } from '../../../api/rest/respond.ts';
+import { ResponseBufferLimit } from '../../../api/rest/response-buffers.ts';
+import { parseSimpleHead } from '../../../api/rest/simple-head.ts';
+import { SubmissionConnection } from '../../../api/rest/submission-connection.ts';
+import { readForm } from '../../../fabric/participation/multipart.ts';
+import type { SeededRandom } from '../../simulation/seeded-random.ts';
+import { anyCount, inPieces, repeated } from '../inputs.ts';
+import type { Target } from '../target.ts';
+
+const words = [...' \t,;="\\/:.a1[é', 'chunked', 'q=', '; a="', '::', 'https://', '\r\n--b', '&a='];
+
+/** A text with a long run of one or two words. */
+function anyValue(random: SeededRandom, bytesMax: number): string {
+  const word = (): string => random.pick(words);
+  const unit = Buffer.from(random.chance(0.6) ? word() : word() + word(), 'latin1');
+  return word() + repeated(random, unit, bytesMax).toString('latin1') + word();
+}
+
+function anyRequest(random: SeededRandom): string {
+  const body = 'x'.repeat(anyCount(random, 500));
+  const lines = ['POST /v1/transactions HTTP/1.1', 'Host: a', `Content-Length: ${body.length}`];
+  if (random.chance(0.2))
+    lines.push(`${random.pick(['Accept', 'Content-Type', 'A'])}:${anyValue(random, 1_900)}`);
+  return `${lines.join('\r\n')}\r\n\r\n${body}`;
+}
+
+const anyForm = (random: SeededRandom): string =>
+  `--b\r\nContent-Disposition: form-data; name="a"${anyValue(random, 9_000)}\r\n\r\n${anyValue(random, 9_000)}\r\n--b--`;
+
+/** No byte is lost or served twice, and the memory of incomplete bodies returns to the budget. */
+async function runConnection(input: Buffer, random: SeededRandom): Promise<void> {
+  const socket = new Duplex({ read() {}, write: (_bytes, _encoding, done) => done() });
+  const bodyBudget = { bytes: 10_000 };
+  let served = '';
+  let isHandedOver = false;
+  new SubmissionConnection(Object.assign(socket, { setTimeout() {} }) as unknown as Socket, {
+    limits: defaultLimits,
+    responseBuffers: new ResponseBufferLimit(1 << 20),
+    bodyBudget,
+    findSubmission(text) {
+      const head = parseSimpleHead(text);
+      const respond = async (_socket: Socket, body: Uint8Array): Promise<string> => {
+        assert.equal(body.length, head?.contentLength);
+        served += `${text}\r\n\r\n${(body as Buffer).toString('latin1')}`;
+        return 'response';
+      };
+      return head && { contentLength: head.contentLength, respond };
+    },
+    handOver() {
+      isHandedOver = true;
+      socket.on('data', (rest: Buffer) => {
+        served += rest.toString('latin1');
+      });
+    },
+    rejectIncomplete() {},
+  });
+  for (const piece of inPieces(random, input)) socket.push(piece);
+  do {
+    await nextTurn();
+    assert(bodyBudget.bytes >= 0, 'incomplete bodies stay within their budget');
+  } while (socket.readableLength > 0);
+  socket.destroy();
+  await nextTurn();
+  const text = input.toString('latin1');
+  assert(isHandedOver ? served === text : text.startsWith(served), 'each byte is served once');
+  assert.equal(bodyBudget.bytes, 10_000);
+}
+
+const browsers = new BrowserAccess({ hosts: ['example.com'] });
+const parameters = { a: integerParameter('', 0, 9, 0) };
+
+function runHeaderReaders(value: string): void {
+  negotiateMediaType(value, ['application/json', 'text/html']);
+  mediaTypeOf(value);
+  bodyEncodingOf({ 'transfer-encoding': value, 'content-encoding': value });
+  forwardedPrefix({ headers: { 'x-forwarded-prefix': value } });
+  findClientAddress('::1', { 'x-forwarded-for': value }, new BlockList());
+  browsers.check({ headers: { host: value, origin: value } });
+  const headers = { origin: 'http://example.com', 'access-control-request-headers': value };
+  browsers.corsHeaders({ method: 'OPTIONS', headers });
+  readQuery(value, parameters);
+}
+
+function runForm(contentType: string, body: Buffer): void {
+  try {
+    readForm(contentType, body);
+  } catch (error) {
+    assert.match((error as Error).message, /^multipart: /);
+  }
+}
+
+export const target: Target = {
+  generate(random) {
+    const requests = () =>
+      Array.from({ length: anyCount(random, 40) }, () => anyRequest(random)).join('');
+    const text = random.pick([requests, () => anyValue(random, 16_000), () => anyForm(random)])();
+    return Buffer.from(text, 'latin1');
+  },
+  async run(input, random) {
+    const text = input.toString('latin1');
+    if (text.startsWith('POST')) return runConnection(input, random);
+    if (text.startsWith('--')) return runForm('multipart/form-data; boundary=b', input);
+    runForm(`multipart/form-data${text}`, input);
+    return runHeaderReaders(text);
+  },
+  stepsPerByteMax: 150,
+  stepsFixedMax: 2_000,
+};
