@@ -46,10 +46,13 @@ export class FieldReader {
   /** The value of a varint field, else the length of the field's bytes. */
   value = 0;
   #malformed = false;
+  #fieldsLeft: number;
   readonly #input: Uint8Array;
 
-  constructor(input: Uint8Array) {
+  /** A message with more than `fieldsMax` fields is malformed. No message has more than bytes. */
+  constructor(input: Uint8Array, fieldsMax = input.length) {
     this.#input = input;
+    this.#fieldsLeft = fieldsMax;
     this.next();
   }
 
@@ -68,7 +71,8 @@ export class FieldReader {
     if (this.#malformed || this.at === this.#input.length) return;
     const tag = readVarint(this.#input, this);
     this.wireType = tag % 8;
-    if (tag >= 8 && tag < 2 ** 32 && this.#readValue()) this.number = Math.floor(tag / 8);
+    const isValid = tag >= 8 && tag < 2 ** 32 && this.#fieldsLeft-- > 0;
+    if (isValid && this.#readValue()) this.number = Math.floor(tag / 8);
     else this.#malformed = true;
   }
 
@@ -168,7 +172,16 @@ export function getRepeatedBytes(message: Uint8Array, number: number): Uint8Arra
 }
 
 export function getBytes(message: Uint8Array, number: number): Uint8Array {
-  return getRepeatedBytes(message, number).at(-1) ?? empty;
+  // No view is made of the earlier ones: a message of two bytes for each can have millions.
+  let end = -1;
+  let length = 0;
+  const reader = new FieldReader(message);
+  for (; reader.number !== 0; reader.next()) {
+    if (reader.number !== number || reader.wireType !== wireTypes.bytes) continue;
+    end = reader.at;
+    length = reader.value;
+  }
+  return reader.isFinished && end >= 0 ? message.subarray(end - length, end) : empty;
 }
 
 /**

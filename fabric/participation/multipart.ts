@@ -9,6 +9,8 @@ export type FormPart = {
 };
 
 const partsMax = 100;
+/** RFC 2046 allows 70 characters. Searching for a longer one can cost its length at each byte. */
+const boundaryLengthMax = 256;
 const headerBytesMax = 10_000;
 /** Parameters of a header: `; name="value"` or `; name=value`. */
 const parameterPattern = /;\s*([\w-]+\*?)=(?:"((?:[^"\\]|\\.)*)"|([^\s;"]*))/g;
@@ -17,9 +19,10 @@ const parameterPattern = /;\s*([\w-]+\*?)=(?:"((?:[^"\\]|\\.)*)"|([^\s;"]*))/g;
 export function readForm(contentType: string, body: Buffer): FormPart[] {
   const boundary = readParameters(contentType).get('boundary') ?? '';
   if (boundary === '') throw new Error('multipart: boundary is empty');
+  if (boundary.length > boundaryLengthMax) throw new Error('multipart: boundary is too long');
   const delimiter = Buffer.from(`\r\n--${boundary}`, 'latin1');
   // The first delimiter may be at the start, without a line break.
-  const isAtStart = body.indexOf(delimiter.subarray(2)) === 0;
+  const isAtStart = body.subarray(0, delimiter.length - 2).equals(delimiter.subarray(2));
   let found = isAtStart ? { start: 0, end: delimiter.length - 2 } : find(body, delimiter, 0);
   if (found === undefined) throw new Error('multipart: NextPart: EOF');
   const parts: FormPart[] = [];
