@@ -98,6 +98,11 @@ export function keepConnection(socket: Socket): boolean {
   return true;
 }
 
+/** True if the connection may be closed to make room. */
+export function isAnonymousConnection(socket: Socket): boolean {
+  return findEntry(socket)?.isKept === false;
+}
+
 /** True if the connection is anonymous, and kept ones fill a limit. */
 export function isExcessConnection(socket: Socket): boolean {
   const entry = findEntry(socket);

@@ -7,8 +7,11 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 /** The limit of this process; infinite on a system that does not show it. */
 export const descriptorsMax: number = readLimit();
 
+/** Descriptors that stay free for the files of the ledgers, whatever connects. */
+const reserve = Math.min(256, descriptorsMax / 8);
 const countIntervalMs = 100;
-let lastCount = { atMs: Number.NEGATIVE_INFINITY, others: 0 };
+let others = { countedAtMs: Number.NEGATIVE_INFINITY, count: 0 };
+let spare = { countedAtMs: Number.NEGATIVE_INFINITY, count: 0 };
 
 /**
  * Half of what the rest of the process leaves free. That rest is counted, because it grows with each
@@ -17,9 +20,23 @@ let lastCount = { atMs: Number.NEGATIVE_INFINITY, others: 0 };
 export function descriptorsForClients(clientDescriptors: number): number {
   if (descriptorsMax === Number.POSITIVE_INFINITY) return descriptorsMax;
   const nowMs = performance.now();
-  if (nowMs - lastCount.atMs >= countIntervalMs)
-    lastCount = { atMs: nowMs, others: Math.max(0, countOpen() - clientDescriptors) };
-  return Math.floor((descriptorsMax - lastCount.others) / 2);
+  if (nowMs - others.countedAtMs >= countIntervalMs)
+    others = { countedAtMs: nowMs, count: Math.max(0, countOpen() - clientDescriptors) };
+  return Math.floor((descriptorsMax - others.count) / 2);
+}
+
+/**
+ * Call before descriptors are opened for a connection that no `ConnectionLimit` counts. False if they
+ * would come from the reserve of the ledgers.
+ */
+export function takeSpareDescriptors(count: number): boolean {
+  if (descriptorsMax === Number.POSITIVE_INFINITY) return true;
+  const nowMs = performance.now();
+  if (nowMs - spare.countedAtMs >= countIntervalMs)
+    spare = { countedAtMs: nowMs, count: descriptorsMax - reserve - countOpen() };
+  if (spare.count < count) return false;
+  spare.count -= count;
+  return true;
 }
 
 function readLimit(): number {

@@ -5,10 +5,11 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Problem, problem } from './errors.ts';
 
-/** Initial buffer of a body with `Content-Length`: smaller bodies never need to grow it. */
-const knownLengthBytesFirst = 1 << 20;
-/** Initial buffer of a chunked body. */
-const unknownLengthBytesFirst = 1 << 16;
+/**
+ * The first buffer of a body has room for this multiple of its first chunk, so that most bodies never
+ * need to grow it. It has no fixed size: a client must send a part of the memory that it takes.
+ */
+const firstChunkFactor = 16;
 const emptyBody: Buffer = Buffer.alloc(0);
 
 export class BodyReader {
@@ -62,6 +63,8 @@ export class BodyReader {
         isSettled = true;
         this.#unfinishedBodyBytes -= length;
         this.#settlers.delete(settle);
+        // The listeners stay until the request closes, which its client can put off.
+        body = emptyBody;
         resolve(result);
       };
       // What follows a rejected part is read and discarded.
@@ -96,13 +99,9 @@ const noRoomProblem = problem(
 
 /** Returns a larger buffer that starts with the first `length` bytes of `body`. */
 function growBuffer(body: Buffer, length: number, needed: number, contentLength: number): Buffer {
-  const isLengthKnown = contentLength > 0;
-  const size = Math.max(
-    isLengthKnown ? knownLengthBytesFirst : unknownLengthBytesFirst,
-    2 * body.length,
-  );
+  const size = length === 0 ? firstChunkFactor * needed : Math.max(needed, 2 * body.length);
   const larger = Buffer.allocUnsafeSlow(
-    Math.max(needed, isLengthKnown ? Math.min(size, contentLength) : size),
+    contentLength >= needed ? Math.min(size, contentLength) : size,
   );
   body.copy(larger, 0, 0, length);
   return larger;

@@ -7,6 +7,7 @@ import { strict as assert } from 'node:assert';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import { keepConnection } from '../limits/connection-limit.ts';
 import type { ChannelPort, Port } from '../port.ts';
 import type { AccessControl } from './access/access-control.ts';
 import type { Client } from './access/roles.ts';
@@ -151,7 +152,7 @@ export class Dispatcher {
       if (produces.length > 1) {
         common['vary'] = common['vary'] === undefined ? 'accept' : `accept, ${common['vary']}`;
       }
-      if (result.kind === 'problem') this.#access.onProblem(result);
+      this.#onResult(result, route, request.socket);
       if (result.kind === 'response') {
         sendResponse(request, response, this.#withEtag(result), common);
         this.responseBuffers.add(response);
@@ -215,7 +216,7 @@ export class Dispatcher {
       if (!isProblem(client) && client.roles.has('reader')) {
         common['verbatim-height'] = String(port.height);
       }
-      if (result.kind === 'problem') this.#access.onProblem(result);
+      this.#onResult(result, route, socket);
       const isClosing = this.#isClosing;
       common['connection'] = isClosing ? 'close' : 'keep-alive';
       if (!isClosing) common['keep-alive'] = `timeout=${timeoutSeconds}`;
@@ -228,6 +229,13 @@ export class Dispatcher {
         text,
       );
     };
+  }
+
+  #onResult(result: HandlerResult, { method }: Route, socket: Socket): void {
+    if (result.kind === 'problem') this.#access.onProblem(result);
+    const isSubmitted = method === 'POST' && result.kind === 'response';
+    // A writer that signs its envelopes needs no other credentials.
+    if (isSubmitted && result.headers['verbatim-accepted'] !== '0') keepConnection(socket);
   }
 
   #failureProblem(requestId: string, { path }: Route, error: unknown): Problem {

@@ -2,7 +2,8 @@
  * Node's HTTP server with the limits of the REST interface. Requests that Node itself rejects get a
  * problem document, too.
  */
-import { createServer, type RequestListener, type Server } from 'node:http';
+import { randomUUID } from 'node:crypto';
+import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import type { Http2Stream } from 'node:http2';
 import { createServer as createTlsServer, type ServerOptions } from 'node:https';
 import type { Socket } from 'node:net';
@@ -11,6 +12,7 @@ import { type Problem, problem } from './errors.ts';
 import { Http2Sessions } from './http2-sessions.ts';
 import type { Limits } from './limits.ts';
 import { rawProblemResponse, sendProblem } from './respond.ts';
+import { hostPattern } from './simple-head.ts';
 import { type TlsCredentials, TlsHandshakes } from './tls-handshakes.ts';
 
 /** Serves a connection, or gives it to Node's server later. */
@@ -125,15 +127,28 @@ function onePerConnection(serve: RequestListener): RequestListener {
   };
 }
 
-/** Requests on further connections get the problem `too-many-connections`. */
+const limitProblem = problem('too-many-connections', 'The limit of open connections is reached.');
+
+/** Rejects requests on connections above the limit, and those whose host is ambiguous. */
 function guard(serve: RequestListener): RequestListener {
-  const limitProblem = problem('too-many-connections', 'The limit of open connections is reached.');
   return (request, response) => {
-    if (!isExcessConnection(request.socket)) return serve(request, response);
-    sendProblem(request, response, limitProblem, { connection: 'close' });
+    const reason = isExcessConnection(request.socket) ? limitProblem : checkHost(request);
+    if (reason === undefined) return serve(request, response);
+    sendProblem(request, response, reason, { 'x-request-id': randomUUID(), connection: 'close' });
     // HTTP/2 has no header that closes the connection.
     (request as { stream?: Http2Stream }).stream?.session?.close();
   };
+}
+
+/** RFC 9112 §3.2. Node keeps the first of several lines, and a proxy may have used another. */
+function checkHost({ headers, rawHeaders }: IncomingMessage): Problem | undefined {
+  let count = 0;
+  for (let at = 0; at < rawHeaders.length; at += 2)
+    if (rawHeaders[at]?.length === 4 && rawHeaders[at]?.toLowerCase() === 'host') count++;
+  if (count > 1) return problem('malformed-request', 'The request has several headers `Host`.');
+  return hostPattern.test(headers.host ?? '')
+    ? undefined
+    : problem('malformed-request', 'The header `Host` is not a host with an optional port.');
 }
 
 /** Counts the connections of the server, and lets `closeAllConnections` reach all of them. */

@@ -11,8 +11,11 @@ import {
   type Http2ServerResponse,
   type Http2Session,
   type ServerHttp2Session,
+  type ServerHttp2Stream,
 } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
+import { isAnonymousConnection } from '../limits/connection-limit.ts';
+import { EvictionOrder } from '../limits/eviction-order.ts';
 import { problem } from './errors.ts';
 import type { Limits } from './limits.ts';
 import { sendProblem } from './respond.ts';
@@ -35,7 +38,9 @@ export class Http2Sessions {
   readonly #serve: RequestListener;
   readonly #server: Http2Server;
   readonly #connections = new Map<Http2Session, Connection>();
-  #requestCount = 0;
+  readonly #requests = new Map<ServerHttp2Stream, Connection>();
+  /** Those that came on a connection without credentials. */
+  readonly #anonymousRequests = new EvictionOrder<ServerHttp2Stream, Connection>();
 
   constructor(limits: Limits, serve: RequestListener) {
     this.#limits = limits;
@@ -85,8 +90,7 @@ export class Http2Sessions {
   #onRequest(request: Http2ServerRequest, response: Http2ServerResponse): void {
     const { stream } = request;
     const connection = stream.session && this.#connections.get(stream.session);
-    // Each request takes as much memory as a connection of HTTP/1.1.
-    if (connection === undefined || this.#requestCount >= this.#limits.connectionsMax) {
+    if (connection === undefined || !this.#makeRoom()) {
       stream.close(constants.NGHTTP2_REFUSED_STREAM);
       return;
     }
@@ -101,14 +105,35 @@ export class Http2Sessions {
       ? undefined
       : setTimeout(onSlowRequest, this.#limits.requestTimeoutMs);
     stream.setTimeout(stalledTimeoutMs, () => exchange[1].destroy());
-    this.#requestCount++;
+    this.#requests.set(stream, connection);
+    if (isAnonymousConnection(connection.socket)) this.#anonymousRequests.add(stream, connection);
     connection.requestCount++;
     stream.once('close', () => {
       clearTimeout(timer);
-      this.#requestCount--;
+      this.#requests.delete(stream);
+      this.#anonymousRequests.delete(stream);
       if (--connection.requestCount === 0) connection.idleTimer.refresh();
     });
+    // Node would keep a body that is not read, up to the window of each stream.
+    if (request.method !== 'POST') request.resume();
     this.#serve(...exchange);
+  }
+
+  /**
+   * False if there is no room for another request. Each takes as much memory as a connection of
+   * HTTP/1.1, and has the same limit. Requests of clients without credentials give way.
+   */
+  #makeRoom(): boolean {
+    while (this.#requests.size >= this.#limits.connectionsMax) {
+      const stream = this.#anonymousRequests.first;
+      if (stream === undefined) return false;
+      this.#anonymousRequests.delete(stream);
+      // Its client may have shown credentials since.
+      if (!isAnonymousConnection((this.#requests.get(stream) as Connection).socket)) continue;
+      this.#requests.delete(stream);
+      stream.destroy(new Error('request cancelled to make room'));
+    }
+    return true;
   }
 }
 
@@ -130,8 +155,13 @@ function asHttp1(
     // Without an error, the client would take the part that it has for the whole response.
     destroy: { value: () => stream.destroy(new Error('response cancelled')) },
     writeHead: {
-      value: (status: number, { connection: _, ...others }: Record<string, string> = {}) =>
-        response.headersSent ? response : Reflect.apply(writeHead, response, [status, others]),
+      value(status: number, { connection: _, ...others }: Record<string, string> = {}) {
+        // The rest of the body is not needed any more.
+        request.resume();
+        return response.headersSent
+          ? response
+          : Reflect.apply(writeHead, response, [status, others]);
+      },
     },
   });
   return [request, response] as unknown as [IncomingMessage, ServerResponse];

@@ -25,8 +25,9 @@ export function mediaTypeOf(contentType: string | undefined): string {
  * `chunked` only.
  */
 export function bodyEncodingOf(headers: IncomingHttpHeaders): string | undefined {
-  const transferEncoding = headers['transfer-encoding']?.replace(/,?\s*chunked\s*$/i, '');
-  const encodings = [headers['content-encoding'], transferEncoding];
+  const codings = headers['transfer-encoding']?.split(',') ?? [];
+  if (codings.at(-1)?.trim().toLowerCase() === 'chunked') codings.pop();
+  const encodings = [headers['content-encoding'], codings.join(',')];
   return encodings.find((encoding) => encoding && !/^(identity)?$/i.test(encoding.trim()));
 }
 

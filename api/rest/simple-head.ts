@@ -21,6 +21,11 @@ const headerNames = [
   'user-agent',
 ];
 
+/** The characters of a host with its port (RFC 3986 §3.2.2). */
+export const hostPattern = /^[\w.~%!$&'()*+,;=:[\]-]*$/;
+/** Other parameters are left to fastify, which rejects malformed ones. */
+const contentTypePattern = /^[\w.+-]+\/[\w.+-]+(?:; ?charset=[\w-]+)?$/i;
+
 /** `text`: without the empty line at its end. Undefined if the head has another form. */
 export function parseSimpleHead(text: string): SimpleHead | undefined {
   const [requestLine = '', ...lines] = text.split('\r\n');
@@ -38,6 +43,9 @@ export function parseSimpleHead(text: string): SimpleHead | undefined {
   const { host, ...others } = Object.fromEntries(headers);
   const length = others['content-length'] ?? '';
   const isKept = /^(keep-alive)?$/i.test(others['connection'] ?? '');
-  if (!host || !isKept || !/^[1-9]\d{0,8}$/.test(length)) return undefined;
+  const type = others['content-type'];
+  if (type !== undefined && !contentTypePattern.test(type)) return undefined;
+  if (!host || !hostPattern.test(host) || !isKept || !/^[1-9]\d{0,8}$/.test(length))
+    return undefined;
   return { url, headers: { ...others, host }, contentLength: Number(length) };
 }

@@ -40,7 +40,7 @@ export async function readSubmission(
 ): Promise<Submission | Problem> {
   const { client, contentType, isData, hasKey, itemsMax } = options;
   if (body.length === 0) return problem('malformed-body', 'The body is empty.');
-  if (contentType === jsonType) return readJson(channel, body, options);
+  if (contentType === jsonType) return readJsonInTurns(channel, body, options);
   if (hasKey && !isData) return keyWithEnvelopeProblem;
   if (contentType === envelopesType) {
     return countItems(body, itemsMax + 1) > itemsMax
@@ -70,6 +70,30 @@ const costPerTurnMax = 1 << 20;
 const waitForTurn = createTurnQueue();
 /** Signing one envelope costs as much as decoding this number of bytes. */
 const signingCost = 1 << 16;
+
+/** Total size of the bodies that are decoded, or wait for a turn. Each takes about three times its size. */
+const decodingBytesMax = 128 << 20;
+let decodingBytes = 0;
+
+async function readJsonInTurns(
+  channel: ChannelPort,
+  body: Uint8Array,
+  options: SubmissionOptions,
+): Promise<Submission | Problem> {
+  if (body.length > costPerTurnMax && decodingBytes + body.length > decodingBytesMax)
+    return problem(
+      'pool-full',
+      'The bodies that wait to be decoded have reached the memory limit.',
+    );
+  decodingBytes += body.length;
+  try {
+    // Parsing cannot be divided, but each large body can have a turn of its own.
+    if (body.length > costPerTurnMax) await waitForTurn();
+    return await readJson(channel, body, options);
+  } finally {
+    decodingBytes -= body.length;
+  }
+}
 
 /**
  * `{"envelope": …}`, `{"data": …}`, or an array of these. An invalid item of an array does not affect
@@ -147,6 +171,9 @@ const isObject = (value: unknown): value is object => typeof value === 'object' 
 const hasData = (item: unknown): boolean => isObject(item) && 'data' in item;
 const hasEnvelope = (item: unknown): boolean => isObject(item) && 'envelope' in item;
 
+/** Characters of an unknown member that a problem repeats. */
+const nameLengthMax = 100;
+
 function readItem(
   channel: ChannelPort,
   item: unknown,
@@ -159,7 +186,7 @@ function readItem(
     return schemaProblem(pointer || '/', 'must be an object with one member, envelope or data');
   }
   const [name, value] = member;
-  const memberPointer = `${pointer}/${name}`;
+  const memberPointer = `${pointer}/${name.slice(0, nameLengthMax)}`;
   if (name !== 'envelope' && name !== 'data') return schemaProblem(memberPointer, 'unknown member');
   const bytes = typeof value === 'string' ? fromBase64(value) : undefined;
   if (bytes === undefined) {

@@ -52,14 +52,20 @@ async function post(
 t.test('access: every read of a channel needs the role reader', async (t) => {
   const { url } = await startGuardedApi(t);
   const reads = routes.filter(({ scope, method }) => scope === 'channel' && method === 'GET');
-  for (const path of reads.flatMap(pathsOf)) {
+  const paths = reads.flatMap((route) => pathsOf(route).map((path) => ({ route, path })));
+  for (const { route, path } of paths) {
+    const isForOperators = route.scope === 'channel' && route.isForOperators;
     const target = url + path.replace('{channel}', 'main').replaceAll(/\{\w+\}/g, '0');
     const results = [undefined, 'wrong', 'suspended'].map((token) =>
       outcome(target, { headers: bearer(token) }),
     );
     t.strictSame(
       await Promise.all(results),
-      ['401 no-credentials', '401 no-credentials', '403 not-a-reader'],
+      [
+        '401 no-credentials',
+        '401 no-credentials',
+        isForOperators ? '403 not-an-operator' : '403 not-a-reader',
+      ],
       path,
     );
   }

@@ -128,7 +128,7 @@ export class AccessControl {
   /** A token decides before a certificate: a proxy may have a certificate, and pass tokens on. */
   #identifyClient({ headers, socket }: AccessRequest, clients: ClientList): Client | Problem {
     // Other schemes are meant for a proxy.
-    const bearer = /^bearer(?: +(.*))?$/i.exec(headers.authorization ?? '');
+    const bearer = /^bearer(?: +(.*))?$/is.exec(headers.authorization ?? '');
     if (bearer !== null) {
       return (
         clients.findByToken(bearer[1] ?? '') ??
