@@ -1,16 +1,17 @@
 /** Finds the orderers of a channel by their APIs, and requests what each has on its machine. */
 import { randomBytes } from 'node:crypto';
-import { ProblemError, request } from '../api/client/request.ts';
+import { ProblemError, readBody, request } from '../api/client/request.ts';
 import type { ChainJson, ClusterJson, InstallationJson } from '../api/json-types.ts';
 import type { ConsenterEntry } from '../ledger/channel/membership.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
 import { publicKeyId } from '../ledger/crypto/public-key.ts';
 import { keyProofMessage } from '../ledger/key-proof.ts';
+import { fromUtf8 } from '../ledger/protobuf.ts';
 import { Failure } from './failure.ts';
-import { fetchCluster } from './health.ts';
 
 /** After this time, an orderer counts as unreachable. */
 const requestTimeoutMs = 2_000;
+const responseBytesMax = 1 << 20;
 
 /** An orderer that responds as a member of the channel. */
 export type Responder = {
@@ -26,10 +27,28 @@ export type Report =
   | { readonly kind: 'unsupported'; readonly why: string }
   | { readonly kind: 'silent' };
 
+/** Control characters in its texts are replaced, because commands print them. */
 export async function fetchJson<T>(url: string): Promise<T> {
   const signal = AbortSignal.timeout(requestTimeoutMs);
-  return (await (await request(url, { signal })).json()) as T;
+  const body = await readBody(await request(url, { signal }), responseBytesMax);
+  return JSON.parse(fromUtf8(body), (_, value) =>
+    typeof value === 'string' ? value.replace(/[^\P{Cc}\r\n]/gu, '?') : value,
+  );
 }
+
+const areTexts = (list: unknown): boolean =>
+  list instanceof Object && Object.values(list).every((value) => typeof value === 'string');
+
+/** A faulty orderer must not be able to end the command that replaces it. */
+const isValidCluster = ({ members }: ClusterJson): boolean =>
+  members.every(
+    ({ endpoint = '', notReady = [] }) =>
+      areTexts([endpoint, ...notReady]) && Array.isArray(notReady),
+  );
+
+const isValidInstallation = (found: InstallationJson): boolean =>
+  [found.addresses, found.fallback, [found.folder, found.restartChallenge]].every(areTexts) &&
+  Array.isArray(found.keyErrors);
 
 /**
  * The members that respond: at `urls`, or else at the addresses that those report, or that
@@ -48,10 +67,20 @@ export async function findResponders(
 
 async function requestAll(urls: readonly string[]): Promise<Responder[]> {
   const requests = [...new Set(urls)].map(async (url) => {
-    const cluster = await fetchCluster(url).catch(() => undefined);
-    return cluster === undefined ? [] : [{ id: cluster.self, url, cluster }];
+    try {
+      const cluster = await fetchJson<ClusterJson>(`${url}/v1/cluster`);
+      return isValidCluster(cluster) ? [{ id: cluster.self, url, cluster }] : [];
+    } catch {
+      return [];
+    }
   });
   return (await Promise.all(requests)).flat();
+}
+
+/** The different values, the most frequent first: one faulty orderer then has no effect. */
+export function byFrequency(values: readonly string[]): string[] {
+  const count = (value: string): number => values.filter((other) => other === value).length;
+  return [...new Set(values)].sort((a, b) => count(b) - count(a));
 }
 
 /** Where the others expect the API of a member. The config has the address that it was added with. */
@@ -59,7 +88,7 @@ export function urlsOf({ id, host, port }: ConsenterEntry, others: readonly Resp
   const endpoints = others.flatMap(
     ({ cluster }) => cluster.members.find((member) => member.id === id)?.endpoint || [],
   );
-  if (endpoints.length > 0 || others[0] === undefined) return [...new Set(endpoints)];
+  if (endpoints.length > 0 || others[0] === undefined) return byFrequency(endpoints);
   const { protocol } = new URL(others[0].url);
   return [`${protocol}//${host.includes(':') ? `[${host}]` : host}:${port}`];
 }
@@ -71,6 +100,7 @@ export async function fetchReport(url: string): Promise<Report> {
       fetchJson<InstallationJson>(`${url}/v1/installation?challenge=${challenge}`),
       fetchJson<ChainJson>(`${url}/v1/chain`),
     ]);
+    if (!isValidInstallation(installation)) return { kind: 'silent' };
     const message = keyProofMessage(genesis, installation.id, challenge);
     const keys = installation.keys.filter(({ publicKey, proof }) =>
       nodeCrypto.publicKey(publicKey)?.verify(message, Buffer.from(proof, 'base64')),

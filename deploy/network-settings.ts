@@ -20,6 +20,7 @@ import {
   writeJson,
   writeNetwork,
 } from './network.ts';
+import { findLedgerProcess } from './orderer-folder.ts';
 
 export type Access = OrdererConfig['api']['access'];
 
@@ -85,7 +86,10 @@ export async function setAccess(network: Network, access: Access): Promise<void>
 export async function setTls(network: Network, flags: TlsFlags | undefined): Promise<void> {
   const ca = flags?.ca === undefined ? undefined : readCertificates(flags.ca);
   const tls = flags && (await describeTls(network, flags, ca));
-  if (findConfigured(network).some((id) => isRunning(network, id))) {
+  const isInUse = (id: number): boolean =>
+    isRunning(network, id) ||
+    (network.hosts === undefined && findLedgerProcess(ordererHome(network.home, id)) !== undefined);
+  if (findConfigured(network).some(isInUse)) {
     throw new Failure(
       'failed',
       'Orderers are running. Stop them with `verbatim network down`. A renewed certificate needs no command: replace its files.',

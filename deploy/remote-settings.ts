@@ -10,6 +10,7 @@ import {
   metricsAddress,
   ordererHome,
 } from './home.ts';
+import { byFrequency } from './installations.ts';
 import { createSettings, type OrdererSettings, readSettingsFile, settingsFile } from './network.ts';
 import type { Addresses } from './remote-steps.ts';
 
@@ -114,13 +115,12 @@ function findKnownAddresses(
   };
 }
 
-/** For each orderer the address that most lists have, so that one faulty list has no effect. */
+/** For each orderer the address that most lists have. One that fewer than half of them know is left out. */
 export function mostFrequent(lists: readonly PerConsenter[]): PerConsenter {
   const ids = new Set(lists.flatMap((list) => Object.keys(list)));
-  const entries = [...ids].map((id) => {
+  const entries = [...ids].flatMap((id) => {
     const values = lists.flatMap((list) => list[id] ?? []);
-    const count = (value: string): number => values.filter((other) => other === value).length;
-    return [id, values.toSorted((a, b) => count(b) - count(a))[0]];
+    return 2 * values.length < lists.length ? [] : [[id, byFrequency(values)[0]]];
   });
   return Object.fromEntries(entries);
 }

@@ -45,9 +45,9 @@ export function installSteps(layout: Layout, folder: string, id: number, api: st
         `(umask 077; tar -czf ${archive} -C ${quote(dirname(folder))} ${names})`,
       ),
       step(
-        `There, as root. A new machine needs the other commands of "Install" in docs/operations.md first:`,
-        `systemctl stop ${unitName(id)}`,
-        `[ ! -e ${unitFolder(id)} ] || mv -T --backup=numbered ${unitFolder(id)} ${unitFolder(id)}.old`,
+        `There, as root. On a new machine, first prepare the service as "Install" in docs/operations.md says:`,
+        `tar -tzf ${archive} orderer${id}/key.pem && systemctl stop ${unitName(id)} &&`,
+        `{ [ ! -e ${unitFolder(id)} ] || mv -T --backup=numbered ${unitFolder(id)}{,.old}; } &&`,
         `tar -xzf ${archive} -C ${unitHome} && rm ${archive}`,
         `chown -R verbatim: ${unitHome}`,
         `systemctl enable --now ${unitName(id)}`,

@@ -43,10 +43,14 @@ function folderTarget(folder: string): Target {
   const config = readFolderConfig(folder);
   return {
     id: config.id,
-    scrub(onMessage) {
-      if (findLedgerProcess(folder) === undefined) return scrubStopped(folder, onMessage);
-      useCredentialsOf(config);
-      return scrubRunning(ownApiUrl(config), onMessage);
+    async scrub(onMessage) {
+      if (findLedgerProcess(folder) !== undefined) {
+        useCredentialsOf(config);
+        return scrubRunning(ownApiUrl(config), onMessage);
+      }
+      const result = await scrubStopped(folder, onMessage);
+      if (result.blocks + result.damaged > 0) return result;
+      throw new Error(`${folder} has no blocks: the orderer was never started in this folder`);
     },
   };
 }
