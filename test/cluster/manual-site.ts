@@ -74,6 +74,11 @@ export class Site {
     return this.#run(this.#find(heading, position), machine, id);
   }
 
+  /** The text of a block, for a run in which it must fail. */
+  script(heading: string, position: number): string {
+    return this.#find(heading, position).script;
+  }
+
   /** Moves a file between the homes of root, which the manual leaves to the reader. */
   move(name: string, from: Machine, to: Machine): void {
     copyFileSync(join(from.home, name), join(to.home, name));

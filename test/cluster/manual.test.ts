@@ -50,6 +50,8 @@ async function installArchive(site: Site, id: number): Promise<Machine> {
 async function install(t: Test, site: Site): Promise<void> {
   const { administrator, orderers } = site;
   for (const position of [1, 2, 3]) await site.paste('Install', position);
+  // Pasted once more, it must not overwrite the archives, which have the only keys.
+  await administrator.run(site.script('Install', 2));
   for (const [id, machine] of orderers) {
     site.move(`orderer${id}.tgz`, administrator, machine);
     await withoutDrain(machine);
@@ -65,6 +67,13 @@ async function install(t: Test, site: Site): Promise<void> {
   t.match(await administrator.run('VERBATIM_TOKEN=$(< shop.token) verbatim get block 0'), {
     code: 0,
   });
+  const file = '--file /var/lib/verbatim/clients.json';
+  await site.orderer(2).run(`verbatim network clients add shop --role reader --replace ${file}`);
+  t.match(
+    await site.orderer(2).run(filesOfRoot),
+    { stdout: /^$/ },
+    'a changed file keeps its owner',
+  );
   await site.paste('Log rotation');
   await site.untilReady();
   t.match(await site.orderer(2).run('cat /var/log/verbatim/*'), { stdout: /ready for clients/ });
@@ -107,6 +116,9 @@ async function rekey(t: Test, site: Site): Promise<void> {
   const machine = site.orderer(2);
   const before = await newestBlock(site);
   await site.orderer(4).run('systemctl stop verbatim-orderer@4');
+  const steps = await administrator.run(`${site.script('Replace', 1)} ls`);
+  t.match(steps.stderr, /2 of 4 orderers can vote/);
+  t.notMatch(steps.stdout, 'orderer2.tgz', 'a refused replacement leaves no archive to install');
   await atAdministrator(site, 'keygen other.pem > other.pub');
   t.match(await atAdministrator(site, 'network rekey 3 --public-key other.pub'), {
     code: 1,
@@ -144,7 +156,8 @@ async function rekey(t: Test, site: Site): Promise<void> {
 
 async function replace(t: Test, site: Site): Promise<void> {
   const { stdout } = await site.paste('Replace', 1);
-  t.match(stdout, 'systemctl enable --now verbatim-orderer@2');
+  const printed = stdout.replaceAll(/^ +/gm, '');
+  t.ok(printed.includes(site.script('Replace', 2)), 'the command prints the steps of the page');
   t.notMatch(stdout, /scp|verbatim start|transport.addresses/);
   site.move('orderer2.tgz', site.administrator, site.orderer(2));
   for (const position of [2, 3]) await site.paste('Replace', position);
