@@ -1,6 +1,6 @@
 /** The folder of one orderer on this machine, whichever program runs it: settings, owner and process. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { formatFileName, loadConfig, type OrdererConfig } from '../orderer/config.ts';
 import { readTextFile } from '../orderer/runtime/text-file.ts';
 import { ConfigError } from '../orderer/settings/settings-reader.ts';
@@ -51,16 +51,24 @@ export function ownApiUrl({ id, api, tls }: OrdererConfig): string {
  * one. Files that root creates in the folder must belong to that user.
  */
 export function findOtherOwner(folder: string): Owner | undefined {
-  if (process.geteuid?.() !== 0 || !existsSync(join(folder, 'orderer.json'))) return undefined;
+  return existsSync(join(folder, 'orderer.json')) ? findUser(folder) : undefined;
+}
+
+function findUser(folder: string): Owner | undefined {
+  if (process.geteuid?.() !== 0) return undefined;
+  if (!existsSync(folder)) return findUser(dirname(folder));
   // Each start creates the file `boot`.
-  const { uid, gid } =
-    statSync(join(folder, 'boot'), { throwIfNoEntry: false }) ?? statSync(folder);
+  const boot = join(folder, 'boot');
+  const { uid, gid } = statSync(existsSync(boot) ? boot : folder);
   return uid === 0 ? undefined : { uid, gid };
 }
 
-/** Runs `work` with the rights of the user that runs the orderer of this folder. */
+/**
+ * Runs `work` with the rights of the user that runs the orderer of this folder. For a missing folder,
+ * that is the owner of the nearest one above it.
+ */
 export async function asOwner<T>(folder: string, work: () => Promise<T>): Promise<T> {
-  const owner = findOtherOwner(folder);
+  const owner = findUser(folder);
   if (owner === undefined) return work();
   const group = process.getegid!();
   process.setegid!(owner.gid);
