@@ -10,6 +10,7 @@ import { startAdvice } from '../backup/location.ts';
 import { type RestoreResult, readChannel, readSmallFiles, restore } from '../backup/restore.ts';
 import { planRestore, type RestorePlan } from '../backup/targets.ts';
 import { Failure } from '../failure.ts';
+import { asOwner } from '../orderer-folder.ts';
 import { exampleHelp, integerParser } from '../output.ts';
 import { withLock } from '../processes.ts';
 import { unitHome } from '../unit.ts';
@@ -143,7 +144,7 @@ const restoreCommand = new Command('restore')
     const plan = planRestore(contents, home, orderer);
     const { dataFolder } = plan.targets[0]!;
     const result = await withLock(`restore ${dataFolder}`, () =>
-      asOwnerOf(dataFolder, () => restore(archive, contents, plan)),
+      asOwner(dataFolder, () => restore(archive, contents, plan)),
     );
     const names = plan.targets.map((target) => basename(target.home)).join(', ');
     console.log(
@@ -152,22 +153,6 @@ const restoreCommand = new Command('restore')
       ),
     );
   });
-
-/** Root works as the owner of the folder, or of the nearest one above it: the orderer runs as that user. */
-async function asOwnerOf<T>(folder: string, work: () => Promise<T>): Promise<T> {
-  if (!existsSync(folder)) return asOwnerOf(dirname(folder), work);
-  const { uid, gid } = statSync(folder);
-  if (process.geteuid?.() !== 0 || uid === 0) return work();
-  const ownGid = process.getegid!();
-  process.setegid!(gid);
-  process.seteuid!(uid);
-  try {
-    return await work();
-  } finally {
-    process.seteuid!(0);
-    process.setegid!(ownGid);
-  }
-}
 
 function describeFiles({ files, replaced }: RestoreResult): string[] {
   const hasClients = files.some((file) => basename(file) === 'clients.json');
