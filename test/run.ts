@@ -28,6 +28,7 @@ const longTests = [
   'cluster/bench-coordination',
   'cluster/coordination-clients',
   'cluster/coordination-faults',
+  'cluster/coordination-gateway',
   'cluster/disk-damage',
   'cluster/fabric',
   'cluster/fabric-restart',
