@@ -4,7 +4,7 @@
 #     docker build --tag verbatim:0.2.0 .
 
 # Any image of Debian 12 with Node.js 20.19 or newer, and npm.
-ARG BUILD_IMAGE=docker.io/library/node:20-bookworm-slim
+ARG BUILD_IMAGE=docker.io/library/node:24-bookworm-slim
 
 FROM ${BUILD_IMAGE} AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends g++ libibverbs-dev librdmacm-dev
@@ -30,11 +30,15 @@ RUN mkdir -p /var/lib/verbatim /etc/verbatim /run/verbatim /home/verbatim \
     && chown 10001:10001 /var/lib/verbatim /etc/verbatim /run/verbatim /home/verbatim \
     && setcap cap_ipc_lock=ep /usr/local/bin/with-ipc-lock
 COPY --from=build /application /opt/verbatim
+# Fails if Node needs a library that the image lacks.
+RUN verbatim --version
 USER 10001:10001
 WORKDIR /home/verbatim
 # API, other orderers, metrics
 EXPOSE 8001 7001 8101
 # Not readiness: an engine that restarts unhealthy containers would do so while there is no quorum.
 HEALTHCHECK --interval=30s --timeout=10s --start-period=5m CMD ["verbatim", "probe", "--live"]
-# The options are those of deploy/launch.ts.
-CMD ["node", "--enable-source-maps", "--max-semi-space-size=4", "--v8-pool-size=1", "/opt/verbatim/out/orderer/main.js"]
+# The options are those of deploy/launch.ts. Node 20 does not start with --disable-sigusr1, so the
+# shell tries that option first. Then it replaces itself by Node.
+CMD ["sh", "-c", "if node --disable-sigusr1 --version >/dev/null 2>&1; then set -- --disable-sigusr1 \"$@\"; fi; exec node \"$@\"", \
+     "node", "--enable-source-maps", "--max-semi-space-size=4", "--v8-pool-size=1", "/opt/verbatim/out/orderer/main.js"]

@@ -1,3 +1,5 @@
 #!/bin/sh
 # The command line in the image, which has only compiled files.
-exec node /opt/verbatim/out/deploy/cli.js "$@"
+set -- /opt/verbatim/out/deploy/cli.js "$@"
+# Node 20 does not start with this option.
+if node --disable-sigusr1 --version >/dev/null 2>&1; then set -- --disable-sigusr1 "$@"; fi; exec node "$@"

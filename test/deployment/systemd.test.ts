@@ -11,14 +11,29 @@ import { makeTempFolder } from '../support/temp-folder.ts';
 import { image } from './containers.ts';
 import { createOrderers, hostOf, metricsPort } from './orderers.ts';
 import { readProjectFile, run, skipReason, until } from './tools.ts';
+import { commandOf } from './unit-file.ts';
 
 const unit = readProjectFile('deploy/systemd/verbatim-orderer@.service');
 
 t.test('unit and image: they start Node with the options of launch.ts', async (t) => {
-  // Not every supported version of Node has this one.
+  const shell = image.command.slice(0, 4);
   const options = nodeOptions.filter((option) => option !== '--disable-sigusr1');
-  t.strictSame(image.command, ['node', ...options, '/opt/verbatim/out/orderer/main.js']);
-  t.match(unit, `\nExecStart=${image.command.join(' ')} --home `);
+  t.strictSame(image.command, [...shell, ...options, '/opt/verbatim/out/orderer/main.js']);
+  t.strictSame(commandOf(unit).slice(1, -2), image.command.slice(1));
+  t.match(readProjectFile('deploy/container/verbatim.sh'), shell[2]);
+});
+
+t.test('unit and image: Node gets --disable-sigusr1 if it knows that option', async (t) => {
+  const folder = await makeTempFolder(t);
+  const versions = {
+    'case $1 in --disable-*) exit 9; esac': 'main.js\n',
+    '': '--disable-sigusr1 main.js\n',
+  };
+  for (const [check, stdout] of Object.entries(versions)) {
+    writeFileSync(join(folder, 'node'), `#!/bin/sh\n${check}\necho "$@"\n`, { mode: 0o755 });
+    const command = ['env', `PATH=${folder}`, ...commandOf(unit).slice(0, 4), 'main.js'];
+    t.strictSame(await run(command), { code: 0, stdout, stderr: '' });
+  }
 });
 
 t.test('chart and compose file: they name this version', async (t) => {
@@ -29,7 +44,7 @@ t.test('chart and compose file: they name this version', async (t) => {
 
 t.test('unit: it is valid and confined', { skip: skipReason('systemd-analyze') }, async (t) => {
   const file = join(await makeTempFolder(t), 'verbatim-orderer@2.service');
-  writeFileSync(file, unit.replace('ExecStart=node', `ExecStart=${process.execPath}`));
+  writeFileSync(file, unit);
   mkdirSync(`${file}.d`);
   writeFileSync(`${file}.d/log-file.conf`, readProjectFile('deploy/systemd/log-file.conf'));
   const verified = await run(['systemd-analyze', 'verify', '--man=no', file]);

@@ -118,6 +118,10 @@ spec:
             - --inh-caps=+ipc_lock
             - --ambient-caps=+ipc_lock
             {{- end }}
+            # Node 20 does not start with this option. The shell replaces itself by Node.
+            - sh
+            - -c
+            - if node --disable-sigusr1 --version >/dev/null 2>&1; then set -- --disable-sigusr1 "$@"; fi; exec node "$@"
             - node
             - --enable-source-maps
             - --max-semi-space-size=4
