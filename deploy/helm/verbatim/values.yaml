@@ -31,10 +31,15 @@ tls:
 # After SIGTERM, a pod serves on for this time, while Services and ingresses take it out.
 drainSeconds: 5
 
+# RollingUpdate: an upgrade replaces the orderers one by one. It is rejected while one is not ready.
+# OnDelete: an orderer gets the new version when you delete its pod.
+updateStrategy: RollingUpdate
+
 # More settings, as in orderer.json, such as {api: {requestsPerSecond: 1000}, ledger: {keepDays: 30}}.
 settings: {}
 
 persistence:
+  # To enlarge the volumes of a running network, see docs/kubernetes.md.
   size: 100Gi
   # Empty: the default class. Each vote waits for a durable write, so use fast disks.
   storageClass: ""
@@ -62,7 +67,7 @@ rdma:
   enabled: false
   # The resource of the RDMA device plugin.
   resource: rdma/hca_shared_devices_a
-  # IPv4 address or host name of each orderer's RDMA device, in the order of the orderers.
+  # IP address or host name of each orderer's RDMA device, in the order of the orderers.
   addresses: []
 
 networkPolicy:

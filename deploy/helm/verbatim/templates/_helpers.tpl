@@ -28,6 +28,11 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ div (sub .Values.replicas 1) 3 }}
 {{- end }}
 
+{{/* `helm upgrade --reuse-values` keeps the values of an older chart, which lack this one. */}}
+{{- define "verbatim.updateStrategy" -}}
+{{ .Values.updateStrategy | default "RollingUpdate" }}
+{{- end }}
+
 {{- define "verbatim.image" -}}
 {{- $repository := required "image.repository is missing: build the Dockerfile, push the image, and name it here." .Values.image.repository }}
 {{- printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
@@ -52,7 +57,8 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- $_ := set $endpoints $id (printf "%s://%s:8001" (empty $values.tls.secret | ternary "http" "https") $host) }}
 {{- $_ := set $tcp $id (printf "%s:7001" $host) }}
 {{- if $values.rdma.enabled }}
-{{- $_ := set $verbs $id (printf "%s:7002" (index $values.rdma.addresses $index)) }}
+{{- $address := index $values.rdma.addresses $index }}
+{{- $_ := set $verbs $id (printf (contains ":" $address | ternary "[%s]:7002" "%s:7002") $address) }}
 {{- end }}
 {{- end }}
 {{- /* "::" accepts IPv4, too, but not every node has IPv6. */}}

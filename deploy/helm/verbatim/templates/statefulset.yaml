@@ -12,7 +12,12 @@ spec:
   # No orderer is ready before a quorum runs, so none may wait for another one.
   podManagementPolicy: Parallel
   # An upgrade replaces one pod at a time, when the previous one has been ready for this long.
-  updateStrategy: {type: RollingUpdate}
+  # It does not wait for pods with lower numbers: see upgrade-guard.yaml.
+  updateStrategy:
+    type: {{ include "verbatim.updateStrategy" . }}
+    {{- if eq (include "verbatim.updateStrategy" .) "OnDelete" }}
+    rollingUpdate: null
+    {{- end }}
   minReadySeconds: 10
   selector:
     matchLabels: {{- include "verbatim.selector" . | nindent 6 }}
