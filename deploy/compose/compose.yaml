@@ -1,6 +1,7 @@
 # Four orderers, Prometheus and Grafana on one machine. docs/containers.md describes it.
 #
 #     docker compose up --detach
+#     docker compose --profile coordination up --detach      # also a gateway for ZooKeeper's clients
 name: verbatim
 
 x-hardened: &hardened
@@ -35,6 +36,8 @@ x-orderer: &orderer
   image: ${VERBATIM_IMAGE:-verbatim:0.2.0}
   pull_policy: never
   restart: unless-stopped
+  # `verbatim backup` and `verbatim restore` need it for a pruned ledger.
+  tmpfs: [/tmp]
   # An orderer exits within 9 s after drainSeconds.
   stop_grace_period: 30s
   healthcheck:
@@ -104,6 +107,47 @@ services:
     depends_on:
       seed4: {condition: service_completed_successfully}
 
+  # Gives the gateway the key of the client, block 0 and a token, and makes it a target of Prometheus.
+  init-gateway:
+    <<: *job
+    profiles: [coordination]
+    command: [sh, /compose/init.sh, gateway]
+    volumes:
+      - admin:/home/verbatim
+      - shared:/etc/verbatim
+      - metrics-token:/run/verbatim
+      - gateway:/var/lib/verbatim
+      - ./init.sh:/compose/init.sh:ro,z
+      - ./orderer.json:/compose/orderer.json:ro,z
+    depends_on:
+      init: {condition: service_completed_successfully}
+  gateway:
+    <<: *hardened
+    image: ${VERBATIM_IMAGE:-verbatim:0.2.0}
+    pull_policy: never
+    profiles: [coordination]
+    restart: unless-stopped
+    stop_grace_period: 30s
+    command: [verbatim, coordination, start]
+    environment:
+      VERBATIM_API: orderer1:8001,orderer2:8001,orderer3:8001,orderer4:8001
+      # Has client/key.pem and client/token.
+      VERBATIM_HOME: /var/lib/verbatim
+      VERBATIM_GATEWAY_GENESIS: /var/lib/verbatim/genesis.block
+      VERBATIM_GATEWAY_SNAPSHOTS: /var/lib/verbatim/snapshots
+      VERBATIM_GATEWAY_LISTEN: 0.0.0.0:2181
+      VERBATIM_GATEWAY_OPERATIONS_LISTEN: 0.0.0.0:9181
+    ulimits: {nofile: 65536}
+    healthcheck:
+      test: [CMD, verbatim, coordination, probe]
+      interval: 10s
+      timeout: 10s
+      start_period: 1m
+    volumes: ["gateway:/var/lib/verbatim"]
+    ports: ["127.0.0.1:${GATEWAY_PORT:-2181}:2181"]
+    depends_on:
+      init-gateway: {condition: service_completed_successfully}
+
   # The command line, with all keys: docker compose run --rm verbatim status
   verbatim:
     <<: *hardened
@@ -111,6 +155,7 @@ services:
     pull_policy: never
     profiles: [tools]
     entrypoint: [verbatim]
+    environment: {VERBATIM_GATEWAYS: "gateway:2181"}
     healthcheck: {disable: true}
     volumes: ["admin:/home/verbatim"]
 
@@ -151,7 +196,7 @@ services:
     depends_on: [prometheus]
 
 volumes:
-  # All private keys, and the records of `verbatim seed`. No orderer mounts it.
+  # All private keys, and the records of `verbatim seed`. No orderer or gateway mounts it.
   admin:
   # genesis.block, clients.json, orderers.token, orderer.json
   shared:
@@ -160,5 +205,7 @@ volumes:
   orderer2:
   orderer3:
   orderer4:
+  # The key of the client, a token, and snapshots.
+  gateway:
   prometheus:
   grafana:

@@ -1,5 +1,6 @@
 #!/bin/sh
 # Runs before the orderers of compose.yaml. Each step is skipped if its result exists.
+# With the argument `gateway`, it also prepares the volume of the gateway.
 set -eu
 shared=/etc/verbatim
 token=/run/verbatim/prometheus.token
@@ -23,10 +24,20 @@ fi
 # Only their keys are used: `verbatim seed` creates the folders.
 rm -rf "$VERBATIM_HOME"/orderer*/journal "$VERBATIM_HOME"/orderer*/ledger
 
-if [ ! -s "$token" ]; then
-  verbatim network clients add prometheus --role operator --replace \
-    --file "$VERBATIM_HOME/clients.json" >"$token.new"
-  mv "$token.new" "$token"
+add_client() {
+  [ -s "$3" ] && return
+  verbatim network clients add "$1" --role "$2" --replace --file "$VERBATIM_HOME/clients.json" >"$3.new"
+  mv "$3.new" "$3"
+}
+
+add_client prometheus operator "$token"
+if [ "${1:-}" = gateway ]; then
+  gateway=/var/lib/verbatim
+  [ -d "$gateway/client" ] || mkdir -m 700 "$gateway/client"
+  add_client gateway reader "$gateway/client/token"
+  publish "$VERBATIM_HOME/client/key.pem" "$gateway/client/key.pem"
+  publish "$VERBATIM_HOME/genesis.block" "$gateway/genesis.block"
+  echo '[{"targets": ["gateway:9181"]}]' >/run/verbatim/gateways.json
 fi
 for file in genesis.block clients.json orderers.token; do
   publish "$VERBATIM_HOME/$file" "$shared/$file"

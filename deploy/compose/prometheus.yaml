@@ -11,3 +11,7 @@ scrape_configs:
       credentials_file: /run/verbatim/prometheus.token
     static_configs:
       - targets: ["orderer1:8101", "orderer2:8101", "orderer3:8101", "orderer4:8101"]
+  # The name of a job for gateways begins with "verbatim-gateways". `init-gateway` writes the file.
+  - job_name: verbatim-gateways
+    file_sd_configs:
+      - files: [/run/verbatim/gateways.json]

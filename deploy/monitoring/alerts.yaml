@@ -1,10 +1,11 @@
 # Alerts for Prometheus. docs/monitoring.md has the remedy for each.
-# One job is one network, and its name begins with "verbatim".
+# One job is one network, and its name begins with "verbatim". The gateways of a network are a job
+# whose name begins with "verbatim-gateways".
 groups:
   - name: verbatim-ordering
     rules:
       - alert: VerbatimNoOrderer
-        expr: max by (job) (up{job=~"verbatim.*"}) == 0 or absent(up{job=~"verbatim.*"})
+        expr: max by (job) (up{job=~"verbatim.*",job!~"verbatim-gateways.*"}) == 0 or absent(up{job=~"verbatim.*",job!~"verbatim-gateways.*"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -22,7 +23,7 @@ groups:
         annotations:
           summary: Transactions wait at {{ $labels.instance }}, and its chain does not grow.
       - alert: VerbatimOrdererDown
-        expr: up{job=~"verbatim.*"} == 0 and on (job) max by (job) (up{job=~"verbatim.*"}) == 1
+        expr: up{job=~"verbatim.*",job!~"verbatim-gateways.*"} == 0 and on (job) max by (job) (up{job=~"verbatim.*",job!~"verbatim-gateways.*"}) == 1
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -124,3 +125,90 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The TLS certificate of {{ $labels.instance }} expires within a day, or has expired.
+      - alert: VerbatimFileRejected
+        expr: verbatim_file_reload_failed == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has rejected the changed file {{ $labels.file }}, and uses its previous content."
+      - alert: VerbatimClientListsDiffer
+        expr: count by (job) (count_values by (job) ("digest", verbatim_clients_digest)) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The orderers have different lists of clients.
+      - alert: VerbatimSettingIgnored
+        expr: verbatim_setting_ignored == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The setting {{ $labels.setting }} has no effect at {{ $labels.instance }}.
+
+  - name: verbatim-gateways
+    rules:
+      - alert: VerbatimNoGateway
+        expr: count by (job) (up{job=~"verbatim-gateways.*"}) unless count by (job) (verbatim_gateway_serving == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No gateway serves clients.
+      - alert: VerbatimGatewayDown
+        expr: up{job=~"verbatim-gateways.*"} == 0 and on (job) count by (job) (verbatim_gateway_serving == 1)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus does not reach the gateway {{ $labels.instance }}.
+      - alert: VerbatimGatewayNotServing
+        expr: verbatim_gateway_serving == 0 and on (job) count by (job) (verbatim_gateway_serving == 1)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The gateway {{ $labels.instance }} does not serve clients.
+      # `increase` does not see a block that was rejected before the first scrape.
+      - alert: VerbatimGatewayInvalidBlock
+        expr: |-
+          increase(verbatim_gateway_invalid_blocks_total[1h]) > 0
+          or (verbatim_gateway_invalid_blocks_total > 0 unless verbatim_gateway_invalid_blocks_total offset 1h)
+        labels: {severity: critical}
+        annotations:
+          summary: An orderer has sent an invalid block to {{ $labels.instance }}.
+      - alert: VerbatimGatewayCannotRebuild
+        expr: verbatim_gateway_orderers_oldest_block > clamp_min(verbatim_gateway_snapshot_height, 1)
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} could not rebuild its tree after a restart."
+      - alert: VerbatimGatewayLimitReached
+        expr: increase(verbatim_gateway_limit_reached_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Clients of {{ $labels.instance }} have reached the limit {{ $labels.limit }}.
+      - alert: VerbatimGatewayTreeAlmostFull
+        expr: max by (job) (verbatim_gateway_tree_bytes / verbatim_gateway_tree_bytes_max) > 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The tree has more than 80 % of its largest size.
+      - alert: VerbatimGatewayHighLatency
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(verbatim_gateway_request_duration_seconds_bucket[5m]))) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: More than one in a hundred requests at {{ $labels.instance }} takes over a second.
+      - alert: VerbatimGatewaySnapshotOutdated
+        expr: verbatim_gateway_snapshot_outdated == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The orderers may prune blocks that the newest snapshot of {{ $labels.instance }} lacks.
+      - alert: VerbatimOutdatedGateway
+        expr: max by (job) (increase(verbatim_gateway_outdated_bundles_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A gateway that does not know the raised limits writes to the chain.
+      - alert: VerbatimGatewayCertificateExpiresSoon
+        expr: verbatim_gateway_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The TLS certificate of the gateway {{ $labels.instance }} expires within two weeks, or has expired.

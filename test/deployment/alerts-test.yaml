@@ -211,3 +211,148 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: verbatim, instance: a}
             exp_annotations: {summary: 'The TLS certificate of a expires within a day, or has expired.'}
+  - name: files and settings have no effect
+    interval: 1m
+    input_series:
+      - {series: 'verbatim_file_reload_failed{job="verbatim",instance="a",file="clients.json"}', values: '0 1x70'}
+      - {series: 'verbatim_file_reload_failed{job="verbatim",instance="b",file="tls.crt"}', values: '0 1 0x70'}
+      - {series: 'verbatim_clients_digest{job="verbatim",instance="a"}', values: '7x70'}
+      - {series: 'verbatim_clients_digest{job="verbatim",instance="b"}', values: '7 9x20 7x50'}
+      - {series: 'verbatim_setting_ignored{job="verbatim",instance="a",setting="ledger.keepDays"}', values: '1x70'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: VerbatimFileRejected, exp_alerts: []}
+      - eval_time: 4m
+        alertname: VerbatimFileRejected
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim, instance: a, file: clients.json}
+            exp_annotations: {summary: 'a has rejected the changed file clients.json, and uses its previous content.'}
+      - {eval_time: 9m, alertname: VerbatimClientListsDiffer, exp_alerts: []}
+      - eval_time: 15m
+        alertname: VerbatimClientListsDiffer
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim}
+            exp_annotations: {summary: 'The orderers have different lists of clients.'}
+      - {eval_time: 30m, alertname: VerbatimClientListsDiffer, exp_alerts: []}
+      - eval_time: 65m
+        alertname: VerbatimSettingIgnored
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim, instance: a, setting: ledger.keepDays}
+            exp_annotations: {summary: 'The setting ledger.keepDays has no effect at a.'}
+  - name: gateways fail one after the other
+    interval: 1m
+    input_series:
+      - {series: 'up{job="verbatim",instance="o"}', values: '1x30'}
+      - {series: 'up{job="verbatim-gateways",instance="a"}', values: '0x30'}
+      - {series: 'up{job="verbatim-gateways",instance="b"}', values: '1x20 0x9'}
+      - {series: 'up{job="verbatim-gateways",instance="c"}', values: '1x20 0x9'}
+      - {series: 'verbatim_gateway_serving{job="verbatim-gateways",instance="b"}', values: '0x20 stale'}
+      - {series: 'verbatim_gateway_serving{job="verbatim-gateways",instance="c"}', values: '1x9 0x10 stale'}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: VerbatimGatewayDown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim-gateways, instance: a}
+            exp_annotations: {summary: 'Prometheus does not reach the gateway a.'}
+      - eval_time: 8m
+        alertname: VerbatimGatewayNotServing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim-gateways, instance: b}
+            exp_annotations: {summary: 'The gateway b does not serve clients.'}
+      - {eval_time: 8m, alertname: VerbatimNoGateway, exp_alerts: []}
+      - {eval_time: 8m, alertname: VerbatimOrdererDown, exp_alerts: []}
+      - eval_time: 15m
+        alertname: VerbatimNoGateway
+        exp_alerts:
+          - exp_labels: {severity: critical, job: verbatim-gateways}
+            exp_annotations: {summary: 'No gateway serves clients.'}
+      - {eval_time: 15m, alertname: VerbatimGatewayNotServing, exp_alerts: []}
+      - eval_time: 28m
+        alertname: VerbatimNoGateway
+        exp_alerts:
+          - exp_labels: {severity: critical, job: verbatim-gateways}
+            exp_annotations: {summary: 'No gateway serves clients.'}
+      - {eval_time: 28m, alertname: VerbatimNoOrderer, exp_alerts: []}
+  - name: a gateway gets an invalid block before its first scrape
+    interval: 1m
+    input_series:
+      - {series: 'verbatim_gateway_invalid_blocks_total{job="verbatim-gateways",instance="a"}', values: '1x90'}
+      - {series: 'verbatim_gateway_invalid_blocks_total{job="verbatim-gateways",instance="b"}', values: '0x70 1x20'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: VerbatimGatewayInvalidBlock
+        exp_alerts:
+          - exp_labels: {severity: critical, job: verbatim-gateways, instance: a}
+            exp_annotations: {summary: 'An orderer has sent an invalid block to a.'}
+      - {eval_time: 65m, alertname: VerbatimGatewayInvalidBlock, exp_alerts: []}
+      - eval_time: 75m
+        alertname: VerbatimGatewayInvalidBlock
+        exp_alerts:
+          - exp_labels: {severity: critical, job: verbatim-gateways, instance: b}
+            exp_annotations: {summary: 'An orderer has sent an invalid block to b.'}
+  - name: the orderers prune beyond the snapshot of a gateway
+    interval: 1m
+    input_series:
+      - {series: 'verbatim_gateway_orderers_oldest_block{job="verbatim-gateways",instance="a"}', values: '500x20'}
+      - {series: 'verbatim_gateway_snapshot_height{job="verbatim-gateways",instance="a"}', values: '400x20'}
+      - {series: 'verbatim_gateway_orderers_oldest_block{job="verbatim-gateways",instance="b"}', values: '500x20'}
+      - {series: 'verbatim_gateway_snapshot_height{job="verbatim-gateways",instance="b"}', values: '500x20'}
+      - {series: 'verbatim_gateway_orderers_oldest_block{job="verbatim-gateways",instance="c"}', values: '1x20'}
+      - {series: 'verbatim_gateway_snapshot_height{job="verbatim-gateways",instance="c"}', values: '0x20'}
+    alert_rule_test:
+      - eval_time: 18m
+        alertname: VerbatimGatewayCannotRebuild
+        exp_alerts:
+          - exp_labels: {severity: critical, job: verbatim-gateways, instance: a}
+            exp_annotations: {summary: 'a could not rebuild its tree after a restart.'}
+  - name: a gateway is at its limits
+    interval: 1m
+    input_series:
+      - {series: 'verbatim_gateway_limit_reached_total{job="verbatim-gateways",instance="a",limit="watch_bytes"}', values: '0x15 3x5'}
+      - {series: 'verbatim_gateway_limit_reached_total{job="verbatim-gateways",instance="a",limit="connections"}', values: '0x20'}
+      - {series: 'verbatim_gateway_tree_bytes{job="verbatim-gateways",instance="a"}', values: '90x20'}
+      - {series: 'verbatim_gateway_tree_bytes_max{job="verbatim-gateways",instance="a"}', values: '100x20'}
+      - {series: 'verbatim_gateway_request_duration_seconds_bucket{job="verbatim-gateways",instance="a",le="1"}', values: '0+90x20'}
+      - {series: 'verbatim_gateway_request_duration_seconds_bucket{job="verbatim-gateways",instance="a",le="5"}', values: '0+100x20'}
+      - {series: 'verbatim_gateway_request_duration_seconds_bucket{job="verbatim-gateways",instance="a",le="+Inf"}', values: '0+100x20'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: VerbatimGatewayLimitReached, exp_alerts: []}
+      - eval_time: 18m
+        alertname: VerbatimGatewayLimitReached
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim-gateways, instance: a, limit: watch_bytes}
+            exp_annotations: {summary: 'Clients of a have reached the limit watch_bytes.'}
+      - eval_time: 18m
+        alertname: VerbatimGatewayTreeAlmostFull
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim-gateways}
+            exp_annotations: {summary: 'The tree has more than 80 % of its largest size.'}
+      - eval_time: 18m
+        alertname: VerbatimGatewayHighLatency
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim-gateways, instance: a}
+            exp_annotations: {summary: 'More than one in a hundred requests at a takes over a second.'}
+  - name: a gateway needs maintenance
+    interval: 1m
+    input_series:
+      - {series: 'verbatim_gateway_snapshot_outdated{job="verbatim-gateways",instance="a"}', values: '1x70'}
+      - {series: 'verbatim_gateway_snapshot_outdated{job="verbatim-gateways",instance="b"}', values: '0x70'}
+      - {series: 'verbatim_gateway_outdated_bundles_total{job="verbatim-gateways",instance="a"}', values: '5x60 6x10'}
+      - {series: 'verbatim_gateway_certificate_expiry_timestamp_seconds{job="verbatim-gateways",instance="a"}', values: '864000x70'}
+      - {series: 'verbatim_gateway_certificate_expiry_timestamp_seconds{job="verbatim-gateways",instance="b"}', values: '8640000x70'}
+    alert_rule_test:
+      - {eval_time: 50m, alertname: VerbatimOutdatedGateway, exp_alerts: []}
+      - eval_time: 65m
+        alertname: VerbatimOutdatedGateway
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim-gateways}
+            exp_annotations: {summary: 'A gateway that does not know the raised limits writes to the chain.'}
+      - eval_time: 65m
+        alertname: VerbatimGatewaySnapshotOutdated
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim-gateways, instance: a}
+            exp_annotations: {summary: 'The orderers may prune blocks that the newest snapshot of a lacks.'}
+      - eval_time: 65m
+        alertname: VerbatimGatewayCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim-gateways, instance: a}
+            exp_annotations: {summary: 'The TLS certificate of the gateway a expires within two weeks, or has expired.'}

@@ -9,6 +9,7 @@ import {
   image,
   makeVolume,
   runContainer,
+  runRedirected,
   startContainer,
   type Variables,
 } from './containers.ts';
@@ -25,7 +26,7 @@ type Service = {
 };
 
 async function readServices(): Promise<Record<string, Service>> {
-  const command = 'docker-compose --file deploy/compose/compose.yaml --profile tools config';
+  const command = 'docker-compose --file deploy/compose/compose.yaml --profile * config';
   const json = await outputOf([...command.split(' '), '--format=json']);
   return JSON.parse(json.replaceAll('$$', '$')).services;
 }
@@ -44,6 +45,10 @@ t.test('compose: all services are confined', { skip: skipReason('docker-compose'
     const volumes = services[`orderer${id}`]!.volumes.map(({ source }) => source);
     t.strictSame(volumes, [`orderer${id}`, 'shared']);
   }
+  t.strictSame(
+    services['gateway']!.volumes.map(({ source }) => source),
+    ['gateway'],
+  );
 });
 
 t.test(
@@ -59,7 +64,8 @@ t.test(
     const application = join(folder, 'application');
     await outputOf(['sh', 'deploy/container/add-verbatim.sh', application]);
     const hostsFile = join(folder, 'hosts');
-    writeFileSync(hostsFile, ids.map((id) => `10.0.0.${id} orderer${id}\n`).join(''));
+    const hostNames = ids.map((id) => `10.0.0.${id} orderer${id}\n`).join('');
+    writeFileSync(hostsFile, `${hostNames}${hosts[4]!.address} gateway\n`);
     const containerOf = (name: string, ...args: string[]): Container => {
       const { entrypoint, command, environment, volumes } = services[name]!;
       const mounts = volumes.map(({ type, source, target, read_only: isReadOnly }) => {
@@ -110,10 +116,26 @@ t.test(
     t.strictSame(await job('init'), { code: 0, stdout: '', stderr: '' }, 'the second `up`');
     t.match(await job('seed1'), { code: 0, stdout: 'keeps its folder' });
     t.match(await job('seed4'), { code: 0, stdout: 'had a folder before' });
-    start(4);
+    const emptied = start(4);
     await untilReady(4);
     const next = await job('verbatim', 'submit');
     t.match(next, { stdout: 'block 3, index 0' }, 'block 2 begins the new epoch');
+
+    const backupFile = join(folder, 'orderer4.backup');
+    const transfer = (action: string, redirection: '<' | '>') =>
+      runRedirected(
+        { ...containerOf('orderer4'), command: ['verbatim', action, '-'] },
+        redirection,
+        backupFile,
+      );
+    t.match(await transfer('backup', '>'), { code: 0, stderr: /blocks 0 to \d.*verified/ });
+    t.not((await transfer('restore', '<')).code, 0, 'a running orderer is not restored');
+    t.equal(await emptied.stop(), 0);
+    t.match(await transfer('restore', '<'), { code: 0 });
+    t.match(await job('seed4'), { code: 0, stdout: 'keeps its folder' });
+    start(4);
+    await untilReady(4);
+    t.match(await job('verbatim', 'submit'), { stdout: 'block 5, index 0' }, 'in a third epoch');
 
     const query = async (expression: string): Promise<unknown[]> => {
       const url = '127.0.0.1:9090/api/v1/query';
@@ -128,6 +150,17 @@ t.test(
       t.pass(expression);
     }
     t.match((await curl('127.0.0.1:9090/api/v1/rules')).stdout, 'VerbatimNoQuorum');
+
+    t.strictSame(await query('up{job="verbatim-gateways"}'), [], 'no gateway without its profile');
+    for (const _ of [1, 2]) t.match(await job('init-gateway'), { code: 0 });
+    const gateway = startContainer(t, containerOf('gateway'));
+    const probe = services['gateway']!.healthcheck!.test!.slice(1);
+    const probeGateway = () => runContainer({ ...containerOf('gateway'), command: probe });
+    await until(async () => (await probeGateway()).code === 0);
+    t.match(await job('verbatim', 'coordination', 'create', '/greeting', 'hello'), { code: 0 });
+    await until(async () => (await query('verbatim_gateway_serving == 1')).length > 0);
+    t.equal(await gateway.stop(), 0);
+    t.match(await probeGateway(), { code: 1 });
 
     rmSync(join(folder, 'admin'), { recursive: true });
     t.match(await job('init'), { code: 3, stderr: 'a network exists' }, 'no second network');

@@ -88,6 +88,10 @@ function parentsOf(path: string): string[] {
 export const runContainer = (container: Container, input?: string) =>
   run(toCommand(container), input);
 
+/** Runs it with a redirection of the shell, such as `> file`: a backup is not text. */
+export const runRedirected = (container: Container, redirection: '<' | '>', file: string) =>
+  run(['sh', '-c', `exec "$@" ${redirection} "$0"`, file, ...toCommand(container)]);
+
 export type RunningContainer = {
   log(): string;
   /** Sends SIGTERM to its first process, and returns the exit code. */

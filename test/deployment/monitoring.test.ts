@@ -1,7 +1,13 @@
 /** The alerts and the Grafana dashboard, against promtool and the metrics of a running orderer. */
 import t from 'tap';
 import { createOrderers, hostOf, metricsPort } from './orderers.ts';
-import { dashboardQueries, readAlerts, readDashboardTargets } from './queries.ts';
+import {
+  dashboardQueries,
+  findMissing,
+  isForGateways,
+  readAlerts,
+  readDashboardTargets,
+} from './queries.ts';
 import { readProjectFile, run, skipReason, until } from './tools.ts';
 
 t.test('alerts: each fires in a unit test', { skip: skipReason('promtool') }, async (t) => {
@@ -33,6 +39,7 @@ const faultSeries = [
   'verbatim_check_passes{check="history"}',
   'verbatim_suspicions_total{reason="",peer=""}',
   'verbatim_offences_total{peer=""}',
+  'verbatim_setting_ignored{setting=""}',
 ];
 
 t.test('alerts and dashboard: an orderer has every metric, label and value in them', async (t) => {
@@ -45,23 +52,10 @@ t.test('alerts and dashboard: an orderer has every metric, label and value in th
   const series = [...body.match(/^verbatim_\S+/gm)!, ...faultSeries];
 
   const uses = [
-    ...readAlerts().map(({ expr, annotations }) => ({ expr, text: annotations.summary })),
+    ...readAlerts()
+      .filter((alert) => !isForGateways(alert))
+      .map(({ expr, annotations }) => ({ expr, text: annotations.summary })),
     ...readDashboardTargets().map(({ expr, legendFormat }) => ({ expr, text: legendFormat })),
   ];
-  for (const { expr, text } of uses) {
-    const names = expr.match(/\bverbatim_\w+/g) ?? [];
-    const seriesOf = (name: string) => series.filter((line) => line.split('{')[0] === name);
-    const own = names.flatMap(seriesOf).join();
-    const labels = [
-      ...(expr.match(/(?<=\b(?:by|on) \()[^)]+/g) ?? []).flatMap((list) => list.split(', ')),
-      ...(text.match(/(?<=\{\{(?: \$labels\.)?)\w+/g) ?? []),
-    ].filter((label) => !['job', 'instance'].includes(label));
-    const matchers = (expr.match(/\w+!?="[^"]*"/g) ?? []).filter((text) => !/^job/.test(text));
-    const missing = [
-      ...names.filter((name) => seriesOf(name).length === 0),
-      ...labels.filter((label) => !new RegExp(`[{,]${label}="`).test(own)),
-      ...matchers.filter((matcher) => !own.includes(matcher.replace('!', ''))),
-    ];
-    t.strictSame(missing, [], expr);
-  }
+  for (const { expr, text } of uses) t.strictSame(findMissing(expr, text, series), [], expr);
 });

@@ -26,3 +26,22 @@ export const dashboardQueries = (): string[] =>
   readDashboardTargets().map(({ expr }) =>
     expr.replaceAll('$job', 'verbatim').replaceAll('$__rate_interval', '1m'),
   );
+
+/** The metrics, labels and values of a query and of its text that are not among these series. */
+export function findMissing(expr: string, text: string, series: readonly string[]): string[] {
+  const names = expr.match(/\bverbatim_\w+/g) ?? [];
+  const seriesOf = (name: string) => series.filter((line) => line.split('{')[0] === name);
+  const own = names.flatMap(seriesOf).join();
+  const labels = [
+    ...(expr.match(/(?<=\b(?:by|on) \()[^)]+/g) ?? []).flatMap((list) => list.split(', ')),
+    ...(text.match(/(?<=\{\{(?: \$labels\.)?)\w+/g) ?? []),
+  ].filter((label) => !['job', 'instance'].includes(label));
+  const matchers = (expr.match(/\w+!?="[^"]*"/g) ?? []).filter((matcher) => !/^job/.test(matcher));
+  return [
+    ...names.filter((name) => seriesOf(name).length === 0),
+    ...labels.filter((label) => !new RegExp(`[{,]${label}="`).test(own)),
+    ...matchers.filter((matcher) => !own.includes(matcher.replace('!', ''))),
+  ];
+}
+
+export const isForGateways = ({ alert }: Alert): boolean => alert.includes('Gateway');

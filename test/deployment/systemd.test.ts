@@ -1,7 +1,7 @@
 /** The files of `deploy/systemd/`, against systemd's own checks and the real logrotate. */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import t from 'tap';
 import { ordererProgram } from '../../deploy/cluster.ts';
 import { ordererHome } from '../../deploy/home.ts';
@@ -42,16 +42,22 @@ t.test('chart and compose file: they name this version', async (t) => {
   t.strictSame(new Set(tags), new Set([version]));
 });
 
-t.test('unit: it is valid and confined', { skip: skipReason('systemd-analyze') }, async (t) => {
-  const file = join(await makeTempFolder(t), 'verbatim-orderer@2.service');
-  writeFileSync(file, unit);
-  mkdirSync(`${file}.d`);
-  writeFileSync(`${file}.d/log-file.conf`, readProjectFile('deploy/systemd/log-file.conf'));
-  const verified = await run(['systemd-analyze', 'verify', '--man=no', file]);
-  t.equal(verified.code, 0);
-  t.notMatch(verified.stderr, dirname(file));
-  const security = ['systemd-analyze', 'security', '--offline=true', '--threshold=20', file];
-  t.match(await run(security), { code: 0 }, 'exposure of at most 2.0');
+t.test('units: they are valid and confined', { skip: skipReason('systemd-analyze') }, async (t) => {
+  const folder = await makeTempFolder(t);
+  const [orderer, gateway] = ['orderer@2', 'gateway'].map((name) =>
+    join(folder, `verbatim-${name}.service`),
+  ) as [string, string];
+  writeFileSync(orderer, unit);
+  mkdirSync(`${orderer}.d`);
+  writeFileSync(`${orderer}.d/log-file.conf`, readProjectFile('deploy/systemd/log-file.conf'));
+  writeFileSync(gateway, readProjectFile('deploy/systemd/verbatim-gateway.service'));
+  for (const file of [orderer, gateway]) {
+    const verified = await run(['systemd-analyze', 'verify', '--man=no', file]);
+    t.equal(verified.code, 0);
+    t.notMatch(verified.stderr, folder);
+    const security = ['systemd-analyze', 'security', '--offline=true', '--threshold=20', file];
+    t.match(await run(security), { code: 0 }, 'exposure of at most 2.0');
+  }
 });
 
 t.test(

@@ -89,6 +89,39 @@ monitoring:
     # The rules cover all networks in a Prometheus: enable them in one release.
     enabled: false
 
+# Gateways for ZooKeeper's clients. docs/coordination-deployment.md describes them.
+gateways:
+  enabled: false
+  replicas: 3
+  # With key.pem, the key of a writer of the channel, and token. Default: <release>-gateway.
+  secret: ""
+  # A Secret with tls.crt and tls.key for the port of clients. Empty: no TLS.
+  tlsSecret: ""
+  # A Secret with ca.crt, the CA of the certificates that clients must have. Empty: none are needed.
+  clientCaSecret: ""
+  # A Secret with jaas.conf, whose section Server has the users of SASL.
+  saslSecret: ""
+  # More variables, such as {name: VERBATIM_GATEWAY_REQUIRE_SASL, value: "true"}.
+  env: []
+  # Peers of a NetworkPolicy that may connect as clients. Default: the pods of this namespace. Empty: all.
+  clientsFrom: [{podSelector: {}}]
+  service:
+    type: ClusterIP
+    port: 2181
+    annotations: {}
+  # For three snapshots, and one that is being written.
+  persistence:
+    size: 10Gi
+    storageClass: ""
+  resources:
+    requests: {cpu: 500m, memory: 512Mi}
+    limits: {memory: 4Gi}
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+  podAnnotations: {}
+  podLabels: {}
+
 clusterDomain: cluster.local
 # True in clusters whose pods have IPv6 addresses.
 ipv6: false

@@ -13,6 +13,10 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 
 {{- define "verbatim.labels" -}}
 {{ include "verbatim.selector" . }}
+{{ include "verbatim.releaseLabels" . }}
+{{- end }}
+
+{{- define "verbatim.releaseLabels" -}}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
@@ -21,6 +25,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{/* The domain of the pods' host names. */}}
 {{- define "verbatim.domain" -}}
 {{ include "verbatim.name" . }}-orderers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "verbatim.networkSecret" -}}
+{{ .Values.secrets.network | default (printf "%s-network" (include "verbatim.name" .)) | quote }}
 {{- end }}
 
 {{/* f: the number of orderers that may fail. */}}

@@ -14,6 +14,12 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "verbatim.selector" . | nindent 14 }}
+    {{- if include "verbatim.gateway.enabled" . }}
+    - ports: [{port: 8001}]
+      from:
+        - podSelector:
+            matchLabels: {{- include "verbatim.gateway.selector" . | nindent 14 }}
+    {{- end }}
     - ports: [{port: 8001}]
       {{- with .Values.networkPolicy.apiFrom }}
       from: {{- toYaml . | nindent 8 }}

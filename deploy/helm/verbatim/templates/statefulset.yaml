@@ -170,6 +170,7 @@ spec:
               {{- end }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/verbatim}
+            - {name: tmp, mountPath: /tmp}
             - {name: key, mountPath: /run/verbatim, readOnly: true}
             - {name: settings, mountPath: /etc/verbatim/settings, readOnly: true}
             - {name: network, mountPath: /etc/verbatim/network, readOnly: true}
@@ -182,11 +183,14 @@ spec:
       volumes:
         - name: key
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
+        # `verbatim backup` needs it for a pruned ledger.
+        - name: tmp
+          emptyDir: {}
         - name: settings
           configMap: {name: {{ $name }}-settings}
         # The mode is 0440.
         - name: network
-          secret: {secretName: {{ .Values.secrets.network | default (printf "%s-network" $name) | quote }}, defaultMode: 288}
+          secret: {secretName: {{ include "verbatim.networkSecret" . }}, defaultMode: 288}
         - name: keys
           secret: {secretName: {{ .Values.secrets.keys | default (printf "%s-keys" $name) | quote }}, defaultMode: 288}
         {{- with .Values.tls.secret }}

@@ -9,8 +9,7 @@ If no pod is ready, there is no quorum to lose. `lookup` finds nothing in `helm 
 {{- $name := include "verbatim.name" . }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $replicas := dig "spec" "replicas" 0 $set | int }}
-{{- $readyCount := dig "status" "readyReplicas" 0 $set | int }}
-{{- if and (gt $readyCount 0) (lt $readyCount $replicas) }}
+{{- if dig "status" "readyReplicas" 0 $set }}
 {{- $notReady := list }}
 {{- range $id := untilStep 1 $replicas 1 }}
 {{- $podName := printf "%s-%d" $name $id }}

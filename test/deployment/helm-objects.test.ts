@@ -1,0 +1,107 @@
+/** The objects that the Helm chart renders. */
+import t from 'tap';
+import { loadConfig } from '../../orderer/config.ts';
+import { chart, flags, type Manifest, render, template } from './chart.ts';
+import { image } from './containers.ts';
+import { run, skipReason } from './tools.ts';
+
+const rdma = ['rdma.enabled=true', 'rdma.addresses={10.9.0.1,10.9.0.2,10.9.0.3,fd00:9::4}'];
+
+t.test('chart: the objects allow a cold start', { skip: skipReason('helm') }, async (t) => {
+  t.match(await run(['helm', 'lint', '--strict', chart, ...flags([])]), { code: 0 });
+  const find = await render();
+  const { spec } = find('StatefulSet', 'verbatim');
+  t.equal(spec.podManagementPolicy, 'Parallel');
+  t.match(find('Service', spec.serviceName).spec, { publishNotReadyAddresses: true });
+  const [orderer] = spec.template.spec.containers;
+  t.strictSame(orderer.command, image.command);
+  const live = { httpGet: { path: '/livez' } };
+  t.match(orderer, { startupProbe: live, livenessProbe: live });
+  const { podAntiAffinity } = spec.template.spec.affinity;
+  t.match(podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution, [
+    { topologyKey: 'kubernetes.io/hostname', labelSelector: spec.selector },
+  ]);
+});
+
+t.test('chart: the disruption budget is f', { skip: skipReason('helm') }, async (t) => {
+  for (const [replicas, faults] of Object.entries({ 4: 1, 6: 1, 7: 2, 16: 5 })) {
+    const find = await render(`replicas=${replicas}`);
+    t.equal(find('PodDisruptionBudget').spec.maxUnavailable, faults);
+  }
+});
+
+t.test('chart: RDMA, client certificates, monitoring', { skip: skipReason('helm') }, async (t) => {
+  const find = await render(
+    ...rdma,
+    'tls.secret=tls,tls.clientCaSecret=clients,settings.api.signForClients=false',
+    'monitoring.serviceMonitor.enabled=true,monitoring.serviceMonitor.tokenSecret=metrics',
+    'monitoring.prometheusRule.enabled=true',
+  );
+  t.match(find('StatefulSet', 'verbatim').spec.template.spec.containers[0], {
+    command: ['with-ipc-lock'],
+    resources: { limits: { 'rdma/hca_shared_devices_a': 1, memory: '2Gi' } },
+    securityContext: { capabilities: { add: ['IPC_LOCK'] } },
+  });
+  const file = find('ConfigMap').data['orderer.json'];
+  t.match(loadConfig({ home: '/', file, environment: { VERBATIM_ID: '2' }, flags: {} }), {
+    api: { signForClients: false, access: 'clients' },
+    transport: {
+      provider: 'verbs',
+      addresses: { 2: '10.9.0.2:7002', 4: '[fd00:9::4]:7002' },
+      fallback: { 2: /:7001$/ },
+    },
+    tls: { clientCaFile: '/etc/verbatim/client-ca/ca.crt' },
+  });
+  t.match(find('ServiceMonitor').spec.endpoints, [{ scheme: 'https', authorization: Object }]);
+  t.match(find('PrometheusRule').spec.groups[0].rules[0], { alert: 'VerbatimNoOrderer' });
+});
+
+t.test('chart: invalid values are rejected', { skip: skipReason('helm') }, async (t) => {
+  const cases = {
+    'replicas=3': /replicas/,
+    'replica=4': /replica/,
+    'access=owner': /access/,
+    'image.repository=': /image.repository is missing/,
+    'rdma.enabled=true': /one address for each orderer/,
+    'tls.clientCaSecret=clients': /needs tls.secret/,
+    'monitoring.serviceMonitor.enabled=true': /tokenSecret is missing/,
+    'gateways.enabled=true,gateways.clientCaSecret=clients': /needs gateways.tlsSecret/,
+    'gateways.enabled=true,gateways.replicas=null': /--reset-then-reuse-values/,
+    'settings.copiedFolder=vote': /cannot be set/,
+  };
+  for (const [value, stderr] of Object.entries(cases))
+    t.match(await run(template([value])), { code: 1, stderr }, value);
+});
+
+t.test('chart: gateways are apart from the orderers', { skip: skipReason('helm') }, async (t) => {
+  const name = 'verbatim-gateway';
+  t.equal((await render())('StatefulSet', name), undefined, 'there are none by default');
+  t.equal((await render('gateways=null'))('StatefulSet', name), undefined, 'nor with older values');
+  const find = await render(
+    'gateways.enabled=true,gateways.saslSecret=users,gateways.tlsSecret=tls',
+    'gateways.clientCaSecret=clients,tls.secret=orderers-tls,networkPolicy.apiFrom[0].ipBlock.cidr=10.0.0.0/8',
+    'monitoring.serviceMonitor.enabled=true,monitoring.serviceMonitor.tokenSecret=metrics',
+  );
+  const { serviceName, selector, template: pod } = find('StatefulSet', name).spec;
+  t.notHasStrict(pod.metadata.labels, find('Service', 'verbatim').spec.selector);
+  t.strictSame(find('Service', name).spec.selector, selector.matchLabels);
+  t.match(find('PodDisruptionBudget', name).spec, { maxUnavailable: 1, selector });
+  t.match(find('NetworkPolicy', name).spec, {
+    podSelector: selector,
+    ingress: [{ ports: [{ port: 2181 }], from: [{ podSelector: {} }] }],
+  });
+  const toOrderers = { ports: [{ port: 8001 }], from: [{ podSelector: selector }] };
+  t.strictSame(find('NetworkPolicy', 'verbatim').spec.ingress[1], toOrderers);
+  const monitor = find('ServiceMonitor', name).spec;
+  t.match(find('Service', serviceName).metadata.labels, monitor.selector.matchLabels);
+  t.match(monitor.endpoints[0].relabelings, [{ replacement: /^verbatim-gateways\// }]);
+
+  const [{ command, env, volumeMounts }] = pod.spec.containers;
+  const files = pod.spec.volumes.flatMap(({ name, secret }: Manifest) => {
+    const { mountPath } = volumeMounts.find((mount: Manifest) => mount.name === name);
+    return (secret?.items ?? []).map(({ path }: Manifest) => `${mountPath}/${path}`);
+  });
+  const named = JSON.stringify([command, env]).match(/\/etc\/[^ "]+/g)!;
+  t.strictSame(files.sort(), named.sort(), 'it mounts the files that it reads, and no others');
+  t.equal(files.length, 7);
+});
