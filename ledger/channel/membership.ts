@@ -119,8 +119,8 @@ const noKey: PublicKey = { algorithm: 'p256', verify: () => false };
 export const canVote = ({ key }: Consenter): boolean => key !== noKey;
 
 /**
- * For a list of TLS certificates of which some have other keys than P-256 and Ed25519. Such a consenter
- * counts as one that is down, so that the others can order the update that replaces its certificate.
+ * Reads the keys of a list that may have TLS certificates with other keys than P-256 and Ed25519. Such a
+ * consenter counts as down, so that the others can order the update that replaces its certificate.
  * So does one that repeats a key. Empty if the list is too long.
  */
 export function readUsableConsenters(

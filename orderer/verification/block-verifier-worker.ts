@@ -2,6 +2,7 @@
 import { strict as assert } from 'node:assert';
 import { parentPort } from 'node:worker_threads';
 import type { ChannelConfig } from '../../ledger/channel/config.ts';
+import { readUsableConsenters } from '../../ledger/channel/membership.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { type BlockVerificationContext, verifyBlocks } from '../../ledger/verify-blocks.ts';
 import {
@@ -20,11 +21,7 @@ let cached: BlockVerificationContext | undefined;
 function contextOf(plain: SerializableConfig): BlockVerificationContext {
   if (cached?.config.block === plain.block && cached.config.channel === plain.channel)
     return cached;
-  const consenters = plain.consenters.map((consenter) => {
-    const key = crypto.publicKey(consenter.identity);
-    assert(key !== undefined, 'a config in force has valid keys');
-    return { ...consenter, key };
-  });
+  const consenters = readUsableConsenters(crypto, plain.consenters);
   const config: ChannelConfig = { ...plain, consenters };
   cached = { crypto, config };
   return cached;
