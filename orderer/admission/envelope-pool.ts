@@ -178,7 +178,9 @@ export class EnvelopePool {
   countFitting(rows: Columns, from: number, to: number): number {
     const { batchEnvelopesMax, batchBytesMax } = this.#limits;
     if (this.openBatch.hasConfig) return 0;
-    const end = Math.min(to, from + batchEnvelopesMax - this.openBatch.count);
+    // The other orderers scan a batch into columns like these, and reject one with more envelopes.
+    const countMax = Math.min(batchEnvelopesMax, rows.rowsMax);
+    const end = Math.min(to, from + countMax - this.openBatch.count);
     let room = batchBytesMax - this.openBatch.bytes;
     // The rows of a list follow each other, so that they take no more than this span.
     const span = (rows.offset[end - 1] ?? 0) + (rows.length[end - 1] ?? 0) - rows.offset[from]!;
