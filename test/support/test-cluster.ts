@@ -7,7 +7,9 @@ import { readGenesis } from '../../ledger/audit.ts';
 import type { BulkOperations, EnvelopeRule } from '../../ledger/bulk/bulk.ts';
 import { allocateColumns } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
+import type { ConfigWriter } from '../../ledger/channel/fabric-update.ts';
 import { makeGenesis } from '../../ledger/channel/genesis.ts';
+import type { Consenter } from '../../ledger/channel/membership.ts';
 import type { ChannelSettings } from '../../ledger/channel/settings.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -28,7 +30,11 @@ import { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
-import { SignatureVerifierPool } from '../../orderer/verification/signature-verifier-pool.ts';
+import { SignatureCheck } from '../../orderer/verification/signature-check.ts';
+import {
+  type SignatureVerifier,
+  SignatureVerifierPool,
+} from '../../orderer/verification/signature-verifier-pool.ts';
 import { inlineBlockVerifier } from './inline-block-verifier.ts';
 import { type MemoryJournal, memoryJournal } from './memory-journal.ts';
 import { type MemoryStore, memoryStore } from './memory-store.ts';
@@ -47,7 +53,24 @@ export type TestOrderer = {
   readonly equivocations: Equivocation[];
 };
 
+/** A channel under Fabric's rules. */
+export type FabricChannel = {
+  readonly genesisBlock: Uint8Array;
+  /** The key of this orderer for an entry of the config; undefined if the entry is another's. */
+  signer(self: number, consenter: Consenter): Signer | undefined;
+  writer(self: number): ConfigWriter;
+};
+
 const rowsMax = 10_000;
+
+/** Verifies in this thread. */
+function inlineVerifier(rule: EnvelopeRule): SignatureVerifier {
+  const check = new SignatureCheck({ rule, rowsMax, isPortable: true });
+  return {
+    verify: (_, bytes, lengths) =>
+      Promise.resolve(check.verify(bytes, lengths) ?? new Uint8Array(0)),
+  };
+}
 
 export class TestCluster {
   readonly genesisBlock: Uint8Array;
@@ -69,6 +92,7 @@ export class TestCluster {
   readonly #poolBytesMax: number;
   readonly #rule: EnvelopeRule;
   readonly #signatureVerifiers: SignatureVerifierPool | undefined;
+  readonly #fabric: FabricChannel | undefined;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(
@@ -84,6 +108,8 @@ export class TestCluster {
       log?: (entry: object) => void;
       /** True for the log level `debug`. */
       isDebug?: boolean;
+      /** In place of a channel with Verbatim's own rules. */
+      fabric?: FabricChannel;
     } = {},
   ) {
     this.signers = Array.from({ length: n }, () => generateSigner('ed25519').signer);
@@ -94,21 +120,26 @@ export class TestCluster {
     this.#isDebug = options.isDebug ?? false;
     const signer = generateSigner('ed25519').signer;
     this.client = { signer, creator: serializedIdentity('ClientMSP', signer.publicKeyPem) };
-    this.genesisBlock = makeGenesis({
-      channel: this.channel,
-      consenters: this.signers.slice(0, options.consenters ?? n).map(({ publicKeyPem }, index) => ({
-        id: index + 1,
-        host: 'localhost',
-        port: 8001 + index,
-        mspId: 'OrdererMSP',
-        identity: publicKeyPem,
-      })),
-      writers: options.writers ? [this.client.creator, ...options.writers] : 'anyone',
-      administrators: [this.client.creator],
-      settings: options.settings ?? {},
-      timestampMs: 0,
-      nonce: randomBytes(24),
-    });
+    this.#fabric = options.fabric;
+    this.genesisBlock =
+      options.fabric?.genesisBlock ??
+      makeGenesis({
+        channel: this.channel,
+        consenters: this.signers
+          .slice(0, options.consenters ?? n)
+          .map(({ publicKeyPem }, index) => ({
+            id: index + 1,
+            host: 'localhost',
+            port: 8001 + index,
+            mspId: 'OrdererMSP',
+            identity: publicKeyPem,
+          })),
+        writers: options.writers ? [this.client.creator, ...options.writers] : 'anyone',
+        administrators: [this.client.creator],
+        settings: options.settings ?? {},
+        timestampMs: 0,
+        nonce: randomBytes(24),
+      });
     const { config } = readGenesis(nodeCrypto, this.genesisBlock);
     const { envelopeBytesMax, window } = config.settings;
     this.window = window;
@@ -183,6 +214,7 @@ export class TestCluster {
     const bufferPool = new BufferPool(2 ** 26);
     const incarnation = (this.#incarnations[self] as number) + 1;
     this.#incarnations[self] = incarnation;
+    const fabric = this.#fabric;
     const epochs = new EpochManager(
       {
         isSelf: ({ id }) => id === self + 1,
@@ -210,7 +242,7 @@ export class TestCluster {
           this.signers.find(({ publicKeyPem }) => publicKeyPem === identity),
         blockVerifier: inlineBlockVerifier(nodeCrypto),
         transport: (epoch, position) => this.#networkOf(epoch).transport(position),
-        signatureVerifiers: () => this.#signatureVerifiers as SignatureVerifierPool,
+        signatureVerifiers: (rule) => this.#signatureVerifiers ?? inlineVerifier(rule),
         random: randomBytes,
         clock: () => Date.now() + this.clockOffsetMs,
         onTurnEnd: () => undefined,
@@ -219,6 +251,11 @@ export class TestCluster {
         },
         onEquivocation: (equivocation) => orderer.equivocations.push(equivocation),
         log: this.#createLog(self),
+        ...(fabric && {
+          isSelf: (consenter) => fabric.signer(self, consenter) !== undefined,
+          signer: (consenter) => fabric.signer(self, consenter),
+          writer: () => fabric.writer(self),
+        }),
       },
       this.genesisBlock,
     );

@@ -1,5 +1,5 @@
 /** Authorities that issue TLS certificates and identities. All keys are P-256. */
-import type { KeyObject } from 'node:crypto';
+import { type KeyObject, X509Certificate } from 'node:crypto';
 import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
 import type { Signer } from '../../../ledger/crypto/crypto.ts';
 import { signerFromKey } from '../../../ledger/crypto/node.ts';
@@ -8,6 +8,9 @@ import {
   generateKey,
   type Issued,
   issue,
+  type KeyKind,
+  revoke,
+  toPem,
 } from '../../ledger/msp/certificate-writer.ts';
 
 export type TestCertificate = {
@@ -39,6 +42,18 @@ export class TestAuthority {
   /** PEM */
   get certificate(): string {
     return this.#own.pem;
+  }
+
+  /** A TLS certificate in PEM, with a key that may be of a kind that cannot sign here. */
+  issueWithKey(host: string, kind: KeyKind): string {
+    const options = { commonName: host, extensions: serverExtensions([host]) };
+    return issue({ ...options, issuer: this.#own, key: generateKey(kind) }).pem;
+  }
+
+  /** A revocation list for these certificates. All are in PEM. */
+  revoke(...certificates: readonly string[]): string {
+    const serials = certificates.map((pem) => BigInt(`0x${new X509Certificate(pem).serialNumber}`));
+    return toPem(revoke({ issuer: this.#own, serials }), 'X509 CRL');
   }
 
   issue({ name, units = [], hosts = [], notAfterMs }: CertificateRequest): TestCertificate {
