@@ -58,7 +58,9 @@ t.test(
     await Promise.all(Array.from({ length: 700 }, (_, i) => create(i)));
     const java = ['/usr/bin/java', '-XX:TieredStopAtLevel=1', '-XX:+PerfDisableSharedMem'];
     const options = [`-Djava.security.auth.login.config=${jaasFile}`, '-cp', jars.join(':')];
-    const args = [driverFile('SaslAndCache.java'), first.address, second.address];
+    const strict = await startGateway('--require-sasl');
+    t.teardown(() => void strict.process.kill());
+    const args = [driverFile('SaslAndCache.java'), first.address, strict.address];
     const driver = startProgram(t, [...java, ...options, ...args]);
     t.strictSame(await driver.readUntil(/^acl/), [
       'wrong password: SyncConnected AuthFailed',
@@ -68,7 +70,7 @@ t.test(
     await t.rejects(writer.get('/java'), { code: 'no-auth' });
     first.process.kill('SIGTERM');
     t.strictSame(await once(first.process, 'exit'), [0, null]);
-    driver.send('killed');
+    driver.send('stopped');
     t.strictSame(await driver.readUntil(/^cached/), ['moved: one', 'cached nodes: 70701']);
   },
 );

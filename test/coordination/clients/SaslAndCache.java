@@ -1,5 +1,5 @@
 // Authenticates with the JAAS section of its JVM, and prints a line for each step. The test sends a
-// line when it has killed the first gateway. Then a TreeCache of Curator reads /large.
+// line when it has stopped the first gateway. Then a TreeCache of Curator reads /large.
 import java.util.*;
 import java.util.concurrent.*;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -23,6 +23,7 @@ public class SaslAndCache {
     var states = new LinkedBlockingQueue<KeeperState>();
     var client = new ZooKeeper(addresses[0], TIMEOUT_MS, event -> states.add(event.getState()));
     client.create("/java", "one".getBytes(), ZooDefs.Ids.CREATOR_ALL_ACL, CreateMode.EPHEMERAL);
+    client.exists("/java", true); // The client sets this watch again when it has moved.
     var id = client.getACL("/java", null).get(0).getId();
     System.out.println("acl: " + id.getScheme() + ":" + id.getId());
     new Scanner(System.in).nextLine();
