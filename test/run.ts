@@ -45,6 +45,9 @@ const longTests = [
   'cluster/restored-copies',
   'cluster/two-chains',
   'cluster/upgrade',
+  'cluster/zookeeper-migration',
+  'coordination/import-ensemble',
+  'coordination/limits',
   'dashboard/connection',
   'dashboard/ordering',
   'dashboard/pages',
@@ -52,11 +55,18 @@ const longTests = [
   'dashboard/verification',
   'deploy/bench-fabric',
   'deployment/compose',
+  'deployment/gateway-unit',
   'deployment/helm',
+  'deployment/helm-objects',
+  'deployment/helm-upgrade',
   'deployment/proxies',
   'fabric/channels/operation',
   'fabric/channels/registrar',
   'fabric/ingress',
+  'orderer/start-errors',
+  'reconfiguration/updates/fabric-updates',
+  'reconfiguration/updates/hazards-in-order',
+  'reconfiguration/updates/own-updates',
 ].map((name) => `${name}.test.js`);
 
 const here = import.meta.dirname;

@@ -226,11 +226,23 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'fabric/tls/': { imports: [...pureLedger, 'ledger/crypto/node.ts', 'node:'] },
   'fabric/settings/': {
-    imports: [...pureLedger, 'ledger/crypto/node.ts', 'yaml', 'node:'],
+    imports: [
+      ...pureLedger,
+      'ledger/crypto/node.ts',
+      'orderer/runtime/certificate-check.ts',
+      'yaml',
+      'node:',
+    ],
     types: ['fabric/channels/channel.ts'],
   },
   'fabric/operations/': {
-    imports: ['fabric/tls/', 'api/limits/', 'orderer/observability/log.ts', 'node:'],
+    imports: [
+      'fabric/tls/',
+      'api/limits/',
+      'orderer/observability/log.ts',
+      'orderer/runtime/certificate-check.ts',
+      'node:',
+    ],
     types: [
       'api/port.ts',
       'fabric/channels/channel.ts',
