@@ -19,7 +19,7 @@ export type ConnectionLimitOptions = {
   readonly onEvict?: (socket: Socket) => void;
 };
 
-/** Anonymous connections of the process. Each can hold up to about 200 KiB of buffers. */
+/** Anonymous connections of the process. Each can hold up to about 300 KiB of buffers. */
 export const anonymousConnectionsMax = 2_048;
 /**
  * Anonymous connections that stay even if kept ones fill a limit. Another orderer can then still

@@ -6,6 +6,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import t from 'tap';
 import { BodyReader } from '../../api/rest/body-reader.ts';
+import { readSubmission } from '../../api/rest/submission.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
 import { startTestApi, until } from '../support/test-api.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
@@ -104,3 +105,19 @@ t.test(
     t.equal(requests.length, 200);
   },
 );
+
+t.test('submission: JSON bodies that wait for their turn are limited together', async (t) => {
+  const body = Buffer.alloc(30 << 20, '[');
+  const client = { name: undefined, roles: new Set([]) };
+  const options = {
+    client,
+    contentType: 'application/json',
+    isData: false,
+    hasKey: false,
+    itemsMax: 1,
+  };
+  const submit = (count: number) =>
+    Promise.all(Array.from({ length: count }, () => readSubmission({} as never, body, options)));
+  t.has((await submit(5)).slice(3), [{ code: 'schema' }, { code: 'pool-full' }]);
+  t.has(await submit(1), [{ code: 'schema' }]);
+});

@@ -13,6 +13,7 @@ import {
 import {
   concat,
   FieldReader,
+  getBytes,
   getUint,
   readVarint,
   uintField,
@@ -103,3 +104,16 @@ t.test(
     t.ok(parseBlock(encodeBlock({ header, data: data.slice(1), metadata })));
   },
 );
+
+t.test('protobuf: a field that is repeated thousands of times costs one view', async (t) => {
+  const message = Buffer.alloc(30_000, Buffer.of(0x0a, 1, 7));
+  const views = t.capture(message, 'subarray', message.subarray);
+  t.same([...getBytes(message, 1)], [7]);
+  t.equal(views.calls.length, 1);
+  const isRead = (fieldsMax: number): boolean => {
+    const reader = new FieldReader(message, fieldsMax);
+    while (reader.number !== 0) reader.next();
+    return reader.isFinished;
+  };
+  t.strictSame([isRead(10_000), isRead(9_999)], [true, false]);
+});

@@ -46,7 +46,8 @@ export class PacedInput {
 
   /** Discards all further input. */
   stop(): void {
-    this.#socket.off('data', this.#onData);
+    // Closing a socket with unread bytes would reset it, and the client could lose the last frames.
+    this.#socket.off('data', this.#onData).resume();
     waiting.delete(this.#onTurn);
   }
 
