@@ -8,7 +8,7 @@ import type { ChannelHealth } from './channel.ts';
 /** A thread reports each second. After this time without a report, its last one no longer counts. */
 const silenceMsMax = 10_000;
 /** While one of these checks fails, a transaction that this orderer accepts cannot be ordered. */
-const orderingChecks = ['quorum', 'history'];
+const orderingChecks = ['quorum', 'history', 'progress'];
 
 const failed = (observed: string, hint: string): Check[] => [
   { name: 'channel', pass: false, observed, hint },
@@ -70,6 +70,12 @@ export class HealthWatch implements ChannelHealth {
   onOnboarding(): void {
     this.#checks = failed('onboarding', 'it copies the earlier blocks from other orderers');
     this.#reportedAtMs = this.#stillSinceMs = this.#blockedSinceMs = undefined;
+  }
+
+  /** The thread has ended on request, and may be started again at once. */
+  onStop(): void {
+    this.onChecks(failed('inactive', 'the channel is closed'), true);
+    this.#reportedAtMs = undefined;
   }
 
   /** The thread has ended with an error, and will be started again. */

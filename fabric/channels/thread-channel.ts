@@ -111,6 +111,7 @@ export class ThreadChannel implements Channel {
         const onRestart = this.#onRestart;
         this.#onRestart = undefined;
         if (this.#closed !== undefined || onRestart !== undefined) {
+          this.health.onStop();
           this.#setStatus('inactive');
           this.#onClosed?.();
           onRestart?.(this.#closed ?? this.open());
