@@ -8,6 +8,9 @@ import { empty, FieldReader, fromUtf8, wireTypes } from '../../ledger/protobuf.t
 
 const malformed = 'proto: cannot parse invalid wire-format data';
 
+/** These messages have up to eight fields. Millions of empty ones would take seconds to read. */
+const fieldsMax = 1_000;
+
 /** Fabric's text for an envelope without `creator`. */
 export const malformedSignatureHeader = `could not convert message to signedData: GetSignatureHeaderFromBytes failed, err ${malformed}`;
 
@@ -24,7 +27,7 @@ export function readEnvelope(bytes: Uint8Array): Envelope | undefined {
   let signature: Uint8Array = empty;
   let lastNumber = 0;
   let isCanonical = true;
-  const reader = new FieldReader(bytes);
+  const reader = new FieldReader(bytes, fieldsMax);
   for (; reader.number !== 0; reader.next()) {
     const { number } = reader;
     isCanonical &&= number === lastNumber + 1 && number <= 2;
@@ -69,14 +72,14 @@ export function readHeaders(payload: Uint8Array): EnvelopeHeaders | string {
     nonce: empty,
     data: empty,
   };
-  const payloadReader = new FieldReader(payload);
+  const payloadReader = new FieldReader(payload, fieldsMax);
   for (; payloadReader.number !== 0; payloadReader.next()) {
     if (payloadReader.wireType !== wireTypes.bytes) continue;
     if (payloadReader.number === 1) header = payloadReader.view;
     else if (payloadReader.number === 2) headers.data = payloadReader.view;
   }
   let channelHeader: Uint8Array = empty;
-  const headerReader = new FieldReader(header ?? empty);
+  const headerReader = new FieldReader(header ?? empty, fieldsMax);
   for (; headerReader.number !== 0; headerReader.next()) {
     if (headerReader.wireType !== wireTypes.bytes) continue;
     if (headerReader.number === 1) channelHeader = headerReader.view;
@@ -93,7 +96,7 @@ export function readHeaders(payload: Uint8Array): EnvelopeHeaders | string {
 }
 
 function readSignatureHeader(signatureHeader: Uint8Array, into: EnvelopeHeaders): void {
-  const reader = new FieldReader(signatureHeader);
+  const reader = new FieldReader(signatureHeader, fieldsMax);
   for (; reader.number !== 0; reader.next()) {
     if (reader.wireType !== wireTypes.bytes) continue;
     if (reader.number === 1) into.creator = reader.view;
@@ -104,7 +107,7 @@ function readSignatureHeader(signatureHeader: Uint8Array, into: EnvelopeHeaders)
 
 /** Returns the reason if the header is malformed. */
 function readChannelHeader(channelHeader: Uint8Array, into: EnvelopeHeaders): string | undefined {
-  const reader = new FieldReader(channelHeader);
+  const reader = new FieldReader(channelHeader, fieldsMax);
   for (; reader.number !== 0; reader.next()) {
     const { number, wireType, value } = reader;
     if (wireType === wireTypes.varint && number === 1) into.type = value;
@@ -121,7 +124,7 @@ function readChannelHeader(channelHeader: Uint8Array, into: EnvelopeHeaders): st
 }
 
 function isMessage(bytes: Uint8Array): boolean {
-  const reader = new FieldReader(bytes);
+  const reader = new FieldReader(bytes, fieldsMax);
   while (reader.number !== 0) reader.next();
   return reader.isFinished;
 }

@@ -4,6 +4,7 @@
  */
 import { createServer, type Server, type Socket } from 'node:net';
 import { ConnectionLimit } from '../../api/limits/connection-limit.ts';
+import { takeSpareDescriptors } from '../../api/limits/descriptors.ts';
 import { toHex } from '../../ledger/text.ts';
 import { clusterOfTunnel, isTls } from '../../orderer/transport/tls-tunnels.ts';
 import { duplicateSocket } from '../../rdma-binding/sockets.ts';
@@ -27,6 +28,9 @@ const recordBytesMax = 4096;
 
 /** Connections that have not sent their first bytes yet. */
 const connectionsMax = 20_000;
+
+/** The copy, the socket of the channel, and the pair of sockets of a tunnel. */
+const tunnelDescriptors = 4;
 
 /** The cluster, in hex, if the connection is one of an orderer. `other`: it is one of a client. */
 function clusterOf(first: Buffer): ReturnType<typeof clusterOfTunnel> {
@@ -74,6 +78,8 @@ export function createSharedPort(options: SharedPortOptions): Server {
  * its descriptor could then stand for another file when the thread takes it.
  */
 function handOver(socket: Socket, first: Buffer, channel: Pick<ThreadChannel, 'connect'>): void {
+  // Any client can name a cluster, and each channel lets dozens of them wait for their handshake.
+  if (!takeSpareDescriptors(tunnelDescriptors)) return;
   let copy: Socket;
   try {
     copy = duplicateSocket(descriptorOf(socket), new Uint8Array(0));
