@@ -85,8 +85,9 @@ export class Site {
     rmSync(join(from.home, name));
   }
 
-  /** Waits until the channel has exactly these members, and the administrator sees them ready. */
-  async untilReady(ids = [...this.orderers.keys()]): Promise<void> {
+  /** Waits until the administrator sees all orderers as ready. */
+  async untilReady(): Promise<void> {
+    const ids = [...this.orderers.keys()];
     for (let attempt = 1; ; attempt++) {
       const { stdout, stderr } = await this.administrator.run('verbatim status --json');
       const states: { id: number; readiness: string }[] = JSON.parse(stdout || '[]');
@@ -118,7 +119,7 @@ export class Site {
   /** Throws if a line fails without a comment that says so: the later steps would only fail, too. */
   async #run(block: ShellBlock, machine: Machine, id: number): Promise<CommandResult> {
     this.#used.add(block);
-    const script = block.script.replaceAll(/\b(orderer@?|backup)2\b/g, `$1${id}`);
+    const script = block.script.replaceAll(/\b(orderer@?)2\b/g, `$1${id}`);
     const result = await machine.run(script);
     const name = `${nameOf(block)} on ${machine.address}`;
     const isAsWritten = result.code === 0 && `${result.failedLines}` === `${linesThatFail(block)}`;
@@ -132,3 +133,23 @@ type SiteOptions = { readonly pages: readonly string[]; readonly checkouts: Chec
 
 const nameOf = ({ page, heading, position }: ShellBlock): string =>
   `${page}, block ${position} of "${heading}"`;
+
+/** Each stop would take 5 s. */
+export const withoutDrain = (machine: Machine) =>
+  machine.run('echo VERBATIM_DRAIN_SECONDS=0 >> /etc/default/verbatim');
+
+/** "Prepare a new machine as in Install" */
+export async function prepareMachine(site: Site, last: number, id: number): Promise<Machine> {
+  const machine = await site.boot(last);
+  for (const position of [1, 3]) await site.pasteOn(machine, id, 'Install', position);
+  await withoutDrain(machine);
+  return machine;
+}
+
+/** "Install this archive on a new machine" */
+export async function installArchive(site: Site, id: number): Promise<Machine> {
+  const machine = await prepareMachine(site, id, id);
+  site.move(`orderer${id}.tgz`, site.administrator, machine);
+  await site.pasteOn(machine, id, 'Install', 4);
+  return machine;
+}

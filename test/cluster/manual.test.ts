@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { type Machine, skipReason } from '../support/machines.ts';
 import { root } from '../support/sources.ts';
-import { Site } from './manual-site.ts';
+import { installArchive, prepareMachine, Site, withoutDrain } from './manual-site.ts';
 
 const checkouts = { 'verbatim-0.2.0': root, 'verbatim-next': root };
 const skip = skipReason();
@@ -25,26 +25,6 @@ async function requireOrdering(t: Test, site: Site, when: string): Promise<void>
   await site.untilReady();
   const result = await site.administrator.run('echo data | verbatim submit');
   t.match(result, { code: 0, stdout: /block \d+, index 0/ }, `it orders ${when}`);
-}
-
-/** Each stop would take 5 s. */
-const withoutDrain = (machine: Machine) =>
-  machine.run('echo VERBATIM_DRAIN_SECONDS=0 >> /etc/default/verbatim');
-
-/** "Prepare a new machine as in Install" */
-async function prepareMachine(site: Site, last: number, id: number): Promise<Machine> {
-  const machine = await site.boot(last);
-  for (const position of [1, 3]) await site.pasteOn(machine, id, 'Install', position);
-  await withoutDrain(machine);
-  return machine;
-}
-
-/** "Install this archive on a new machine" */
-async function installArchive(site: Site, id: number): Promise<Machine> {
-  const machine = await prepareMachine(site, id, id);
-  site.move(`orderer${id}.tgz`, site.administrator, machine);
-  await site.pasteOn(machine, id, 'Install', 4);
-  return machine;
 }
 
 async function install(t: Test, site: Site): Promise<void> {
@@ -84,18 +64,20 @@ async function checkFolderCommands(t: Test, site: Site): Promise<void> {
   const all = /^(Orderer \d: 2 blocks, 0 damaged\n){4}$/;
   t.match(await atAdministrator(site, 'scrub'), { code: 0, stdout: all });
   t.match(await site.administrator.run('ls ledger/*/ledger'), { stdout: /^$/ }, 'no empty ledgers');
-  for (const command of ['up', 'down', 'kill 2', 'logs']) {
-    const refusal = { code: 3, stderr: /run on other machines.*(systemctl|journalctl)/ };
-    t.match(await atAdministrator(site, `network ${command}`), refusal, command);
-  }
-  t.match(await atAdministrator(site, 'start --home ledger/orderer2'), {
-    code: 3,
-    stderr: /model/,
-  });
-  for (const command of ['up', 'down', 'rekey 2 --public-key x']) {
-    const advice = { code: 3, stderr: /This machine has the orderer in .*verbatim-orderer@2/ };
-    t.match(await machine.run(`verbatim network ${command}`), advice, command);
-  }
+  const elsewhere = /run on other machines.*(systemctl|journalctl)/;
+  const installed = /This machine has the orderer in .*verbatim-orderer@2/;
+  const refusals = [
+    ...['up', 'down', 'kill 2', 'logs'].map(
+      (name) => [site.administrator, `network ${name}`, elsewhere] as const,
+    ),
+    [site.administrator, 'start --home ledger/orderer2', /only the model/] as const,
+    ...['up', 'down', 'rekey 2'].map((name) => [machine, `network ${name}`, installed] as const),
+  ];
+  await Promise.all(
+    refusals.map(async ([place, command, stderr]) =>
+      t.match(await place.run(`verbatim ${command}`), { code: 3, stderr }, command),
+    ),
+  );
   t.match(await machine.run('verbatim status'), { code: 0, stdout: /^4 .* ready/m });
   const own = { code: 0, stdout: /^Orderer 2: 2 blocks, 0 damaged\n$/ };
   t.match(await machine.run('verbatim scrub'), own, 'running');
@@ -200,7 +182,6 @@ async function move(t: Test, site: Site): Promise<void> {
 
 async function loseMachines(t: Test, site: Site): Promise<void> {
   for (const id of [3, 4]) await site.orderer(id).lose();
-  await site.untilReady([]);
   t.match(await site.paste('Lost machines'), { stderr: /there will be two chains/ });
   for (const id of [3, 4]) site.orderers.set(id, await installArchive(site, id));
   await requireOrdering(t, site, 'with two new orderers');
@@ -214,20 +195,31 @@ async function loseMachines(t: Test, site: Site): Promise<void> {
 }
 
 async function backUpAndRestore(t: Test, site: Site): Promise<void> {
-  await Promise.all(
-    [...site.orderers].map(([id, m]) =>
-      m.run(
-        `systemctl stop verbatim-orderer@${id}; cd /var/lib/verbatim; mv orderer${id} x; cp -a x orderer${id}; systemctl start verbatim-orderer@${id}`,
-      ),
-    ),
-  );
-  await site.untilReady([]);
-  t.match(await site.paste('Restart'), { stderr: /their transactions are lost/ });
+  const heading = 'With the systemd unit';
+  const onEach = (work: (id: number, machine: Machine) => Promise<unknown>) =>
+    Promise.all([...site.orderers].map(([id, machine]) => work(id, machine)));
+  await onEach((id, machine) => site.pasteOn(machine, id, heading, 1));
+  await site.paste(heading, 2);
+  await requireOrdering(t, site, 'with one restored orderer');
+
+  // All are restored, and one of them on a new machine.
+  await onEach((id, machine) => machine.run(`systemctl stop verbatim-orderer@${id}`));
+  const lost = site.orderer(3);
+  await lost.lose();
+  site.orderers.set(3, await prepareMachine(site, 3, 3));
+  site.move('orderer3.backup', lost, site.orderer(3));
+  // The last line of the block waits until the orderer is ready, and so for the restart.
+  const restored = onEach((id, machine) => site.pasteOn(machine, id, heading, 2));
+  const restarted = onEach((id, machine) =>
+    machine.run(`until systemctl is-active verbatim-orderer@${id}; do sleep 0.2; done`),
+  ).then(() => site.paste('Restart'));
+  const [{ stderr }] = await Promise.all([restarted, restored]);
+  t.match(stderr, /their transactions are lost/);
   await requireOrdering(t, site, 'after all were restored');
 }
 
 t.test('manual: the steps for systemd work as pasted', { skip }, async (t) => {
-  const site = await Site.create(t, { pages: ['docs/operations.md'], checkouts });
+  const site = await Site.create(t, { pages: ['docs/operations.md', 'docs/backup.md'], checkouts });
   await install(t, site);
   await checkFolderCommands(t, site);
   await rekey(t, site);
