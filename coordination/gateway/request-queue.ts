@@ -6,6 +6,7 @@
 import type { Follower } from '../chain/follower.ts';
 import type { Lane } from '../chain/sequencer.ts';
 import type { Result } from '../state/execute.ts';
+import { limitNewQuotas } from '../state/quota.ts';
 import { toStoredRequest } from '../state/sasl.ts';
 import type { JuteReader, JuteWriter } from '../wire/jute.ts';
 import { type Code, codes, hasFailedPart, opcodes } from '../wire/protocol.ts';
@@ -124,7 +125,7 @@ export class RequestQueue {
       if (orderedOpcodes.has(request.opcode)) {
         if (!this.#enclosed.addWrite(request.bytes.length)) return;
         this.#writes++;
-        const bytes = toStoredRequest(request.bytes.subarray(4));
+        const bytes = toStoredRequest(limitNewQuotas(request.bytes.subarray(4)));
         const operation = { kind: 'request', session: this.#client.session, bytes } as const;
         follower.sequencer.submit(this.lane, operation, this.#onResult);
       } else if (isBarrier(request.opcode)) return;
