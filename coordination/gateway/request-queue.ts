@@ -44,8 +44,8 @@ export type QueueOwner = ReadContext['client'] & {
 const reads = new Map<number, Read>([...treeReads, ...watchRequests]);
 const unimplemented: Read = () => codes.unimplemented;
 
-/** Above these, the client's further requests are not read. */
-const queueMax = { requests: 4_096, bytes: 2 << 20 } as const;
+/** Above these, nothing more is read. Pings must pass while the largest request is being ordered. */
+const queueMax = { requests: 4_096, largestRequests: 2 } as const;
 /** Memory of a queued request besides its frame. */
 const requestOverheadBytes = 256;
 const replyHeaderBytes = 20;
@@ -87,7 +87,8 @@ export class RequestQueue {
   }
 
   get isFull(): boolean {
-    return this.#requests.length >= queueMax.requests || this.#bytes >= queueMax.bytes;
+    const bytesMax = queueMax.largestRequests * this.#port.state.limits.requestBytes;
+    return this.#requests.length >= queueMax.requests || this.#bytes > bytesMax;
   }
 
   /** `frame` has at least its header. */

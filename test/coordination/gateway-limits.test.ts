@@ -4,6 +4,7 @@ import { Admission } from '../../coordination/gateway/admission.ts';
 import { EnclosedReads } from '../../coordination/gateway/enclosed-reads.ts';
 import { PathTrie } from '../../coordination/gateway/path-trie.ts';
 import { Turns } from '../../coordination/gateway/turns.ts';
+import { outstandingOf } from '../../coordination/gateway/view.ts';
 import { writeText } from '../../coordination/wire/jute.ts';
 import { isInSubtree } from '../../coordination/wire/paths.ts';
 import { codes, opcodes, watchModes, xids } from '../../coordination/wire/protocol.ts';
@@ -152,6 +153,25 @@ t.test('gateway: the reads between the writes of all clients are bounded togethe
   clients[0]!.reset();
   t.ok(clients[19]!.addWrite(10));
   t.end();
+});
+
+t.test('gateway: answers pings while a large request is being ordered', async (t) => {
+  const { port, chain, gateway } = await startGateway(t);
+  const { state } = gateway.follower.replica;
+  state.limits = { ...state.limits, requestBytes: 4 << 20 };
+  const client = await RawClient.connect(port);
+  const resume = chain.pause();
+  client.send(
+    opcodes.setData,
+    jute()
+      .text('/')
+      .buffer(Buffer.alloc(3 << 20))
+      .int(-1),
+  );
+  await until(() => outstandingOf(gateway.view) === 1);
+  t.equal((await client.request(opcodes.ping, jute(), xids.ping)).xid, xids.ping);
+  resume();
+  t.equal((await client.reply()).code, codes.ok);
 });
 
 t.test('gateway: a write above a quota is logged and counted, also in a multi', async (t) => {
