@@ -72,8 +72,8 @@ export function createHttpServer(tls: TlsFiles | undefined, log: Log, handler: H
   server.prependListener('connection', (socket) => limit.add(socket));
   if (tls === undefined) return server;
   trusts.set(server, trustOf(tls));
-  const refuse = ({ remoteAddress }: TLSSocket, message: string, reason: string): void =>
-    log({ level: 'warn', message, reason, remoteAddress });
+  const refuse = ({ remoteAddress }: TLSSocket, message: string, why: string): void =>
+    log({ level: 'warn', message, why, remoteAddress });
   const onHandshake = (socket: TLSSocket): void => {
     // It would replace the certificate after its check.
     socket.disableRenegotiation();

@@ -140,8 +140,7 @@ t.test(
     await t.rejects(listChannels(issueTls({ serial: 0xabc }, [serverAuth])));
     t.match(logged.at(-1), {
       message: 'client certificate refused',
-      reason:
-        /subject CN=tls; issuer CN=intermediate; serial number 0ABC; extended key usage serverAuth,/,
+      why: /subject CN=tls; issuer CN=intermediate; serial number 0ABC; extended key usage serverAuth,/,
     });
   },
 );
