@@ -5,7 +5,7 @@ import { MspManager, readMsp } from '../../../ledger/channel/msp/msp.ts';
 import { DerReader, encodeElement } from '../../../ledger/channel/msp/x509/der.ts';
 import { parseRevocationList } from '../../../ledger/channel/msp/x509/revocation-list.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { bytesField, concat, textField } from '../../../ledger/protobuf.ts';
+import { bytesField, concat, equalBytes, textField } from '../../../ledger/protobuf.ts';
 import { issue, toPem } from '../../ledger/msp/certificate-writer.ts';
 import { mspConfig, usualNodeOus } from '../../ledger/msp/msp-config.ts';
 import { richCertificates } from '../../ledger/msp/rich-certificates.ts';
@@ -13,10 +13,13 @@ import type { SeededRandom } from '../../simulation/seeded-random.ts';
 import { mutate, repeated } from '../inputs.ts';
 import type { Target } from '../target.ts';
 
+// Keys and signatures are new in each run, so that a seed repeats an input only in its shape.
 const root = issue({ isCa: true });
 const member = issue({ issuer: root, units: ['client'] });
 const config = mspConfig({ name: 'Org', roots: [root.pem], nodeOus: usualNodeOus });
 const msps = new MspManager(nodeCrypto, [readMsp(nodeCrypto, config, 'v3.0')]);
+
+const signedPartOf = (der: Uint8Array) => new DerReader(der).enter()?.readElement() as Uint8Array;
 
 /** Undefined unless the bytes consist of whole elements. */
 function elementsOf(bytes: Uint8Array): Uint8Array[] | undefined {
@@ -56,11 +59,11 @@ export const target: Target = {
     const pem = input[0] === 0x30 ? Buffer.from(toPem(input)) : input;
     const creator = concat([textField(1, 'Org'), bytesField(2, pem)]);
     const identity = msps.identity(creator);
+    // Like Go's parser, ours ignores elements behind the signature.
     if (identity !== undefined && identity.validate() === undefined)
-      assert.deepEqual(
-        [...identity.certificate],
-        [...member.der],
-        'no changed certificate is valid',
+      assert(
+        equalBytes(signedPartOf(identity.certificate), signedPartOf(member.der)),
+        'no forgery is valid',
       );
     assert(Object.values(signerDetails(creator)).join('').length <= 1_024, 'the log line is short');
     parseRevocationList(input);
