@@ -111,8 +111,8 @@ export function findDefaultHome(kinds: readonly Contents['kind'][]): string | un
 export const isNumbered = (name: string): boolean => /^orderer\d+(\.example\.com)?$/.test(name);
 
 /** The command that starts the orderer in this folder, as a sentence. */
-export function startAdvice({ kind, home }: OrdererLocation): string {
-  if (kind === 'fabric') return 'Start `orderer` as usual.';
+export function startAdvice({ kind, home }: OrdererLocation, dataFolder: string): string {
+  if (kind === 'fabric') return `Start \`orderer\`. Its FileLedger.Location must be ${dataFolder}.`;
   if (findNetwork(dirname(home)) !== undefined) return 'Start it with `verbatim network up`.';
   const id = unitOrdererOf(home);
   if (id !== undefined) return `Start it with \`systemctl start ${unitName(id)}\`.`;

@@ -94,17 +94,31 @@ export async function restore(
       await buildLedger(archive, channel, join(first!, channel.name));
     await archive.finish();
     for (const other of others) await cp(first!, other, { recursive: true });
-    created = [];
     const written = [];
     for (const bases of plan.bases) written.push(...(await writeMissingFiles(files, bases)));
+    created = [];
     const replaced = [];
     for (const target of plan.targets)
       for (const channel of contents.channels) replaced.push(...(await install(target, channel)));
     return { files: written, replaced };
+  } catch (error) {
+    if (!isDiskFull(error)) throw error;
+    const { dataFolder } = plan.targets[0]!;
+    throw new Failure(
+      'configuration',
+      `The disk of ${dataFolder} is full. A restore needs room for one more copy of the chain.`,
+    );
   } finally {
     for (const cleanup of cleanups) await cleanup();
     for (const folder of created) await rm(folder, { recursive: true, force: true });
   }
+}
+
+/** A write may also end early without an error number, and LevelDB reports only a text. */
+function isDiskFull(error: unknown): boolean {
+  const { code, message, cause } = error as NodeJS.ErrnoException;
+  const isFull = code === 'ENOSPC' || /bytes were written$|No space left/.test(message);
+  return isFull || (cause !== undefined && isDiskFull(cause));
 }
 
 const scratchOf = ({ dataFolder }: RestoreTarget): string => join(dataFolder, scratchName);

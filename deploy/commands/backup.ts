@@ -128,6 +128,8 @@ const restoreCommand = new Command('restore')
     ),
   )
   .action(async (file: string, { home, orderer, check }: RestoreFlags) => {
+    if (file !== '-' && statSync(file).isDirectory())
+      throw new Failure('usage', `${file} is a folder, and not a file of \`verbatim backup\`.`);
     const input =
       file === '-'
         ? process.stdin
@@ -172,15 +174,20 @@ function describeFiles({ files, replaced }: RestoreResult): string[] {
 }
 
 function nextSteps({ targets, isLocalNetwork }: RestorePlan): string[] {
-  const { kind, home } = targets[0]!;
+  const { kind, home, dataFolder } = targets[0]!;
   const command = kind === 'fabric' ? 'verbatim fabric network' : 'verbatim network';
-  const isRoots = dirname(home) === unitHome && statSync(home).uid === 0;
-  return [
-    'What comes next:',
-    `1. ${isRoots ? `Give the files to the service: \`chown -R verbatim: ${unitHome}\`. ` : ''}${isLocalNetwork ? `Start the network with \`${command} up\`.` : startAdvice(targets[0]!)}`,
-    '2. A restored orderer fetches the later blocks from the others, and votes again after some seconds.',
-    `3. If too many were restored for that (two of four), nothing is ordered until the administrator runs \`${command} restart\`. It says first what that risks.`,
+  const isOwnedByRoot = dirname(home) === unitHome && statSync(home).uid === 0;
+  const steps = [
+    ...(isOwnedByRoot
+      ? [`Give the files to the service: \`chown -R verbatim: ${unitHome}\`.`]
+      : []),
+    isLocalNetwork
+      ? `Start the network with \`${command} up\`.`
+      : startAdvice({ kind, home }, dataFolder),
+    'A restored orderer fetches the later blocks from the others, and votes again after some seconds.',
+    `If too many were restored for that (two of four), nothing is ordered until the administrator runs \`${command} restart\`. It says first what that risks.`,
   ];
+  return ['What comes next:', ...steps.map((step, index) => `${index + 1}. ${step}`)];
 }
 
 export const commands = [backup, restoreCommand];

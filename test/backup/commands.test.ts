@@ -126,6 +126,13 @@ t.test('backup and restore: what is refused changes nothing', async (t) => {
     code: 3,
     stderr: /lacks its own settings and key/,
   });
+  t.match(await run('restore', folder), { code: 2, stderr: /is a folder/ });
+  // A limit on the size of files ends a write early, as a full disk does.
+  const limited = ['sh', '-c', 'ulimit -f 8; exec "$@"', 'sh'];
+  t.match(await verbatim(['restore', file], { VERBATIM_HOME: home }, '', limited), {
+    code: 3,
+    stderr: /^The disk of .* is full/m,
+  });
   t.match(await run('backup', join(folder, 'key.pem')), { code: 2, stderr: /is not a backup/ });
   t.equal(fingerprint(folder), before);
 
