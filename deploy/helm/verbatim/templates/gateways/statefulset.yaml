@@ -70,7 +70,7 @@ spec:
           command:
             - sh
             - -c
-            - install -m 600 /etc/verbatim/key/key.pem /run/verbatim/key.pem && exec verbatim coordination start
+            - umask 077 && cat /etc/verbatim/key/key.pem >/run/verbatim/key.pem && exec verbatim coordination start
           env: {{- include "verbatim.gateway.environment" . | nindent 12 }}
           terminationMessagePolicy: FallbackToLogsOnError
           ports:
