@@ -94,12 +94,13 @@ function findFaults(chain: Chain, use: CertificateUse, trusted: Chain | undefine
 /** The first certificate and its issuers, up to a trusted CA or as far as they are known. */
 function findPath(chain: Chain, trusted: readonly X509Certificate[]): Chain {
   const path: [X509Certificate, ...X509Certificate[]] = [chain[0]];
-  // A renewed CA may be listed beside its expired predecessor.
-  const candidates = [trusted, chain].flatMap((certificates) =>
-    certificates.toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo)),
-  );
+  const findIssuer = (candidates: readonly X509Certificate[], certificate: X509Certificate) =>
+    candidates
+      .filter((other) => !path.includes(other) && isIssuer(other, certificate))
+      // A renewed CA may be listed beside its expired predecessor.
+      .sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo))[0];
   for (let top = chain[0]; !isTrusted(top, trusted) && !isSelfSigned(top); ) {
-    const issuer = candidates.find((other) => !path.includes(other) && isIssuer(other, top));
+    const issuer = findIssuer(trusted, top) ?? findIssuer(chain, top);
     if (issuer === undefined) break;
     path.push(issuer);
     top = issuer;
