@@ -148,7 +148,8 @@ export class ChannelState {
         incarnations.push({
           incarnation: reader.u32(),
           highestNumber: reader.u64(),
-          effectiveBits: reader.raw(window / 8).slice(),
+          // Earlier versions accepted windows below 8, whose states have no bits.
+          effectiveBits: reader.raw(Math.floor(window / 8)).slice(),
         });
       }
     }

@@ -63,3 +63,10 @@ t.test('channel state: encoding and decoding give the same state', async (t) => 
   t.equal(ChannelState.decode(bytes.subarray(1), 4, window), undefined);
   t.equal(ChannelState.decode(bytes, 7, window), undefined);
 });
+
+t.test('channel state: that of a window below 8 can be read after a restart', async (t) => {
+  const state = new ChannelState(1, 4, { height: 1, tip: '00'.repeat(32), lastConfigBlock: 0 });
+  const reference = { origin: 0, incarnation: 1, number: 1, digest: '', count: 1, bytes: 1 };
+  state.advance({ content: 'batches', sequence: 1, time: 1, references: [reference] });
+  t.strictSame(ChannelState.decode(state.encode(), 1, 4)?.encode(), state.encode());
+});
