@@ -86,7 +86,7 @@ export function findJoinHazard(crypto: Crypto, configBlock: Uint8Array): string 
   // An earlier version may have ordered a config with hazards, under which the others continue.
   const hasQuorum = consenters.filter(canVote).length >= quorumSize(consenters.length);
   if (certificate !== undefined && isOwnCertificate(certificate) && hasQuorum) return undefined;
-  const [hazard] = consenterHazards(fabricConfigInUse(crypto, channel, fabricConfig));
+  const [hazard] = consenterHazards(crypto, fabricConfigInUse(crypto, channel, fabricConfig));
   if (hazard === undefined && consenters.length === 0) return 'the channel has no consenters';
   return hazard?.[1] ?? findSettingsHazard(settings);
 }

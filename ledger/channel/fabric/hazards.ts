@@ -33,14 +33,15 @@ export function findFabricHazard(
   creator: Uint8Array,
 ): string | undefined {
   const [before, after] = [loadedConfig(crypto, current), loadedConfig(crypto, next)];
-  const known = new Map(findHazards(before, creator));
-  const [, description] = findHazards(after, creator).find(([name]) => !known.has(name)) ?? [];
+  const known = new Map(findHazards(crypto, before, creator));
+  const [, description] =
+    findHazards(crypto, after, creator).find(([name]) => !known.has(name)) ?? [];
   return description ?? findSizeHazard(before, after) ?? findQuorumHazard(before, after);
 }
 
-function findHazards(config: LoadedConfig, creator: Uint8Array): Hazard[] {
+function findHazards(crypto: Crypto, config: LoadedConfig, creator: Uint8Array): Hazard[] {
   return [
-    ...consenterHazards(config),
+    ...consenterHazards(crypto, config),
     ...identityHazards(config),
     ...policyHazards(config, creator),
     ...maintenanceHazards(config),
@@ -50,17 +51,23 @@ function findHazards(config: LoadedConfig, creator: Uint8Array): Hazard[] {
 const nameOf = ({ host, port }: Consenter): string => `consenter ${host}:${port}`;
 
 /** The consenters that could not vote because of their keys or addresses. */
-export function consenterHazards(config: Pick<FabricConfig, 'consensus' | 'consenters'>): Hazard[] {
+export function consenterHazards(
+  crypto: Crypto,
+  config: Pick<FabricConfig, 'consensus' | 'consenters'>,
+): Hazard[] {
   const { consenters } = config;
   const certificate = hasConsenterIdentities(config) ? 'identity' : 'client TLS certificate';
-  const addresses = new Set<string>();
+  const [addresses, keyIds] = [new Set<string>(), new Set<string | undefined>()];
   const hazards: Hazard[] = [];
   for (const consenter of consenters) {
     const { host, port, identity } = consenter;
-    if (publicKeyId(identity) === undefined) {
+    const keyId = publicKeyId(identity);
+    if (crypto.publicKey(identity) === undefined) {
       const rule = 'must have a P-256 or Ed25519 key, because the orderer votes with it';
       hazards.push([`key ${identity}`, `the ${certificate} of ${nameOf(consenter)} ${rule}`]);
-    }
+    } else if (keyIds.has(keyId))
+      hazards.push([`twice ${keyId}`, `${nameOf(consenter)} has the key of another one`]);
+    keyIds.add(keyId);
     // A single consenter makes no connections.
     if (consenters.length === 1) break;
     const address = addressOf(consenter);

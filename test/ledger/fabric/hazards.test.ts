@@ -26,6 +26,7 @@ const tlsKey = (kind: 'rsa' | 'p384' | 'ed25519') => ({
   clientTlsCertificate: organisation.tlsAuthority.issueWithKey('a.test', kind),
 });
 const [rsa, p384] = [tlsKey('rsa'), tlsKey('p384')];
+const broken = withConsenter(raft, 2, rsa);
 const newIdentity = () => ({ identity: createMachine(9).entry.identity });
 const withSize = (plan: Plan, bytes: number) =>
   withElement(plan, 'Orderer/values/BatchSize', value(batchSize(10, bytes, bytes)));
@@ -55,6 +56,13 @@ t.test('hazards: keep a config from being proposed, and not from taking effect',
       /TLS certificate of consenter orderer3.test:7050 must have a P-256/,
     ],
     [raft, withConsenter(raft, 0, p384), /must have a P-256 or Ed25519 key/],
+    [
+      broken,
+      withConsenter(broken, 1, {
+        clientTlsCertificate: `${raft.consenters[0]!.clientTlsCertificate}\n`,
+      }),
+      /has the key of another one/,
+    ],
     [raft, withConsenter(raft, 1, { port: 0 }), /a port from 1 to 65535/],
     [bft, withConsenter(bft, 1, { host: '' }), /needs a host name/],
     [bft, withConsenter(bft, 1, { host: 'ORDERER1.test' }), /two consenters have the address/],
@@ -99,7 +107,6 @@ t.test('hazards: keep a config from being proposed, and not from taking effect',
 t.test(
   'hazards: usual updates have none, and neither do those that leave one as it is',
   async (t) => {
-    const broken = withConsenter(raft, 2, rsa);
     const leaving = { ...revoking(bft, 0), consenters: bft.consenters.slice(1) };
     const raftInMaintenance = { ...raft, isInMaintenance: true };
     for (const [name, before, after] of [
