@@ -1,7 +1,7 @@
 # The image of an orderer and of the command line: Node, Verbatim, the libraries for RDMA and BusyBox.
 # docs/containers.md describes it.
 #
-#     docker build --tag verbatim:0.2.0 .
+#     docker build --tag verbatim:0.3.0 .
 
 # Any image of Debian 12 with Node.js 20.19 or newer, and npm.
 ARG BUILD_IMAGE=docker.io/library/node:24-bookworm-slim

@@ -14,7 +14,7 @@ x-hardened: &hardened
 
 x-job: &job
   <<: *hardened
-  image: ${VERBATIM_IMAGE:-verbatim:0.2.0}
+  image: ${VERBATIM_IMAGE:-verbatim:0.3.0}
   # `init` builds it. A registry may have another project's image under this name.
   pull_policy: never
   network_mode: none
@@ -33,7 +33,7 @@ x-seed: &seed
 
 x-orderer: &orderer
   <<: *hardened
-  image: ${VERBATIM_IMAGE:-verbatim:0.2.0}
+  image: ${VERBATIM_IMAGE:-verbatim:0.3.0}
   pull_policy: never
   restart: unless-stopped
   # `verbatim backup` and `verbatim restore` need it for a pruned ledger.
@@ -123,7 +123,7 @@ services:
       init: {condition: service_completed_successfully}
   gateway:
     <<: *hardened
-    image: ${VERBATIM_IMAGE:-verbatim:0.2.0}
+    image: ${VERBATIM_IMAGE:-verbatim:0.3.0}
     pull_policy: never
     profiles: [coordination]
     restart: unless-stopped
@@ -151,7 +151,7 @@ services:
   # The command line, with all keys: docker compose run --rm verbatim status
   verbatim:
     <<: *hardened
-    image: ${VERBATIM_IMAGE:-verbatim:0.2.0}
+    image: ${VERBATIM_IMAGE:-verbatim:0.3.0}
     pull_policy: never
     profiles: [tools]
     entrypoint: [verbatim]

@@ -9,7 +9,7 @@ import { type Machine, skipReason } from '../support/machines.ts';
 import { root } from '../support/sources.ts';
 import { installArchive, prepareMachine, Site, withoutDrain } from './manual-site.ts';
 
-const checkouts = { 'verbatim-0.2.0': root, 'verbatim-next': root };
+const checkouts = { 'verbatim-0.3.0': root, 'verbatim-next': root };
 const skip = skipReason();
 const folder2 = '/var/lib/verbatim/orderer2';
 const filesOfRoot = 'find /var/lib/verbatim -user root';
@@ -237,7 +237,7 @@ t.test('manual: the steps for systemd work as pasted', { skip }, async (t) => {
 t.test('manual: the steps without systemd work as pasted', { skip }, async (t) => {
   const site = await Site.create(t, { pages: ['deploy/README.md'], checkouts });
   for (const machine of [site.administrator, ...site.orderers.values()])
-    await machine.run('ln -s /opt/verbatim-0.2.0/deploy/verbatim.mjs /usr/local/bin/verbatim');
+    await machine.run('ln -s /opt/verbatim-0.3.0/deploy/verbatim.mjs /usr/local/bin/verbatim');
   await site.paste('Several machines', 1);
   for (const [id, machine] of site.orderers)
     site.move(`orderer${id}.tgz`, site.administrator, machine);
