@@ -75,7 +75,7 @@ const isPortable = process.env['VERBATIM_PORTABLE'] === '1';
 /** True in the virtual machine with an RDMA device: only the tests in `vm/` are run. */
 const isInVm = process.env['VERBATIM_GUEST'] === '1';
 /** Time limit of a test file, for a loaded machine with two cores or an emulated one. */
-const fileSecondsMax = isInVm ? 800 : 240;
+const fileSecondsMax = isInVm ? 800 : 400;
 /**
  * Variables of a user's shell that would send requests of a test to other hosts: the orderers that
  * `verbatim` uses, settings of Fabric's programs, and proxies, which gRPC uses for loopback, too.
