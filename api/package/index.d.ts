@@ -310,7 +310,8 @@ interface CertificateKey extends VerificationKey {
 
 /** A signing key. */
 interface Signer {
-    readonly algorithm: 'ed25519' | 'p256';
+    /** Only identities of Fabric's organisations may have others than `ed25519` and `p256`. */
+    readonly algorithm: KeyAlgorithm;
     /** PEM of the public key (`PUBLIC KEY`). */
     readonly publicKeyPem: string;
     sign(message: Uint8Array): Uint8Array;
@@ -400,10 +401,7 @@ type ChannelConfig = {
     readonly sequence: number;
     /** The block that contains this config. */
     readonly block: BlockNumber;
-    /**
-     * Empty in a config of Fabric's Raft orderers whose TLS certificates have keys of other kinds: only
-     * they can order then.
-     */
+    /** Empty if Fabric's Raft orderers have more consenters than Verbatim supports. */
     readonly consenters: readonly Consenter[];
     /**
      * True at the beginning of a chain that Fabric's Raft orderers may have begun: only one of them signs
@@ -440,6 +438,7 @@ type Consenter = {
     readonly mspId: string;
     /** PEM of type PUBLIC KEY or CERTIFICATE. */
     readonly identity: string;
+    /** Verifies nothing if the consenter cannot vote (`canVote`). */
     readonly key: PublicKey;
     /**
      * msp.SerializedIdentity, in channels with peers of Fabric 2.5: block signatures name it instead of
@@ -788,6 +787,14 @@ type ClusterJson = {
     readonly provider: string;
     readonly durability: 'sync' | 'memory';
     readonly members: readonly MemberJson[];
+    /** Of the ledger. Absent if it cannot be read, and in earlier versions. */
+    readonly disk?: DiskJson;
+    /** The earliest expiry in the certificate chain of the API. Absent without TLS. */
+    readonly certificateExpires?: string;
+    /** Equal at orderers that have the same clients. Present if `api.access` is `clients`. */
+    readonly clientsDigest?: string;
+    /** Absent in earlier versions. */
+    readonly warnings?: readonly WarningJson[];
 };
 
 type MemberJson = {
@@ -821,6 +828,20 @@ type MemberRole = 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachabl
 type SuspicionJson = {
     readonly reason: string;
     readonly count: number;
+};
+
+type DiskJson = {
+    readonly freeBytes: string;
+    readonly totalBytes: string;
+};
+
+/** A fault of this orderer's files or settings. It does not affect readiness. */
+type WarningJson = {
+    readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored';
+    /** The path of the file, or the name of the setting. */
+    readonly subject: string;
+    /** Sentences with the cause and the remedy. */
+    readonly detail: string;
 };
 
 type EnvelopeOptions = {
