@@ -5,12 +5,13 @@
 import { X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { parseDeferringKey } from '../../ledger/channel/msp/x509/certificate.ts';
+import { keyPurposes } from '../../ledger/channel/msp/x509/chain.ts';
 import { type Extensions, noExtensions } from '../../ledger/channel/msp/x509/extensions.ts';
 import { findForbiddenName } from '../../ledger/channel/msp/x509/name-constraints.ts';
 import { nodeCertificates } from '../../ledger/crypto/node.ts';
 
 export type CertificateUse = {
-  readonly purposes: readonly (keyof typeof purposeIds)[];
+  readonly purposes: readonly (keyof typeof keyPurposes)[];
   /** The names and IP addresses under which clients connect. */
   readonly hosts?: readonly string[];
   /** The CAs that the other side trusts, in PEM format, if they are known. */
@@ -30,7 +31,6 @@ type Chain = readonly [X509Certificate, ...X509Certificate[]];
 type Faults = ReadonlyMap<string, string>;
 type Fault = readonly [kind: string, description: string];
 
-const purposeIds = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
 /** The bits digitalSignature, keyEncipherment and keyAgreement. TLS needs one of them. */
 const tlsKeyUsages = 0b10101;
 
@@ -128,7 +128,9 @@ function timeFaults(certificate: X509Certificate, nowMs: number): Fault[] {
 function usageFaults(path: Chain, { purposes }: CertificateUse): Fault[] {
   const faults = purposes.flatMap((purpose): Fault[] => {
     // Node's `keyUsage` is the extended key usage.
-    const barred = path.find(({ keyUsage }) => keyUsage && !keyUsage.includes(purposeIds[purpose]));
+    const barred = path.find(
+      ({ keyUsage }) => keyUsage && !keyUsage.includes(keyPurposes[purpose]),
+    );
     if (barred === undefined) return [];
     return [
       [
