@@ -60,6 +60,7 @@ const longTests = [
   'deployment/helm-objects',
   'deployment/helm-upgrade',
   'deployment/proxies',
+  'fabric/channels/operation',
   'fabric/channels/registrar',
   'fabric/ingress',
   'orderer/start-errors',
