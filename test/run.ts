@@ -176,11 +176,12 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
   process.on(signal, () => finish(130));
 
 const files = testFiles();
-const clusterTests = files.filter((file) => file.startsWith('cluster/'));
-const otherTests = files.filter((file) => !file.startsWith('cluster/'));
+/** `vm/real-nics` changes the addresses of the device that the other files there use. */
+const runsAlone = (file: string): boolean => /^(cluster\/|vm\/real-nics)/.test(file);
+const otherTests = files.filter((file) => !runsAlone(file));
 const outcomes = new Map([
   ...(await runAll(otherTests, Math.min(jobsMax, Math.ceil(jobsPerCore * availableParallelism())))),
-  ...(await runAll(clusterTests, 1)),
+  ...(await runAll(files.filter(runsAlone), 1)),
 ]);
 
 let passed = 0;

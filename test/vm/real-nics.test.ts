@@ -61,5 +61,6 @@ t.test('verbs: RoCE over IPv6 is listed, and moves data', async (t) => {
 
 t.test('verbs: an iWARP device is rejected by its name', async (t) => {
   addon.exports.poseAsIwarp();
-  t.throws(() => new RecordingDevice('verbs'), /rxe\d is an iWARP device/);
+  // Other test files add devices with other names.
+  t.throws(() => new RecordingDevice('verbs'), /: \w+ is an iWARP device/);
 });
