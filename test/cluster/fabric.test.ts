@@ -77,9 +77,12 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
     t.equal(code, 0, `${args}: ${stderr}`);
     return stdout;
   };
-  const readyOrderers = async (): Promise<number[]> => {
+  /** Asks again while a running orderer is not ready, as for a moment after a change of the view. */
+  const readyOrderers = async (attempts = 20): Promise<number[]> => {
     const { stdout } = await verbatim(['fabric', 'network', 'status', '--json'], environment);
     const states: { id: number; state: string }[] = JSON.parse(stdout);
+    if (attempts > 1 && states.some(({ state }) => state === 'not ready'))
+      return readyOrderers(attempts - 1);
     return states.filter(({ state }) => state === 'ready').map(({ id }) => id);
   };
   /** The channel config, as orderer `id` delivers it. */
