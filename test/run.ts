@@ -18,7 +18,7 @@ const jobsPerCore = 1.5;
 /** Tests that need the native addons. `npm run test:portable` skips them. */
 const nativeTests = /^(rdma-binding|cluster|ledger\/bulk)\/|transport-(shm|tcp)|p256-verifier/;
 
-/** These take about twelve minutes together. */
+/** These take about fifteen minutes together. */
 const longTests = [
   'backup/commands',
   'cluster/access',
