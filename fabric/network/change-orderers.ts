@@ -35,7 +35,7 @@ import {
   ordererTlsRoot,
   settingsFile,
 } from './home.ts';
-import { fetchOrdererState, type OrdererState } from './orderer-states.ts';
+import { fetchOrdererState, findReadyOrderer, type OrdererState } from './orderer-states.ts';
 import { startOrderers, stopOrderers } from './run-orderers.ts';
 
 /** Maximum time without a new block while an orderer copies the chain. */
@@ -168,11 +168,7 @@ async function prepareOrderer(network: FabricNetwork, id: number): Promise<Conse
 /** The channel as an administrator sees it at an orderer that takes part, other than `id`. */
 async function openAccess(network: FabricNetwork, id: number): Promise<ChannelAccess> {
   const others = network.orderers.filter((other) => other !== id);
-  const states = await Promise.all(others.map((other) => fetchOrdererState(network, other)));
-  const ready = states.find(({ state }) => state === 'ready');
-  if (ready === undefined) {
-    throw new Failure('failed', 'No orderer is ready. Start them with `verbatim fabric network`.');
-  }
+  const ready = await findReadyOrderer(network, others);
   const folder = administratorMspFolder(network.home);
   return {
     address: ordererAddress(network, ready.id),

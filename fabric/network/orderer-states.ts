@@ -19,6 +19,8 @@ export type OrdererState = {
 const readyTimeoutMs = 60_000;
 /** From then on, a quorum of ready orderers is enough: the others may have a long chain to fetch. */
 const allReadyTimeoutMs = 15_000;
+/** After a config block or the loss of the primary, no orderer is ready for a moment. */
+const settleTimeoutMs = 10_000;
 
 /** The failed checks with their causes; empty if the orderer is ready. */
 export function describeFailedChecks({ checks }: ChannelState): string {
@@ -53,6 +55,25 @@ export async function fetchOrdererState(network: FabricNetwork, id: number): Pro
   }
 }
 
+/** One of these orderers that is ready. Throws a Failure with the states if there is none. */
+export async function findReadyOrderer(
+  network: FabricNetwork,
+  ids: readonly number[],
+): Promise<OrdererState> {
+  for (const deadline = performance.now() + settleTimeoutMs; ; await sleep(100)) {
+    const states = await Promise.all(ids.map((id) => fetchOrdererState(network, id)));
+    const ready = states.find(({ state }) => state === 'ready');
+    if (ready !== undefined) return ready;
+    const running = states.filter(({ why, height }) => why !== '' && height !== '');
+    if (running.length > 0 && performance.now() < deadline) continue;
+    const advice = 'No orderer is ready. Start them with `verbatim fabric network`.';
+    throw new Failure('failed', [advice, ...running.map(describeState)].join('\n'));
+  }
+}
+
+const describeState = ({ id, state, why }: OrdererState): string =>
+  `Orderer ${id} is ${state}: ${why}`;
+
 /** Waits until the orderers that were just started are ready. Returns a Failure if none can order. */
 export async function waitUntilOrdering(
   network: FabricNetwork,
@@ -74,7 +95,7 @@ export async function waitUntilOrdering(
       );
     }
     const waitedMs = performance.now() - startedAt;
-    const lines = others.map(({ id, state, why }) => `Orderer ${id} is ${state}: ${why}`);
+    const lines = others.map(describeState);
     if (lines.length === 0) return undefined;
     if (states.length - others.length >= quorum && waitedMs > allReadyTimeoutMs) {
       console.error(lines.join('\n'));

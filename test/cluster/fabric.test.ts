@@ -111,6 +111,8 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
   const config = await fetchConfig(1);
   t.not(config.consenters[0]?.identity, before?.identity);
   await run('orderer remove 2');
+  // The next change may follow at once, while the orderers begin the new epoch.
+  await run('orderer replace 3');
   t.strictSame(
     (await fetchConfig(1)).consenters.map(({ id }) => id),
     [1, 3, 4, 5],
