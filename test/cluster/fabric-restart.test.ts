@@ -129,7 +129,10 @@ t.test('fabric restart: restored orderers take back the later blocks of a peer',
   t.match(await fabric('restart', '--peer', peer), { code: 0, stdout: /after the config block 3/ });
   t.equal(await submit(3), 'block 4');
   const after = await fetchChain(3);
-  t.strictSame(after.slice(0, 3), before);
+  // Each orderer may have the signatures of another quorum.
+  const headersOf = (chain: readonly Uint8Array[]) =>
+    chain.map((bytes) => parseBlock(bytes)?.header);
+  t.strictSame(headersOf(after.slice(0, 3)), headersOf(before));
   t.strictSame(findRejections(after, 'v3'), []);
 });
 
