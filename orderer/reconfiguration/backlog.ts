@@ -43,11 +43,15 @@ export class Backlog {
    * the others ordered meanwhile. Decisions are not journalled, so this takes a quorum.
    */
   get isStarting(): boolean {
-    if (this.#isStartOver) return false;
+    this.#advanceStart();
+    return !this.#isStartOver;
+  }
+
+  #advanceStart(): void {
+    if (this.#isStartOver) return;
     const channel = this.#dependencies.channel();
     if (hasHeardQuorum(channel)) this.#hasBlocksOfStart ??= this.#watchAccepted();
     this.#isStartOver = this.#hasBlocksOfStart?.() === true;
-    return !this.#isStartOver;
   }
 
   /**
@@ -102,8 +106,8 @@ export class Backlog {
       if (status !== undefined && known?.status === status) known.silentMs += elapsedMs;
       else this.#statuses[peer] = { status, silentMs: 0 };
     }
-    // Reading it fixes the sequence to wait for as early as possible.
-    void this.isStarting;
+    // Under load the accepted sequence keeps rising, so the one to wait for is chosen early.
+    this.#advanceStart();
   }
 }
 
