@@ -40,7 +40,10 @@ export const restart = new Command('restart')
   .option('--ca-file <file>', 'for these ports, as for osnadmin')
   .option('--client-cert <file>', 'the same')
   .option('--client-key <file>', 'the same')
-  .option('--peer <host:port...>', 'peers whose later blocks are kept (default: those of `env`)')
+  .option(
+    '--peer <host:port...>',
+    'peers from which later blocks are copied (default: the local peer of each organisation)',
+  )
   .option('--reader <MSPID=FOLDER>', 'the MSP folder of a user that may read from these peers')
   .option('--block <file>', 'collects the signatures of several operators, one after another')
   .option('--dry-run', 'only say what would be done')

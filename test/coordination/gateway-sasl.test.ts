@@ -45,34 +45,37 @@ t.test('sasl: the example of RFC 2831 is accepted, and no variation of it', (t) 
   t.end();
 });
 
-t.test('sasl: ACLs name the user, who proves it again at another gateway', async (t) => {
-  const first = await startGateway(t, undefined, { sasl });
-  const second = await startGateway(t, first.chain, { sasl });
-  const ann = await RawClient.connect(first.port);
-  t.equal((await logIn(ann, 'ann', 'one')).code, codes.ok);
-  const acl = [{ permissions: 31, scheme: 'sasl', id: 'ann' }];
-  await ann.request(opcodes.create, writeAcl(jute().text('/a').text(''), acl).int(0));
-  t.strictSame(
-    readAcl(new JuteReader((await ann.request(opcodes.getAcl, jute().text('/a'))).body)),
-    acl,
-  );
-  t.strictSame(new JuteReader((await ann.request(opcodes.whoAmI)).body).list(readIdentity), [
-    { scheme: 'ip', id: '127.0.0.1' },
-    { scheme: 'sasl', id: 'ann' },
-  ]);
-  const moved = await RawClient.connect(second.port, ann.response);
-  t.equal(await getData(moved, '/a'), codes.noAuth);
-  for (const [user, code] of [
-    ['bob', codes.noAuth],
-    ['root', codes.ok],
-  ] as const) {
-    const other = await RawClient.connect(second.port);
-    await logIn(other, user, passwords.get(user)!);
-    t.equal(await getData(other, '/a'), code, user);
-  }
-  await logIn(moved, 'ann', 'one');
-  t.equal(await getData(moved, '/a'), codes.ok);
-});
+t.test(
+  'sasl: ACLs name the user, and a client authenticates again at another gateway',
+  async (t) => {
+    const first = await startGateway(t, undefined, { sasl });
+    const second = await startGateway(t, first.chain, { sasl });
+    const ann = await RawClient.connect(first.port);
+    t.equal((await logIn(ann, 'ann', 'one')).code, codes.ok);
+    const acl = [{ permissions: 31, scheme: 'sasl', id: 'ann' }];
+    await ann.request(opcodes.create, writeAcl(jute().text('/a').text(''), acl).int(0));
+    t.strictSame(
+      readAcl(new JuteReader((await ann.request(opcodes.getAcl, jute().text('/a'))).body)),
+      acl,
+    );
+    t.strictSame(new JuteReader((await ann.request(opcodes.whoAmI)).body).list(readIdentity), [
+      { scheme: 'ip', id: '127.0.0.1' },
+      { scheme: 'sasl', id: 'ann' },
+    ]);
+    const moved = await RawClient.connect(second.port, ann.response);
+    t.equal(await getData(moved, '/a'), codes.noAuth);
+    for (const [user, code] of [
+      ['bob', codes.noAuth],
+      ['root', codes.ok],
+    ] as const) {
+      const other = await RawClient.connect(second.port);
+      await logIn(other, user, passwords.get(user)!);
+      t.equal(await getData(other, '/a'), code, user);
+    }
+    await logIn(moved, 'ann', 'one');
+    t.equal(await getData(moved, '/a'), codes.ok);
+  },
+);
 
 t.test('sasl: each failure gets AuthFailed with a null token, and a log line', async (t) => {
   const gateway = await startGateway(t, undefined, { sasl });
