@@ -246,6 +246,8 @@ export async function waitUntilReady(
           ? await Promise.all(ids.map((other) => fetchHealth(apiUrl(network, other))))
           : [health];
       if (reports.some(isRestartNeeded)) {
+        // The restart that the message advises needs an answer of each orderer that runs.
+        await waitUntilListening(network, progress);
         throw new Failure(
           'failed',
           'Too many orderers may have lost votes to continue by themselves: their folders were restored from copies, or their journals are lost. Nothing is ordered until `verbatim network restart`, which continues after the newest block that is left.',
@@ -267,6 +269,16 @@ export async function waitUntilReady(
           `Orderer ${id} is not ready after ${timeoutMs / 1000} s: ${reasons}.`,
         );
       }
+      await sleep(50);
+    }
+  }
+}
+
+/** Resolves when each running orderer answers at its API, or when the time is over. */
+async function waitUntilListening(network: Network, progress: Progress): Promise<void> {
+  for (const id of network.orderers) {
+    while (isRunning(network, id) && !progress.hasTimedOut) {
+      if ((await fetchHealth(apiUrl(network, id))) !== undefined) break;
       await sleep(50);
     }
   }
