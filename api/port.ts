@@ -3,8 +3,9 @@
  * it, and `orderer/api-adapter/api-adapter.ts` implements it. It exchanges bytes and plain values;
  * JSON exists only in `api/`.
  */
-import type { Evidence } from '../ledger/evidence.ts';
+
 import type { BlockNumber, ChannelId, Digest, Place } from '../ledger/types.ts';
+import type { Evidence } from '../ledger/verify/evidence.ts';
 
 /** Stages of a transaction, in this order. A client chooses for which one to wait. */
 export type TransactionStage = 'admitted' | 'decided' | 'certified';

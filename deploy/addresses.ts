@@ -1,6 +1,6 @@
 /** Sets the addresses of one orderer in the files of this machine. */
 import { existsSync } from 'node:fs';
-import type { ConsenterEntry } from '../ledger/channel/membership.ts';
+import type { ConsenterEntry } from '../ledger/config/membership.ts';
 import { Failure } from './failure.ts';
 import { findNetwork, findOrdererFolders, ordererHome } from './home.ts';
 import {

@@ -5,10 +5,10 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '../api/client/client.ts';
-import type { Auditor } from '../ledger/audit.ts';
 import { parseBlock } from '../ledger/block.ts';
-import { verifyChainStart } from '../ledger/chain-start.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
+import type { Auditor } from '../ledger/verify/audit.ts';
+import { verifyChainStart } from '../ledger/verify/chain-start.ts';
 import { readStoredFile } from '../orderer/runtime/stored-file.ts';
 import { createClient, parseUrl } from './connection.ts';
 import { Failure } from './failure.ts';

@@ -4,8 +4,8 @@
 import { existsSync } from 'node:fs';
 import { Client } from '../api/client/client.ts';
 import { isTlsFailure, ProblemError, ResponseError } from '../api/client/request.ts';
-import { readGenesis } from '../ledger/audit.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
+import { readGenesis } from '../ledger/verify/audit.ts';
 import { readStoredFile } from '../orderer/runtime/stored-file.ts';
 import { errorCode, Failure } from './failure.ts';
 import {

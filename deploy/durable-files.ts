@@ -1,7 +1,7 @@
 /** Writes files that must survive a power failure once a command has reported them. */
 import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { syncEntry, syncFile } from '../orderer/runtime/durable-folder.ts';
+import { syncEntry, syncFile } from '../ledger/io/durable-folder.ts';
 import { findOtherOwner, type Owner } from './orderer-folder.ts';
 
 /**

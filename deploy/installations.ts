@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { ProblemError, readBody, request } from '../api/client/request.ts';
 import type { ChainJson, ClusterJson, InstallationJson } from '../api/json-types.ts';
-import type { ConsenterEntry } from '../ledger/channel/membership.ts';
+import type { ConsenterEntry } from '../ledger/config/membership.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
 import { publicKeyId } from '../ledger/crypto/public-key.ts';
 import { keyProofMessage } from '../ledger/key-proof.ts';

@@ -4,12 +4,12 @@
  */
 import { existsSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ChannelConfig } from '../ledger/channel/config.ts';
-import type { ConsenterEntry } from '../ledger/channel/membership.ts';
-import type { ConfigChange } from '../ledger/channel/update.ts';
+import type { ChannelConfig } from '../ledger/config/config.ts';
+import type { ConsenterEntry } from '../ledger/config/membership.ts';
+import type { ConfigChange } from '../ledger/config/update.ts';
 import { serializedIdentity } from '../ledger/envelope.ts';
+import { makeDurable, syncEntry } from '../ledger/io/durable-folder.ts';
 import { equalBytes } from '../ledger/protobuf.ts';
-import { makeDurable, syncEntry } from '../orderer/runtime/durable-folder.ts';
 import {
   type ChannelAccess,
   type CreateChange,

@@ -4,7 +4,7 @@
  */
 import { lookup } from 'node:dns/promises';
 import { basename } from 'node:path';
-import { diskFolder } from '../ledger/disk.ts';
+import { diskFolder } from '../ledger/io/disk.ts';
 import { readIncarnation } from '../orderer/runtime/incarnation.ts';
 import { version } from '../orderer/runtime/version.ts';
 import { Failure } from './failure.ts';

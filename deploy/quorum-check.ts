@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemberJson } from '../api/json-types.ts';
 import { quorumSize } from '../ledger/certificate.ts';
-import type { ConsenterEntry } from '../ledger/channel/membership.ts';
+import type { ConsenterEntry } from '../ledger/config/membership.ts';
 import { Failure } from './failure.ts';
 import { fetchHealth, notReadyReasons } from './health.ts';
 import {

@@ -1,7 +1,7 @@
 /** The folder of a new orderer for another machine, from its creation until the orderer has joined. */
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import type { ConsenterEntry } from '../ledger/channel/membership.ts';
-import { makeDurable, syncEntry } from '../orderer/runtime/durable-folder.ts';
+import type { ConsenterEntry } from '../ledger/config/membership.ts';
+import { makeDurable, syncEntry } from '../ledger/io/durable-folder.ts';
 import { joiningFile } from './cluster.ts';
 import { loadKey } from './envelopes.ts';
 import { ordererHome, ordererMsp, readGenesisFile } from './home.ts';

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { InstallationJson } from '../api/json-types.ts';
-import type { ChannelConfig } from '../ledger/channel/config.ts';
+import type { ChannelConfig } from '../ledger/config/config.ts';
 import { recordAddresses, recordMembers } from './addresses.ts';
 import { changeConfig, checkChange, fetchConfig } from './channel-config.ts';
 import { Failure } from './failure.ts';

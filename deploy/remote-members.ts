@@ -4,8 +4,8 @@
  */
 import { createPublicKey } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ChannelConfig } from '../ledger/channel/config.ts';
-import type { ConsenterEntry } from '../ledger/channel/membership.ts';
+import type { ChannelConfig } from '../ledger/config/config.ts';
+import type { ConsenterEntry } from '../ledger/config/membership.ts';
 import { publicKeyId } from '../ledger/crypto/public-key.ts';
 import { readTextFile } from '../orderer/runtime/text-file.ts';
 import { recordMembers } from './addresses.ts';

@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../api/client/client.ts';
 import type { ChainJson } from '../api/json-types.ts';
 import { quorumSize } from '../ledger/certificate.ts';
-import type { ConsenterEntry } from '../ledger/channel/membership.ts';
-import { operatorRestartBlock } from '../ledger/channel/operator-restart.ts';
+import type { ConsenterEntry } from '../ledger/config/membership.ts';
+import { operatorRestartBlock } from '../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
 import { fetchConfig, findAdministrator } from './channel-config.ts';
 import {

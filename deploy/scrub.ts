@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../api/client/client.ts';
 import { ProblemError, request } from '../api/client/request.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
-import { diskFolder } from '../ledger/disk.ts';
+import { diskFolder } from '../ledger/io/disk.ts';
 import { openStore } from '../ledger/store/disk-store.ts';
 import { asOwner } from './orderer-folder.ts';
 

@@ -7,11 +7,11 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdir, readlink, rename, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { readGenesis } from '../ledger/audit.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
+import { makeDurable, syncEntry } from '../ledger/io/durable-folder.ts';
 import { toHex } from '../ledger/text.ts';
+import { readGenesis } from '../ledger/verify/audit.ts';
 import { loadConfig, type OrdererConfig } from '../orderer/config.ts';
-import { makeDurable, syncEntry } from '../orderer/runtime/durable-folder.ts';
 import { readTextFile } from '../orderer/runtime/text-file.ts';
 import { ConfigError } from '../orderer/settings/settings-reader.ts';
 import { readTrustedGenesis } from './connection.ts';

@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { Client } from '../api/client/client.ts';
 import { parseBlock } from '../ledger/block.ts';
-import { type ChannelConfig, channelConfig } from '../ledger/channel/config.ts';
-import type { ConsenterEntry } from '../ledger/channel/membership.ts';
-import { type ConfigChange, isUpdateOf } from '../ledger/channel/update.ts';
+import { type ChannelConfig, channelConfig } from '../ledger/config/config.ts';
+import type { ConsenterEntry } from '../ledger/config/membership.ts';
+import { type ConfigChange, isUpdateOf } from '../ledger/config/update.ts';
 import { type Creator, describeCreator } from '../ledger/creator.ts';
 import { nodeCrypto } from '../ledger/crypto/node.ts';
 import { parseSerializedIdentity, serializedIdentity } from '../ledger/envelope.ts';

@@ -29,9 +29,9 @@
  */
 import type { EnvelopeIdTable } from '../ledger/bulk/bulk.ts';
 import { faultsTolerated } from '../ledger/certificate.ts';
-import type { ChannelConfig } from '../ledger/channel/config.ts';
-import { checkProposedUpdate, type ProposalRejection } from '../ledger/channel/proposed-update.ts';
-import { validateUpdate } from '../ledger/channel/update.ts';
+import type { ChannelConfig } from '../ledger/config/config.ts';
+import { checkProposedUpdate, type ProposalRejection } from '../ledger/config/proposed-update.ts';
+import { validateUpdate } from '../ledger/config/update.ts';
 import type { NewBlock } from '../ledger/store/store.ts';
 import type { BlockNumber } from '../ledger/types.ts';
 import { Admission, type AdmissionDependencies } from './admission/admission.ts';

@@ -1,6 +1,6 @@
 /**
  * The settings of one orderer. Settings that all orderers share are in the channel config
- * (`ledger/channel/config.ts`).
+ * (`ledger/config/config.ts`).
  *
  * A setting is read from the flags, the environment, `orderer.json` or its default; the first of
  * these that has it wins. Example: `--api.listen`, `VERBATIM_API_LISTEN`, `{"api": {"listen": …}}`.

@@ -4,11 +4,12 @@
  */
 import { dirname, join } from 'node:path';
 import { RemoteChain } from '../api/client/remote-chain.ts';
-import { readGenesis } from '../ledger/audit.ts';
-import type { Consenter } from '../ledger/channel/membership.ts';
+import type { Consenter } from '../ledger/config/membership.ts';
 import type { Signer } from '../ledger/crypto/crypto.ts';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
-import { diskFolder } from '../ledger/disk.ts';
+import { diskFolder } from '../ledger/io/disk.ts';
+import { makeDurable } from '../ledger/io/durable-folder.ts';
+import { readGenesis } from '../ledger/verify/audit.ts';
 import { createAdministration } from './api-adapter/administration.ts';
 import { createApiPort } from './api-adapter/api-adapter.ts';
 import { ReadinessMonitor } from './api-adapter/readiness-monitor.ts';
@@ -21,7 +22,6 @@ import type { Log } from './observability/log.ts';
 import { type ChannelConnections, openChannel } from './open-channel.ts';
 import { openOrdererFiles } from './orderer-files.ts';
 import type { Epoch } from './reconfiguration/epoch.ts';
-import { makeDurable } from './runtime/durable-folder.ts';
 import { loadOrdererKeys } from './runtime/identity.ts';
 import { hasForeignFiles } from './runtime/incarnation.ts';
 import type { LiveFiles } from './runtime/live-files.ts';

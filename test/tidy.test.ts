@@ -13,10 +13,10 @@ type Paths = readonly string[];
 /** The part of the ledger that has no I/O. It also runs in a browser. */
 const pureLedger: Paths = [
   'ledger/',
-  '!ledger/crc32.ts',
-  '!ledger/disk.ts',
-  '!ledger/direct-io.ts',
-  '!ledger/urgent-writes.ts',
+  '!ledger/io/crc32.ts',
+  '!ledger/io/disk.ts',
+  '!ledger/io/direct-io.ts',
+  '!ledger/io/urgent-writes.ts',
   '!ledger/store/',
   '!ledger/crypto/node.ts',
   '!ledger/crypto/sodium.ts',
@@ -128,7 +128,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'api/dashboard/': { imports: ['api/hidden-characters.ts', 'node:'] },
   'api/dashboard/browser/': {
     imports: ['api/dashboard/layout.ts', 'api/dashboard/markup.ts'],
-    types: ['api/json-types.ts', 'ledger/evidence.ts'],
+    types: ['api/json-types.ts', 'ledger/verify/evidence.ts'],
   },
   // Loaded on demand: no other script of the dashboard may import the ledger.
   'api/dashboard/browser/ledger/': {
@@ -172,7 +172,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'orderer/journal/disk-journal.ts',
       'orderer/observability/log.ts',
       'orderer/runtime/certificate-check.ts',
-      'orderer/runtime/durable-folder.ts',
+      'ledger/io/durable-folder.ts',
       'orderer/runtime/identity.ts',
       'orderer/runtime/incarnation.ts',
       'orderer/runtime/live-files.ts',
@@ -314,7 +314,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'fabric/grpc/orderer-connection.ts',
       'fabric/settings/',
       'ledger/crypto/node.ts',
-      'orderer/runtime/durable-folder.ts',
+      'ledger/io/durable-folder.ts',
       '@grpc/grpc-js',
       'node:',
     ],
@@ -375,7 +375,7 @@ const layers: Readonly<Record<string, Rule>> = {
     types: [...services, 'orderer/blocks/channel-state.ts', 'orderer/dependencies.ts'],
   },
   'orderer/evidence/': {
-    imports: [...base, 'ledger/disk.ts'],
+    imports: [...base, 'ledger/io/disk.ts'],
     types: ['orderer/consensus/types.ts'],
   },
   'orderer/observability/': {
@@ -384,10 +384,10 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'orderer/runtime/': {
     imports: [
-      'ledger/channel/msp/x509/',
+      'ledger/x509/',
       'ledger/crypto/',
-      'ledger/disk.ts',
-      'ledger/store/dual-slot-file.ts',
+      'ledger/io/disk.ts',
+      'ledger/io/dual-slot-file.ts',
       'node:assert',
       'node:crypto',
       'node:fs',
@@ -396,7 +396,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'node:tls',
       'node:v8',
     ],
-    types: ['ledger/disk.ts'],
+    types: ['ledger/io/disk.ts'],
   },
   'orderer/verification/': {
     imports: [
@@ -421,9 +421,17 @@ const layers: Readonly<Record<string, Rule>> = {
       'node:tls',
     ],
   },
-  'orderer/journal/': { imports: ['ledger/bulk/native.ts', 'ledger/crc32.ts', 'ledger/disk.ts'] },
+  'orderer/journal/': {
+    imports: ['ledger/bulk/native.ts', 'ledger/io/crc32.ts', 'ledger/io/disk.ts'],
+  },
   'ledger/store/': {
-    imports: [...pureLedger, 'ledger/bulk/native.ts', 'ledger/crc32.ts', 'ledger/disk.ts', 'level'],
+    imports: [
+      ...pureLedger,
+      'ledger/bulk/native.ts',
+      'ledger/io/crc32.ts',
+      'ledger/io/disk.ts',
+      'level',
+    ],
   },
   'ledger/store/ledger-reader.ts': { imports: ['ledger/', 'node:'] },
   'rdma-binding/': { imports: ['node:'] },
@@ -439,10 +447,14 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/encoding/': { imports: [], types: ['orderer/consensus/'] },
   'orderer/consensus/': { imports: [], types: ['ledger/types.ts'] },
   'ledger/': { imports: pureLedger },
-  'ledger/crc32.ts': { imports: ['ledger/bulk/native.ts', 'node:zlib'] },
-  'ledger/disk.ts': { imports: ['ledger/direct-io.ts', 'ledger/urgent-writes.ts', 'node:fs'] },
-  'ledger/direct-io.ts': { imports: ['node:fs', 'node:fs/promises'] },
-  'ledger/urgent-writes.ts': { imports: ['ledger/bulk/native.ts', 'node:perf_hooks', 'node:util'] },
+  'ledger/io/crc32.ts': { imports: ['ledger/bulk/native.ts', 'node:zlib'] },
+  'ledger/io/disk.ts': {
+    imports: ['ledger/io/direct-io.ts', 'ledger/io/urgent-writes.ts', 'node:fs'],
+  },
+  'ledger/io/direct-io.ts': { imports: ['node:fs', 'node:fs/promises'] },
+  'ledger/io/urgent-writes.ts': {
+    imports: ['ledger/bulk/native.ts', 'node:perf_hooks', 'node:util'],
+  },
   'ledger/bulk/native.ts': { imports: [...pureLedger, 'node:module'] },
   'ledger/crypto/node.ts': {
     imports: ['ledger/crypto/', 'ledger/bulk/block-data-reader.ts', 'node:crypto'],

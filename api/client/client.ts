@@ -5,8 +5,8 @@
  */
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import type { Evidence } from '../../ledger/evidence.ts';
-import { type Receipt, verifyReceipt } from '../../ledger/receipt.ts';
+import type { Evidence } from '../../ledger/verify/evidence.ts';
+import { type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
 import type {
   BlockJson,
   ChainJson,
@@ -214,7 +214,7 @@ export class Client {
     return this.#getJson(`blocks/${name}?transactions=${transactions}`);
   }
 
-  /** The block as stored: common.Block. `ledger/audit.ts` verifies it. */
+  /** The block as stored: common.Block. `ledger/verify/audit.ts` verifies it. */
   blockBytes(name: number | string): Promise<Uint8Array> {
     return this.#getBytes(`blocks/${name}`);
   }

@@ -610,7 +610,7 @@ declare class Client {
     evidence(): Promise<Evidence[]>;
     /** `name`: number, hash, `latest` or `oldest`. */
     block(name: number | string, transactions?: StreamOptions['transactions']): Promise<BlockJson>;
-    /** The block as stored: common.Block. `ledger/audit.ts` verifies it. */
+    /** The block as stored: common.Block. `ledger/verify/audit.ts` verifies it. */
     blockBytes(name: number | string): Promise<Uint8Array>;
     /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
     storedBlocks(from: number): Promise<Uint8Array[]>;

@@ -22,8 +22,8 @@ export {
   nodeCrypto as defaultCrypto,
   signerFromPem,
 } from '../../ledger/crypto/node.ts';
-export type { Receipt, ReceiptVerdict } from '../../ledger/receipt.ts';
-export { verifyReceipt } from '../../ledger/receipt.ts';
+export type { Receipt, ReceiptVerdict } from '../../ledger/verify/receipt.ts';
+export { verifyReceipt } from '../../ledger/verify/receipt.ts';
 export type { StreamOptions } from '../client/block-stream.ts';
 export type { ClientOptions, DataOptions, SubmitOptions } from '../client/client.ts';
 export { Client } from '../client/client.ts';

@@ -2,9 +2,9 @@
 import { createReadStream } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { auditNextBlock } from '../../ledger/audit.ts';
 import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { auditNextBlock } from '../../ledger/verify/audit.ts';
 import type { FollowerOptions } from './follower.ts';
 import { describeError, escapeControls } from './log.ts';
 import { OperatorError } from './operator-link.ts';

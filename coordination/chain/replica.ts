@@ -1,6 +1,7 @@
 /** The state of the service after a number of blocks, each of which was verified here. */
-import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/audit.ts';
+
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
 import { apply, type BundleVerdict, readBlockContent } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import { createState, type State } from '../state/state.ts';

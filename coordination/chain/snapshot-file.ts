@@ -13,12 +13,12 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { auditBlock, readGenesis } from '../../ledger/audit.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { isOrdererIdentity } from '../state/apply.ts';
 import { areDefaultLimits } from '../state/limits.ts';
 import { addNodes, decodeState, encodeState } from '../state/snapshot.ts';

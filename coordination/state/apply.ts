@@ -3,7 +3,7 @@
  * that every gateway reaches the same state and the same results.
  */
 import { parseBlock } from '../../ledger/block.ts';
-import { type ChannelConfig, timeOfBlock } from '../../ledger/channel/config.ts';
+import { type ChannelConfig, timeOfBlock } from '../../ledger/config/config.ts';
 import {
   headerTypes,
   parseEnvelope,

@@ -2,7 +2,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, isAbsolute, join, relative, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readGenesis } from '../../ledger/audit.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import {
   type LedgerReader,
@@ -10,6 +9,7 @@ import {
   readDurableHeight,
 } from '../../ledger/store/ledger-reader.ts';
 import { toHex } from '../../ledger/text.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { Failure } from '../failure.ts';
 import { ordererHome } from '../home.ts';
 import { Progress } from '../progress.ts';

@@ -2,14 +2,15 @@
  * Verifies the blocks of one channel of a backup in their order: hashes, links and certificates, from
  * block 0 on. The same check runs when the backup is written and when it is read.
  */
-import { auditNextBlock, readGenesis } from '../../ledger/audit.ts';
+
 import { parseRawDataBlock } from '../../ledger/block.ts';
-import { verifyChainStart } from '../../ledger/chain-start.ts';
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import type { ChainStart, NewBlock } from '../../ledger/store/store.ts';
 import { toHex } from '../../ledger/text.ts';
+import { auditNextBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { verifyChainStart } from '../../ledger/verify/chain-start.ts';
 import type { ChannelEntry } from './archive.ts';
 
 /** What a ledger has to do for a block: continue at `start`, and then append `block`. */

@@ -4,10 +4,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
-import { Auditor } from '../../ledger/audit.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { Auditor } from '../../ledger/verify/audit.ts';
 import { readChain } from '../block-source.ts';
 import { Failure } from '../failure.ts';
 import { apiUrl, type Network, readGenesisFile } from '../home.ts';

@@ -10,7 +10,7 @@ import { Command } from 'commander';
 import { Client } from '../../api/client/client.ts';
 import { RemoteChain } from '../../api/client/remote-chain.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
-import { diskFolder } from '../../ledger/disk.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { killOrderer, startStoppedOrderers, waitUntilReady } from '../cluster.ts';

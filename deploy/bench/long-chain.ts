@@ -6,7 +6,6 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { cp, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readGenesis } from '../../ledger/audit.ts';
 import { encodeBlockPrefix, encodeBlockSuffix, hashData, headerDer } from '../../ledger/block.ts';
 import {
   certificateMetadata,
@@ -14,15 +13,16 @@ import {
   metadataValue,
   signBlock,
 } from '../../ledger/certificate.ts';
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
-import { diskFolder } from '../../ledger/disk.ts';
 import { computeEnvelopeId, splitList } from '../../ledger/envelope.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
 import { concat, empty, messageField } from '../../ledger/protobuf.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import { toHex } from '../../ledger/text.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ChannelState } from '../../orderer/blocks/channel-state.ts';
 import { signedBody } from '../../orderer/encoding/codec.ts';
 import { encodeRecord, recordKinds } from '../../orderer/encoding/journal-records.ts';

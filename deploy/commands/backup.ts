@@ -3,7 +3,7 @@ import { createReadStream, existsSync, rmSync, statSync } from 'node:fs';
 import { open, realpath, rename } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { Command, Option } from 'commander';
-import { syncEntry, syncFile } from '../../orderer/runtime/durable-folder.ts';
+import { syncEntry, syncFile } from '../../ledger/io/durable-folder.ts';
 import { ArchiveReader, ArchiveWriter, type Contents, magic } from '../backup/archive.ts';
 import { findSource, formatBytes, writeBackup } from '../backup/backup.ts';
 import { startAdvice } from '../backup/location.ts';

@@ -5,11 +5,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type { BlockJson } from '../../api/json-types.ts';
-import { readGenesis } from '../../ledger/audit.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
 import { toHex } from '../../ledger/text.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { createClient, ordererUrls, readTrustedGenesis } from '../connection.ts';
 import { exitCodes, Failure } from '../failure.ts';
 import { fetchOrdererStates } from '../health.ts';

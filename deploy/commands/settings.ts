@@ -1,5 +1,5 @@
 /** `verbatim network settings`: shows and changes the settings of the channel. */
-import { type ChannelSettings, defaultSettings } from '../../ledger/channel/settings.ts';
+import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
 import { type ChannelAccess, changeConfig, fetchConfig } from '../channel-config.ts';
 import { Failure } from '../failure.ts';
 import { findResponders } from '../installations.ts';

@@ -4,14 +4,14 @@
  */
 import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
-import { Auditor, auditBlock, readGenesis } from '../../ledger/audit.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { verifyEvidence } from '../../ledger/evidence.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { verifyReceipt } from '../../ledger/receipt.ts';
 import { toHex } from '../../ledger/text.ts';
+import { Auditor, auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { verifyEvidence } from '../../ledger/verify/evidence.ts';
+import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { decodeText } from '../../orderer/runtime/text-file.ts';
 import { readChain } from '../block-source.ts';
 import { readTrustedGenesis } from '../connection.ts';

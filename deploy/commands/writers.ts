@@ -2,7 +2,7 @@
 import { createPublicKey } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { Command, InvalidArgumentError } from 'commander';
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { parsePublicKey } from '../../ledger/crypto/public-key.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';

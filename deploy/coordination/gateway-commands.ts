@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import type { Log } from '../../coordination/chain/log.ts';
 import type { Address } from '../../coordination/client/link.ts';
 import { Gateway, type GatewayOptions } from '../../coordination/gateway/gateway.ts';
-import { readGenesis } from '../../ledger/audit.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { jsonLog } from '../../orderer/observability/log.ts';
 import { optimiseEarly } from '../../orderer/runtime/optimise-early.ts';
 import { version } from '../../orderer/runtime/version.ts';

@@ -2,7 +2,7 @@
  * Cuts batches as Fabric's Raft orderers cut blocks: at `BatchTimeout` after the first envelope, or at
  * the preferred size. Without this, an envelope is ordered as soon as possible.
  */
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { OpenBatch } from '../../orderer/dependencies.ts';
 
 export class BatchHold {

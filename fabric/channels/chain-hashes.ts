@@ -7,7 +7,7 @@ import { headerHash } from '../../ledger/block.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
-import type { VerifiedBlocks } from '../../ledger/verify-blocks.ts';
+import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 
 export interface HeaderSource {
   /** The headers of these blocks, `to` exclusive, or only the first of them. */

@@ -5,12 +5,12 @@
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
-import { channelNameError } from '../../ledger/channel/fabric/config-map.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { diskFolder } from '../../ledger/disk.ts';
+import { channelNameError } from '../../ledger/fabric/config-map.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
+import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { createStore } from '../../ledger/store/disk-store.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
-import { makeDurable } from '../../orderer/runtime/durable-folder.ts';
 import { createIncarnation } from '../../orderer/runtime/incarnation.ts';
 
 export const genesisFile = 'genesis.block';

@@ -5,8 +5,8 @@
 
 import type { KeyObject } from 'node:crypto';
 import type { Check } from '../../api/port.ts';
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { BlockNumber, ChannelId } from '../../ledger/types.ts';
 import type { RestartAnswer, RestartStep } from './restart-steps.ts';
 

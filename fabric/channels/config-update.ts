@@ -3,10 +3,10 @@
  * envelope with that config which this orderer signs.
  */
 import { randomBytes } from 'node:crypto';
-import { proposeUpdate, wrapConfig } from '../../ledger/channel/fabric/update.ts';
-import { findWrappedHazard } from '../../ledger/channel/proposed-update.ts';
+import { findWrappedHazard } from '../../ledger/config/proposed-update.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import { proposeUpdate, wrapConfig } from '../../ledger/fabric/update.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import {

@@ -3,7 +3,7 @@
  * transaction is verified by the channel, in its own thread.
  */
 import { X509Certificate } from 'node:crypto';
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { fromUtf8, getBytes } from '../../ledger/protobuf.ts';
 import type { Envelope } from './envelope-headers.ts';
 

@@ -1,6 +1,7 @@
 /** The chain as the other orderers of a channel serve it to their clients, through Deliver. */
-import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
+
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
 import type { ChannelConnections } from '../../orderer/open-channel.ts';
 import { DeliverClient } from '../grpc/deliver-client.ts';

@@ -3,10 +3,10 @@
  * channel decides which of them are in force there.
  */
 import { createPrivateKey } from 'node:crypto';
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { identitySignerFromKey, signerFromKey } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { LocalIdentity } from './channel.ts';
 import type { Credentials } from './thread-messages.ts';
 

@@ -4,15 +4,15 @@
  */
 import { connect } from 'node:net';
 import { quorumSize } from '../../ledger/certificate.ts';
+import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import {
   type ConsenterChange,
   compareConsenters,
   losesQuorum,
-} from '../../ledger/channel/fabric/availability.ts';
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
-import { hasConsenterIdentities } from '../../ledger/channel/fabric/raft.ts';
-import type { Consenter } from '../../ledger/channel/fabric/values.ts';
-import { publicKeyId } from '../../ledger/crypto/public-key.ts';
+} from '../../ledger/fabric/availability.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { hasConsenterIdentities } from '../../ledger/fabric/raft.ts';
+import type { Consenter } from '../../ledger/fabric/values.ts';
 import { type Channel, isRaft, type LocalIdentity } from './channel.ts';
 
 const connectTimeoutMs = 2_000;

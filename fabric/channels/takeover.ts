@@ -8,8 +8,8 @@ import {
   parseCertificate,
   parseConsenterMetadata,
 } from '../../ledger/certificate.ts';
-import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { Epoch } from '../../orderer/reconfiguration/epoch.ts';
 

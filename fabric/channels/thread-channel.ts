@@ -1,8 +1,8 @@
 /** A channel that runs in a thread of its own (`channel-thread.ts`), as the main thread sees it. */
 import { Worker } from 'node:worker_threads';
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
-import { fabricConfigOfBlock, lastUpdateOfBlock } from '../../ledger/channel/fabric/config.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { fabricConfigOfBlock, lastUpdateOfBlock } from '../../ledger/fabric/config.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { DurationName } from '../../orderer/observability/metrics.ts';
 import type { Channel, OrderResult } from './channel.ts';

@@ -1,6 +1,6 @@
 /** Decides whether the client of a Deliver request may read a channel, while the request lasts. */
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
-import type { SignedData } from '../../ledger/channel/msp/msp.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import type { SignedData } from '../../ledger/msp/msp.ts';
 import { expirationMs } from '../channels/envelope-filters.ts';
 
 export class ReaderAccess {

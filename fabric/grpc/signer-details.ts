@@ -1,9 +1,10 @@
 /** What the log says about the signer of a refused request, so that an operator can find its certificate. */
-import { parsePem } from '../../ledger/channel/msp/certificate-authorities.ts';
-import { parseDeferringKey } from '../../ledger/channel/msp/x509/certificate.ts';
-import { describeCertificate } from '../../ledger/channel/msp/x509/description.ts';
+
 import { nodeCertificates } from '../../ledger/crypto/node.ts';
+import { parsePem } from '../../ledger/msp/certificate-authorities.ts';
 import { fromUtf8, getBytes } from '../../ledger/protobuf.ts';
+import { parseDeferringKey } from '../../ledger/x509/certificate.ts';
+import { describeCertificate } from '../../ledger/x509/description.ts';
 
 export type SignerDetails = Readonly<Record<string, string>>;
 

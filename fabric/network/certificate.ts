@@ -1,11 +1,11 @@
 /** Issues X.509 certificates with the fields that Fabric's `cryptogen` writes. */
 import { createHash, randomBytes, X509Certificate } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
-import { readCertificate } from '../../ledger/channel/fabric/certificates.ts';
-import { constructedTag, contextTag, encodeElement } from '../../ledger/channel/msp/x509/der.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { generateSigner, nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
+import { readCertificate } from '../../ledger/fabric/certificates.ts';
 import { equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
+import { constructedTag, contextTag, encodeElement } from '../../ledger/x509/der.ts';
 import {
   bitString,
   derTrue,

@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../deploy/failure.ts';
 import { orderersMin } from '../../deploy/members.ts';
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
-import { proposeUpdate } from '../../ledger/channel/fabric/update.ts';
-import type { Consenter } from '../../ledger/channel/fabric/values.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { proposeUpdate } from '../../ledger/fabric/update.ts';
+import type { Consenter } from '../../ledger/fabric/values.ts';
 import type { LocalIdentity } from '../channels/channel.ts';
 import { loadLocalMsp } from '../settings/local-msp.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';

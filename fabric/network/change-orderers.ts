@@ -11,9 +11,9 @@ import { throwFailures } from '../../deploy/cluster.ts';
 import { Failure } from '../../deploy/failure.ts';
 import { idsUpTo, orderersMax } from '../../deploy/network.ts';
 import { Progress } from '../../deploy/progress.ts';
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
-import type { Consenter } from '../../ledger/channel/fabric/values.ts';
-import { makeDurable } from '../../orderer/runtime/durable-folder.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import type { Consenter } from '../../ledger/fabric/values.ts';
+import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import {
   addConsenter,
   type ChannelAccess,

@@ -4,11 +4,11 @@
  */
 import { encodeBlock } from '../../ledger/block.ts';
 import { certificateMetadata, metadataValue } from '../../ledger/certificate.ts';
-import { blockValidationPolicy } from '../../ledger/channel/fabric/block-validation.ts';
-import { type ConfigGroup, encodeConfig } from '../../ledger/channel/fabric/config-tree.ts';
-import type { Consenter } from '../../ledger/channel/fabric/values.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodePayload, headerTypes } from '../../ledger/envelope.ts';
+import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
+import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
+import type { Consenter } from '../../ledger/fabric/values.ts';
 import {
   bytesField,
   concat,

@@ -4,7 +4,7 @@ import {
   emptyGroup,
   type Policy,
   policyTypes,
-} from '../../ledger/channel/fabric/config-tree.ts';
+} from '../../ledger/fabric/config-tree.ts';
 import {
   bytesField,
   concat,

@@ -4,8 +4,14 @@
  */
 import { randomBytes } from 'node:crypto';
 import { Failure } from '../../deploy/failure.ts';
-import { blockValidationPolicy } from '../../ledger/channel/fabric/block-validation.ts';
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
+import {
+  encodeEnvelope,
+  encodePayload,
+  headerTypes,
+  serializedIdentity,
+} from '../../ledger/envelope.ts';
+import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import {
   type ConfigGroup,
   type ConfigPolicy,
@@ -13,14 +19,8 @@ import {
   emptyGroup,
   encodeGroup,
   parseConfig,
-} from '../../ledger/channel/fabric/config-tree.ts';
-import type { Consenter } from '../../ledger/channel/fabric/values.ts';
-import {
-  encodeEnvelope,
-  encodePayload,
-  headerTypes,
-  serializedIdentity,
-} from '../../ledger/envelope.ts';
+} from '../../ledger/fabric/config-tree.ts';
+import type { Consenter } from '../../ledger/fabric/values.ts';
 import {
   bytesField,
   concat,

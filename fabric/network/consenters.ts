@@ -1,5 +1,5 @@
 /** Encodes the consenters of a channel config in the two forms that it can have. */
-import type { Consenter } from '../../ledger/channel/fabric/values.ts';
+import type { Consenter } from '../../ledger/fabric/values.ts';
 import { concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
 
 /** common.Consenter, an item of common.Orderers in BFT channels. */

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { createHome } from '../../deploy/create-home.ts';
 import { writeDurably } from '../../deploy/durable-files.ts';
 import { Failure } from '../../deploy/failure.ts';
-import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
-import type { Consenter } from '../../ledger/channel/fabric/values.ts';
-import { readMsp } from '../../ledger/channel/msp/msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import type { Consenter } from '../../ledger/fabric/values.ts';
+import { readMsp } from '../../ledger/msp/msp.ts';
 import { readMspFolder, readPemFiles } from '../settings/msp-folder.ts';
 import { type ChannelOptions, createConfigBlock } from './config-block.ts';
 import {

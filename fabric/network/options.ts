@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { Failure } from '../../deploy/failure.ts';
-import { channelNameError, nameError } from '../../ledger/channel/fabric/config-map.ts';
+import { channelNameError, nameError } from '../../ledger/fabric/config-map.ts';
 import type { FabricNetwork } from './home.ts';
 
 /**

@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { Failure } from '../../deploy/failure.ts';
 import { parseBlock } from '../../ledger/block.ts';
-import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
   encodeEnvelope,
@@ -12,6 +11,7 @@ import {
   headerTypes,
   serializedIdentity,
 } from '../../ledger/envelope.ts';
+import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import {
   concat,
   empty,

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
-import type { FabricConfig } from '../../ledger/channel/fabric/config.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { empty, fromUtf8 } from '../../ledger/protobuf.ts';
 import { DeliverClient } from '../grpc/deliver-client.ts';
 import { loadAdministrator } from './change-consenters.ts';

@@ -1,7 +1,7 @@
 /** The requests of the participation API about channels: list, join, update, remove, fetch a block. */
 import type { IncomingMessage } from 'node:http';
-import { channelNameError } from '../../ledger/channel/fabric/config-map.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import { type Channel, isRaft, ParticipationError, type Registrar } from '../channels/channel.ts';
 import { readBody } from '../operations/request-body.ts';
 import { ApiError } from './api-error.ts';

@@ -1,14 +1,14 @@
 /** Checks the files that administrators upload, with Fabric's errors. */
 import { hashData, parseBlock } from '../../ledger/block.ts';
-import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
+import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import { headerTypes } from '../../ledger/envelope.ts';
+import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import {
   openConfigUpdate,
   openEnvelope,
   parseConfigUpdate,
-} from '../../ledger/channel/fabric/envelopes.ts';
-import { Message } from '../../ledger/channel/fabric/message.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
-import { headerTypes } from '../../ledger/envelope.ts';
+} from '../../ledger/fabric/envelopes.ts';
+import { Message } from '../../ledger/fabric/message.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 
 /**

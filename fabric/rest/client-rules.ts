@@ -2,8 +2,7 @@
  * The rules of Broadcast for clients of the REST interface: what it refuses before a transaction
  * reaches the channel, and why the channel's policy for writers refuses one.
  */
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
-import { type FabricConfig, readFabricConfig } from '../../ledger/channel/fabric/config.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import {
   type Envelope,
@@ -13,6 +12,7 @@ import {
   parseHeaders,
   parseSerializedIdentity,
 } from '../../ledger/envelope.ts';
+import { type FabricConfig, readFabricConfig } from '../../ledger/fabric/config.ts';
 import type { ClientRules, Refusal } from '../../orderer/api-adapter/client-check.ts';
 import { hasExpired, isInMaintenance } from '../channels/envelope-filters.ts';
 

@@ -1,9 +1,9 @@
 /** Loads an identity from its MSP folder: the certificate in `signcerts`, and the key that belongs to it. */
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { readMsp } from '../../ledger/channel/msp/msp.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { identitySignerFromKey, nodeCrypto } from '../../ledger/crypto/node.ts';
+import { readMsp } from '../../ledger/msp/msp.ts';
 import type { LocalIdentity } from '../channels/channel.ts';
 import { readMspFolder, readPemFiles } from './msp-folder.ts';
 import { SettingsError } from './yaml-file.ts';

@@ -1,8 +1,8 @@
 /** Reads the certificates and rules of an organisation from an MSP folder, as Fabric's tools lay it out. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { readPem } from '../../ledger/channel/msp/x509/pem.ts';
 import { bytesField, concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
+import { readPem } from '../../ledger/x509/pem.ts';
 import { isSection, readYaml, type Section, SettingsError } from './yaml-file.ts';
 
 /** Fields of msp.FabricMSPConfig, with their folders. */

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { parseDuration } from '../../ledger/channel/fabric/duration.ts';
+import { parseDuration } from '../../ledger/fabric/duration.ts';
 import { isSection, readYaml, type Section, SettingsError } from './yaml-file.ts';
 
 const fileNames = ['orderer.yaml', 'orderer.yml'];

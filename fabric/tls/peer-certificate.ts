@@ -4,15 +4,12 @@
  * `TLSHandshakeTimeShift` lets a certificate pass that has expired since.
  */
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
-import {
-  parseDeferringKey,
-  type X509Certificate,
-} from '../../ledger/channel/msp/x509/certificate.ts';
-import { findChains, keyPurposes, signedByError } from '../../ledger/channel/msp/x509/chain.ts';
-import { describeCertificate } from '../../ledger/channel/msp/x509/description.ts';
-import { readPem } from '../../ledger/channel/msp/x509/pem.ts';
 import { nodeCertificates } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { parseDeferringKey, type X509Certificate } from '../../ledger/x509/certificate.ts';
+import { findChains, keyPurposes, signedByError } from '../../ledger/x509/chain.ts';
+import { describeCertificate } from '../../ledger/x509/description.ts';
+import { readPem } from '../../ledger/x509/pem.ts';
 
 /** Certificates that are read of those that the other side presents. */
 const presentedMax = 8;

@@ -4,8 +4,8 @@
  */
 
 import { headerHash, parseRawDataBlock } from '../block.ts';
-import { crc32 } from '../crc32.ts';
 import type { Crypto } from '../crypto/crypto.ts';
+import { crc32 } from '../io/crc32.ts';
 import { empty, equalBytes, FieldReader } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import { recordedChecksum, recordedHeaderHash } from './record.ts';

@@ -8,7 +8,7 @@ import {
   readIfIntact,
   readIntactPages,
   readUnlessDamaged,
-} from '../disk.ts';
+} from '../io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import type { NewRow, Row } from './block-database.ts';
 import { type FoundEntries, findEntries, type ReadBytes } from './find-entries.ts';

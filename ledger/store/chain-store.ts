@@ -4,11 +4,11 @@
  * from memory, all others from the database, and verified.
  */
 import type { Crypto } from '../crypto/crypto.ts';
+import type { DualSlotFile } from '../io/dual-slot-file.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber, Digest, Place } from '../types.ts';
 import type { NewRow } from './block-database.ts';
 import { assertFollows, integrityError } from './block-integrity.ts';
-import type { DualSlotFile } from './dual-slot-file.ts';
 import type { HashIndex } from './hash-index.ts';
 import { Lookups } from './lookups.ts';
 import type { StoredRange } from './pruning-marks.ts';

@@ -3,9 +3,9 @@
  * and reports what was found.
  */
 import type { Crypto } from '../crypto/crypto.ts';
-import type { Folder } from '../disk.ts';
+import type { Folder } from '../io/disk.ts';
+import { DualSlotFile } from '../io/dual-slot-file.ts';
 import type { SetTimer } from './chain-store.ts';
-import { DualSlotFile } from './dual-slot-file.ts';
 import { createBlockDatabase, openBlockDatabase } from './level-block-database.ts';
 import { emptyTip, fileNames, openChain, openTip } from './open-chain.ts';
 import { readPruningMarks } from './pruning-marks.ts';

@@ -4,7 +4,7 @@
  * the background, runs are merged into fewer, larger files. After a start, the caller adds the
  * blocks that no file covers.
  */
-import { type Folder, readUnlessDamaged } from '../disk.ts';
+import { type Folder, readUnlessDamaged } from '../io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { FileRun } from './file-run.ts';
 import { entryKey, type HashKind, hashKinds } from './index-entry.ts';

@@ -8,7 +8,7 @@
  * LevelDB verifies almost nothing that it reads; the callers do (`block-integrity.ts`).
  */
 import { Level } from 'level';
-import { checkDisk, type Folder, isDamageError } from '../disk.ts';
+import { checkDisk, type Folder, isDamageError } from '../io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import type { BlockDatabase, NewRow, Row } from './block-database.ts';
 import { zeroDamagedParts } from './level-table-repair.ts';

@@ -12,7 +12,7 @@
  *     footer        offset and length of the metaindex, then of the index · zeros · magic
  */
 
-import { type DiskFile, type Folder, readIfIntact, readIntactPages } from '../disk.ts';
+import { type DiskFile, type Folder, readIfIntact, readIntactPages } from '../io/disk.ts';
 import { readVarint } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import { maskedCrc32c } from './crc32c.ts';

@@ -3,7 +3,7 @@
  * it does not block the event loop, and reads the runs page by page, so that its memory does not
  * grow with their size.
  */
-import type { Folder } from '../disk.ts';
+import type { Folder } from '../io/disk.ts';
 import type { FileRun } from './file-run.ts';
 import { runBlocksMax } from './index-entry.ts';
 import { indexOperations } from './index-operations.ts';

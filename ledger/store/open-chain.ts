@@ -4,11 +4,11 @@
  * detected when they are read.
  */
 import type { Crypto } from '../crypto/crypto.ts';
-import type { Folder } from '../disk.ts';
+import type { Folder } from '../io/disk.ts';
+import { DualSlotFile, type SlotValue } from '../io/dual-slot-file.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import { ChainStore, type PrunableSegments, type SetTimer } from './chain-store.ts';
-import { DualSlotFile, type SlotValue } from './dual-slot-file.ts';
 import { HashIndex } from './hash-index.ts';
 import { type StoredRange, wholeChain } from './pruning-marks.ts';
 import type { ReadTrace } from './read-trace.ts';

@@ -5,7 +5,7 @@
  *     oldest-<number>-<previous hash>   all blocks from this one on are stored
  *     kept-<number>                     an older block that is stored, too
  */
-import type { Folder } from '../disk.ts';
+import type { Folder } from '../io/disk.ts';
 import { fromHex, toHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 

@@ -6,7 +6,7 @@
  *     64 entries, used in turn: first block · end, u64 each, little-endian
  */
 
-import { type DiskFile, type Folder, isDamageError } from '../disk.ts';
+import { type DiskFile, type Folder, isDamageError } from '../io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 
 /** Blocks [from, to). */

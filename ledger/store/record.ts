@@ -8,7 +8,7 @@
  * signatures. The second one is seeded with the block number, so that the record of another block
  * is invalid. Both are little-endian.
  */
-import { crc32 } from '../crc32.ts';
+import { crc32 } from '../io/crc32.ts';
 import type { BlockNumber } from '../types.ts';
 
 const envelopeIdsOffset = 36;

@@ -2,8 +2,8 @@
  * Writes a run to a file in the format of `file-run.ts`. The file has a temporary name until it is
  * complete and durable, so a crash cannot leave a partial run.
  */
-import { crc32 } from '../crc32.ts';
-import type { DiskFile, Folder } from '../disk.ts';
+import { crc32 } from '../io/crc32.ts';
+import type { DiskFile, Folder } from '../io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { BloomFilter } from './bloom-filter.ts';
 import { FileRun, footerWords, magic, pageBytes } from './file-run.ts';

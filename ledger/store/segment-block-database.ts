@@ -3,7 +3,7 @@
  * begins a segment of its own, so that nothing is ever written behind an interrupted write. Blocks
  * before the first segment are in the database of an earlier format, if there is one.
  */
-import { type Folder, isDamageError } from '../disk.ts';
+import { type Folder, isDamageError } from '../io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import type { BlockDatabase, NewRow, Row } from './block-database.ts';
 import {

@@ -12,7 +12,7 @@
  * each segment, and part of the file's name. It shows where the next entry begins after a damaged
  * one. Clients cannot know it, so no envelope can contain a forged entry.
  */
-import { crc32 } from '../crc32.ts';
+import { crc32 } from '../io/crc32.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import type { NewRow, Row } from './block-database.ts';

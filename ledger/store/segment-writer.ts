@@ -3,7 +3,7 @@
  * that are rarely read took an eighth of an orderer's CPU. Such writes cover whole pages: each one
  * repeats the last, incomplete page with the same bytes, as the kernel would, and ends with zeros.
  */
-import type { DiskFile } from '../disk.ts';
+import type { DiskFile } from '../io/disk.ts';
 
 const pageBytes = 4096;
 /** Enough for most writes; a larger one is made in parts. */

@@ -6,7 +6,7 @@
  * `blocks/` also has the beginning of a LevelDB database. It names an order of keys that no version
  * has, and LevelDB refuses to open it with an error that contains this name.
  */
-import type { Folder } from '../disk.ts';
+import type { Folder } from '../io/disk.ts';
 import { parseSegmentName } from './block-segment.ts';
 import { maskedCrc32c } from './crc32c.ts';
 

@@ -14,7 +14,7 @@ import {
   type ValidationCode,
   validationCodes,
 } from '../../ledger/bulk/bulk.ts';
-import type { ConfigRejection } from '../../ledger/channel/update.ts';
+import type { ConfigRejection } from '../../ledger/config/update.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { computeEnvelopeId, countItems, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';

@@ -11,7 +11,7 @@ import type {
   TransactionStatus,
 } from '../../api/port.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
-import type { Evidence } from '../../ledger/evidence.ts';
+import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { Channel } from '../channel.ts';
 import { parseDigest, toHex } from '../encoding/bytes.ts';
 import { submitChecked } from './client-check.ts';

@@ -1,8 +1,8 @@
 /** The parts of a running orderer that the API reads and calls. */
 import type { Administration } from '../../api/port.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
-import type { Evidence } from '../../ledger/evidence.ts';
 import type { Store } from '../../ledger/store/store.ts';
+import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { Log } from '../observability/log.ts';
 import type { Metrics } from '../observability/metrics.ts';

@@ -3,7 +3,7 @@
  * Admission returns a code only, because it validates thousands of envelopes at a time.
  */
 import type { RejectionCode as ApiRejectionCode } from '../../api/port.ts';
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { parsePublicKey } from '../../ledger/crypto/public-key.ts';
 import { hasHighS } from '../../ledger/crypto/strict-p256.ts';

@@ -7,7 +7,7 @@
 import { encodeBlockPrefix, headerDer } from '../../ledger/block.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
-import type { ConfigRejection } from '../../ledger/channel/update.ts';
+import type { ConfigRejection } from '../../ledger/config/update.ts';
 import type { Digest, Reference } from '../consensus/types.ts';
 import { fromHex, toHex } from '../encoding/bytes.ts';
 import type { BufferPool } from '../runtime/buffer-pool.ts';

@@ -9,7 +9,7 @@
  */
 
 import type { Store } from '../../ledger/store/store.ts';
-import type { VerifiedBlocks } from '../../ledger/verify-blocks.ts';
+import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 
 /** A source of blocks. It is not trusted. */
 export interface BlockSource {

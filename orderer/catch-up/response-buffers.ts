@@ -3,7 +3,7 @@
  * responses: new buffers caused a full garbage collection for every 64 MiB, in each thread that they
  * passed. The buffer of a response that is not appended is left to the garbage collector.
  */
-import type { VerifiedBlocks } from '../../ledger/verify-blocks.ts';
+import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 
 export class ResponseBuffers {
   readonly #bufferBytes: number;

@@ -1,6 +1,6 @@
 /**
  * Detects equivocation: two contradicting statements with valid signatures of one orderer. Such a
- * pair is evidence, which is stored, published (`ledger/evidence.ts`) and broadcast. A Byzantine
+ * pair is evidence, which is stored, published (`ledger/verify/evidence.ts`) and broadcast. A Byzantine
  * orderer can send a consistent set of statements to each peer. Therefore statements are also
  * broadcast when different orderers contradict each other: a third one may have the conflicting
  * statement.
@@ -11,7 +11,7 @@ import {
   parseStatement,
   type SignedStatement,
   type StatementKind,
-} from '../../ledger/evidence.ts';
+} from '../../ledger/verify/evidence.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 

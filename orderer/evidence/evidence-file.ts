@@ -2,9 +2,9 @@
  * Stores evidence against other orderers in the file `evidence`, one JSON object per line. It stays
  * small: one item is kept for each orderer, kind and config.
  */
-import { type DiskFile, type Folder, readUnlessDamaged } from '../../ledger/disk.ts';
-import type { Evidence } from '../../ledger/evidence.ts';
+import { type DiskFile, type Folder, readUnlessDamaged } from '../../ledger/io/disk.ts';
 import { fromUtf8, toUtf8 } from '../../ledger/protobuf.ts';
+import type { Evidence } from '../../ledger/verify/evidence.ts';
 
 const fileName = 'evidence';
 

@@ -2,7 +2,7 @@
  * Creates and opens a journal on disk. `README.md` describes its files, and what happens when they
  * are damaged. `openJournal` returns a `JournalWriter` (journal-writer.ts).
  */
-import type { Folder } from '../../ledger/disk.ts';
+import type { Folder } from '../../ledger/io/disk.ts';
 import { Arena } from './arena.ts';
 import { groupSize, type Marker, markers, type Owner, pageBytes } from './group.ts';
 import type { Journal, JournalRecord, JournalState } from './journal.ts';

@@ -13,7 +13,7 @@
  * numbers are little-endian.
  */
 import { type NativeStorage, nativeStorage } from '../../ledger/bulk/native.ts';
-import { crc32 } from '../../ledger/crc32.ts';
+import { crc32 } from '../../ledger/io/crc32.ts';
 import { type Arena, chunkBytes } from './arena.ts';
 
 export const pageBytes = 4096;

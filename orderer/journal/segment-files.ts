@@ -5,7 +5,7 @@
  * Files that are no longer needed are reused, and a new file is filled with zeros before its first
  * use: a write into blocks that the file system must still allocate takes twice as long.
  */
-import type { DiskFile, Folder } from '../../ledger/disk.ts';
+import type { DiskFile, Folder } from '../../ledger/io/disk.ts';
 
 /** Padded to the length of the largest serial number (below 2³²), so that names sort by number. */
 export const segmentName = (serial: number): string =>

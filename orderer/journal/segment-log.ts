@@ -2,7 +2,7 @@
  * Appends groups to a sequence of segment files. Prepares the next file before the current one is
  * full, and reuses files that are no longer needed.
  */
-import type { DiskFile, Folder } from '../../ledger/disk.ts';
+import type { DiskFile, Folder } from '../../ledger/io/disk.ts';
 import type { Arena } from './arena.ts';
 import { Group, groupSize, type Marker, type Owner } from './group.ts';
 import { createSentinel, openSegment, prepareSegment, segmentName } from './segment-files.ts';

@@ -5,7 +5,7 @@
  * - inside: each group names the number of groups in the previous segment
  * - at the end: an empty file follows the newest segment
  */
-import { type Folder, readUnlessDamaged } from '../../ledger/disk.ts';
+import { type Folder, readUnlessDamaged } from '../../ledger/io/disk.ts';
 import { type GroupHeader, markers, type Owner } from './group.ts';
 import { type SegmentScan, scanSegment } from './scan.ts';
 import { listSegments, readSegment } from './segment-files.ts';

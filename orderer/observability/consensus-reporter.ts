@@ -2,7 +2,7 @@
  * Logs and counts faults of other orderers and changes of the view, and reports the primary and the
  * connections. Orderers appear by consenter id, not by their position in the config.
  */
-import type { Consenter } from '../../ledger/channel/membership.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
 import type { FaultReport } from '../consensus/effect.ts';
 import type { Peer, Replica, Timers } from '../consensus/state.ts';
 import { slowTicksMax } from '../consensus/suspicion.ts';

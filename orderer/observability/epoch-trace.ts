@@ -3,7 +3,7 @@
  * consenter ids. A sequence that waits is tried again in every tick, so a line that only repeats
  * the last one about the same sequence, view or block is left out.
  */
-import type { Consenter } from '../../ledger/channel/membership.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { Log } from './log.ts';
 

@@ -3,10 +3,10 @@
  * have voted before, so it submits a config update that begins a new epoch. It votes again once a
  * config contains the nonce of its request (protocol.md §9).
  */
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
-import type { ConfigWriter } from '../../ledger/channel/fabric-update.ts';
-import type { Consenter } from '../../ledger/channel/membership.ts';
-import { restartRequest } from '../../ledger/channel/update.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
+import { restartRequest } from '../../ledger/config/update.ts';
 import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';

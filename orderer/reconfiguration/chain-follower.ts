@@ -4,11 +4,11 @@
  * has an empty ledger. Each block is verified under the config in force at its number. A new config
  * can bring new addresses.
  */
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { VerifiedBlocks } from '../../ledger/verify-blocks.ts';
+import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { Download } from '../catch-up/download.ts';
 import type { BlockVerifier } from '../verification/block-verifier-pool.ts';
 import {

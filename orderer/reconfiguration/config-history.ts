@@ -6,11 +6,11 @@
 import { headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
 import { readEnvelopeIds } from '../../ledger/bulk/block-envelope-ids.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
-import { keptBlocks } from '../../ledger/chain-start.ts';
-import { type ChannelConfig, channelConfig } from '../../ledger/channel/config.ts';
+import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
+import { keptBlocks } from '../../ledger/verify/chain-start.ts';
 
 export class ConfigHistory {
   /** Ascending. */

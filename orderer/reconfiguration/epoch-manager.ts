@@ -6,9 +6,9 @@
 import { strict as assert } from 'node:assert';
 import type { EnvelopeRule } from '../../ledger/bulk/bulk.ts';
 import { faultsTolerated, quorumSize } from '../../ledger/certificate.ts';
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
-import type { ConfigWriter } from '../../ledger/channel/fabric-update.ts';
-import type { Consenter } from '../../ledger/channel/membership.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';

@@ -5,7 +5,7 @@
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
-import { type ChannelConfig, channelConfig } from '../../ledger/channel/config.ts';
+import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { CodecContext } from '../encoding/codec.ts';
 

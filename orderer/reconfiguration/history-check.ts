@@ -11,7 +11,7 @@ import {
   parseConsenterMetadata,
   signedBytes,
 } from '../../ledger/certificate.ts';
-import type { Consenter } from '../../ledger/channel/membership.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Sequence } from '../consensus/types.ts';
 import type { Log } from '../observability/log.ts';
 import type { RemoteChain } from './chain-follower.ts';

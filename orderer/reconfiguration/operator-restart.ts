@@ -13,16 +13,16 @@ import {
   restartBlockError,
   signRestartBlock,
   unsignedRestartBlock,
-} from '../../ledger/channel/fabric/restart-block.ts';
-import type { ConfigWriter } from '../../ledger/channel/fabric-update.ts';
-import type { Consenter } from '../../ledger/channel/membership.ts';
-import { isOperatorRestart, isRestartApproved } from '../../ledger/channel/operator-restart.ts';
-import { restartRequest } from '../../ledger/channel/update.ts';
+} from '../../ledger/config/fabric-restart-block.ts';
+import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
+import { isOperatorRestart, isRestartApproved } from '../../ledger/config/operator-restart.ts';
+import { restartRequest } from '../../ledger/config/update.ts';
 import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
-import { verifyBlocks } from '../../ledger/verify-blocks.ts';
+import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { Channel } from '../channel.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import type { Log } from '../observability/log.ts';

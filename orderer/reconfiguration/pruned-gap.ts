@@ -3,11 +3,11 @@
  * this orderer needs (protocol.md §9). The chain follower then fetches all blocks from there on.
  */
 import { faultsTolerated } from '../../ledger/certificate.ts';
-import { verifyChainStart } from '../../ledger/chain-start.ts';
-import type { Consenter } from '../../ledger/channel/membership.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
+import { verifyChainStart } from '../../ledger/verify/chain-start.ts';
 import type { BlockSource } from '../catch-up/download.ts';
 import type { Log } from '../observability/log.ts';
 import type { ConfigHistory } from './config-history.ts';

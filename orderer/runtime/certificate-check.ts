@@ -4,11 +4,11 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
-import { parseDeferringKey } from '../../ledger/channel/msp/x509/certificate.ts';
-import { keyPurposes } from '../../ledger/channel/msp/x509/chain.ts';
-import { type Extensions, noExtensions } from '../../ledger/channel/msp/x509/extensions.ts';
-import { findForbiddenName } from '../../ledger/channel/msp/x509/name-constraints.ts';
 import { nodeCertificates } from '../../ledger/crypto/node.ts';
+import { parseDeferringKey } from '../../ledger/x509/certificate.ts';
+import { keyPurposes } from '../../ledger/x509/chain.ts';
+import { type Extensions, noExtensions } from '../../ledger/x509/extensions.ts';
+import { findForbiddenName } from '../../ledger/x509/name-constraints.ts';
 
 export type CertificateUse = {
   readonly purposes: readonly (keyof typeof keyPurposes)[];

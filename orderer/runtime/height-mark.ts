@@ -9,7 +9,7 @@
  * change of the owner or of the mode does neither. The file has a folder of its own so that a program
  * that copies a running orderer rarely finds it renamed after it has listed it.
  */
-import type { Folder } from '../../ledger/disk.ts';
+import type { Folder } from '../../ledger/io/disk.ts';
 
 const folderName = 'mark';
 const newName = 'new';

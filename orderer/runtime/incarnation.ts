@@ -10,8 +10,8 @@
  * - It names the start of the machine. After another one, the disk may be a restored snapshot.
  */
 import { readFileSync } from 'node:fs';
-import type { Folder } from '../../ledger/disk.ts';
-import { DualSlotFile } from '../../ledger/store/dual-slot-file.ts';
+import type { Folder } from '../../ledger/io/disk.ts';
+import { DualSlotFile } from '../../ledger/io/dual-slot-file.ts';
 
 const fileName = 'boot';
 const newFileName = 'boot.new';

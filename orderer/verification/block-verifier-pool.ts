@@ -5,10 +5,10 @@
  */
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
-import type { Consenter } from '../../ledger/channel/membership.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { VerifiedBlocks } from '../../ledger/verify-blocks.ts';
+import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 
 /** Interface for the stages. Tests and simulations have other implementations. */
 export interface BlockVerifier {

@@ -1,10 +1,10 @@
 /** The worker thread of `block-verifier-pool.ts`: answers each request with one result. */
 import { strict as assert } from 'node:assert';
 import { parentPort } from 'node:worker_threads';
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
-import { readUsableConsenters } from '../../ledger/channel/membership.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { readUsableConsenters } from '../../ledger/config/membership.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
-import { type BlockVerificationContext, verifyBlocks } from '../../ledger/verify-blocks.ts';
+import { type BlockVerificationContext, verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import {
   type BlockVerificationRequest,
   type BlockVerificationResult,

@@ -1,15 +1,16 @@
 /**
  * Verifies blocks that were received from other orderers, and appends verified ones to the ledger.
  */
-import { auditBlock, readGenesis } from '../../ledger/audit.ts';
+
 import { headerHash, parseRawDataBlock, type RawDataBlock } from '../../ledger/block.ts';
 import { readEnvelopeIds } from '../../ledger/bulk/block-envelope-ids.ts';
-import { type ChannelConfig, channelConfig } from '../../ledger/channel/config.ts';
+import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { VerifiedBlocks } from '../../ledger/verify-blocks.ts';
+import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { ConfigHistory } from '../reconfiguration/config-history.ts';
 

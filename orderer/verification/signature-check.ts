@@ -9,15 +9,11 @@ import {
 } from '../../ledger/bulk/bulk.ts';
 import { nativeBulk } from '../../ledger/bulk/native.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import {
-  type LoadedConfig,
-  loadedConfig,
-  readFabricConfig,
-} from '../../ledger/channel/fabric/config.ts';
-import type { Identity } from '../../ledger/channel/msp/msp.ts';
 import type { VerificationKey } from '../../ledger/crypto/crypto.ts';
 import { fastestCrypto, verifySignatures } from '../../ledger/crypto/sodium.ts';
 import { creatorOf, parseSerializedIdentity } from '../../ledger/envelope.ts';
+import { type LoadedConfig, loadedConfig, readFabricConfig } from '../../ledger/fabric/config.ts';
+import type { Identity } from '../../ledger/msp/msp.ts';
 import { VerifiedEnvelopes } from './verified-envelopes.ts';
 
 export type VerifierSetup = {

@@ -1,7 +1,7 @@
 import { createSign } from 'node:crypto';
 import t from 'tap';
-import { channelConfig } from '../../ledger/channel/config.ts';
-import { makeGenesis } from '../../ledger/channel/genesis.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
+import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { hasHighS } from '../../ledger/crypto/strict-p256.ts';
 import {

@@ -7,7 +7,7 @@ import { problems } from '../../api/rest/errors.ts';
 import { pathsOf } from '../../api/rest/route.ts';
 import { routes } from '../../api/rest/routes.ts';
 import { schemas } from '../../api/rest/schemas.ts';
-import { makeEvidence } from '../../ledger/evidence.ts';
+import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
 import { isValid } from '../support/json-schema.ts';
 import { findSchemaViolations } from '../support/openapi-check.ts';

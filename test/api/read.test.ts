@@ -1,9 +1,9 @@
 import t from 'tap';
-import { Auditor } from '../../ledger/audit.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { splitList } from '../../ledger/envelope.ts';
-import { verifyReceipt } from '../../ledger/receipt.ts';
+import { Auditor } from '../../ledger/verify/audit.ts';
+import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
 import { createTestApi, until } from '../support/test-api.ts';
 

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { diskFolder } from '../../ledger/disk.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import { toHex } from '../../ledger/text.ts';
 import { verbatim } from '../support/command-line.ts';

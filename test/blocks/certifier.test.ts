@@ -3,7 +3,7 @@ import t from 'tap';
 import { encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
 import { certificateMetadata, parseCertificate, signBlock } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { verifyBlocks } from '../../ledger/verify-blocks.ts';
+import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { Certifier, readSignatures, signatureFrame } from '../../orderer/blocks/certifier.ts';
 import { ByteWriter } from '../../orderer/encoding/bytes.ts';
 import { noopEquivocationDetector } from '../support/noop-equivocation.ts';

@@ -1,8 +1,8 @@
 import t, { type Test } from 'tap';
-import { readGenesis } from '../../ledger/audit.ts';
-import type { ChannelSettings } from '../../ledger/channel/settings.ts';
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import type { ChainStart } from '../../ledger/store/store.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { Pruner, type Retention } from '../../orderer/blocks/pruner.ts';
 import { ConfigHistory } from '../../orderer/reconfiguration/config-history.ts';
 import { memoryStore } from '../support/memory-store.ts';

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { readGenesis } from '../../ledger/audit.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { BlockRepair } from '../../orderer/catch-up/block-repair.ts';
 import { encodeBlocksResponse } from '../../orderer/catch-up/peer-source.ts';
 import { ByteReader } from '../../orderer/encoding/bytes.ts';

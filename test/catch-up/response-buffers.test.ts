@@ -1,6 +1,6 @@
 import t from 'tap';
 import { empty } from '../../ledger/protobuf.ts';
-import type { VerifiedBlocks } from '../../ledger/verify-blocks.ts';
+import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { responseBytes } from '../../orderer/catch-up/peer-source.ts';
 import { ResponseBuffers } from '../../orderer/catch-up/response-buffers.ts';
 

@@ -4,9 +4,9 @@ import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
 import { waitUntilAllVote } from '../../deploy/bench/failover.ts';
 import { killOrderer } from '../../deploy/cluster.ts';
 import { apiUrl, readGenesisFile } from '../../deploy/home.ts';
-import { readGenesis } from '../../ledger/audit.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { toHex } from '../../ledger/text.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import {
   createTabOpener,
   findBarriers,

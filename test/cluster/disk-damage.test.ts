@@ -30,8 +30,8 @@ import {
 } from '../../deploy/cluster.ts';
 import { apiUrl, genesisFile, ordererHome } from '../../deploy/home.ts';
 import { writePidFile } from '../../deploy/processes.ts';
-import { Auditor } from '../../ledger/audit.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { Auditor } from '../../ledger/verify/audit.ts';
 import { verbatim } from '../support/command-line.ts';
 import { openLedger } from '../support/damaged-ledger.ts';
 import { createEarlierLedger } from '../support/earlier-ledger.ts';

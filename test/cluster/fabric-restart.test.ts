@@ -20,9 +20,9 @@ import {
 import { readAdminTls } from '../../fabric/network/participation.ts';
 import { portsOf } from '../../fabric/network/run-orderers.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
-import { verifyBlockSignatures } from '../../ledger/channel/fabric/block-signatures.ts';
-import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { verifyBlockSignatures } from '../../ledger/fabric/block-signatures.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import {
   bytesField,
   empty,

@@ -7,7 +7,7 @@ import t from 'tap';
 import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
 import { isRunning, killOrderer } from '../../deploy/cluster.ts';
 import { apiUrl, genesisFile, keyFile } from '../../deploy/home.ts';
-import type { Receipt } from '../../ledger/receipt.ts';
+import type { Receipt } from '../../ledger/verify/receipt.ts';
 import { examples, python, skipReason } from '../examples/python.ts';
 import { verbatim } from '../support/command-line.ts';
 import { findSchemaViolations } from '../support/openapi-check.ts';

@@ -23,7 +23,7 @@ import {
   writeEndOfParts,
   writePartHeader,
 } from '../../coordination/wire/protocol.ts';
-import { readGenesis } from '../../ledger/audit.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { createBody, jute } from './raw-client.ts';

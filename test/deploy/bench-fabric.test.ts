@@ -11,9 +11,9 @@ import {
   readConfigBlock,
 } from '../../deploy/bench/fabric/network.ts';
 import { createOrdererReport, type Round, reportRows } from '../../deploy/bench/fabric/report.ts';
-import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes, parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

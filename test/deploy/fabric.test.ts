@@ -4,9 +4,9 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { findFreeBasePort } from '../../deploy/ports.ts';
-import { fabricConfigOfBlock } from '../../ledger/channel/fabric/config.ts';
-import { proposeUpdate } from '../../ledger/channel/fabric/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { proposeUpdate } from '../../ledger/fabric/update.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

@@ -21,9 +21,9 @@ import {
   replaceLostSockets,
 } from '../../deploy/network.ts';
 import { findFreeBasePort } from '../../deploy/ports.ts';
-import { readGenesis } from '../../ledger/audit.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { loadConfig } from '../../orderer/config.ts';
 import { loadIdentity } from '../../orderer/runtime/identity.ts';
 import { version } from '../../orderer/runtime/version.ts';

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { parseSettings, withFittingBatches } from '../../deploy/commands/settings.ts';
-import { defaultSettings } from '../../ledger/channel/settings.ts';
+import { defaultSettings } from '../../ledger/config/settings.ts';
 
 t.test('network settings: parses name=value, and lists valid names on error', async (t) => {
   t.strictSame(parseSettings(['window=64', 'verify=all']), { window: 64, verify: 'all' });

@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert';
 import t from 'tap';
-import { makeEvidence } from '../../ledger/evidence.ts';
+import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { EvidenceFile } from '../../orderer/evidence/evidence-file.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { VirtualDisk } from '../simulation/virtual-disk.ts';

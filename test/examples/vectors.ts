@@ -5,10 +5,10 @@
 import { createPrivateKey } from 'node:crypto';
 import { p256 } from '@noble/curves/nist.js';
 import { encodeBlock, headerDer, headerHash, parseBlock } from '../../ledger/block.ts';
-import { channelConfig } from '../../ledger/channel/config.ts';
-import { makeGenesis } from '../../ledger/channel/genesis.ts';
-import { operatorRestartBlock, type RestartChange } from '../../ledger/channel/operator-restart.ts';
-import { configUpdate } from '../../ledger/channel/update.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
+import { makeGenesis } from '../../ledger/config/genesis.ts';
+import { operatorRestartBlock, type RestartChange } from '../../ledger/config/operator-restart.ts';
+import { configUpdate } from '../../ledger/config/update.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { nodeCrypto, signerFromKey } from '../../ledger/crypto/node.ts';
 import {
@@ -18,8 +18,8 @@ import {
   serializedIdentity,
 } from '../../ledger/envelope.ts';
 import { bytesField, concat, getBytes } from '../../ledger/protobuf.ts';
-import { makeReceipt, type Receipt } from '../../ledger/receipt.ts';
 import { fromBase64, toBase64, toHex } from '../../ledger/text.ts';
+import { makeReceipt, type Receipt } from '../../ledger/verify/receipt.ts';
 import { type BlockSigner, certifiedBlock } from '../support/certified-block.ts';
 
 const { sha256 } = nodeCrypto;

@@ -7,7 +7,7 @@ const exposed =
   /^(api\/(rest|limits|operations)|coordination\/(gateway|state|wire)|fabric\/(channels|grpc|operations|participation|rest|tls)|ledger|orderer\/(admission|api-adapter|encoding|transport))\b/;
 
 /** Their patterns only see numbers that the orderer has formatted. */
-const exceptions = ['fabric/operations/log-format.ts', 'ledger/channel/fabric/duration.ts'];
+const exceptions = ['fabric/operations/log-format.ts', 'ledger/fabric/duration.ts'];
 
 const literal =
   /(?<=^ *|[!&(,:=>?[|] ?|return )\/(?![ */])((?:\\.|\[(?:\\.|[^\]\\])*\]|[^/[\\\n])+)\/([dgimsuy]*)(?=[ ),.;]|$)/gm;

@@ -2,7 +2,7 @@ import { fork } from 'node:child_process';
 import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { diskFolder } from '../../ledger/disk.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
 import {
   createJournal,
   type JournalOptions,

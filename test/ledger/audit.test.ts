@@ -1,10 +1,10 @@
 import t from 'tap';
-import { Auditor } from '../../ledger/audit.ts';
 import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { certificateMetadata, parseCertificate } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../ledger/crypto/portable.ts';
 import { concat } from '../../ledger/protobuf.ts';
+import { Auditor } from '../../ledger/verify/audit.ts';
 import { fabricChain, fabricConfigBlocks, fabricGenesis, flipped } from './vectors.ts';
 
 /** An auditor that has accepted these blocks. */

@@ -18,7 +18,7 @@ function loaded(entries: readonly string[]): Set<string> {
 
 t.test('browser: auditing, receipts and envelopes import no module of Node', async (t) => {
   const modules = [
-    ...loaded(['ledger/audit.ts', 'ledger/receipt.ts', 'ledger/channel/genesis.ts']),
+    ...loaded(['ledger/verify/audit.ts', 'ledger/verify/receipt.ts', 'ledger/config/genesis.ts']),
   ];
   const packages = modules.filter((name) => !name.endsWith('.ts'));
   t.strictSame(packages.sort(), [

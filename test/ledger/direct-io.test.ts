@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, constants, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { readUncached } from '../../ledger/direct-io.ts';
+import { readUncached } from '../../ledger/io/direct-io.ts';
 
 const content = randomBytes((3 << 20) + 123);
 const path = join(t.testdir(), 'file');

@@ -11,13 +11,13 @@ import {
 } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodePayload } from '../../ledger/envelope.ts';
+import { concat, toUtf8 } from '../../ledger/protobuf.ts';
 import {
   makeEvidence,
   parseStatement,
   type SignedStatement,
   verifyEvidence,
-} from '../../ledger/evidence.ts';
-import { concat, toUtf8 } from '../../ledger/protobuf.ts';
+} from '../../ledger/verify/evidence.ts';
 import { TestCluster } from '../support/test-cluster.ts';
 
 const { signers, genesisBlock } = new TestCluster(4);

@@ -1,5 +1,4 @@
 import t from 'tap';
-import { Auditor } from '../../ledger/audit.ts';
 import { encodeBlock, hashData, headerDer } from '../../ledger/block.ts';
 import {
   certificateMetadata,
@@ -7,7 +6,7 @@ import {
   metadataValue,
   signBlock,
 } from '../../ledger/certificate.ts';
-import { makeGenesis } from '../../ledger/channel/genesis.ts';
+import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../ledger/crypto/portable.ts';
 import {
@@ -17,8 +16,9 @@ import {
   serializedIdentity,
 } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
-import { makeReceipt, type Receipt, verifyReceipt } from '../../ledger/receipt.ts';
 import { fromBase64, toBase64, toHex } from '../../ledger/text.ts';
+import { Auditor } from '../../ledger/verify/audit.ts';
+import { makeReceipt, type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { fabricChain, fabricConfigBlocks, fabricGenesis, flipped } from './vectors.ts';
 
 /**

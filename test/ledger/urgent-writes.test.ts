@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { nativeWriteThread, type WriteThread } from '../../ledger/bulk/native.ts';
-import { UrgentWrites } from '../../ledger/urgent-writes.ts';
+import { UrgentWrites } from '../../ledger/io/urgent-writes.ts';
 
 const page = new Uint8Array(4096).fill(7);
 

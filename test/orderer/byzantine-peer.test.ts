@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import { restartRequest } from '../../ledger/channel/update.ts';
+import { restartRequest } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Digest, Proposal } from '../../orderer/consensus/types.ts';
 import { ByteWriter, toHex } from '../../orderer/encoding/bytes.ts';

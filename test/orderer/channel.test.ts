@@ -1,8 +1,8 @@
 /** Clusters of four orderers in one process, with transport, journal and store in memory. */
 import t, { type Test } from 'tap';
-import { Auditor } from '../../ledger/audit.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import { Auditor } from '../../ledger/verify/audit.ts';
 import { Channel } from '../../orderer/channel.ts';
 import { frameKinds } from '../../orderer/encoding/codec.ts';
 import { memoryStore } from '../support/memory-store.ts';

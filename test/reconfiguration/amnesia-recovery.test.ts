@@ -1,12 +1,12 @@
 /** Orderers that may have lost votes recover and vote again, in one process. */
 import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
-import { readGenesis } from '../../ledger/audit.ts';
-import { channelConfig } from '../../ledger/channel/config.ts';
-import { approveRestart, operatorRestartBlock } from '../../ledger/channel/operator-restart.ts';
-import { validateUpdate } from '../../ledger/channel/update.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
+import { approveRestart, operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
+import { validateUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { splitList } from '../../ledger/envelope.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import type { Channel } from '../../orderer/channel.ts';
 import { AmnesiaRecovery } from '../../orderer/reconfiguration/amnesia-recovery.ts';
 import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';

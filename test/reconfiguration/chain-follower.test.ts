@@ -1,7 +1,7 @@
 import t from 'tap';
 import { RemoteChain as RestChain } from '../../api/client/remote-chain.ts';
-import { readGenesis } from '../../ledger/audit.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ChainFollower, type RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
 import { ConfigHistory } from '../../orderer/reconfiguration/config-history.ts';
 import { FakePort, Writer } from '../support/fake-port.ts';

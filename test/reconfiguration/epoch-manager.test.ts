@@ -1,10 +1,10 @@
 /** Changes of the config in a cluster of orderers in one process, with all parts in memory. */
 import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
-import { Auditor } from '../../ledger/audit.ts';
-import { type ConfigChange, configUpdate } from '../../ledger/channel/update.ts';
+import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import { Auditor } from '../../ledger/verify/audit.ts';
 import { recordKinds } from '../../orderer/encoding/journal-records.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';

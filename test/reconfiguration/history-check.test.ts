@@ -1,6 +1,6 @@
 import t from 'tap';
-import type { Consenter } from '../../ledger/channel/membership.ts';
-import { defaultSettings } from '../../ledger/channel/settings.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
+import { defaultSettings } from '../../ledger/config/settings.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
 import { HistoryCheck } from '../../orderer/reconfiguration/history-check.ts';
 

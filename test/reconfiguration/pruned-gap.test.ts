@@ -1,8 +1,8 @@
 import t, { type Test } from 'tap';
-import { readGenesis } from '../../ledger/audit.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
-import { diskFolder } from '../../ledger/disk.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/reconfiguration/config-history.ts';
 import { PrunedGap, type PrunedSource } from '../../orderer/reconfiguration/pruned-gap.ts';
 import { SignedChain } from '../support/signed-chain.ts';

@@ -6,7 +6,7 @@
 import t from 'tap';
 import { parseBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
-import type { Consenter } from '../../ledger/channel/membership.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
 import { ByteReader } from '../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../orderer/encoding/codec.ts';
 import type { Attack, WireMessage } from './byzantine/interceptor.ts';

@@ -5,7 +5,7 @@
  */
 import { createPrivateKey, createPublicKey, hash } from 'node:crypto';
 import { createBlockDataReader } from '../../ledger/bulk/block-data-reader.ts';
-import type { ConsenterEntry } from '../../ledger/channel/membership.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { Crypto, PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
 
 const algorithm = 'ed25519';

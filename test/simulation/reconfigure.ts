@@ -1,8 +1,8 @@
 /** Changes the channel config during a simulation run, as an administrator does. */
 import { faultsTolerated } from '../../ledger/certificate.ts';
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
-import type { ConsenterEntry } from '../../ledger/channel/membership.ts';
-import { type ConfigChange, configUpdate } from '../../ledger/channel/update.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { computeEnvelopeId, encodeList, serializedIdentity } from '../../ledger/envelope.ts';
 import { consenterOf } from './keys.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';

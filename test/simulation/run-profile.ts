@@ -3,7 +3,7 @@
  * faults. Each seed draws its own combination and leaves most faults out, so that some runs are
  * hard in one respect only.
  */
-import type { ChannelSettings } from '../../ledger/channel/settings.ts';
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { type AttackName, attacks } from './byzantine/attacks.ts';
 import { drawIncidents, type FaultRates, type Incident } from './faults.ts';
 import type { SeededRandom } from './seeded-random.ts';

@@ -5,14 +5,14 @@
  * hash.
  */
 import { createHash } from 'node:crypto';
-import { readGenesis } from '../../ledger/audit.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { makeReferenceBulk } from '../../ledger/bulk/reference.ts';
-import type { ChannelConfig } from '../../ledger/channel/config.ts';
-import { makeGenesis } from '../../ledger/channel/genesis.ts';
-import type { ConsenterEntry } from '../../ledger/channel/membership.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { makeGenesis } from '../../ledger/config/genesis.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { type CodecContext, frameKinds } from '../../orderer/encoding/codec.ts';
 import { codecContext, type Epoch, epochFromBlock } from '../../orderer/reconfiguration/epoch.ts';
 import { type Attack, Coalition } from './byzantine/interceptor.ts';

@@ -2,9 +2,9 @@
  * The home folder of a simulated orderer: the shipped journal, ledger and incarnation counter on a
  * faulty disk. Durable records and appended blocks are reported to the invariant checker.
  */
-import type { Folder } from '../../ledger/disk.ts';
+import type { Folder } from '../../ledger/io/disk.ts';
+import { DualSlotFile } from '../../ledger/io/dual-slot-file.ts';
 import type { SetTimer } from '../../ledger/store/chain-store.ts';
-import { DualSlotFile } from '../../ledger/store/dual-slot-file.ts';
 import { emptyTip, fileNames, openChain, openTip } from '../../ledger/store/open-chain.ts';
 import { ReadTrace } from '../../ledger/store/read-trace.ts';
 import { RepairableDatabase } from '../../ledger/store/repairable-database.ts';

@@ -1,8 +1,8 @@
 /**
  * A folder of the virtual disk, as one process sees it. Implements the interfaces of
- * `ledger/disk.ts`.
+ * `ledger/io/disk.ts`.
  */
-import type { DiskFile, Folder, OpenFlags } from '../../ledger/disk.ts';
+import type { DiskFile, Folder, OpenFlags } from '../../ledger/io/disk.ts';
 import type { FileContent } from './file-content.ts';
 import type { VirtualDisk } from './virtual-disk.ts';
 

@@ -2,7 +2,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import type { Test } from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { diskFolder } from '../../ledger/disk.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import { envelopeIdOfName } from './unsigned-chain.ts';

@@ -1,6 +1,6 @@
 /** Creates ledgers as stored formats 1 and 2 have them: with all blocks in LevelDB. */
-import { diskFolder } from '../../ledger/disk.ts';
-import { DualSlotFile } from '../../ledger/store/dual-slot-file.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
+import { DualSlotFile } from '../../ledger/io/dual-slot-file.ts';
 import { createBlockDatabase } from '../../ledger/store/level-block-database.ts';
 import { ReadTrace } from '../../ledger/store/read-trace.ts';
 import { encodeRecord } from '../../ledger/store/record.ts';

@@ -24,7 +24,7 @@ import type {
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { type ValidationCode, validationCodes } from '../../ledger/bulk/bulk.ts';
 import { quorumSize } from '../../ledger/certificate.ts';
-import { makeGenesis } from '../../ledger/channel/genesis.ts';
+import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
   computeEnvelopeId,
@@ -39,9 +39,9 @@ import {
   splitList,
   validateEnvelope,
 } from '../../ledger/envelope.ts';
-import type { Evidence } from '../../ledger/evidence.ts';
 import { toHex } from '../../ledger/text.ts';
 import type { Place } from '../../ledger/types.ts';
+import type { Evidence } from '../../ledger/verify/evidence.ts';
 import { certifiedBlock } from './certified-block.ts';
 
 const channel = 'main';

@@ -1,6 +1,6 @@
 /** A block verifier without worker threads. */
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
-import { verifyBlocks } from '../../ledger/verify-blocks.ts';
+import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { BlockVerifier } from '../../orderer/verification/block-verifier-pool.ts';
 
 export function inlineBlockVerifier(crypto: Crypto): BlockVerifier {

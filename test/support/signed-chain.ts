@@ -3,15 +3,15 @@
  * consenters.
  */
 import { randomBytes } from 'node:crypto';
-import { readGenesis } from '../../ledger/audit.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { quorumSize } from '../../ledger/certificate.ts';
-import { type ChannelConfig, channelConfig } from '../../ledger/channel/config.ts';
-import { makeGenesis } from '../../ledger/channel/genesis.ts';
+import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
+import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeEnvelope, encodePayload, headerTypes, parseHeaders } from '../../ledger/envelope.ts';
 import { bytesField, concat, getBytes, messageField, uintField } from '../../ledger/protobuf.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { certifiedBlock } from './certified-block.ts';
 
 const channel = 'main';

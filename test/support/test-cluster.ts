@@ -3,14 +3,13 @@
  * store in memory. Starts in milliseconds.
  */
 import { randomBytes } from 'node:crypto';
-import { readGenesis } from '../../ledger/audit.ts';
 import type { BulkOperations, EnvelopeRule } from '../../ledger/bulk/bulk.ts';
 import { allocateColumns } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import type { ConfigWriter } from '../../ledger/channel/fabric-update.ts';
-import { makeGenesis } from '../../ledger/channel/genesis.ts';
-import type { Consenter } from '../../ledger/channel/membership.ts';
-import type { ChannelSettings } from '../../ledger/channel/settings.ts';
+import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
+import { makeGenesis } from '../../ledger/config/genesis.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
@@ -19,6 +18,7 @@ import {
   encodePayload,
   serializedIdentity,
 } from '../../ledger/envelope.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import type { Channel } from '../../orderer/channel.ts';
 import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
 import type { Equivocation } from '../../orderer/evidence/equivocation.ts';

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { readGenesis } from '../../ledger/audit.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { verifyBlocks } from '../../ledger/verify-blocks.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
+import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { ConfigHistory } from '../../orderer/reconfiguration/config-history.ts';
 import { BlockVerifierPool } from '../../orderer/verification/block-verifier-pool.ts';
 import { appendRun } from '../../orderer/verification/received-blocks.ts';

@@ -1,5 +1,4 @@
 import t from 'tap';
-import { type ConfigGroup, encodeConfig } from '../../ledger/channel/fabric/config-tree.ts';
 import {
   encodeEnvelope,
   encodeList,
@@ -7,6 +6,7 @@ import {
   headerTypes,
   parseEnvelope,
 } from '../../ledger/envelope.ts';
+import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
 import { SignatureCheck } from '../../orderer/verification/signature-check.ts';
 import type { TestIdentity } from '../fabric/support/organisation.ts';
 import {

@@ -1,8 +1,9 @@
 /**
  * Route that returns evidence of equivocation, with the config blocks needed to verify it offline.
  */
-import type { Evidence } from '../../../ledger/evidence.ts';
+
 import { toBase64 } from '../../../ledger/text.ts';
+import type { Evidence } from '../../../ledger/verify/evidence.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
 import { isProblem } from '../errors.ts';
 import { jsonType } from '../media-types.ts';

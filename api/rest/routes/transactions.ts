@@ -1,8 +1,8 @@
 /** Routes that read a transaction: its status, its data, its envelope, its receipt. */
 import { strict as assert } from 'node:assert';
 import type { Crypto } from '../../../ledger/crypto/crypto.ts';
-import { makeReceipt } from '../../../ledger/receipt.ts';
 import type { Place } from '../../../ledger/types.ts';
+import { makeReceipt } from '../../../ledger/verify/receipt.ts';
 import type { PlaceJson, TransactionJson } from '../../json-types.ts';
 import type { TransactionStage } from '../../port.ts';
 import { ParsedBlock } from '../block-cache.ts';

@@ -1,6 +1,6 @@
 /** Schemas of what can be verified offline: signatures of blocks, receipts and evidence. */
-import type { Evidence } from '../../../ledger/evidence.ts';
-import type { Receipt } from '../../../ledger/receipt.ts';
+import type { Evidence } from '../../../ledger/verify/evidence.ts';
+import type { Receipt } from '../../../ledger/verify/receipt.ts';
 import type { SignatureJson } from '../../json-types.ts';
 import {
   arrayOf,

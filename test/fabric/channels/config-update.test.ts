@@ -2,8 +2,8 @@ import t from 'tap';
 import { submitConfigUpdate } from '../../../fabric/channels/config-update.ts';
 import { metaPolicy } from '../../../fabric/network/config-group.ts';
 import { parseBlock } from '../../../ledger/block.ts';
-import { validateWrappedConfig } from '../../../ledger/channel/fabric/update.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { validateWrappedConfig } from '../../../ledger/fabric/update.ts';
 import {
   batchSize,
   changed,

@@ -10,7 +10,7 @@ import {
 } from '../../../fabric/channels/channel-folder.ts';
 import { copyChain } from '../../../fabric/channels/onboarding.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { diskFolder } from '../../../ledger/disk.ts';
+import { diskFolder } from '../../../ledger/io/disk.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
 import { fabricChain, fabricGenesis } from '../../ledger/vectors.ts';
 import { raftChain } from '../../support/raft-chain.ts';

@@ -15,13 +15,13 @@ import { createFabricNetwork, createOrderer } from '../../../fabric/network/crea
 import { administratorMspFolder, blockFile } from '../../../fabric/network/home.ts';
 import { parseOrganisations } from '../../../fabric/network/options.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
-import { blockValidationPolicy } from '../../../ledger/channel/fabric/block-validation.ts';
-import { type FabricConfig, fabricConfigOfBlock } from '../../../ledger/channel/fabric/config.ts';
-import { parseConfig } from '../../../ledger/channel/fabric/config-tree.ts';
-import { parseConfigUpdate } from '../../../ledger/channel/fabric/envelopes.ts';
-import { proposeUpdate } from '../../../ledger/channel/fabric/update.ts';
-import type { Consenter } from '../../../ledger/channel/fabric/values.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
+import { type FabricConfig, fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
+import { parseConfig } from '../../../ledger/fabric/config-tree.ts';
+import { parseConfigUpdate } from '../../../ledger/fabric/envelopes.ts';
+import { proposeUpdate } from '../../../ledger/fabric/update.ts';
+import type { Consenter } from '../../../ledger/fabric/values.ts';
 import { vector } from '../../ledger/vectors.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 

@@ -15,9 +15,9 @@ import {
 } from '../../../fabric/network/home.ts';
 import { parseOrganisations } from '../../../fabric/network/options.ts';
 import { readOrdererSettings } from '../../../fabric/settings/orderer-settings.ts';
-import { fabricConfigOfBlock } from '../../../ledger/channel/fabric/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';
+import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
 const options: FabricNetworkOptions = {

@@ -8,9 +8,9 @@ import {
   type ParticipationOptions,
 } from '../../../fabric/participation/participation-server.ts';
 import { encodeBlock, hashData, parseBlock } from '../../../ledger/block.ts';
-import { fabricConfigOfBlock } from '../../../ledger/channel/fabric/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodeEnvelope, encodePayload, headerTypes } from '../../../ledger/envelope.ts';
+import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { root } from '../../support/sources.ts';
 import { serverTls, TestAuthority } from '../support/certificates.ts';

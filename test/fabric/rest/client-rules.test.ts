@@ -1,7 +1,7 @@
 import t from 'tap';
 import type { ItemResult, ListResult } from '../../../api/port.ts';
 import { createClientRules } from '../../../fabric/rest/client-rules.ts';
-import { channelConfig } from '../../../ledger/channel/config.ts';
+import { channelConfig } from '../../../ledger/config/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import {
   computeEnvelopeId,

@@ -1,8 +1,8 @@
 /** Config updates for the channel `mychannel`. */
 import type { LocalIdentity } from '../../../fabric/channels/channel.ts';
 import { signConfigUpdate } from '../../../fabric/network/config-update.ts';
-import type { FabricConfig } from '../../../ledger/channel/fabric/config.ts';
-import { encodeGroup, parseConfig } from '../../../ledger/channel/fabric/config-tree.ts';
+import type { FabricConfig } from '../../../ledger/fabric/config.ts';
+import { encodeGroup, parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { concat, messageField, textField } from '../../../ledger/protobuf.ts';
 import { changed, value } from '../../ledger/fabric/test-channel.ts';
 import { computeUpdate } from '../../ledger/fabric/test-update.ts';

@@ -14,9 +14,9 @@ import {
   headerHash,
   parseBlock,
 } from '../../../ledger/block.ts';
-import type { FabricConfig } from '../../../ledger/channel/fabric/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { computeEnvelopeId, parseEnvelope, parseHeaders } from '../../../ledger/envelope.ts';
+import type { FabricConfig } from '../../../ledger/fabric/config.ts';
 import { empty } from '../../../ledger/protobuf.ts';
 import { toHex } from '../../../ledger/text.ts';
 

@@ -1,9 +1,9 @@
 /** Organisations, their identities, and channel configs with policies that name them. */
 import { X509Certificate } from 'node:crypto';
-import type { FabricConfig } from '../../../ledger/channel/fabric/config.ts';
-import type { Identity, SignedData } from '../../../ledger/channel/msp/msp.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { parseSerializedIdentity, serializedIdentity } from '../../../ledger/envelope.ts';
+import type { FabricConfig } from '../../../ledger/fabric/config.ts';
+import type { Identity, SignedData } from '../../../ledger/msp/msp.ts';
 import { fromUtf8, toUtf8 } from '../../../ledger/protobuf.ts';
 import { mspConfig, usualNodeOus } from '../../ledger/msp/msp-config.ts';
 import { type CertificateRequest, TestAuthority, type TestCertificate } from './certificates.ts';

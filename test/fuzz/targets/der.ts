@@ -1,11 +1,11 @@
 /** The creator of an envelope: PEM, DER, X.509, and the search for its chain. */
 import { strict as assert } from 'node:assert';
 import { signerDetails } from '../../../fabric/grpc/signer-details.ts';
-import { MspManager, readMsp } from '../../../ledger/channel/msp/msp.ts';
-import { DerReader, encodeElement } from '../../../ledger/channel/msp/x509/der.ts';
-import { parseRevocationList } from '../../../ledger/channel/msp/x509/revocation-list.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { MspManager, readMsp } from '../../../ledger/msp/msp.ts';
 import { bytesField, concat, equalBytes, textField } from '../../../ledger/protobuf.ts';
+import { DerReader, encodeElement } from '../../../ledger/x509/der.ts';
+import { parseRevocationList } from '../../../ledger/x509/revocation-list.ts';
 import { issue, toPem } from '../../ledger/msp/certificate-writer.ts';
 import { mspConfig, usualNodeOus } from '../../ledger/msp/msp-config.ts';
 import { richCertificates } from '../../ledger/msp/rich-certificates.ts';

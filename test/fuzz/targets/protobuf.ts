@@ -3,7 +3,6 @@ import { strict as assert } from 'node:assert';
 import { readEnvelope, readHeaders } from '../../../fabric/channels/envelope-headers.ts';
 import { readSeekInfo } from '../../../fabric/grpc/seek-info.ts';
 import { parseBlock } from '../../../ledger/block.ts';
-import { ConfigError, Message } from '../../../ledger/channel/fabric/message.ts';
 import {
   countItems,
   encodeEnvelope,
@@ -11,6 +10,7 @@ import {
   parseEnvelope,
   parseHeaders,
 } from '../../../ledger/envelope.ts';
+import { ConfigError, Message } from '../../../ledger/fabric/message.ts';
 import {
   concat,
   equalBytes,

@@ -2,7 +2,7 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import t from 'tap';
 import { nativeStorage } from '../../../ledger/bulk/native.ts';
-import { crc32 } from '../../../ledger/crc32.ts';
+import { crc32 } from '../../../ledger/io/crc32.ts';
 import { referenceIndexOperations } from '../../../ledger/store/index-operations.ts';
 import { referenceCopyIntoSectors } from '../../../orderer/journal/group.ts';
 import { Random } from './fixtures.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { nativeBulk } from '../../../ledger/bulk/native.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { diskFolder } from '../../../ledger/disk.ts';
+import { diskFolder } from '../../../ledger/io/disk.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
 import { createEarlierLedger } from '../../support/earlier-ledger.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';

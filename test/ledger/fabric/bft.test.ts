@@ -1,6 +1,6 @@
 import t from 'tap';
-import { blockValidationPolicy } from '../../../ledger/channel/fabric/block-validation.ts';
-import type { ConfigGroup } from '../../../ledger/channel/fabric/config-tree.ts';
+import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
+import type { ConfigGroup } from '../../../ledger/fabric/config-tree.ts';
 import { concat, textField } from '../../../ledger/protobuf.ts';
 import {
   bftOptions,

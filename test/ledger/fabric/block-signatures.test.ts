@@ -1,20 +1,16 @@
 import t from 'tap';
 import { type Block, hashData, headerHash, parseBlock } from '../../../ledger/block.ts';
-import { verifyBlockSignatures } from '../../../ledger/channel/fabric/block-signatures.ts';
+import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { headerTypes } from '../../../ledger/envelope.ts';
+import { verifyBlockSignatures } from '../../../ledger/fabric/block-signatures.ts';
 import {
   type FabricConfig,
   fabricConfigOfBlock,
   readFabricConfig,
-} from '../../../ledger/channel/fabric/config.ts';
-import {
-  encodeConfig,
-  equalConfigs,
-  parseConfig,
-} from '../../../ledger/channel/fabric/config-tree.ts';
-import { openEnvelope, parseConfigEnvelope } from '../../../ledger/channel/fabric/envelopes.ts';
-import { validateWrappedConfig } from '../../../ledger/channel/fabric/update.ts';
-import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { headerTypes } from '../../../ledger/envelope.ts';
+} from '../../../ledger/fabric/config.ts';
+import { encodeConfig, equalConfigs, parseConfig } from '../../../ledger/fabric/config-tree.ts';
+import { openEnvelope, parseConfigEnvelope } from '../../../ledger/fabric/envelopes.ts';
+import { validateWrappedConfig } from '../../../ledger/fabric/update.ts';
 import { equalBytes } from '../../../ledger/protobuf.ts';
 import { fabricChain, fabricConfigBlocks, fabricGenesis, flipped, vector } from '../vectors.ts';
 import { configEnvelope, genesisConfig, newestConfigBlock } from './vectors.ts';

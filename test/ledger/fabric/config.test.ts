@@ -1,8 +1,8 @@
 import t from 'tap';
 import { metaPolicy } from '../../../fabric/network/config-group.ts';
-import { readFabricConfig } from '../../../ledger/channel/fabric/config.ts';
-import { type ConfigGroup, parseConfig } from '../../../ledger/channel/fabric/config-tree.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { readFabricConfig } from '../../../ledger/fabric/config.ts';
+import { type ConfigGroup, parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { concat, messageField, textField, uintField } from '../../../ledger/protobuf.ts';
 import { vector } from '../vectors.ts';
 import {

@@ -1,9 +1,5 @@
 import t from 'tap';
-import {
-  formatDuration,
-  parseDuration,
-  readDuration,
-} from '../../../ledger/channel/fabric/duration.ts';
+import { formatDuration, parseDuration, readDuration } from '../../../ledger/fabric/duration.ts';
 
 t.test('duration: Go’s grammar is accepted, with fractions and several units', async (t) => {
   const valid: Readonly<Record<string, bigint>> = {

@@ -1,16 +1,16 @@
 import t from 'tap';
-import { readConfig } from '../../../ledger/channel/config.ts';
+import { readConfig } from '../../../ledger/config/config.ts';
+import { validateFabricUpdate } from '../../../ledger/config/fabric-update.ts';
+import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { encodePayload, headerTypes } from '../../../ledger/envelope.ts';
 import {
   type ConfigGroup,
   emptyGroup,
   encodeConfig,
   encodeGroup,
   parseConfig,
-} from '../../../ledger/channel/fabric/config-tree.ts';
-import { proposeUpdate, wrapConfig } from '../../../ledger/channel/fabric/update.ts';
-import { validateFabricUpdate } from '../../../ledger/channel/fabric-update.ts';
-import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { encodePayload, headerTypes } from '../../../ledger/envelope.ts';
+} from '../../../ledger/fabric/config-tree.ts';
+import { proposeUpdate, wrapConfig } from '../../../ledger/fabric/update.ts';
 import { concat, empty, messageField, textField, uintField } from '../../../ledger/protobuf.ts';
 import type { TestIdentity } from '../../fabric/support/organisation.ts';
 import {

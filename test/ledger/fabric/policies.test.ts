@@ -1,8 +1,8 @@
 import t from 'tap';
 import { metaPolicy } from '../../../fabric/network/config-group.ts';
-import { SignaturePolicy } from '../../../ledger/channel/fabric/signature-policy.ts';
-import type { Identity, MspManager } from '../../../ledger/channel/msp/msp.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';
+import { SignaturePolicy } from '../../../ledger/fabric/signature-policy.ts';
+import type { Identity, MspManager } from '../../../ledger/msp/msp.ts';
 import { concat, toUtf8 } from '../../../ledger/protobuf.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { principals } from '../msp/msp-config.ts';

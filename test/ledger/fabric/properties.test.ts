@@ -1,15 +1,15 @@
 import t from 'tap';
 import { metaPolicy } from '../../../fabric/network/config-group.ts';
-import { readFabricConfig } from '../../../ledger/channel/fabric/config.ts';
+import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { readFabricConfig } from '../../../ledger/fabric/config.ts';
 import {
   type Config,
   type ConfigGroup,
   encodeConfig,
   parseConfig,
-} from '../../../ledger/channel/fabric/config-tree.ts';
-import { ConfigError } from '../../../ledger/channel/fabric/message.ts';
-import { proposeUpdate, validateWrappedConfig } from '../../../ledger/channel/fabric/update.ts';
-import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+} from '../../../ledger/fabric/config-tree.ts';
+import { ConfigError } from '../../../ledger/fabric/message.ts';
+import { proposeUpdate, validateWrappedConfig } from '../../../ledger/fabric/update.ts';
 import { equalBytes, textField } from '../../../ledger/protobuf.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { damage } from '../../support/damage.ts';

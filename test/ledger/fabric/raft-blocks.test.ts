@@ -1,10 +1,10 @@
 import t from 'tap';
-import { Auditor } from '../../../ledger/audit.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { certificateMetadata, parseCertificate } from '../../../ledger/certificate.ts';
-import { channelConfig } from '../../../ledger/channel/config.ts';
+import { channelConfig } from '../../../ledger/config/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { verifyBlocks } from '../../../ledger/verify-blocks.ts';
+import { Auditor } from '../../../ledger/verify/audit.ts';
+import { verifyBlocks } from '../../../ledger/verify/verify-blocks.ts';
 import { raftChain } from '../../support/raft-chain.ts';
 import { flipped } from '../vectors.ts';
 

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { checkJoinedRaftConfig } from '../../../ledger/channel/fabric/raft-rules.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { checkJoinedRaftConfig } from '../../../ledger/fabric/raft-rules.ts';
 import { messageField, textField, uintField } from '../../../ledger/protobuf.ts';
 import {
   changed,

@@ -1,11 +1,11 @@
 import t from 'tap';
-import { readConfig } from '../../../ledger/channel/config.ts';
-import { openConfigUpdate, parseConfigUpdate } from '../../../ledger/channel/fabric/envelopes.ts';
-import { readRestart, restartUpdate } from '../../../ledger/channel/fabric/restart.ts';
-import { proposeUpdate, wrapConfig } from '../../../ledger/channel/fabric/update.ts';
+import { readConfig } from '../../../ledger/config/config.ts';
 import type { Signer } from '../../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { parseEnvelope } from '../../../ledger/envelope.ts';
+import { openConfigUpdate, parseConfigUpdate } from '../../../ledger/fabric/envelopes.ts';
+import { readRestart, restartUpdate } from '../../../ledger/fabric/restart.ts';
+import { proposeUpdate, wrapConfig } from '../../../ledger/fabric/update.ts';
 import {
   changed,
   channelName,

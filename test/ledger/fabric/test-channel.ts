@@ -1,20 +1,20 @@
 /** Builds channel configs of organisations, with the keys of their members. */
 import { createConfigBlock } from '../../../fabric/network/config-block.ts';
 import { capability, newGroup, rolePolicy } from '../../../fabric/network/config-group.ts';
+import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import {
   type FabricConfig,
   fabricConfigOfBlock,
   readFabricConfig,
-} from '../../../ledger/channel/fabric/config.ts';
+} from '../../../ledger/fabric/config.ts';
 import {
   type ConfigGroup,
   encodeConfig,
   type Policy,
   parseConfig,
   policyTypes,
-} from '../../../ledger/channel/fabric/config-tree.ts';
-import type { Consenter } from '../../../ledger/channel/fabric/values.ts';
-import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+} from '../../../ledger/fabric/config-tree.ts';
+import type { Consenter } from '../../../ledger/fabric/values.ts';
 import {
   bytesField,
   concat,

@@ -4,10 +4,10 @@ import {
   encodeItems,
   encodeRaftConsenter,
 } from '../../../fabric/network/consenters.ts';
-import { blockValidationPolicy } from '../../../ledger/channel/fabric/block-validation.ts';
-import type { ConfigGroup } from '../../../ledger/channel/fabric/config-tree.ts';
-import { proposeUpdate } from '../../../ledger/channel/fabric/update.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
+import type { ConfigGroup } from '../../../ledger/fabric/config-tree.ts';
+import { proposeUpdate } from '../../../ledger/fabric/update.ts';
 import { concat, messageField, textField, uintField } from '../../../ledger/protobuf.ts';
 import {
   changed,

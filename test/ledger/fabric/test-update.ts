@@ -1,12 +1,13 @@
 /** Makes config updates as administrators do, with the read and write sets of `configtxlator`. */
+
+import { encodeEnvelope, encodePayload, headerTypes } from '../../../ledger/envelope.ts';
 import {
   type ConfigGroup,
   type ConfigPolicy,
   type ConfigValue,
   encodeGroup,
   encodePolicy,
-} from '../../../ledger/channel/fabric/config-tree.ts';
-import { encodeEnvelope, encodePayload, headerTypes } from '../../../ledger/envelope.ts';
+} from '../../../ledger/fabric/config-tree.ts';
 import {
   bytesField,
   concat,

@@ -1,11 +1,11 @@
 import t from 'tap';
 import { parseBlock } from '../../../ledger/block.ts';
-import { verifyBlockSignatures } from '../../../ledger/channel/fabric/block-signatures.ts';
-import { type FabricConfig, fabricConfigOfBlock } from '../../../ledger/channel/fabric/config.ts';
-import { equalConfigs, parseConfig } from '../../../ledger/channel/fabric/config-tree.ts';
-import { proposeUpdate, validateWrappedConfig } from '../../../ledger/channel/fabric/update.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { parseEnvelope, parseHeaders } from '../../../ledger/envelope.ts';
+import { verifyBlockSignatures } from '../../../ledger/fabric/block-signatures.ts';
+import { type FabricConfig, fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
+import { equalConfigs, parseConfig } from '../../../ledger/fabric/config-tree.ts';
+import { proposeUpdate, validateWrappedConfig } from '../../../ledger/fabric/update.ts';
 import { getBytes } from '../../../ledger/protobuf.ts';
 import { flipped, vector } from '../vectors.ts';
 import { batchSize, changed, readAs, value } from './test-channel.ts';

@@ -1,17 +1,5 @@
 import t from 'tap';
 import { metaPolicy } from '../../../fabric/network/config-group.ts';
-import { type FabricConfig, readFabricConfig } from '../../../ledger/channel/fabric/config.ts';
-import {
-  type ConfigGroup,
-  encodeConfig,
-  parseConfig,
-} from '../../../ledger/channel/fabric/config-tree.ts';
-import {
-  proposeUpdate,
-  type ValidUpdate,
-  validateWrappedConfig,
-  wrapConfig,
-} from '../../../ledger/channel/fabric/update.ts';
 import type { CertificateCrypto, Crypto } from '../../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import {
@@ -20,6 +8,14 @@ import {
   parseEnvelope,
   parseHeaders,
 } from '../../../ledger/envelope.ts';
+import { type FabricConfig, readFabricConfig } from '../../../ledger/fabric/config.ts';
+import { type ConfigGroup, encodeConfig, parseConfig } from '../../../ledger/fabric/config-tree.ts';
+import {
+  proposeUpdate,
+  type ValidUpdate,
+  validateWrappedConfig,
+  wrapConfig,
+} from '../../../ledger/fabric/update.ts';
 import { concat, equalBytes, messageField, textField } from '../../../ledger/protobuf.ts';
 import type { TestIdentity } from '../../fabric/support/organisation.ts';
 import { principals } from '../msp/msp-config.ts';

@@ -1,7 +1,7 @@
 /** Configs, blocks and config updates of real Fabric networks (test/vectors/fabric). */
 import { parseBlock } from '../../../ledger/block.ts';
-import { fabricConfigOfBlock } from '../../../ledger/channel/fabric/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import { fabricGenesis, vector } from '../vectors.ts';
 
 export const genesisConfig = fabricConfigOfBlock(nodeCrypto, fabricGenesis);

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { MspManager, readMsp } from '../../../ledger/channel/msp/msp.ts';
 import type { Crypto } from '../../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
+import { MspManager, readMsp } from '../../../ledger/msp/msp.ts';
 import type { MspCase } from './cases/case.ts';
 import { chainCases } from './cases/chains.ts';
 import { alternativeNameCases, constraintCases } from './cases/name-constraints.ts';

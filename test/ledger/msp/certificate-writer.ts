@@ -1,14 +1,9 @@
 /** Creates X.509 certificates and revocation lists with real keys, valid ones and others. */
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
-import {
-  constructedTag,
-  contextTag,
-  encodeElement,
-  tags,
-} from '../../../ledger/channel/msp/x509/der.ts';
 import { type Curve, isHighS, toLowSignature } from '../../../ledger/crypto/strict-ecdsa.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { toBase64 } from '../../../ledger/text.ts';
+import { constructedTag, contextTag, encodeElement, tags } from '../../../ledger/x509/der.ts';
 
 export type KeyKind = 'ed25519' | 'rsa' | 'secp256k1' | Curve;
 

@@ -1,13 +1,13 @@
 import { X509Certificate } from 'node:crypto';
 import t from 'tap';
-import { parseCertificate } from '../../../ledger/channel/msp/x509/certificate.ts';
-import { formatName } from '../../../ledger/channel/msp/x509/distinguished-name.ts';
-import { readPem } from '../../../ledger/channel/msp/x509/pem.ts';
-import { formatTime } from '../../../ledger/channel/msp/x509/time.ts';
 import type { CertificateCrypto } from '../../../ledger/crypto/crypto.ts';
 import { nodeCertificates } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
+import { parseCertificate } from '../../../ledger/x509/certificate.ts';
+import { formatName } from '../../../ledger/x509/distinguished-name.ts';
+import { readPem } from '../../../ledger/x509/pem.ts';
+import { formatTime } from '../../../ledger/x509/time.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { damage } from '../../support/damage.ts';
 import { extension, extensions, issue, name, toPem } from './certificate-writer.ts';

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { readMsp } from '../../../ledger/channel/msp/msp.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { readMsp } from '../../../ledger/msp/msp.ts';
 import {
   bytesField,
   concat,

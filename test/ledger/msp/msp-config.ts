@@ -1,5 +1,5 @@
 /** Encodes the messages of Fabric that define organisations, identities and principals. */
-import type { Identity } from '../../../ledger/channel/msp/msp.ts';
+import type { Identity } from '../../../ledger/msp/msp.ts';
 import {
   bytesField,
   concat,

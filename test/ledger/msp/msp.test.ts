@@ -1,14 +1,14 @@
 import { sign } from 'node:crypto';
 import t from 'tap';
-import { ByteCache } from '../../../ledger/channel/msp/byte-cache.ts';
-import { MspManager, readMsp } from '../../../ledger/channel/msp/msp.ts';
-import { readPem } from '../../../ledger/channel/msp/x509/pem.ts';
 import type { CertificateCrypto, Crypto } from '../../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { toLowSignature } from '../../../ledger/crypto/strict-ecdsa.ts';
+import { ByteCache } from '../../../ledger/msp/byte-cache.ts';
+import { MspManager, readMsp } from '../../../ledger/msp/msp.ts';
 import { concat, textField, toUtf8, uintField, varint } from '../../../ledger/protobuf.ts';
+import { readPem } from '../../../ledger/x509/pem.ts';
 import { flipped } from '../vectors.ts';
 import { issue, toPem } from './certificate-writer.ts';
 import { ordererOrg, org1, org2 } from './cryptogen.ts';

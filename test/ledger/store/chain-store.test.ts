@@ -1,9 +1,9 @@
 /** The order in which the store writes the ledger and its tip file. */
 import t from 'tap';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import type { SlotValue } from '../../../ledger/io/dual-slot-file.ts';
 import type { NewRow } from '../../../ledger/store/block-database.ts';
 import { ChainStore, type ChainStoreDependencies } from '../../../ledger/store/chain-store.ts';
-import type { SlotValue } from '../../../ledger/store/dual-slot-file.ts';
 import { makeChain } from '../../support/unsigned-chain.ts';
 
 t.test('chain store: updates the tip file only after the blocks are durable (M35)', async (t) => {

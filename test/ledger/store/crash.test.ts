@@ -4,8 +4,8 @@
  */
 import t from 'tap';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import type { Folder } from '../../../ledger/disk.ts';
-import { DualSlotFile } from '../../../ledger/store/dual-slot-file.ts';
+import type { Folder } from '../../../ledger/io/disk.ts';
+import { DualSlotFile } from '../../../ledger/io/dual-slot-file.ts';
 import { emptyTip, fileNames, openChain, openTip } from '../../../ledger/store/open-chain.ts';
 import { readPruningMarks } from '../../../ledger/store/pruning-marks.ts';
 import { ReadTrace } from '../../../ledger/store/read-trace.ts';

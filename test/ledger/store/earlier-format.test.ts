@@ -6,7 +6,7 @@ import { strict as assert } from 'node:assert';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { diskFolder } from '../../../ledger/disk.ts';
+import { diskFolder } from '../../../ledger/io/disk.ts';
 import { crc32c } from '../../../ledger/store/crc32c.ts';
 import { openBlockDatabase } from '../../../ledger/store/level-block-database.ts';
 import { zeroDamagedParts } from '../../../ledger/store/level-table-repair.ts';

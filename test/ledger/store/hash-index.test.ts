@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import t, { type Test } from 'tap';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import type { Folder } from '../../../ledger/disk.ts';
+import type { Folder } from '../../../ledger/io/disk.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { HashIndex } from '../../../ledger/store/hash-index.ts';
 import { hashKinds } from '../../../ledger/store/index-entry.ts';

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { diskFolder } from '../../../ledger/disk.ts';
+import { diskFolder } from '../../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../../ledger/store/disk-store.ts';
 import type { ChainStart, NewBlock, Store } from '../../../ledger/store/store.ts';
 import { createEarlierLedger } from '../../support/earlier-ledger.ts';

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import type { Folder } from '../../../ledger/disk.ts';
+import type { Folder } from '../../../ledger/io/disk.ts';
 import type { NewRow } from '../../../ledger/store/block-database.ts';
 import { storedBlockError } from '../../../ledger/store/block-integrity.ts';
 import { encodeRecord } from '../../../ledger/store/record.ts';

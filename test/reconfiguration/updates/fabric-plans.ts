@@ -1,8 +1,8 @@
 /** Channels under Fabric's rules as plain descriptions, and the orderers that can run them. */
 import { metaPolicy } from '../../../fabric/network/config-group.ts';
-import { blockValidationPolicy } from '../../../ledger/channel/fabric/block-validation.ts';
-import type { ConfigGroup } from '../../../ledger/channel/fabric/config-tree.ts';
-import type { Consenter } from '../../../ledger/channel/fabric/values.ts';
+import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
+import type { ConfigGroup } from '../../../ledger/fabric/config-tree.ts';
+import type { Consenter } from '../../../ledger/fabric/values.ts';
 import type { TestCertificate } from '../../fabric/support/certificates.ts';
 import type { TestIdentity } from '../../fabric/support/organisation.ts';
 import {

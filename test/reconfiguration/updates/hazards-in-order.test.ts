@@ -1,7 +1,7 @@
 /** Configs with hazards that reach the other orderers, and the first block of a channel. */
 import t, { type Test } from 'tap';
 import { parseBlock } from '../../../ledger/block.ts';
-import { timeOfBlock } from '../../../ledger/channel/config.ts';
+import { timeOfBlock } from '../../../ledger/config/config.ts';
 import { encodeList } from '../../../ledger/envelope.ts';
 import { BlockVerifierPool } from '../../../orderer/verification/block-verifier-pool.ts';
 import { until } from '../../support/test-api.ts';

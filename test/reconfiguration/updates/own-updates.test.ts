@@ -1,11 +1,11 @@
 /** No accepted update ends a channel with Verbatim's own rules. `seeds.ts` says how to try more. */
 import { randomBytes } from 'node:crypto';
 import t from 'tap';
-import { Auditor } from '../../../ledger/audit.ts';
-import type { ChannelSettings } from '../../../ledger/channel/settings.ts';
-import { type ConfigChange, configUpdate } from '../../../ledger/channel/update.ts';
+import type { ChannelSettings } from '../../../ledger/config/settings.ts';
+import { type ConfigChange, configUpdate } from '../../../ledger/config/update.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodeList, serializedIdentity } from '../../../ledger/envelope.ts';
+import { Auditor } from '../../../ledger/verify/audit.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { until } from '../../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../../support/test-cluster.ts';

@@ -3,7 +3,7 @@
  * that submit at a fixed rate on a good network. All in virtual time, so that the result is the
  * same on every machine.
  */
-import { defaultSettings } from '../../../ledger/channel/settings.ts';
+import { defaultSettings } from '../../../ledger/config/settings.ts';
 import { SimulatedClients } from '../clients.ts';
 import type { ProfileOverrides } from '../run-profile.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';

@@ -5,7 +5,7 @@
  * of others.
  */
 import type { BulkOperations } from '../../../ledger/bulk/bulk.ts';
-import type { ChannelSettings } from '../../../ledger/channel/settings.ts';
+import type { ChannelSettings } from '../../../ledger/config/settings.ts';
 import type { Signer } from '../../../ledger/crypto/crypto.ts';
 import type {
   Checkpoint,

@@ -4,13 +4,10 @@
  */
 import { parseBlock } from '../../../../ledger/block.ts';
 import { isSignerHeader, quorumSize } from '../../../../ledger/certificate.ts';
-import { type ChannelConfig, channelConfig } from '../../../../ledger/channel/config.ts';
-import { fabricConfigInUse } from '../../../../ledger/channel/fabric/config.ts';
-import {
-  isOperatorRestart,
-  restartSignerSet,
-} from '../../../../ledger/channel/operator-restart.ts';
+import { type ChannelConfig, channelConfig } from '../../../../ledger/config/config.ts';
+import { isOperatorRestart, restartSignerSet } from '../../../../ledger/config/operator-restart.ts';
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
+import { fabricConfigInUse } from '../../../../ledger/fabric/config.ts';
 import { empty } from '../../../../ledger/protobuf.ts';
 import { fromBase64 } from '../../../../ledger/text.ts';
 import type { CreatorJson, HeaderJson } from '../../../json-types.ts';

@@ -1,8 +1,9 @@
 /** Derives the config that applies to a block from block 0, as the verifier of a receipt does. */
-import { auditBlock } from '../../../../ledger/audit.ts';
+
 import { parseRawDataBlock } from '../../../../ledger/block.ts';
-import type { ChannelConfig } from '../../../../ledger/channel/config.ts';
+import type { ChannelConfig } from '../../../../ledger/config/config.ts';
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
+import { auditBlock } from '../../../../ledger/verify/audit.ts';
 import { findConfigBelow, getBlockBytes } from './block-details.ts';
 
 /** Bounds the requests to an orderer that makes up config blocks. */

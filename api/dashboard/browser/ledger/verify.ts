@@ -2,7 +2,7 @@
  * Verifies what a page shows, step by step, with the code that audits chains and receipts. Only the
  * genesis hash is trusted. Each value on the page is compared with one derived from verified bytes.
  */
-import { auditBlock, readGenesis } from '../../../../ledger/audit.ts';
+
 import {
   type Block,
   encodeBlock,
@@ -16,11 +16,12 @@ import {
   parseCertificate,
   parseConsenterMetadata,
 } from '../../../../ledger/certificate.ts';
-import type { ChannelConfig } from '../../../../ledger/channel/config.ts';
+import type { ChannelConfig } from '../../../../ledger/config/config.ts';
 import { portableCrypto as crypto } from '../../../../ledger/crypto/portable.ts';
 import { isConfigEnvelope } from '../../../../ledger/envelope.ts';
 import { empty, equalBytes } from '../../../../ledger/protobuf.ts';
 import { fromBase64, fromHex, toHex } from '../../../../ledger/text.ts';
+import { auditBlock, readGenesis } from '../../../../ledger/verify/audit.ts';
 import type { BlockJson, HeaderJson } from '../../../json-types.ts';
 import { getJson, hasCode, RequestError } from '../api.ts';
 import { formatCount, plural, shorten } from '../format.ts';

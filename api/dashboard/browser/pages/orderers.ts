@@ -1,5 +1,5 @@
 /** The orderers of the channel, the readiness of this one, evidence, and changes as they happen. */
-import type { Evidence } from '../../../../ledger/evidence.ts';
+import type { Evidence } from '../../../../ledger/verify/evidence.ts';
 import type { CheckJson, HealthJson } from '../../../json-types.ts';
 import { badge, type Column, card, table } from '../../layout.ts';
 import { type Child, element, h, prose } from '../../markup.ts';

@@ -1,5 +1,5 @@
 /** An organisation, and the verdicts of Fabric v3.1.5 on it and on its members. */
-import type { MspLevel } from '../../../../ledger/channel/msp/msp.ts';
+import type { MspLevel } from '../../../../ledger/msp/msp.ts';
 import { issue } from '../certificate-writer.ts';
 import { type MspOptions, usualNodeOus } from '../msp-config.ts';
 

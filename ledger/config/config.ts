@@ -1,0 +1,184 @@
+/**
+ * Reads the channel config from a config block: consenters, settings, writers and administrators. A
+ * channel has either Verbatim's own rules, or those of Hyperledger Fabric: then policies decide what
+ * its organisations may do (`fabric/config.ts`).
+ */
+import { type Block, parseBlock } from '../block.ts';
+import { parseCertificate, parseConsenterMetadata } from '../certificate.ts';
+import type { Crypto } from '../crypto/crypto.ts';
+import { type Headers, headerTypes, parseHeaders, serializedIdentity } from '../envelope.ts';
+import { hasConsenterIds } from '../fabric/capabilities.ts';
+import { readFabricConfig } from '../fabric/config.ts';
+import { parseConfigEnvelope } from '../fabric/envelopes.ts';
+import { hasConsenterIdentities } from '../fabric/raft.ts';
+import { isSignedRestart, readRestart } from '../fabric/restart.ts';
+import {
+  empty,
+  equalBytes,
+  fromUtf8,
+  getBytes,
+  getMessage,
+  getRepeatedBytes,
+  getUint,
+} from '../protobuf.ts';
+import type { BlockNumber, ChannelId } from '../types.ts';
+import {
+  type Consenter,
+  checkConsenters,
+  readConsenters,
+  readUsableConsenters,
+} from './membership.ts';
+import { majoritySigners, singleSigners } from './policy.ts';
+import { type ChannelSettings, fabricSettings, readSettings } from './settings.ts';
+
+export type ChannelConfig = {
+  readonly channel: ChannelId;
+  /** Number of config changes since block 0. */
+  readonly sequence: number;
+  /** The block that contains this config. */
+  readonly block: BlockNumber;
+  /** Empty if Fabric's Raft orderers have more consenters than Verbatim supports. */
+  readonly consenters: readonly Consenter[];
+  /**
+   * True at the beginning of a chain that Fabric's Raft orderers may have begun: only one of them signs
+   * each block. Orderers set it for blocks whose hashes are proven, and nowhere else.
+   */
+  readonly acceptsRaftBlocks?: boolean;
+  readonly settings: ChannelSettings;
+  /** msp.SerializedIdentity of each writer; empty if anyone may write. */
+  readonly writers: readonly Uint8Array[];
+  /**
+   * msp.SerializedIdentity of each administrator. More than half of them must approve a config
+   * change.
+   */
+  readonly administrators: readonly Uint8Array[];
+  /**
+   * common.Config, if the channel has Fabric's rules: its policies decide who may write, and who may
+   * change it.
+   */
+  readonly fabricConfig?: Uint8Array;
+};
+
+/** Fabric's rule for channel names. Such a name is also valid in a URL and as a file name. */
+const channelNamePattern = /^[a-z][a-z0-9.-]{0,248}$/;
+
+/**
+ * Reads the config in a config block. Throws an Error if the block is not a config block, or its
+ * config is not supported.
+ */
+export function channelConfig(crypto: Crypto, configBlockBytes: Uint8Array): ChannelConfig {
+  const block = parseBlock(configBlockBytes);
+  const [envelope = empty, ...others] = block?.data ?? [];
+  if (!block || others.length > 0) throw new Error('not a config block');
+  const { number } = block.header;
+  return { ...readConfig(crypto, getBytes(envelope, 1), timeOfBlock(block)), block: number };
+}
+
+/** The agreed time of a block; 0 for blocks of other orderers, which have none. */
+export function timeOfBlock({ metadata }: Block): number {
+  const { consenterMetadata = empty } = parseCertificate(metadata) ?? {};
+  return parseConsenterMetadata(consenterMetadata)?.timeMs ?? 0;
+}
+
+/**
+ * Reads the config in an envelope's payload. `timeMs` is the time of the block that contains it.
+ * Throws like `channelConfig`.
+ */
+export function readConfig(
+  crypto: Crypto,
+  payload: Uint8Array,
+  timeMs: number,
+): Omit<ChannelConfig, 'block'> {
+  const headers = parseHeaders(payload);
+  if (headers?.type !== headerTypes.config) throw new Error('not a config block');
+  if (!channelNamePattern.test(headers.channel)) {
+    throw new Error(`invalid channel name "${headers.channel}"`);
+  }
+  const config = getMessage(headers.data, 1) ?? empty;
+  const channelGroup = getMessage(config, 2) ?? empty;
+  const ordererGroup = mapEntry(channelGroup, 2, 'Orderer');
+  const hasOrganisations = getRepeatedBytes(ordererGroup, 2).length > 0;
+  if (hasOrganisations) return readFabricChannel(crypto, headers, timeMs);
+  const value = (name: string) => getBytes(mapEntry(ordererGroup, 3, name), 2);
+  const policy = (name: string) => getMessage(mapEntry(channelGroup, 4, name), 2) ?? empty;
+  const consensusType = value('ConsensusType');
+  const type = fromUtf8(getBytes(consensusType, 1));
+  if (type !== 'BFT') throw new Error(`consensus type is "${type}", expected "BFT"`);
+  const writers = singleSigners(policy('Writers'));
+  const consenters = readConsenters(crypto, value('Orderers'), timeMs);
+  const settings = readSettings(
+    value('BatchSize'),
+    getBytes(consensusType, 2),
+    writers === 'anyone' ? 'anyone' : 'listed',
+  );
+  checkWindow(settings, consenters);
+  return {
+    channel: headers.channel,
+    sequence: getUint(config, 1),
+    consenters,
+    settings,
+    writers: writers === 'anyone' ? [] : writers,
+    administrators: majoritySigners(policy('Admins')),
+  };
+}
+
+/** Reads the config of a channel that Fabric's tools and policies govern. */
+function readFabricChannel(
+  crypto: Crypto,
+  headers: Headers,
+  timeMs: number,
+): Omit<ChannelConfig, 'block'> {
+  const { channel, data } = headers;
+  const { config, lastUpdate } = parseConfigEnvelope(data);
+  const fabric = readFabricConfig(crypto, channel, config);
+  const restart = lastUpdate && readRestart(lastUpdate);
+  const isRaft = fabric.consensus.type === 'etcdraft';
+  const hasIds = hasConsenterIds(fabric.capabilities.channel) && !isRaft;
+  const entries = fabric.consenters.map(({ id, host, port, mspId, identity }) => {
+    const creator = serializedIdentity(mspId, identity);
+    const isRestarted =
+      restart?.id === id &&
+      (mspId === ''
+        ? isSignedRestart(restart, crypto.publicKey(identity), fabric.sequence)
+        : restart.signature.length === 0 && equalBytes(headers.creator, creator));
+    return {
+      ...{ id, host, port, mspId, identity },
+      ...(!hasIds && { creator }),
+      ...(isRestarted && { lastRestart: { nonce: restart.nonce, timeMs } }),
+    };
+  });
+  const hasKeys =
+    hasConsenterIdentities(fabric) ||
+    entries.every(({ identity }) => crypto.publicKey(identity) !== undefined);
+  const consenters = hasKeys
+    ? checkConsenters(crypto, entries)
+    : readUsableConsenters(crypto, entries);
+  const settings = fabricSettings(fabric.batchSize, fabric.consensus.metadata);
+  // Chains may hold configs with other keys whose window was never checked.
+  if (hasKeys) checkWindow(settings, consenters);
+  const { sequence } = fabric;
+  const lists = { writers: [], administrators: [] };
+  return { channel, sequence, consenters, settings, ...lists, fabricConfig: fabric.bytes };
+}
+
+/**
+ * Looks up a key in a protobuf map with text keys, which is field `number` of a common.ConfigGroup.
+ */
+function mapEntry(group: Uint8Array, number: number, key: string): Uint8Array {
+  const found = getRepeatedBytes(group, number).filter(
+    (item) => fromUtf8(getBytes(item, 1)) === key,
+  );
+  return getMessage(found.at(-1) ?? empty, 2) ?? empty;
+}
+
+/**
+ * Maximum number of registers of a vote board. For each sequence of the window, a board has two
+ * registers and one per consenter.
+ */
+const boardRegistersMax = 65_536;
+
+function checkWindow({ window }: ChannelSettings, consenters: readonly Consenter[]): void {
+  const windowMax = Math.floor(boardRegistersMax / (2 + consenters.length));
+  if (window > windowMax)
+    throw new Error(`window must be at most ${windowMax} for ${consenters.length} consenters`);
+}

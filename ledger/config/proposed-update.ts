@@ -1,0 +1,92 @@
+/**
+ * The rules for a config that is not ordered yet. They are stricter than `validateUpdate`, which
+ * decides whether an ordered config takes effect. That verdict can never change: orderers of earlier
+ * versions share the quorum, and journals are replayed. So a hazard keeps a config out of the order,
+ * because no correct orderer admits or attests it.
+ */
+import { parseBlock } from '../block.ts';
+import { isOwnCertificate, parseCertificate, quorumSize } from '../certificate.ts';
+import type { Crypto } from '../crypto/crypto.ts';
+import { parseHeaders } from '../envelope.ts';
+import { fabricConfigInUse } from '../fabric/config.ts';
+import { empty, getBytes } from '../protobuf.ts';
+import { type ChannelConfig, channelConfig, readConfig } from './config.ts';
+import { consenterHazards, findFabricHazard } from './fabric-hazards.ts';
+import { canVote } from './membership.ts';
+import { fabricSettings } from './settings.ts';
+import { findSettingsHazard } from './settings-hazards.ts';
+import { type ConfigRejection, configOf, type NextConfig, validateUpdate } from './update.ts';
+
+export type ProposalRejection = ConfigRejection & {
+  /** True if only a hazard stands against it. A correct orderer of an earlier version may propose it. */
+  readonly isHazard?: boolean;
+};
+
+/** Takes the arguments of `validateUpdate`. Undefined if the config may be ordered. */
+export function checkProposedUpdate(
+  crypto: Crypto,
+  configBlock: Uint8Array,
+  envelope: Uint8Array,
+  blockTimeMs: number,
+): ProposalRejection | undefined {
+  const verdict = validateUpdate(crypto, configBlock, envelope, blockTimeMs);
+  if (verdict.kind === 'rejected') return verdict;
+  const why = findHazard(crypto, configOf(crypto, configBlock), verdict.config, envelope);
+  return why === undefined
+    ? undefined
+    : { kind: 'rejected', code: 'config-invalid', why, isHazard: true };
+}
+
+/**
+ * Why the channel could not work under the config in this envelope, which has passed Fabric's rules.
+ * `current`: the common.Config in force.
+ */
+export function findWrappedHazard(
+  crypto: Crypto,
+  current: Uint8Array,
+  envelope: Uint8Array,
+): string | undefined {
+  let next: NextConfig;
+  try {
+    next = readConfig(crypto, getBytes(envelope, 1), 0);
+  } catch (error) {
+    return (error as Error).message;
+  }
+  const { batchSize, consensus } = fabricConfigInUse(crypto, next.channel, current);
+  const settings = fabricSettings(batchSize, consensus.metadata);
+  return findHazard(crypto, { settings, fabricConfig: current }, next, envelope);
+}
+
+function findHazard(
+  crypto: Crypto,
+  current: Pick<ChannelConfig, 'settings' | 'fabricConfig'>,
+  next: NextConfig,
+  envelope: Uint8Array,
+): string | undefined {
+  const settingsHazard = findSettingsHazard(next.settings, current.settings);
+  if (settingsHazard !== undefined || current.fabricConfig === undefined) return settingsHazard;
+  if (next.fabricConfig === undefined) return 'the Orderer group would have no organisation';
+  const { creator = empty } = parseHeaders(getBytes(envelope, 1)) ?? {};
+  const before = fabricConfigInUse(crypto, next.channel, current.fabricConfig);
+  const after = fabricConfigInUse(crypto, next.channel, next.fabricConfig);
+  return findFabricHazard(crypto, before, after, creator);
+}
+
+/** Why orderers could not order the channel of this config block, which has passed Fabric's rules. */
+export function findJoinHazard(crypto: Crypto, configBlock: Uint8Array): string | undefined {
+  let config: ChannelConfig;
+  try {
+    config = channelConfig(crypto, configBlock);
+  } catch (error) {
+    return (error as Error).message;
+  }
+  const { channel, consenters, settings, fabricConfig } = config;
+  if (fabricConfig === undefined) return 'the Orderer group has no organisation';
+  const certificate = parseCertificate(parseBlock(configBlock)?.metadata ?? []);
+  // An earlier version may have ordered a config with hazards, under which the others continue.
+  const hasQuorum = consenters.filter(canVote).length >= quorumSize(consenters.length);
+  if (certificate !== undefined && isOwnCertificate(certificate) && hasQuorum) return undefined;
+  const [hazard] = consenterHazards(crypto, fabricConfigInUse(crypto, channel, fabricConfig));
+  if (hazard === undefined && consenters.length === 0) return 'the channel has no consenters';
+  return hazard?.[1] ?? findSettingsHazard(settings);
+}

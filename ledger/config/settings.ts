@@ -1,0 +1,224 @@
+/** The channel settings: limits and intervals that all orderers of a channel share. */
+import { blockEnvelopesLimit } from '../block.ts';
+import type { FabricConfig } from '../fabric/config.ts';
+import { concat, getUint, uintField } from '../protobuf.ts';
+
+export type ChannelSettings = {
+  /**
+   * W: number of sequences between the low and the high watermark; a power of two, at least 2·K.
+   */
+  readonly window: number;
+  /** K: number of sequences between two checkpoints. */
+  readonly checkpointInterval: number;
+  /** Maximum number of sequences that a primary keeps in flight. */
+  readonly depth: number;
+  readonly batchEnvelopesMax: number;
+  /** Maximum size of a batch, header and envelopes. */
+  readonly batchBytesMax: number;
+  /** Maximum number of batches in one proposal. */
+  readonly referencesMax: number;
+  readonly blockEnvelopesMax: number;
+  /** A proposal that has reached this size is full. */
+  readonly blockBytesPreferred: number;
+  readonly blockBytesMax: number;
+  readonly envelopeBytesMax: number;
+  /**
+   * Above this number of bytes that are decided and not yet certified, the primary makes no new
+   * proposals.
+   */
+  readonly uncertifiedBytesMax: number;
+  /**
+   * Number of newest envelope IDs that are checked for duplicates: an envelope is ordered once
+   * within this window.
+   */
+  readonly duplicateWindow: number;
+  /** Which orderers validate the envelopes of a batch: at least f+1 of them, or all. */
+  readonly verify: 'weak-quorum' | 'all';
+  /** Whether anyone may write, or only the identities that the config lists. */
+  readonly writers: 'anyone' | 'listed';
+  /**
+   * Whether orderers may delete old blocks. Once it is allowed, it stays so, and `duplicateWindow`
+   * cannot grow: the blocks of a larger window may be gone.
+   */
+  readonly pruning: 'forbidden' | 'allowed';
+};
+
+const mebibyte = 1024 * 1024;
+
+/** Bytes reserved for the batch header, if a batch contains a single envelope. */
+const batchHeaderBytes = 1024;
+
+export const defaultSettings: ChannelSettings = {
+  window: 256,
+  checkpointInterval: 64,
+  depth: 16,
+  batchEnvelopesMax: 500,
+  batchBytesMax: mebibyte,
+  referencesMax: 64,
+  blockEnvelopesMax: 5_000,
+  blockBytesPreferred: 2 * mebibyte,
+  blockBytesMax: 10 * mebibyte,
+  envelopeBytesMax: mebibyte - batchHeaderBytes,
+  uncertifiedBytesMax: 32 * mebibyte,
+  duplicateWindow: 131_072,
+  verify: 'weak-quorum',
+  writers: 'listed',
+  pruning: 'forbidden',
+};
+
+/**
+ * Maximum size of the envelopes in a batch or a block. Orderers forward either in one frame of at
+ * most 8 MiB, headers included.
+ */
+const frameContentBytesMax = 7 * mebibyte;
+
+/**
+ * The settings that Verbatim adds to ConsensusType.metadata: name, field number, highest accepted
+ * value.
+ */
+const settingFields = [
+  ['window', 1001, 65_536],
+  ['checkpointInterval', 1002, 32_768],
+  ['depth', 1003, 65_536],
+  ['batchEnvelopesMax', 1004, blockEnvelopesLimit],
+  ['batchBytesMax', 1005, frameContentBytesMax],
+  ['referencesMax', 1006, 1_024],
+  ['envelopeBytesMax', 1007, frameContentBytesMax],
+  ['uncertifiedBytesMax', 1008, 4_096 * mebibyte],
+  ['duplicateWindow', 1009, 16_777_216],
+] as const;
+const verifyField = 1010;
+const verifyAll = 1;
+const pruningField = 1011;
+const pruningAllowed = 1;
+
+/** orderer.BatchSize */
+export function encodeBatchSize(settings: ChannelSettings): Uint8Array {
+  return concat([
+    uintField(1, settings.blockEnvelopesMax),
+    uintField(2, settings.blockBytesMax),
+    uintField(3, settings.blockBytesPreferred),
+  ]);
+}
+
+/**
+ * Encodes Verbatim's part of ConsensusType.metadata. It contains every setting, so that changed
+ * defaults do not affect existing channels.
+ */
+export function encodeConsensusMetadata(settings: ChannelSettings): Uint8Array {
+  return concat([
+    ...settingFields.map(([name, number]) => uintField(number, settings[name])),
+    uintField(verifyField, settings.verify === 'all' ? verifyAll : 0),
+    uintField(pruningField, settings.pruning === 'allowed' ? pruningAllowed : 0),
+  ]);
+}
+
+/** Reads the settings in orderer.BatchSize and ConsensusType.metadata. */
+export function readSettings(
+  batchSize: Uint8Array,
+  metadata: Uint8Array,
+  writers: ChannelSettings['writers'],
+): ChannelSettings {
+  return completeSettings({
+    blockEnvelopesMax: Math.min(getUint(batchSize, 1), blockEnvelopesLimit),
+    blockBytesMax: getUint(batchSize, 2),
+    blockBytesPreferred: getUint(batchSize, 3),
+    ...readMetadata(metadata),
+    writers,
+  });
+}
+
+/** Reads Verbatim's part of ConsensusType.metadata. Channels that Fabric's tools made have none. */
+function readMetadata(metadata: Uint8Array): Partial<ChannelSettings> {
+  const values = settingFields.map(([name, number]) => [name, getUint(metadata, number)] as const);
+  return {
+    ...Object.fromEntries(values.filter(([, value]) => value > 0)),
+    verify: getUint(metadata, verifyField) === verifyAll ? 'all' : 'weak-quorum',
+    pruning: getUint(metadata, pruningField) === pruningAllowed ? 'allowed' : 'forbidden',
+  };
+}
+
+/** Tags and lengths around payload and signature of an envelope, which Fabric does not count. */
+const envelopeFramingBytes = 16;
+/** Room for the preferred size and one more batch. */
+const blockBytesLimit = 16 * mebibyte;
+
+/**
+ * The settings of a channel under Fabric's rules. Its limits are lowered to what orderers can
+ * forward, but never raised.
+ */
+export function fabricSettings(
+  batchSize: FabricConfig['batchSize'],
+  metadata: Uint8Array,
+): ChannelSettings {
+  const { maxMessageCount, absoluteMaxBytes, preferredMaxBytes } = batchSize;
+  const largestBatch = absoluteMaxBytes + envelopeFramingBytes + batchHeaderBytes;
+  const batchBytesMax = Math.min(largestBatch, frameContentBytesMax);
+  const blockBytesMax = Math.min(Math.max(absoluteMaxBytes, batchBytesMax), blockBytesLimit);
+  return completeSettings({
+    blockEnvelopesMax: Math.min(maxMessageCount, blockEnvelopesLimit),
+    batchBytesMax,
+    blockBytesMax,
+    blockBytesPreferred: Math.min(preferredMaxBytes, frameContentBytesMax, blockBytesMax),
+    ...readMetadata(metadata),
+  });
+}
+
+/**
+ * Adds defaults, reduced where necessary to fit the given limits. Throws an Error if settings
+ * contradict each other.
+ */
+export function completeSettings(overrides: Partial<ChannelSettings>): ChannelSettings {
+  const { window, blockEnvelopesMax, blockBytesMax } = { ...defaultSettings, ...overrides };
+  const batchBytesMax =
+    overrides.batchBytesMax ?? Math.min(defaultSettings.batchBytesMax, blockBytesMax);
+  const settings = {
+    ...defaultSettings,
+    checkpointInterval: Math.min(defaultSettings.checkpointInterval, Math.floor(window / 2)),
+    depth: Math.min(defaultSettings.depth, window),
+    batchEnvelopesMax: Math.min(defaultSettings.batchEnvelopesMax, blockEnvelopesMax),
+    batchBytesMax,
+    blockBytesPreferred: Math.min(defaultSettings.blockBytesPreferred, blockBytesMax),
+    envelopeBytesMax: batchBytesMax - batchHeaderBytes,
+    ...overrides,
+  };
+  const violated = settingConstraints(settings).find(([isValid]) => !isValid);
+  if (violated) throw new Error(`channel settings: ${violated[1]}`);
+  return settings;
+}
+
+/** The constraints on settings: whether each one holds, and its error message. */
+function settingConstraints(settings: ChannelSettings): (readonly [boolean, string])[] {
+  const { window, checkpointInterval, depth, duplicateWindow } = settings;
+  const { batchEnvelopesMax, blockEnvelopesMax } = settings;
+  const { envelopeBytesMax, batchBytesMax, blockBytesPreferred, blockBytesMax } = settings;
+  const rangeConstraints = settingFields.map(([name, , max]) => {
+    const value = settings[name];
+    const isValid = Number.isSafeInteger(value) && value >= 1 && value <= max;
+    return [isValid, `${name} must be a whole number from 1 to ${max}`] as const;
+  });
+  return [
+    ...rangeConstraints,
+    [Number.isInteger(Math.log2(window)), 'window must be a power of two'],
+    [checkpointInterval <= window / 2, 'checkpointInterval must be at most half of window'],
+    [depth <= window, 'depth must be at most window'],
+    [batchEnvelopesMax <= blockEnvelopesMax, 'batchEnvelopesMax must be at most blockEnvelopesMax'],
+    [blockEnvelopesMax <= duplicateWindow, 'blockEnvelopesMax must be at most duplicateWindow'],
+    [
+      blockEnvelopesMax <= blockEnvelopesLimit,
+      `blockEnvelopesMax must be at most ${blockEnvelopesLimit}`,
+    ],
+    [
+      envelopeBytesMax <= batchBytesMax - batchHeaderBytes,
+      `envelopeBytesMax must be at most batchBytesMax less ${batchHeaderBytes}`,
+    ],
+    [batchBytesMax <= blockBytesMax, 'batchBytesMax must be at most blockBytesMax'],
+    [blockBytesMax < 2 ** 32, 'blockBytesMax must be below 2^32'],
+    [blockBytesPreferred >= 1, 'blockBytesPreferred must be at least 1'],
+    [blockBytesPreferred <= blockBytesMax, 'blockBytesPreferred must be at most blockBytesMax'],
+    [
+      blockBytesPreferred <= frameContentBytesMax,
+      `blockBytesPreferred must be at most ${frameContentBytesMax}`,
+    ],
+  ];
+}

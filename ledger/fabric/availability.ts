@@ -1,0 +1,54 @@
+/**
+ * Which consenters of the next config can vote as soon as it is in force. Unless they are a quorum,
+ * the channel orders nothing more, not even the update that undoes the change.
+ */
+import { quorumSize } from '../certificate.ts';
+import { publicKeyId } from '../crypto/public-key.ts';
+import type { FabricConfig } from './config.ts';
+import { hasConsenterIdentities } from './raft.ts';
+import type { Consenter } from './values.ts';
+
+type Membership = Pick<FabricConfig, 'consensus' | 'consenters'>;
+
+export type ConsenterChange = { readonly consenter: Consenter } & (
+  | /** It keeps its key and its address. `position`: in the current config. */
+  { readonly kind: 'kept'; readonly position: number }
+  /** It keeps its key, and has an address that no consenter has now. */
+  | { readonly kind: 'moved' }
+  /** Its key and its address are new. */
+  | { readonly kind: 'added' }
+  /** The orderer at its address has another key now, or its key is of an unsupported kind. */
+  | { readonly kind: 'blocked' }
+);
+
+export const addressOf = ({ host, port }: Consenter): string => `${host.toLowerCase()}:${port}`;
+
+/** One change for each consenter of `next`. */
+export function compareConsenters(current: Membership, next: Membership): ConsenterChange[] {
+  // The migration from Raft replaces the keys of the TLS certificates by those of the identities.
+  const isMigration = hasConsenterIdentities(current) !== hasConsenterIdentities(next);
+  const nameOf = ({ identity, clientTlsCertificate }: Consenter) =>
+    isMigration ? clientTlsCertificate : publicKeyId(identity);
+  const positions = new Map(current.consenters.map((consenter, at) => [nameOf(consenter), at]));
+  const addresses = current.consenters.map(addressOf);
+  const usedAddresses = new Set(addresses);
+  return next.consenters.map((consenter) => {
+    if (publicKeyId(consenter.identity) === undefined) return { kind: 'blocked', consenter };
+    const [position, address] = [positions.get(nameOf(consenter)), addressOf(consenter)];
+    if (position !== undefined && addresses[position] === address)
+      return { kind: 'kept', position, consenter };
+    if (usedAddresses.has(address)) return { kind: 'blocked', consenter };
+    return { kind: position === undefined ? 'added' : 'moved', consenter };
+  });
+}
+
+/** True if the consenters that `isAvailable` accepts are no quorum, and a smaller step would keep one. */
+export function losesQuorum(
+  changes: readonly ConsenterChange[],
+  isAvailable: (change: ConsenterChange) => boolean,
+): boolean {
+  // One or two consenters are all needed, so such a channel cannot change one without a pause.
+  const changedCount = changes.filter(({ kind }) => kind !== 'kept').length;
+  if (changes.length <= 2 && changedCount === 1) return false;
+  return changes.filter(isAvailable).length < quorumSize(changes.length);
+}

@@ -1,0 +1,101 @@
+/**
+ * The rules for configs of BFT channels. Each consenter has a certificate, and peers accept a block
+ * if a quorum of these certificates signed it, as the policy BlockValidation says.
+ */
+import type { Crypto } from '../crypto/crypto.ts';
+import { equalBytes } from '../protobuf.ts';
+import { checkBftOptions, readBftOptions } from './bft-options.ts';
+import { blockValidationPolicy, listedIdentities } from './block-validation.ts';
+import { readCertificate } from './certificates.ts';
+import type { LoadedConfig } from './config.ts';
+import { encodePolicy, type Policy } from './config-tree.ts';
+import { ConfigError, inContext } from './message.ts';
+import { formatPolicy } from './policy-text.ts';
+import type { Consenter } from './values.ts';
+
+/** What Fabric's BFT orderers check. Throws in their words. */
+export function checkBftConfig({ config, consensus, consenters }: LoadedConfig): void {
+  const orderer = config.channelGroup.groups.get('Orderer');
+  if (!orderer?.values.has('Orderers')) throw new ConfigError("no values in 'Orderer' group");
+  if (orderer.policies.size === 0) throw new ConfigError("empty policies in 'Orderer' group");
+  const actual = orderer.policies.get('BlockValidation')?.policy;
+  if (actual === undefined) {
+    const error = 'block validation policy is not found';
+    throw new ConfigError(`${error} in the policies of 'Orderer' group`);
+  }
+  const expected = blockValidationPolicy(consenters);
+  if (!equalBytes(encodePolicy(expected), encodePolicy(actual))) {
+    const difference = `${formatPolicy(expected)} but it is ${formatPolicy(actual)} instead`;
+    const error = `block validation policy should be a signature policy: ${difference}`;
+    throw new ConfigError(`${error}; ${describeDifference(consenters, actual)}`);
+  }
+  const options = inContext('invalid options encoded in consensus metadata', () =>
+    readBftOptions(consensus.metadata),
+  );
+  if (options.hasLeaderRotation) {
+    const error = 'leader rotation must be turned off for this version or be unspecified';
+    throw new ConfigError(error);
+  }
+}
+
+function describeDifference(consenters: readonly Consenter[], actual: Policy): string {
+  const listed = listedIdentities(actual);
+  const rule = 'it must list the certificates of all consenters, in the order of Orderers';
+  if (listed.length !== consenters.length) {
+    return `${rule}: it lists ${listed.length}, and there are ${consenters.length} consenters`;
+  }
+  const index = consenters.findIndex(
+    ({ mspId, identity }, at) => listed[at]?.mspId !== mspId || listed[at]?.identity !== identity,
+  );
+  if (index < 0) return 'it lists the right certificates, and must require a quorum of them';
+  const { id, host, port } = consenters[index] as Consenter;
+  return `${rule}: entry ${index + 1} differs from consenter ${id} (${host}:${port})`;
+}
+
+/**
+ * What would stop Fabric's BFT orderers after the config is in force: they do not check it before.
+ * What was invalid before may stay so.
+ */
+export function checkBftOperation(crypto: Crypto, current: LoadedConfig, next: LoadedConfig): void {
+  const { consenters, msps } = next;
+  if (consenters.length === 0) throw new ConfigError('Orderers lists no consenters');
+  const ids = consenters.map(({ id }) => id);
+  const nodes = `nodes: [${ids.join(' ')}]`;
+  if (ids.includes(0)) {
+    throw new ConfigError(`nodes contains node id 0 which is not permitted, ${nodes}`);
+  }
+  if (new Set(ids).size < ids.length) {
+    throw new ConfigError(`nodes contains duplicate IDs, ${nodes}`);
+  }
+  const unchanged = new Set(current.consenters.map((consenter) => JSON.stringify(consenter)));
+  for (const consenter of consenters) {
+    if (!msps.msps.some(({ id }) => id === consenter.mspId)) {
+      const error = `no MSP found for MSP with ID of ${consenter.mspId}`;
+      throw new ConfigError(`${error}, which consenter ${consenter.id} has`);
+    }
+    if (unchanged.has(JSON.stringify(consenter))) continue;
+    for (const [name, pem] of [
+      ['identity', consenter.identity],
+      ['client TLS certificate', consenter.clientTlsCertificate],
+      ['server TLS certificate', consenter.serverTlsCertificate],
+    ] as const) {
+      inContext(`invalid ${name} of consenter ${consenter.id}`, () => readCertificate(crypto, pem));
+    }
+  }
+  const error = optionsError(next);
+  if (error !== undefined && optionsError(current) === undefined) throw new ConfigError(error);
+}
+
+/** The limits of batches are those of the channel, not of the options. */
+function optionsError({ consensus, batchSize }: LoadedConfig): string | undefined {
+  try {
+    checkBftOptions({
+      ...readBftOptions(consensus.metadata),
+      RequestBatchMaxCount: batchSize.maxMessageCount,
+      RequestBatchMaxBytes: batchSize.absoluteMaxBytes,
+    });
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}

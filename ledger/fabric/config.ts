@@ -1,0 +1,223 @@
+/**
+ * The config of a channel by the rules of Hyperledger Fabric (common.Config). All orderers and peers
+ * must reach the same verdict about it.
+ */
+import { parseBlock } from '../block.ts';
+import type { Crypto } from '../crypto/crypto.ts';
+import { headerTypes } from '../envelope.ts';
+import { type Identity, MspManager, type SignedData } from '../msp/msp.ts';
+import { type Capabilities, capabilityError } from './capabilities.ts';
+import { type ChannelConfig, type OrdererConfig, readChannelConfig } from './channel-config.ts';
+import { type ConfigMap, channelNameError, mapConfig } from './config-map.ts';
+import { type Config, parseConfig } from './config-tree.ts';
+import { openEnvelope, parseConfigEnvelope } from './envelopes.ts';
+import { ConfigError, inContext } from './message.ts';
+import { GroupPolicies, Signers, validSigners } from './policies.ts';
+import { readRaftConsenters } from './raft.ts';
+import type { Consenter } from './values.ts';
+
+/** A channel config under Fabric's rules, checked and ready for evaluation. */
+export interface FabricConfig {
+  readonly channel: string;
+  readonly sequence: number;
+  /** common.Config as received. */
+  readonly bytes: Uint8Array;
+  readonly msps: MspManager;
+  readonly capabilities: { readonly channel: Capabilities; readonly orderer: Capabilities };
+  readonly consensus: {
+    readonly type: string;
+    readonly state: 'normal' | 'maintenance';
+    readonly metadata: Uint8Array;
+  };
+  readonly batchSize: {
+    readonly maxMessageCount: number;
+    readonly absoluteMaxBytes: number;
+    readonly preferredMaxBytes: number;
+  };
+  readonly batchTimeoutMs: number;
+  /**
+   * The value `Orderers`. Of a Raft channel, the consenters in the consensus metadata, numbered from
+   * 1, with the identities that BlockValidation lists in the same order. If it lists none, `identity`
+   * is the TLS certificate, and `mspId` is empty.
+   */
+  readonly consenters: readonly Consenter[];
+  readonly ordererEndpoints: readonly {
+    readonly mspId: string;
+    readonly endpoints: readonly string[];
+  }[];
+  /** Client roots for mutual TLS: TLS roots and intermediates of all organisations, PEM. */
+  readonly tlsRoots: readonly Uint8Array[];
+  /**
+   * Undefined if the signatures satisfy the policy, such as `/Channel/Writers`, else the reason in
+   * Fabric's words.
+   */
+  evaluate(policy: string, signed: readonly SignedData[]): string | undefined;
+}
+
+/** What config updates need besides. */
+export class LoadedConfig implements FabricConfig {
+  readonly channel: string;
+  readonly bytes: Uint8Array;
+  readonly config: Config;
+  readonly values: ChannelConfig & { readonly orderer: OrdererConfig };
+  readonly msps: MspManager;
+  readonly policies: GroupPolicies;
+  /** The elements by their keys. */
+  readonly elements: ConfigMap;
+  readonly consenters: readonly Consenter[];
+  readonly #crypto: Crypto;
+  readonly #noSigners = new Signers([]);
+  /** Verdicts about single signers. The identities are in the bounded cache of `msps`. */
+  readonly #signers = new WeakMap<Identity, Signers>();
+
+  /** Throws an error in Fabric's words if the config is invalid. */
+  constructor(crypto: Crypto, channel: string, bytes: Uint8Array, previous?: LoadedConfig) {
+    this.#crypto = crypto;
+    this.channel = channel;
+    this.bytes = bytes;
+    this.config = parseConfig(bytes);
+    const { channelGroup } = this.config;
+    const values = readChannelConfig(crypto, channelGroup, previous?.values);
+    this.msps = new MspManager(crypto, values.msps.msps);
+    this.policies = inContext(
+      'initializing policymanager failed',
+      () => new GroupPolicies(this.msps, channelGroup),
+    );
+    this.elements = inContext('initializing configtx manager failed', () => {
+      const nameError = channelNameError(channel);
+      if (nameError !== undefined) throw new ConfigError(`bad channel ID: ${nameError}`);
+      return inContext('error converting config to map', () => mapConfig(channelGroup));
+    });
+    if (previous === undefined && values.hasConsortiums) {
+      throw new ConfigError('invalid config: contains consortiums: system channel not supported');
+    }
+    const { orderer } = values;
+    const unsupported = orderer
+      ? (capabilityError('Orderer', orderer.capabilities) ??
+        capabilityError('Channel', values.capabilities))
+      : 'config does not contain orderer config';
+    if (orderer === undefined || unsupported !== undefined) {
+      throw new ConfigError(`${previous ? 'config update is not compatible: ' : ''}${unsupported}`);
+    }
+    this.values = { ...values, orderer };
+    const { type, metadata } = orderer.consensus;
+    this.consenters =
+      type === 'etcdraft' ? readRaftConsenters(this.config, metadata) : orderer.consenters;
+  }
+
+  get sequence() {
+    return this.config.sequence;
+  }
+
+  get capabilities() {
+    return { channel: this.values.capabilities, orderer: this.values.orderer.capabilities };
+  }
+
+  get consensus() {
+    return this.values.orderer.consensus;
+  }
+
+  get batchSize() {
+    return this.values.orderer.batchSize;
+  }
+
+  get batchTimeoutMs() {
+    return this.values.orderer.batchTimeoutMs;
+  }
+
+  get ordererEndpoints() {
+    const { organizations } = this.values.orderer;
+    return [...organizations.values()].map(({ msp, endpoints }) => ({ mspId: msp.id, endpoints }));
+  }
+
+  get tlsRoots() {
+    return this.msps.msps.flatMap(({ tlsRoots, tlsIntermediates }) => [
+      ...tlsRoots,
+      ...tlsIntermediates,
+    ]);
+  }
+
+  evaluate(policyName: string, signed: readonly SignedData[]): string | undefined {
+    const policy = this.policies.find(policyName);
+    if (policy === undefined) return `could not find policy ${policyName}`;
+    return this.signers(signed).check(policy);
+  }
+
+  /** Those whose signatures are valid. */
+  signers(signed: readonly SignedData[]): Signers {
+    const [first, second] = signed;
+    if (first === undefined || second !== undefined) {
+      return validSigners(this.#crypto, this.msps, signed);
+    }
+    const identity = this.msps.identity(first.identity);
+    const isSigner = identity?.key.verify(first.data, first.signature) === true;
+    return this.onlySigner(isSigner ? identity : undefined);
+  }
+
+  /**
+   * The signer of a message with one signature, as each transaction has. Its verdicts are known after
+   * the first message. `undefined`: the signature is invalid, or its identity unknown.
+   */
+  onlySigner(identity: Identity | undefined): Signers {
+    if (identity === undefined) return this.#noSigners;
+    let signers = this.#signers.get(identity);
+    if (signers === undefined) {
+      signers = new Signers([identity]);
+      this.#signers.set(identity, signers);
+    }
+    return signers;
+  }
+}
+
+/** Throws an Error in Fabric's words if the config is invalid. `config`: common.Config. */
+export function readFabricConfig(
+  crypto: Crypto,
+  channel: string,
+  config: Uint8Array,
+): FabricConfig {
+  const loaded = new LoadedConfig(crypto, channel, Uint8Array.from(config));
+  if (loaded.values.applications === undefined) {
+    throw new ConfigError('invalid config: must contain application config');
+  }
+  return loaded;
+}
+
+const configsInUse = new WeakMap<Uint8Array, FabricConfig>();
+
+/** As `readFabricConfig`, which takes milliseconds, once for each array. Its bytes must not change. */
+export function fabricConfigInUse(
+  crypto: Crypto,
+  channel: string,
+  config: Uint8Array,
+): FabricConfig {
+  const known = configsInUse.get(config) ?? readFabricConfig(crypto, channel, config);
+  configsInUse.set(config, known);
+  return known;
+}
+
+/** From the only envelope of a config block. Throws like `readFabricConfig`. */
+export function fabricConfigOfBlock(crypto: Crypto, configBlock: Uint8Array): FabricConfig {
+  const { channel, config } = openConfigBlock(configBlock);
+  return readFabricConfig(crypto, channel, config);
+}
+
+/** The envelope of type CONFIG_UPDATE that made the config of this block; block 0 has none. */
+export function lastUpdateOfBlock(configBlock: Uint8Array): Uint8Array | undefined {
+  return openConfigBlock(configBlock).lastUpdate;
+}
+
+function openConfigBlock(configBlock: Uint8Array) {
+  const block = parseBlock(configBlock);
+  const [envelope, another] = block?.data ?? [];
+  if (envelope === undefined || another !== undefined) {
+    throw new ConfigError('block is not a config block');
+  }
+  const { channel, data } = openEnvelope(envelope, headerTypes.config);
+  return { channel, ...parseConfigEnvelope(data) };
+}
+
+/** The config with what updates need, also if another module implements the interface. */
+export function loadedConfig(crypto: Crypto, config: FabricConfig): LoadedConfig {
+  if (config instanceof LoadedConfig) return config;
+  return new LoadedConfig(crypto, config.channel, config.bytes);
+}

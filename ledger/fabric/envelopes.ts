@@ -1,0 +1,143 @@
+/** Parses the envelopes of config updates and configs, with Fabric's errors. */
+import { headerTypes } from '../envelope.ts';
+import type { SignedData } from '../msp/msp.ts';
+import { concat } from '../protobuf.ts';
+import { type ConfigGroup, parseGroup } from './config-tree.ts';
+import { ConfigError, inContext, Message } from './message.ts';
+
+/** The parts of a common.Envelope, as views. */
+export type OpenedEnvelope = {
+  readonly payload: Uint8Array;
+  readonly signature: Uint8Array;
+  readonly channel: string;
+  readonly epoch: number;
+  /** msp.SerializedIdentity */
+  readonly creator: Uint8Array;
+  readonly nonce: Uint8Array;
+  readonly data: Uint8Array;
+};
+
+const typeNames = {
+  [headerTypes.message]: 'MESSAGE',
+  [headerTypes.config]: 'CONFIG',
+  [headerTypes.configUpdate]: 'CONFIG_UPDATE',
+  [headerTypes.endorserTransaction]: 'ENDORSER_TRANSACTION',
+  [headerTypes.ordererTransaction]: 'ORDERER_TRANSACTION',
+  [headerTypes.deliverSeekInfo]: 'DELIVER_SEEK_INFO',
+  [headerTypes.chaincodePackage]: 'CHAINCODE_PACKAGE',
+} as const;
+
+type HeaderType = keyof typeof typeNames;
+
+/** Opens an envelope that must have this type. */
+export function openEnvelope(bytes: Uint8Array, expected: HeaderType): OpenedEnvelope {
+  const envelope = inContext('error unmarshalling Envelope', () => new Message(bytes));
+  const payload = envelope.bytes(1);
+  const { header, data } = inContext('error unmarshalling Payload', () => {
+    const message = new Message(payload);
+    const headerBytes = message.message(1);
+    return { header: headerBytes && new Message(headerBytes), data: message.bytes(2) };
+  });
+  if (header === undefined) throw new ConfigError('envelope must have a Header');
+  const channelHeader = inContext('error unmarshalling ChannelHeader', () => {
+    const message = new Message(header.bytes(1));
+    readTimestamp(message.bytes(3));
+    message.text(5); // the transaction ID
+    return { type: message.int32(1), channel: message.text(4), epoch: message.uint(6) };
+  });
+  const { type, channel, epoch } = channelHeader;
+  if (type !== expected) {
+    const name = typeNames[type as HeaderType] ?? type;
+    throw new ConfigError(`invalid type ${name}, expected ${typeNames[expected]}`);
+  }
+  const signatureHeader = inContext(
+    'error unmarshalling SignatureHeader',
+    () => new Message(header.bytes(2)),
+  );
+  return {
+    payload,
+    signature: envelope.bytes(2),
+    channel,
+    epoch,
+    creator: signatureHeader.bytes(1),
+    nonce: signatureHeader.bytes(2),
+    data,
+  };
+}
+
+/** google.protobuf.Timestamp, of which only the encoding matters. */
+const readTimestamp = (bytes: Uint8Array) => new Message(bytes);
+
+function parseData(data: Uint8Array, type: HeaderType): Message {
+  const context = `error unmarshalling message for type ${typeNames[type]}`;
+  return inContext(context, () => new Message(data));
+}
+
+/** The parts of a common.ConfigEnvelope, as views. */
+export type ConfigEnvelope = {
+  /** common.Config */
+  readonly config: Uint8Array;
+  /** common.Envelope; undefined in block 0. */
+  readonly lastUpdate: Uint8Array | undefined;
+};
+
+export function parseConfigEnvelope(data: Uint8Array): ConfigEnvelope {
+  const message = parseData(data, headerTypes.config);
+  const config = message.message(1);
+  if (config === undefined) throw new ConfigError('channelconfig Config cannot be nil');
+  return { config, lastUpdate: message.message(2) };
+}
+
+/** common.ConfigUpdateEnvelope. Its parts are parsed when they are needed, as in Fabric. */
+export type ConfigUpdateEnvelope = {
+  /** In the header of the envelope. */
+  readonly channel: string;
+  /** common.ConfigUpdate */
+  readonly update: Uint8Array;
+  readonly signatures: readonly Uint8Array[];
+};
+
+/** `envelope`: common.Envelope of type CONFIG_UPDATE */
+export function openConfigUpdate(envelope: Uint8Array): ConfigUpdateEnvelope {
+  const { channel, data } = openEnvelope(envelope, headerTypes.configUpdate);
+  const message = parseData(data, headerTypes.configUpdate);
+  return { channel, update: message.bytes(1), signatures: message.repeated(2) };
+}
+
+export type ConfigUpdate = {
+  readonly channel: string;
+  /** Undefined if absent, which is not the same as a group with version 0. */
+  readonly readSet: ConfigGroup | undefined;
+  readonly writeSet: ConfigGroup | undefined;
+};
+
+/** Parses common.ConfigUpdate. */
+export function parseConfigUpdate(bytes: Uint8Array): ConfigUpdate {
+  const message = new Message(bytes);
+  const [readSet, writeSet] = [message.message(2), message.message(3)];
+  message.map(5, (isolatedData) => isolatedData); // without effect on the config
+  return {
+    channel: message.text(1),
+    readSet: readSet && parseGroup(readSet),
+    writeSet: writeSet && parseGroup(writeSet),
+  };
+}
+
+/** Bounds the time of verifying one update. */
+const signaturesMax = 1_000;
+
+/** The signatures of a config update, as policies take them. */
+export function signedUpdate({ update, signatures }: ConfigUpdateEnvelope): SignedData[] {
+  if (signatures.length > signaturesMax) {
+    throw new ConfigError(`a config update has at most ${signaturesMax} signatures`);
+  }
+  return signatures.map((bytes) => {
+    const message = new Message(bytes);
+    const signatureHeader = message.bytes(1);
+    return {
+      data: concat([signatureHeader, update]),
+      identity: new Message(signatureHeader).bytes(1),
+      signature: message.bytes(2),
+    };
+  });
+}

@@ -1,0 +1,76 @@
+/**
+ * The organisations of a channel config. One organisation can be in several groups, with the same
+ * definition. Definitions that did not change since the previous config are not read again.
+ */
+import type { Crypto } from '../crypto/crypto.ts';
+import { type Msp, type MspLevel, readMsp } from '../msp/msp.ts';
+import { equalBytes } from '../protobuf.ts';
+import { ConfigError, inContext, Message } from './message.ts';
+
+type Definition = { readonly bytes: Uint8Array; readonly msp: Msp };
+
+export class MspReader {
+  readonly #crypto: Crypto;
+  readonly level: MspLevel;
+  readonly #previous: ReadonlyMap<string, Definition>;
+  /** By the name of the group that defined the organisation first. */
+  readonly byGroup = new Map<string, Definition>();
+  readonly #byId = new Map<string, Definition>();
+
+  constructor(crypto: Crypto, level: MspLevel, previous?: MspReader) {
+    this.#crypto = crypto;
+    this.level = level;
+    this.#previous = previous?.level === level ? previous.byGroup : new Map();
+  }
+
+  /** Each organisation once. */
+  get msps(): readonly Msp[] {
+    return [...this.#byId.values()].map(({ msp }) => msp);
+  }
+
+  /** Reads the organisation of a group. `bytes`: msp.MSPConfig */
+  read(group: string, bytes: Uint8Array): Msp {
+    const found = this.#previous.get(group) ?? this.byGroup.get(group);
+    const msp = found && equalBytes(found.bytes, bytes) ? found.msp : this.#define(bytes);
+    if (msp.id === '') throw new ConfigError(`MSP for org ${group} has empty MSP ID`);
+    const definition = this.#byId.get(msp.id) ?? { bytes, msp };
+    if (!equalBytes(definition.bytes, bytes)) {
+      throw new ConfigError(`Attempted to define two different versions of MSP: ${msp.id}`);
+    }
+    this.#byId.set(msp.id, definition);
+    this.byGroup.set(group, definition);
+    return definition.msp;
+  }
+
+  #define(bytes: Uint8Array): Msp {
+    const config = new Message(bytes);
+    if (config.int32(1) === 0) {
+      const context = 'setting up the MSP manager failed: failed unmarshalling fabric msp config';
+      inContext(context, () => checkEncoding(config.bytes(2)));
+    }
+    try {
+      return readMsp(this.#crypto, bytes, this.level);
+    } catch (error) {
+      throw new ConfigError((error as Error).message);
+    }
+  }
+}
+
+/** Reads all fields of msp.FabricMSPConfig, also those that have no effect here. */
+function checkEncoding(bytes: Uint8Array): void {
+  const config = new Message(bytes);
+  const inner = (message: Message, number: number) =>
+    new Message(message.message(number) ?? new Uint8Array());
+  const checkUnit = (unit: Message) => [unit.bytes(1), unit.text(2)];
+  config.text(1);
+  for (const certificates of [2, 3, 4, 5, 9, 10]) config.repeated(certificates);
+  for (const unit of config.repeated(7)) checkUnit(new Message(unit));
+  const signer = inner(config, 6);
+  signer.bytes(1);
+  inner(signer, 2).text(1);
+  const hashes = inner(config, 8);
+  for (const hash of [1, 2]) hashes.text(hash);
+  const nodeOus = inner(config, 11);
+  nodeOus.uint(1);
+  for (const role of [2, 3, 4, 5]) checkUnit(inner(nodeOus, role));
+}

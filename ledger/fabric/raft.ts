@@ -1,0 +1,95 @@
+/**
+ * The consenters of channels whose consensus type is `etcdraft`. Fabric 2.5 has no other type, and
+ * its peers refuse the value `Orderers`.
+ */
+import { equalBytes } from '../protobuf.ts';
+import { blockValidationPolicy, listedIdentities } from './block-validation.ts';
+import type { Config } from './config-tree.ts';
+import { Message } from './message.ts';
+import type { Consenter } from './values.ts';
+
+export type RaftMetadata = {
+  readonly consenters: readonly RaftConsenter[];
+  readonly options: RaftOptions | undefined;
+};
+
+export type RaftConsenter = Pick<
+  Consenter,
+  'host' | 'port' | 'clientTlsCertificate' | 'serverTlsCertificate'
+>;
+
+type RaftOptions = {
+  readonly tickInterval: string;
+  readonly electionTick: number;
+  readonly heartbeatTick: number;
+  readonly maxInflightBlocks: number;
+};
+
+/** Parses etcdraft.ConfigMetadata. */
+export function parseRaftMetadata(metadata: Uint8Array): RaftMetadata {
+  const message = new Message(metadata);
+  const options = message.message(2);
+  return {
+    consenters: message.repeated(1).map((bytes) => {
+      const consenter = new Message(bytes);
+      return {
+        host: consenter.text(1),
+        port: consenter.uint32(2),
+        clientTlsCertificate: consenter.text(3),
+        serverTlsCertificate: consenter.text(4),
+      };
+    }),
+    options: options && parseOptions(options),
+  };
+}
+
+function parseOptions(bytes: Uint8Array): RaftOptions {
+  const message = new Message(bytes);
+  return {
+    tickInterval: message.text(1),
+    electionTick: message.uint32(2),
+    heartbeatTick: message.uint32(3),
+    maxInflightBlocks: message.uint32(4),
+  };
+}
+
+/**
+ * The consenters of the metadata, with the identities of the policy BlockValidation if it requires a
+ * quorum of exactly these consenters. Otherwise each is identified by its TLS certificate, and belongs
+ * to no organisation. None if the metadata is malformed: Fabric reads such a config, too, and refuses
+ * it later.
+ */
+export function readRaftConsenters(
+  { channelGroup }: Config,
+  metadata: Uint8Array,
+): readonly Consenter[] {
+  let consenters: readonly RaftConsenter[];
+  try {
+    ({ consenters } = parseRaftMetadata(metadata));
+  } catch {
+    return [];
+  }
+  const policy = channelGroup.groups.get('Orderer')?.policies.get('BlockValidation')?.policy;
+  const listed = policy ? listedIdentities(policy) : [];
+  const isQuorum =
+    listed.length === consenters.length &&
+    equalBytes(blockValidationPolicy(listed).value, policy?.value ?? new Uint8Array());
+  return consenters.map((consenter, index) => {
+    const { mspId, identity } = (isQuorum ? listed[index] : undefined) ?? {
+      mspId: '',
+      identity: consenter.clientTlsCertificate,
+    };
+    return { id: index + 1, mspId, identity, ...consenter };
+  });
+}
+
+/** False in configs of Fabric's Raft orderers, which list TLS certificates only. */
+export function hasConsenterIdentities({
+  consensus,
+  consenters,
+}: {
+  readonly consensus: { readonly type: string };
+  readonly consenters: readonly Consenter[];
+}): boolean {
+  return consensus.type !== 'etcdraft' || consenters.every(({ mspId }) => mspId !== '');
+}

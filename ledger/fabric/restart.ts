@@ -1,0 +1,102 @@
+/**
+ * Restarts of consenters that may have lost their votes, in a channel under Fabric's rules. The
+ * config cannot record them: peers compute each config themselves. So a consenter orders a config
+ * update that changes nothing and names the restart, in a policy that its group does not list. Peers
+ * leave such a policy out, and need no administrator's signature for it.
+ *
+ * Only the consenter itself can order its restart: it wraps the update with its identity. If the channel lists
+ * its TLS certificate only, it signs the update with that key.
+ */
+import type { PublicKey, Signer } from '../crypto/crypto.ts';
+import { encodeEnvelope, encodePayload, headerTypes, parseHeaders } from '../envelope.ts';
+import {
+  bytesField,
+  concat,
+  empty,
+  equalBytes,
+  messageField,
+  textField,
+  toUtf8,
+} from '../protobuf.ts';
+import { fromHex, toHex } from '../text.ts';
+import type { FabricConfig } from './config.ts';
+import { type ConfigGroup, emptyGroup, encodeGroup, parseConfig } from './config-tree.ts';
+import { openConfigUpdate, openEnvelope, parseConfigUpdate } from './envelopes.ts';
+
+export type NamedRestart = {
+  /** The consenter. */
+  readonly id: number;
+  /** 24 random bytes, chosen by the consenter for this restart. */
+  readonly nonce: Uint8Array;
+};
+
+export type ReadRestart = NamedRestart & {
+  /** Of the update's envelope. */
+  readonly payload: Uint8Array;
+  readonly signature: Uint8Array;
+};
+
+const group = 'Orderer';
+const policyPattern = /^VerbatimRestart\.([1-9]\d{0,9})\.([0-9a-f]{48})$/;
+
+/**
+ * The config update that names this restart: common.Envelope of type CONFIG_UPDATE. `tlsSigner`: the
+ * key of the TLS certificate, if the channel lists nothing else of this consenter.
+ */
+export function restartUpdate(
+  { channel, bytes, sequence }: Pick<FabricConfig, 'channel' | 'bytes' | 'sequence'>,
+  { id, nonce }: NamedRestart,
+  tlsSigner?: Signer,
+): Uint8Array {
+  const { channelGroup } = parseConfig(bytes);
+  const stub = (version = 0, groups: ConfigGroup['groups'] = new Map()): ConfigGroup => {
+    return { ...emptyGroup, version, groups };
+  };
+  const ordererGroup = stub(channelGroup.groups.get(group)?.version);
+  const policy = { version: 0, policy: undefined, modPolicy: 'Admins' };
+  const policies = new Map([[`VerbatimRestart.${id}.${toHex(nonce)}`, policy]]);
+  const readSet = stub(channelGroup.version, new Map([[group, ordererGroup]]));
+  const writeSet = stub(channelGroup.version, new Map([[group, { ...ordererGroup, policies }]]));
+  const update = concat([
+    textField(1, channel),
+    messageField(2, encodeGroup(readSet)),
+    messageField(3, encodeGroup(writeSet)),
+  ]);
+  const payload = encodePayload({
+    type: headerTypes.configUpdate,
+    channel,
+    timestampMs: 0,
+    creator: empty,
+    nonce: tlsSigner ? sequenceNonce(sequence + 1) : empty,
+    data: bytesField(1, update),
+  });
+  return encodeEnvelope(payload, tlsSigner?.sign(payload) ?? empty);
+}
+
+/** Binds a signature to one config, so that it is invalid for any other restart. */
+const sequenceNonce = (sequence: number): Uint8Array => toUtf8(`${sequence}`);
+
+/** True if the consenter with this TLS key signed the restart for the config with this number. */
+export function isSignedRestart(
+  { payload, signature }: ReadRestart,
+  key: PublicKey | undefined,
+  sequence: number,
+): boolean {
+  const nonce = parseHeaders(payload)?.nonce ?? empty;
+  return equalBytes(nonce, sequenceNonce(sequence)) && key?.verify(payload, signature) === true;
+}
+
+/**
+ * The restart that a config update names, if any. Throws if it is malformed. The caller checks that
+ * it comes from the consenter.
+ */
+export function readRestart(updateEnvelope: Uint8Array): ReadRestart | undefined {
+  const { payload, signature } = openEnvelope(updateEnvelope, headerTypes.configUpdate);
+  const { writeSet } = parseConfigUpdate(openConfigUpdate(updateEnvelope).update);
+  const names = [...(writeSet?.groups.get(group)?.policies.keys() ?? [])];
+  const [, id, digits = ''] = names.map((name) => policyPattern.exec(name)).find(Boolean) ?? [];
+  const nonce = fromHex(digits);
+  return id === undefined || nonce === undefined
+    ? undefined
+    : { id: Number(id), nonce, payload, signature };
+}

@@ -1,0 +1,150 @@
+/**
+ * Policies that require signatures of certain principals (common.SignaturePolicyEnvelope), such as
+ * "2 of { an admin of A, an admin of B, this certificate }".
+ *
+ * An identity counts for one principal only. Fabric assigns identities greedily, from left to right,
+ * and never revises an assignment, so the verdict depends on the order of signatures and rules. All
+ * orderers and peers must reach the same verdict, so the evaluation here follows the same order.
+ */
+
+import type { Identity, MspManager } from '../msp/msp.ts';
+import { empty, equalBytes } from '../protobuf.ts';
+import { ConfigError, Message } from './message.ts';
+
+type Rule =
+  | { readonly kind: 'signedBy'; readonly principal: Principal }
+  | { readonly kind: 'nOutOf'; readonly count: number; readonly rules: readonly Rule[] };
+
+/** Bounds the time of one evaluation, together with the number of signatures. */
+const rulesMax = 10_000;
+const levelsMax = 32;
+
+export class SignaturePolicy {
+  readonly #rule: Rule;
+
+  /** Throws in Fabric's words if `bytes` are no valid common.SignaturePolicyEnvelope. */
+  constructor(msps: MspManager, bytes: Uint8Array) {
+    const message = new Message(bytes);
+    const version = message.int32(1);
+    const rule = message.message(2);
+    const principals = message.repeated(3).map((principal) => new Principal(msps, principal));
+    if (version !== 0) {
+      const expected = 'This evaluator only understands messages of version 0';
+      throw new ConfigError(`${expected}, but version was ${version}`);
+    }
+    if (rule === undefined) throw new ConfigError('Empty policy element');
+    this.#rule = readRule(rule, principals, 1, { rules: 0 });
+  }
+
+  /** Undefined if the identities satisfy the policy, else the reason. */
+  evaluate(identities: readonly Identity[]): string | undefined {
+    const isSatisfied = evaluate(this.#rule, identities, new Uint8Array(identities.length));
+    return isSatisfied ? undefined : 'signature set did not satisfy policy';
+  }
+
+  isSatisfiable(): boolean {
+    return isSatisfiable(this.#rule);
+  }
+}
+
+function isSatisfiable(rule: Rule): boolean {
+  if (rule.kind === 'signedBy') return rule.principal.mayExist;
+  return rule.rules.filter(isSatisfiable).length >= rule.count;
+}
+
+function readRule(
+  bytes: Uint8Array,
+  principals: readonly Principal[],
+  level: number,
+  count: { rules: number },
+): Rule {
+  count.rules++;
+  if (count.rules > rulesMax || level > levelsMax) {
+    throw new ConfigError(`a policy has at most ${rulesMax} rules in ${levelsMax} levels`);
+  }
+  const message = new Message(bytes);
+  if (message.has(1) === message.has(2)) throw new ConfigError('Unknown type: <nil>:<nil>');
+  if (message.has(1)) {
+    const index = message.int32(1);
+    const principal = principals[index];
+    if (principal !== undefined) return { kind: 'signedBy', principal };
+    const found = `requested ${index}, but identities length is ${principals.length}`;
+    throw new ConfigError(`identity index out of range, ${found}`);
+  }
+  const nOutOf = new Message(message.bytes(2));
+  const rules = nOutOf.repeated(2).map((rule) => readRule(rule, principals, level + 1, count));
+  return { kind: 'nOutOf', count: nOutOf.int32(1), rules };
+}
+
+/** Marks the identities that it assigns in `used`. */
+function evaluate(rule: Rule, identities: readonly Identity[], used: Uint8Array): boolean {
+  if (rule.kind === 'signedBy') {
+    const index = identities.findIndex(
+      (identity, at) => used[at] === 0 && rule.principal.isSatisfiedBy(identity),
+    );
+    if (index >= 0) used[index] = 1;
+    return index >= 0;
+  }
+  let satisfied = 0;
+  for (const inner of rule.rules) {
+    // A rule that fails gives back the identities that its own rules have used.
+    const before = inner.kind === 'nOutOf' ? used.slice() : undefined;
+    if (evaluate(inner, identities, used)) satisfied++;
+    else if (before !== undefined) used.set(before);
+  }
+  return satisfied >= rule.count;
+}
+
+/** msp.MSPPrincipal.Classification */
+const classifications = { role: 0, organizationUnit: 1, identity: 2 } as const;
+
+/**
+ * A set of identities: a role or unit in an organisation, or one certificate. Most identities are
+ * excluded by their organisation or certificate, before the principal is evaluated.
+ */
+class Principal {
+  readonly #msps: MspManager;
+  readonly #bytes: Uint8Array;
+  readonly #mspId: string | undefined;
+  /** msp.SerializedIdentity, if the principal is one certificate. */
+  readonly #identity: Uint8Array | undefined;
+  /** Its certificate, empty if no organisation has such a member. Read when it is first needed. */
+  #certificate: Uint8Array | undefined;
+
+  /** `bytes`: msp.MSPPrincipal */
+  constructor(msps: MspManager, bytes: Uint8Array) {
+    this.#msps = msps;
+    this.#bytes = bytes;
+    const message = new Message(bytes);
+    const classification = message.int32(1);
+    const principal = message.bytes(2);
+    if (classification <= classifications.identity) this.#mspId = readMspId(principal);
+    if (classification === classifications.identity) this.#identity = principal;
+  }
+
+  /** False if it names an organisation that the channel does not have, or an invalid certificate. */
+  get mayExist(): boolean {
+    if (this.#identity === undefined)
+      return this.#mspId === undefined || this.#msps.msps.some(({ id }) => id === this.#mspId);
+    const identity = this.#msps.identity(this.#identity);
+    return identity !== undefined && identity.validate() === undefined;
+  }
+
+  isSatisfiedBy(identity: Identity): boolean {
+    if (this.#mspId !== undefined && this.#mspId !== identity.mspId) return false;
+    if (this.#identity !== undefined) {
+      this.#certificate ??= this.#msps.identity(this.#identity)?.certificate ?? empty;
+      if (!equalBytes(this.#certificate, identity.certificate)) return false;
+    }
+    return identity.satisfies(this.#bytes);
+  }
+}
+
+/** The MSP ID, which MSPRole, OrganizationUnit and SerializedIdentity have in field 1. */
+function readMspId(principal: Uint8Array): string | undefined {
+  try {
+    return new Message(principal).text(1);
+  } catch {
+    return undefined; // nothing satisfies it
+  }
+}

@@ -1,0 +1,181 @@
+/**
+ * Config updates: an administrator's client sends an envelope of type CONFIG_UPDATE. The orderer that
+ * receives it computes the next config, and orders an envelope of type CONFIG with both. All orderers
+ * and peers repeat the computation.
+ */
+import type { Crypto, Signer } from '../crypto/crypto.ts';
+import {
+  encodeEnvelope,
+  encodePayload,
+  headerTypes,
+  parseEnvelope,
+  parseHeaders,
+} from '../envelope.ts';
+import { bytesField, concat, messageField } from '../protobuf.ts';
+import { applyUpdate } from './authorise.ts';
+import { checkBftConfig, checkBftOperation } from './bft.ts';
+import { type FabricConfig, LoadedConfig, loadedConfig } from './config.ts';
+import { encodeConfig, equalConfigs, parseConfig } from './config-tree.ts';
+import { openConfigUpdate, openEnvelope, parseConfigEnvelope } from './envelopes.ts';
+import { checkMaintenance } from './maintenance.ts';
+import { ConfigError, inContext, Message } from './message.ts';
+import { checkRaftConfig, checkRaftIdentities } from './raft-rules.ts';
+import { checkTransition } from './transition.ts';
+
+export type UpdateFailure = {
+  readonly kind: 'rejected';
+  /**
+   * BAD_REQUEST; FORBIDDEN if the orderer that wrapped the config may not write; SERVICE_UNAVAILABLE
+   * for what Fabric's BFT orderers find last.
+   */
+  readonly status: 400 | 403 | 503;
+  /** As Fabric's orderers answer it. */
+  readonly why: string;
+};
+
+export type ValidUpdate = {
+  readonly kind: 'update';
+  /** common.Config */
+  readonly config: Uint8Array;
+  readonly next: FabricConfig;
+};
+
+/**
+ * Authorises a config update and computes the next config. `updateEnvelope`: common.Envelope of type
+ * CONFIG_UPDATE.
+ */
+export function proposeUpdate(
+  crypto: Crypto,
+  current: FabricConfig,
+  updateEnvelope: Uint8Array,
+): ValidUpdate | UpdateFailure {
+  const loaded = loadedConfig(crypto, current);
+  let status: UpdateFailure['status'] = 400;
+  try {
+    const context = `error applying config update to existing channel '${current.channel}'`;
+    const next = inContext(context, () => computeNext(crypto, loaded, updateEnvelope));
+    inContext(
+      'config update for existing channel did not pass maintenance checks: config transaction inspection failed',
+      () => checkMaintenance(loaded, next, updateEnvelope),
+    );
+    inContext(context, () => checkRaftIdentities(loaded, next));
+    if (current.consensus.type === 'BFT') {
+      status = 503;
+      checkChannel(current, openConfigUpdate(updateEnvelope).channel);
+      checkBftConfig(next);
+      status = 400;
+      inContext(context, () => checkBftOperation(crypto, loaded, next));
+    }
+    return { kind: 'update', config: next.bytes, next };
+  } catch (error) {
+    return rejection(status, error);
+  }
+}
+
+function computeNext(crypto: Crypto, current: LoadedConfig, updateEnvelope: Uint8Array) {
+  const config = encodeConfig(applyUpdate(current, updateEnvelope));
+  const next = new LoadedConfig(crypto, current.channel, config, current);
+  checkTransition(current, next);
+  if (current.consensus.type === 'etcdraft') {
+    inContext('consensus metadata update for channel config update is invalid', () =>
+      checkRaftConfig(crypto, current, next),
+    );
+  }
+  return next;
+}
+
+function checkChannel(current: FabricConfig, channel: string): void {
+  if (channel === current.channel) return;
+  const channels = `channel ${channel} but our channel is ${current.channel}`;
+  throw new ConfigError(`transaction is aimed at ${channels}`);
+}
+
+function rejection(status: UpdateFailure['status'], error: unknown): UpdateFailure {
+  if (!(error instanceof ConfigError)) throw error;
+  return { kind: 'rejected', status, why: error.message };
+}
+
+export type WrapOptions = {
+  readonly channel: string;
+  /** common.Config, as `proposeUpdate` returned it. */
+  readonly config: Uint8Array;
+  /** The envelope of type CONFIG_UPDATE that leads to it. */
+  readonly lastUpdate: Uint8Array;
+  readonly timestampMs: number;
+  /** 24 random bytes. */
+  readonly nonce: Uint8Array;
+  /** msp.SerializedIdentity of the orderer. */
+  readonly creator: Uint8Array;
+  readonly signer: Signer;
+};
+
+/** The envelope of type CONFIG that goes on the chain, in a block of its own. */
+export function wrapConfig(options: WrapOptions): Uint8Array {
+  const { channel, config, lastUpdate, timestampMs, nonce, creator, signer } = options;
+  const update = new Message(lastUpdate);
+  const envelope = concat([bytesField(1, update.bytes(1)), bytesField(2, update.bytes(2))]);
+  const payload = encodePayload({
+    type: headerTypes.config,
+    channel,
+    timestampMs: timestampMs - (timestampMs % 1000),
+    creator,
+    nonce,
+    data: concat([messageField(1, config), messageField(2, envelope)]),
+  });
+  return encodeEnvelope(payload, signer.sign(payload));
+}
+
+/**
+ * Validates a wrapped config against the config in force, before and after it is ordered. All
+ * orderers reach the same verdict. `configEnvelope`: common.Envelope of type CONFIG.
+ */
+export function validateWrappedConfig(
+  crypto: Crypto,
+  current: FabricConfig,
+  configEnvelope: Uint8Array,
+): ValidUpdate | UpdateFailure {
+  const loaded = loadedConfig(crypto, current);
+  let status: UpdateFailure['status'] = 400;
+  try {
+    const envelope = openEnvelope(configEnvelope, headerTypes.config);
+    const { payload, signature, creator, nonce, channel } = envelope;
+    const { config, lastUpdate } = parseConfigEnvelope(envelope.data);
+    if (lastUpdate === undefined) throw new ConfigError('invalid config envelope');
+    const canonical = parseEnvelope(configEnvelope);
+    if (canonical === undefined || parseHeaders(canonical.payload) === undefined) {
+      throw new ConfigError('the envelope is not encoded canonically');
+    }
+    checkChannel(current, channel);
+    // Peers refuse a config with other headers, and would keep the previous one.
+    if (envelope.epoch !== 0) throw new ConfigError('the epoch of the ChannelHeader must be 0');
+    if (creator.length === 0 || nonce.length === 0) {
+      throw new ConfigError('the SignatureHeader must have a creator and a nonce');
+    }
+    const context = 'config update for existing channel did not pass final checks';
+    const [bytes, bytesMax] = [
+      payload.length + signature.length,
+      current.batchSize.absoluteMaxBytes,
+    ];
+    if (bytes > bytesMax) {
+      const sizes = `${bytes} bytes and exceeds maximum allowed ${bytesMax} bytes`;
+      throw new ConfigError(`${context}: message payload is ${sizes}`);
+    }
+    status = 403;
+    const signed = [{ data: payload, identity: creator, signature }];
+    // In maintenance mode, only orderers may write.
+    const writers = current.consensus.state === 'normal' ? 'Writers' : 'Orderer/Writers';
+    const denied = loaded.evaluate(`/Channel/${writers}`, signed);
+    if (denied !== undefined) throw new ConfigError(`${context}: ${denied}: permission denied`);
+    const invalid = loaded.msps.identity(creator)?.validate();
+    if (invalid !== undefined) throw new ConfigError(`${context}: ${invalid}`);
+    status = 400;
+    const update = proposeUpdate(crypto, loaded, lastUpdate);
+    if (update.kind === 'rejected') return update;
+    if (!equalConfigs(parseConfig(config), parseConfig(update.config))) {
+      throw new ConfigError('pending config does not match calculated expected config');
+    }
+    return update;
+  } catch (error) {
+    return rejection(status, error);
+  }
+}

@@ -1,0 +1,13 @@
+/** The checksum of stored blocks and of the journal: zlib's CRC-32, from the addon where it is faster. */
+import { crc32 as zlibCrc32 } from 'node:zlib';
+import { nativeStorage } from '../bulk/native.ts';
+
+const nativeCrc32 = nativeStorage()?.crc32;
+const nativeBytesMin = 1024;
+
+/** `crc`: the checksum of the bytes before these. */
+export function crc32(bytes: Uint8Array, crc = 0): number {
+  return nativeCrc32 !== undefined && bytes.length >= nativeBytesMin
+    ? nativeCrc32(bytes, crc)
+    : zlibCrc32(bytes, crc);
+}

@@ -1,0 +1,239 @@
+/**
+ * Verifies a chain offline, from block 0 and the blocks alone: block numbers, hash links, data
+ * hashes, canonical encoding, and for each block a quorum of signatures by the consenters that were
+ * configured before it. Blocks that Fabric's Raft orderers wrote have the signatures that its peers
+ * require. `Auditor` follows a whole chain; `auditBlock` checks a single block.
+ */
+import {
+  type Block,
+  encodeBlock,
+  hashData,
+  headerDer,
+  headerHash,
+  parseBlock,
+  parseRawDataBlock,
+  type RawDataBlock,
+  splitBlockData,
+} from '../block.ts';
+import {
+  type Certificate,
+  certificateMetadata,
+  isOwnCertificate,
+  isSignerHeader,
+  metadataValue,
+  parseCertificate,
+  quorumSize,
+  signedBytes,
+} from '../certificate.ts';
+import { type ChannelConfig, channelConfig } from '../config/config.ts';
+import { isOperatorRestart, restartSignerSet, type SignerSet } from '../config/operator-restart.ts';
+import type { Crypto } from '../crypto/crypto.ts';
+import { isConfigEnvelope } from '../envelope.ts';
+import { isRaftConfig, verifyRaftBlock } from '../fabric/block-signatures.ts';
+import { empty, equalBytes } from '../protobuf.ts';
+
+/** The newest verified block of a chain, and the config for the block after it. */
+export type ChainHead = {
+  /** Number of blocks, including block 0; also the number of the next block. */
+  readonly height: number;
+  /** Header hash of the newest block. */
+  readonly tip: Uint8Array;
+  /** The config that applies to the next block. */
+  readonly config: ChannelConfig;
+};
+
+/** Verifies the blocks of a chain in order, starting after block 0. */
+export class Auditor {
+  readonly #crypto: Crypto;
+  /** Header hash of block 0, which identifies the chain. */
+  readonly genesisHash: Uint8Array;
+  #head: ChainHead;
+  #oldest = 0;
+
+  /** The caller must trust this genesis block. Throws an Error if it is not a valid one. */
+  constructor(crypto: Crypto, genesisBlockBytes: Uint8Array) {
+    const { config, hash } = readGenesis(crypto, genesisBlockBytes);
+    this.#crypto = crypto;
+    this.genesisHash = hash;
+    this.#head = { height: 1, tip: hash, config };
+  }
+
+  get height(): number {
+    return this.#head.height;
+  }
+
+  /** The blocks below this one were skipped. */
+  get oldest(): number {
+    return this.#oldest;
+  }
+
+  get tip(): Uint8Array {
+    return this.#head.tip;
+  }
+
+  get config(): ChannelConfig {
+    return this.#head.config;
+  }
+
+  /** Continues at the oldest block of a pruned chain, which `verifyChainStart` has verified. */
+  skipTo(head: ChainHead): void {
+    this.#head = head;
+    this.#oldest = head.height;
+  }
+
+  /**
+   * Verifies the next block. Returns undefined if it is valid, else the first error; an invalid
+   * block does not change the state.
+   */
+  check(blockBytes: Uint8Array): string | undefined {
+    const next = auditNextBlock(this.#crypto, this.#head, blockBytes);
+    if (typeof next === 'string') return next;
+    this.#head = next.head;
+    return undefined;
+  }
+}
+
+/** The results of verifying a block. */
+export type AuditedBlock = {
+  /** The config that applies to the next block. */
+  readonly config: ChannelConfig;
+  readonly headerHash: Uint8Array;
+  /** The envelope IDs, 32 bytes each. */
+  readonly envelopeIds: Uint8Array;
+};
+
+/** Verifies the next block of a chain. Returns the new head, or the first error. */
+export function auditNextBlock(
+  crypto: Crypto,
+  { height, tip, config }: ChainHead,
+  blockBytes: Uint8Array,
+): { readonly head: ChainHead; readonly envelopeIds: Uint8Array } | string {
+  const name = `block ${height}`;
+  const block = parseRawDataBlock(blockBytes);
+  if (block === undefined) return `${name} is not a canonically encoded block`;
+  const { header } = block;
+  if (header.number !== height) return `expected ${name}, got block ${header.number}`;
+  if (!equalBytes(header.previousHash, tip)) return `${name} has a wrong previous hash`;
+  const audited = auditBlock(crypto, config, block);
+  if (typeof audited === 'string') return audited;
+  const head = { height: height + 1, tip: audited.headerHash, config: audited.config };
+  return { head, envelopeIds: audited.envelopeIds };
+}
+
+/**
+ * Reads block 0. Nothing proves its contents: the caller must trust it. Throws an Error
+ * if it is not a valid genesis block.
+ */
+export function readGenesis(
+  crypto: Crypto,
+  blockBytes: Uint8Array,
+): { readonly config: ChannelConfig; readonly hash: Uint8Array } {
+  const block = parseBlock(blockBytes);
+  const slots = certificateMetadata(metadataValue(0, empty), [], 0);
+  if (
+    block?.header.number !== 0 ||
+    !equalBytes(block.header.dataHash, hashData(crypto.sha256, block.data)) ||
+    !slots.every((slot, index) => equalBytes(slot, block.metadata[index] ?? empty))
+  ) {
+    throw new Error('not a valid genesis block');
+  }
+  const config = channelConfig(crypto, blockBytes);
+  return {
+    config: isRaftConfig(crypto, config) ? { ...config, acceptsRaftBlocks: true } : config,
+    hash: headerHash(crypto.sha256, block.header),
+  };
+}
+
+/**
+ * Verifies a single block under the config that was in force before it, without its link to the
+ * previous block. Returns the first error as a string.
+ */
+export function auditBlock(
+  crypto: Crypto,
+  config: ChannelConfig,
+  { header, data, metadata }: RawDataBlock,
+): AuditedBlock | string {
+  const name = `block ${header.number}`;
+  const hash = crypto.dataHash(data);
+  if (hash === undefined) return `${name} is not a canonically encoded block`;
+  if (!equalBytes(header.dataHash, hash)) {
+    return `${name} has a wrong data hash`;
+  }
+  // The data hash covers the concatenated envelopes without their lengths. Only canonical envelopes
+  // have unambiguous boundaries.
+  const envelopeIds = crypto.envelopeIds(data);
+  if (envelopeIds === undefined)
+    return `${name} contains an envelope that is not canonically encoded`;
+  const certificate = parseCertificate(metadata);
+  if (certificate === undefined) return `${name} has no canonically encoded certificate`;
+  // A config envelope is always the only one in its block.
+  const [envelope = empty] = (envelopeIds.length === 32 && splitBlockData(data)) || [];
+  const isConfig = isConfigEnvelope(envelope);
+  const block = { header, data: [envelope], metadata };
+  const isRestart = isConfig && isOperatorRestart(crypto, config, block);
+  const der = headerDer(header);
+  const signerSet = isRestart ? restartSignerSet(crypto, config) : consenterSignerSet(config);
+  const isRaftBlock = config.acceptsRaftBlocks === true && !isOwnCertificate(certificate);
+  const certificateError = isRaftBlock
+    ? verifyRaftBlock(crypto, config, block)
+    : checkCertificate(signerSet, der, certificate);
+  if (certificateError !== undefined) return `${name} ${certificateError}`;
+  if (certificate.lastConfig !== (isConfig ? header.number : config.block)) {
+    return `${name} references the wrong last config block, ${certificate.lastConfig}`;
+  }
+  const next = isConfig ? readNextConfig(crypto, config, block) : config;
+  if (typeof next === 'string') return next;
+  // Only the first blocks of a chain can be of Fabric's orderers.
+  const isAccepting = next.acceptsRaftBlocks === true;
+  return {
+    config: isRaftBlock === isAccepting ? next : { ...next, acceptsRaftBlocks: isRaftBlock },
+    headerHash: crypto.sha256(der),
+    envelopeIds,
+  };
+}
+
+function consenterSignerSet({ consenters }: ChannelConfig): SignerSet {
+  return { members: consenters, quorum: Math.max(1, quorumSize(consenters.length)) };
+}
+
+/** Returns an error unless a quorum of different signers signed, and every signature is valid. */
+function checkCertificate(
+  { members, quorum }: SignerSet,
+  headerDer: Uint8Array,
+  { value, signatures }: Certificate,
+): string | undefined {
+  const named = signatures.map((signature) => ({
+    signer: members.find((member) => isSignerHeader(member, signature.identifierHeader)),
+    ...signature,
+  }));
+  const signers = new Set(named.map(({ signer, consenter }) => signer ?? consenter));
+  if (signers.size < signatures.length) return 'has two signatures of the same consenter';
+  if (signers.size < quorum) return `has ${signers.size} of the ${quorum} signatures required`;
+  for (const { signer, consenter, identifierHeader, signature } of named) {
+    if (signer === undefined) {
+      return `is signed by ${consenter || 'an identity'}, which is not a consenter`;
+    }
+    if (!signer.key.verify(signedBytes(value, identifierHeader, headerDer), signature)) {
+      return `has an invalid signature of consenter ${signer.id}`;
+    }
+  }
+  return undefined;
+}
+
+function readNextConfig(
+  crypto: Crypto,
+  config: ChannelConfig,
+  block: Block,
+): ChannelConfig | string {
+  const name = `block ${block.header.number}`;
+  try {
+    const next = channelConfig(crypto, encodeBlock(block));
+    if (next.channel !== config.channel) return `${name} has a config for channel ${next.channel}`;
+    if (next.sequence !== config.sequence + 1) {
+      return `${name} has config ${next.sequence}, expected config ${config.sequence + 1}`;
+    }
+    return next;
+  } catch (error) {
+    return `${name} has an invalid config: ${(error as Error).message}`;
+  }
+}

@@ -1,0 +1,210 @@
+/**
+ * Evidence of equivocation: two contradictory statements signed by the same orderer. Anyone can
+ * verify it with public keys. Votes are authenticated by MACs, which convince only their receiver,
+ * so they are never evidence.
+ *
+ * There can be no evidence against a correct orderer. Each statement names its chain (by the config
+ * block in force, or by the parent of its block), so that statements about two chains do not
+ * contradict each other. And a correct orderer stores what it signed; if it may have lost that, it
+ * stops signing.
+ */
+
+import { headerDer, parseRawDataBlock } from '../block.ts';
+import { metadataValue, signedBytes, signerHeader } from '../certificate.ts';
+import type { Crypto } from '../crypto/crypto.ts';
+import { empty, equalBytes, FieldReader, toUtf8, wireTypes } from '../protobuf.ts';
+import { fromBase64, toBase64, toHex } from '../text.ts';
+import type { BlockNumber } from '../types.ts';
+import { auditBlock, readGenesis } from './audit.ts';
+
+/** Signed bytes, and an orderer's signature of them. */
+export type SignedStatement = { readonly signed: Uint8Array; readonly signature: Uint8Array };
+
+/**
+ * Length of the subject of each kind of statement, in bytes: what the statement is about. The rest
+ * of the statement is its content.
+ */
+const subjectBytes = {
+  checkpoint: 8,
+  'view-change': 8,
+  'new-view': 4,
+  batch: 16,
+} as const;
+/** Maximum length of the content, for the kinds that have one. */
+const contentBytesMax: Partial<Record<keyof typeof subjectBytes, number>> = {
+  checkpoint: 72,
+  batch: 32,
+};
+/** Some signers are named by a whole certificate. */
+const blockStatementBytesMax = 16_384;
+export type StatementKind = keyof typeof subjectBytes | 'block';
+
+export type ParsedStatement = {
+  readonly kind: StatementKind;
+  /** Header hash of the config block in force; for a block, its previous hash. */
+  readonly chain: string;
+  /** Kind, chain and subject. A correct orderer never signs two contents for the same subject. */
+  readonly subject: string;
+  readonly content: string;
+};
+
+const hashBytes = 32;
+/** First byte of every statement except blocks, which are by far the most frequent kind. */
+const [prefixByte] = toUtf8('verbatim');
+const prefixes = (Object.keys(subjectBytes) as (keyof typeof subjectBytes)[]).map((kind) => ({
+  kind,
+  prefix: toUtf8(`verbatim/${kind}/1`),
+}));
+
+/** Where subject and content of a statement are in its bytes. */
+export type StatementLayout = {
+  readonly kind: StatementKind;
+  readonly subjectAt: number;
+  readonly subjectEnd: number;
+  /** The content ends with the statement. */
+  readonly contentAt: number;
+};
+
+/**
+ * The layout that the bytes have if they are a statement. Much faster than `parseStatement`, which
+ * also checks that they are one.
+ */
+export function locateStatement(signed: Uint8Array): StatementLayout | undefined {
+  const { length } = signed;
+  if (signed[0] !== prefixByte) {
+    // The header is last, and ends with two hashes. Two bytes precede each.
+    const subjectAt = length - 2 * hashBytes - 2;
+    if (subjectAt < 0 || length > blockStatementBytesMax) return undefined;
+    const subjectEnd = subjectAt + hashBytes;
+    return { kind: 'block', subjectAt, subjectEnd, contentAt: length - hashBytes };
+  }
+  for (const { kind, prefix } of prefixes) {
+    if (!equalBytes(prefix, signed.subarray(0, prefix.length))) continue;
+    const contentAt = prefix.length + hashBytes + subjectBytes[kind];
+    if (length <= contentAt || length > contentAt + (contentBytesMax[kind] ?? length)) break;
+    return { kind, subjectAt: prefix.length, subjectEnd: contentAt, contentAt };
+  }
+  return undefined;
+}
+
+/** Parses signed bytes; undefined if they are not a statement of an orderer. */
+export function parseStatement(signed: Uint8Array): ParsedStatement | undefined {
+  const layout = locateStatement(signed);
+  if (layout === undefined) return undefined;
+  const { kind, subjectAt, subjectEnd, contentAt } = layout;
+  if (kind === 'block' && !isBlockStatement(signed)) return undefined;
+  const text = (from: number, to?: number): string => toHex(signed.subarray(from, to));
+  return {
+    kind,
+    chain: text(subjectAt, subjectAt + hashBytes),
+    subject: `${kind} ${text(subjectAt, subjectEnd)}`,
+    content: text(contentAt),
+  };
+}
+
+/**
+ * True for a concatenation of metadata value, identifier header and block header. Its parts must
+ * re-encode to the same bytes: otherwise a client could have an orderer sign an envelope that reads
+ * like a block.
+ */
+function isBlockStatement(signed: Uint8Array): boolean {
+  const fields = new FieldReader(signed);
+  const lastConfig = new FieldReader(fields.message(1) ?? empty).uint(1);
+  const metadata = fields.bytes(2);
+  const hasCreator = fields.number === 1 && fields.wireType === wireTypes.bytes;
+  const creator = hasCreator ? fields.bytes(1) : undefined;
+  const id = hasCreator ? 0 : fields.uint(1);
+  const nonce = fields.bytes(2);
+  const value = metadataValue(lastConfig, metadata);
+  const identifier = signerHeader({ id, creator }, nonce);
+  const der = signed.subarray(value.length + identifier.length);
+  const number = der.subarray(4, 4 + (der[3] ?? 0)).reduce((sum, byte) => 256 * sum + byte, 0);
+  const previousHash = der.slice(-2 * hashBytes - 2, -hashBytes - 2);
+  const dataHash = der.slice(-hashBytes);
+  if (!Number.isSafeInteger(number) || previousHash.length < hashBytes) return false;
+  const header = headerDer({ number, previousHash, dataHash });
+  return equalBytes(signedBytes(value, identifier, header), signed);
+}
+
+/** Evidence as JSON. Bytes are in base64. */
+export type Evidence = {
+  readonly version: 1;
+  /** ID of the consenter that signed both statements. */
+  readonly consenter: number;
+  readonly kind: StatementKind;
+  readonly statements: readonly { readonly signed: string; readonly signature: string }[];
+  readonly members: {
+    /** Number of the config block that was in force. */
+    readonly configBlock: string;
+    /** All config blocks after block 0, up to and including `configBlock`. */
+    readonly blocks: readonly string[];
+  };
+};
+
+/** Creates evidence without `members.blocks`, which the caller adds before publishing it. */
+export function makeEvidence(
+  consenter: number,
+  kind: StatementKind,
+  statements: readonly [SignedStatement, SignedStatement],
+  configBlock: BlockNumber,
+): Evidence {
+  return {
+    version: 1,
+    consenter,
+    kind,
+    statements: statements.map(({ signed, signature }) => ({
+      signed: toBase64(signed),
+      signature: toBase64(signature),
+    })),
+    members: { configBlock: String(configBlock), blocks: [] },
+  };
+}
+
+export type EvidenceVerdict =
+  | { readonly ok: true; readonly consenter: number; readonly kind: StatementKind }
+  | { readonly ok: false; readonly why: string };
+
+/**
+ * Verifies evidence against a trusted block 0. `evidence` may be any JSON value: invalid input
+ * returns a reason and never throws.
+ */
+export function verifyEvidence(
+  crypto: Crypto,
+  evidence: unknown,
+  genesisBlockBytes: Uint8Array,
+): EvidenceVerdict {
+  try {
+    const { consenter, statements, members } = evidence as Partial<Evidence>;
+    let { config, hash } = readGenesis(crypto, genesisBlockBytes);
+    for (const text of members?.blocks ?? []) {
+      const block = parseRawDataBlock(decodeBytes(text));
+      if (block === undefined) throw new Error('a config block is not canonically encoded');
+      const next = auditBlock(crypto, config, block);
+      if (typeof next === 'string') throw new Error(next);
+      config = next.config;
+      hash = next.headerHash;
+    }
+    const key = config.consenters.find(({ id }) => id === consenter)?.key;
+    if (key === undefined) throw new Error(`consenter ${consenter} is not in the channel config`);
+    const [first, second, ...others] = (statements ?? []).map(({ signed, signature }) => {
+      const bytes = decodeBytes(signed);
+      if (!key.verify(bytes, decodeBytes(signature))) throw new Error('invalid signature');
+      return parseStatement(bytes);
+    });
+    if (!first || !second || others.length > 0) throw new Error('expected two valid statements');
+    const isContradiction = first.subject === second.subject && first.content !== second.content;
+    if (!isContradiction) throw new Error('the two statements do not contradict each other');
+    if (first.kind !== 'block' && first.chain !== toHex(hash)) {
+      throw new Error('the statements were signed under another config');
+    }
+    return { ok: true, consenter: consenter as number, kind: first.kind };
+  } catch (error) {
+    return { ok: false, why: (error as Error).message };
+  }
+}
+
+function decodeBytes(text: unknown): Uint8Array {
+  const bytes = typeof text === 'string' ? fromBase64(text) : undefined;
+  if (bytes === undefined) throw new Error('malformed evidence');
+  return bytes;
+}

@@ -1,0 +1,235 @@
+/**
+ * Receipts prove, offline and with public keys only, that an envelope has a certain position in the
+ * chain. Fabric's data hash is a single SHA-256 over all envelopes of a block, not a Merkle tree,
+ * so a receipt contains the whole block as JSON. `verifyReceipt` rebuilds the block and audits it.
+ */
+
+import { encodeBlock, parseBlock, parseRawDataBlock } from '../block.ts';
+import { certificateMetadata, parseCertificate, quorumSize } from '../certificate.ts';
+import type { ChannelConfig } from '../config/config.ts';
+import type { Crypto } from '../crypto/crypto.ts';
+import { computeEnvelopeId } from '../envelope.ts';
+import { getBytes, getUint } from '../protobuf.ts';
+import { fromBase64, fromHex, toBase64, toHex } from '../text.ts';
+import type { BlockNumber, ChannelId, Digest } from '../types.ts';
+import { auditBlock, readGenesis } from './audit.ts';
+
+/**
+ * A receipt as JSON. Hashes and IDs are lowercase hex, other bytes base64, block numbers decimal
+ * strings.
+ */
+export type Receipt = {
+  readonly version: 1;
+  readonly channel: ChannelId;
+  readonly genesisHash: Digest;
+  readonly id: Digest;
+  readonly envelope: string;
+  readonly index: number;
+  readonly header: {
+    readonly number: string;
+    readonly previousHash: string;
+    readonly dataHash: Digest;
+  };
+  readonly metadataValue: string;
+  readonly signatures: readonly {
+    readonly consenter: number;
+    readonly identifierHeader: string;
+    readonly signature: string;
+  }[];
+  readonly inclusion: { readonly kind: 'data'; readonly envelopes: readonly string[] };
+  readonly members: {
+    /** Number of the config block whose consenters signed. */
+    readonly configBlock: string;
+    /**
+     * All config blocks after block 0, up to and including `configBlock`. They connect the
+     * consenters of block 0 to the signers.
+     */
+    readonly blocks: readonly string[];
+  };
+};
+
+export type ReceiptSource = {
+  readonly channel: ChannelId;
+  /** Header hash of block 0. */
+  readonly genesisHash: Digest;
+  /** The certified block that contains the envelope, and the envelope's index in it. */
+  readonly blockBytes: Uint8Array;
+  readonly index: number;
+  /**
+   * All config blocks between block 0 and this block, both exclusive, oldest first. Default: none.
+   */
+  readonly configBlocks?: readonly Uint8Array[];
+};
+
+/**
+ * Creates a receipt without verifying the block. Undefined if the block is malformed or has no
+ * envelope at `index`.
+ */
+export function makeReceipt(crypto: Crypto, source: ReceiptSource): Receipt | undefined {
+  const block = parseBlock(source.blockBytes);
+  const envelope = block?.data[source.index];
+  const certificate = block && parseCertificate(block.metadata);
+  if (!block || !envelope || !certificate) return undefined;
+  const configBlocks = source.configBlocks ?? [];
+  const newestConfig = configBlocks.at(-1);
+  return {
+    version: 1,
+    channel: source.channel,
+    genesisHash: source.genesisHash,
+    id: toHex(computeEnvelopeId(crypto.sha256, envelope)),
+    envelope: toBase64(envelope),
+    index: source.index,
+    header: {
+      number: String(block.header.number),
+      previousHash: toHex(block.header.previousHash),
+      dataHash: toHex(block.header.dataHash),
+    },
+    metadataValue: toBase64(certificate.value),
+    signatures: certificate.signatures.map(({ consenter, identifierHeader, signature }) => ({
+      consenter,
+      identifierHeader: toBase64(identifierHeader),
+      signature: toBase64(signature),
+    })),
+    inclusion: { kind: 'data', envelopes: block.data.map(toBase64) },
+    members: {
+      configBlock: String((newestConfig && parseBlock(newestConfig)?.header.number) ?? 0),
+      blocks: configBlocks.map(toBase64),
+    },
+  };
+}
+
+export type ReceiptVerdict =
+  | {
+      readonly ok: true;
+      readonly signatures: number;
+      readonly quorum: number;
+      readonly n: number;
+      readonly block: BlockNumber;
+      readonly index: number;
+      /**
+       * `anyone`: the orderers did not check the signature of the transaction, so its creator may be
+       * forged.
+       */
+      readonly writers: ChannelConfig['settings']['writers'];
+    }
+  | { readonly ok: false; readonly why: string };
+
+/**
+ * Verifies a receipt against a trusted block 0. `receipt` may be any JSON value: invalid input
+ * returns a reason and never throws.
+ */
+export function verifyReceipt(
+  crypto: Crypto,
+  receipt: unknown,
+  genesisBlockBytes: Uint8Array,
+): ReceiptVerdict {
+  try {
+    const { config: genesisConfig, hash } = readGenesis(crypto, genesisBlockBytes);
+    const index = property(receipt, 'index');
+    const blockBytes = rebuildBlock(receipt);
+    const configBlocks = arrayProperty(property(receipt, 'members'), 'blocks').map(decodeBytes);
+    let config = genesisConfig;
+    for (const bytes of configBlocks) config = configAfter(crypto, config, bytes);
+    configAfter(crypto, config, blockBytes);
+    // The block is valid. All other members of the receipt must match it.
+    const source = {
+      channel: genesisConfig.channel,
+      genesisHash: toHex(hash),
+      blockBytes,
+      configBlocks,
+    };
+    const expected = makeReceipt(crypto, {
+      ...source,
+      index: typeof index === 'number' ? index : -1,
+    });
+    if (expected === undefined) throw new Error('the block has no envelope at this index');
+    const mismatch = findDifference(expected, receipt, 'receipt');
+    if (mismatch !== undefined) throw new Error(`${mismatch} does not match the block`);
+    const n = config.consenters.length;
+    const signatures = expected.signatures.length;
+    const block = Number(expected.header.number);
+    const { writers } = config.settings;
+    return {
+      ok: true,
+      signatures,
+      quorum: quorumSize(n),
+      n,
+      block,
+      index: expected.index,
+      writers,
+    };
+  } catch (error) {
+    return { ok: false, why: (error as Error).message };
+  }
+}
+
+/** Audits a block and returns the config that applies after it. Throws the first error. */
+function configAfter(crypto: Crypto, config: ChannelConfig, blockBytes: Uint8Array): ChannelConfig {
+  const block = parseRawDataBlock(blockBytes);
+  if (block === undefined) throw new Error('a block of the receipt is not canonically encoded');
+  const audited = auditBlock(crypto, config, block);
+  if (typeof audited === 'string') throw new Error(audited);
+  return audited.config;
+}
+
+/** Rebuilds the block from the receipt's JSON. */
+function rebuildBlock(receipt: unknown): Uint8Array {
+  const header = property(receipt, 'header');
+  const number = property(header, 'number');
+  const hash = (name: string) => fromHex(String(property(header, name))) ?? malformed(name);
+  const value = decodeBytes(property(receipt, 'metadataValue'));
+  const signatures = arrayProperty(receipt, 'signatures').map((signature) => ({
+    consenter: 0, // not encoded: the identifier header contains it
+    identifierHeader: decodeBytes(property(signature, 'identifierHeader')),
+    signature: decodeBytes(property(signature, 'signature')),
+  }));
+  return encodeBlock({
+    header: {
+      number:
+        typeof number === 'string' && /^\d{1,15}$/.test(number)
+          ? Number(number)
+          : malformed('number'),
+      previousHash: hash('previousHash'),
+      dataHash: hash('dataHash'),
+    },
+    data: arrayProperty(property(receipt, 'inclusion'), 'envelopes').map(decodeBytes),
+    metadata: certificateMetadata(value, signatures, getUint(getBytes(value, 1), 1)),
+  });
+}
+
+function property(value: unknown, name: string): unknown {
+  return typeof value === 'object' && value !== null
+    ? (value as Record<string, unknown>)[name]
+    : undefined;
+}
+
+function arrayProperty(value: unknown, name: string): unknown[] {
+  const items = property(value, name);
+  return Array.isArray(items) ? items : malformed(name);
+}
+
+function decodeBytes(value: unknown): Uint8Array {
+  return (typeof value === 'string' ? fromBase64(value) : undefined) ?? malformed('base64');
+}
+
+function malformed(field: string): never {
+  throw new Error(`the receipt is malformed: ${field}`);
+}
+
+/** The path of the first member in which `actual` differs from `expected`. */
+function findDifference(expected: unknown, actual: unknown, path: string): string | undefined {
+  if (typeof expected !== 'object' || expected === null)
+    return expected === actual ? undefined : path;
+  if (typeof actual !== 'object' || actual === null) return path;
+  const names = Object.keys(expected);
+  if (Object.keys(actual).length !== names.length) return path;
+  for (const name of names) {
+    const mismatch = findDifference(
+      property(expected, name),
+      property(actual, name),
+      `${path}.${name}`,
+    );
+    if (mismatch !== undefined) return mismatch;
+  }
+  return undefined;
+}

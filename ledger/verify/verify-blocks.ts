@@ -1,0 +1,50 @@
+/** Verifies consecutive blocks that another orderer sent, and prepares them for `Store.append`. */
+
+import { parseRawDataBlock } from '../block.ts';
+import type { ChannelConfig } from '../config/config.ts';
+import type { Crypto } from '../crypto/crypto.ts';
+import { empty } from '../protobuf.ts';
+import type { NewBlock } from '../store/store.ts';
+import type { BlockNumber } from '../types.ts';
+import { auditNextBlock, type ChainHead } from './audit.ts';
+
+export type VerifiedBlocks = {
+  /** The previous hash in the first block. The caller must compare it with its own chain. */
+  readonly previousHash: Uint8Array;
+  readonly blocks: readonly NewBlock[];
+  /** The config blocks among `blocks`. */
+  readonly configBlocks: readonly Uint8Array[];
+  /** Why the block after `blocks` is invalid; undefined if all given blocks are valid. */
+  readonly error: string | undefined;
+};
+
+export type BlockVerificationContext = {
+  readonly crypto: Crypto;
+  /** The config that applies to the first block. */
+  readonly config: ChannelConfig;
+};
+
+/**
+ * Verifies blocks, the first of which must have the number `from`, up to the first invalid one:
+ * numbers, links, contents and certificates.
+ */
+export function verifyBlocks(
+  { crypto, config }: BlockVerificationContext,
+  from: BlockNumber,
+  encodedBlocks: readonly Uint8Array[],
+): VerifiedBlocks {
+  const previousHash = parseRawDataBlock(encodedBlocks[0] ?? empty)?.header.previousHash ?? empty;
+  const blocks: NewBlock[] = [];
+  const configBlocks: Uint8Array[] = [];
+  let head: ChainHead = { height: from, tip: previousHash, config };
+  for (const bytes of encodedBlocks) {
+    const result = auditNextBlock(crypto, head, bytes);
+    if (typeof result === 'string') return { previousHash, blocks, configBlocks, error: result };
+    const { height: number } = head;
+    const { head: newHead, envelopeIds } = result;
+    blocks.push({ number, headerHash: newHead.tip, parts: [bytes], envelopeIds });
+    if (newHead.config.block !== head.config.block) configBlocks.push(bytes);
+    head = newHead;
+  }
+  return { previousHash, blocks, configBlocks, error: undefined };
+}

@@ -1,0 +1,163 @@
+/**
+ * Reads DER (ITU-T X.690) strictly: lengths and integers have their shortest form. The rules are
+ * those of Go's cryptobyte, with which Fabric reads certificates. A method that returns undefined
+ * has met malformed input, and the reader must not be used any more.
+ */
+import { concat } from '../protobuf.ts';
+
+export const tags = {
+  boolean: 0x01,
+  integer: 0x02,
+  bitString: 0x03,
+  octetString: 0x04,
+  objectIdentifier: 0x06,
+  utf8String: 0x0c,
+  numericString: 0x12,
+  printableString: 0x13,
+  t61String: 0x14,
+  ia5String: 0x16,
+  utcTime: 0x17,
+  generalizedTime: 0x18,
+  bmpString: 0x1e,
+  sequence: 0x30,
+  set: 0x31,
+} as const;
+
+/** The tag [number], of a primitive value or of one that contains others. */
+export const contextTag = (number: number): number => 0x80 + number;
+export const constructedTag = (number: number): number => 0xa0 + number;
+
+export class DerReader {
+  readonly #bytes: Uint8Array;
+  #at = 0;
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
+  }
+
+  get isEmpty(): boolean {
+    return this.#at === this.#bytes.length;
+  }
+
+  /** The tag of the next element; undefined at the end. */
+  get tag(): number | undefined {
+    return this.#bytes[this.#at];
+  }
+
+  /** Reads the content of the next element. */
+  read(tag: number): Uint8Array | undefined {
+    const contentAt = this.tag === tag ? this.#readHeader() : undefined;
+    return contentAt === undefined ? undefined : this.#bytes.subarray(contentAt, this.#at);
+  }
+
+  /** Reads the next element with its tag and length. */
+  readElement(tag = this.tag): Uint8Array | undefined {
+    const start = this.#at;
+    const isRead = this.tag === tag && this.#readHeader() !== undefined;
+    return isRead ? this.#bytes.subarray(start, this.#at) : undefined;
+  }
+
+  /** Reads the next element, which contains others. */
+  enter(tag: number = tags.sequence): DerReader | undefined {
+    const content = this.read(tag);
+    return content && new DerReader(content);
+  }
+
+  /** Skips an element that may be absent. False if it is malformed. */
+  skipOptional(tag: number): boolean {
+    return this.tag !== tag || this.read(tag) !== undefined;
+  }
+
+  readBoolean(): boolean | undefined {
+    const content = this.read(tags.boolean);
+    const [value] = content ?? [];
+    return content?.length === 1 && (value === 0 || value === 0xff) ? value === 0xff : undefined;
+  }
+
+  /** The bytes of an integer of any size, in two's complement. */
+  readInteger(tag: number = tags.integer): Uint8Array | undefined {
+    const content = this.read(tag);
+    if (content === undefined || content.length === 0) return undefined;
+    const [first = 0, second = 0] = content;
+    const isPadded =
+      content.length > 1 && ((first === 0 && second < 0x80) || (first === 0xff && second >= 0x80));
+    return isPadded ? undefined : content;
+  }
+
+  /** An integer from 0 to 2^47 − 1. */
+  readUint(tag?: number): number | undefined {
+    const content = this.readInteger(tag);
+    if (content === undefined || content.length > 6 || (content[0] as number) >= 0x80)
+      return undefined;
+    return content.reduce((value, byte) => value * 256 + byte, 0);
+  }
+
+  /** An object identifier in dotted form. */
+  readObjectIdentifier(): string | undefined {
+    const content = this.read(tags.objectIdentifier);
+    return content && toDotted(content);
+  }
+
+  /** The bytes of a bit string, and how many bits at its end are unused. */
+  readBitString(): { readonly bytes: Uint8Array; readonly unusedBits: number } | undefined {
+    const content = this.read(tags.bitString);
+    const unusedBits = content?.[0];
+    if (content === undefined || unusedBits === undefined || unusedBits > 7) return undefined;
+    const last = content.length > 1 ? (content.at(-1) as number) : unusedBits === 0 ? 0 : 0xff;
+    const isPadded = (last & ((1 << unusedBits) - 1)) === 0;
+    return isPadded ? { bytes: content.subarray(1), unusedBits } : undefined;
+  }
+
+  /** The bytes of a bit string that has only whole bytes, as keys and signatures have. */
+  readWholeBytes(): Uint8Array | undefined {
+    const bits = this.readBitString();
+    return bits?.unusedBits === 0 ? bits.bytes : undefined;
+  }
+
+  /** Moves to the end of the next element. Returns where its content begins. */
+  #readHeader(): number | undefined {
+    const bytes = this.#bytes;
+    const first = bytes[this.#at + 1];
+    // Tags above 30 take several bytes and do not occur.
+    if (first === undefined || ((bytes[this.#at] as number) & 0x1f) === 0x1f) return undefined;
+    const lengthBytes = first < 0x80 ? 0 : first - 0x80;
+    if (first === 0x80 || lengthBytes > 4) return undefined;
+    let length = lengthBytes === 0 ? first : 0;
+    for (let index = 0; index < lengthBytes; index++) {
+      length = length * 256 + (bytes[this.#at + 2 + index] ?? 0);
+    }
+    const isShortest = lengthBytes === 0 || length >= Math.max(0x80, 256 ** (lengthBytes - 1));
+    const contentAt = this.#at + 2 + lengthBytes;
+    if (!isShortest || contentAt + length > bytes.length) return undefined;
+    this.#at = contentAt + length;
+    return contentAt;
+  }
+}
+
+/** Undefined if a part is not in its shortest form, or above 2^31 − 1. */
+function toDotted(content: Uint8Array): string | undefined {
+  const parts: number[] = [];
+  let value = 0;
+  let isStart = true;
+  for (const byte of content) {
+    if (isStart && byte === 0x80) return undefined;
+    value = value * 128 + (byte & 0x7f);
+    if (value >= 2 ** 31) return undefined;
+    isStart = byte < 0x80;
+    if (!isStart) continue;
+    if (parts.length > 0) parts.push(value);
+    else parts.push(Math.min(Math.floor(value / 40), 2), value < 80 ? value % 40 : value - 80);
+    value = 0;
+  }
+  return isStart && parts.length > 0 ? parts.join('.') : undefined;
+}
+
+/** Encodes a DER element of less than 16 MiB. */
+export function encodeElement(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
+  const content = concat(parts);
+  const { length } = content;
+  const lengthBytes = [length >> 16, length >> 8, length].map((value) => value & 0xff);
+  while (lengthBytes[0] === 0 && lengthBytes.length > 1) lengthBytes.shift();
+  const header = length < 0x80 ? [length] : [0x80 + lengthBytes.length, ...lengthBytes];
+  return concat([Uint8Array.of(tag, ...header), content]);
+}
