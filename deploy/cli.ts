@@ -1,9 +1,9 @@
 /** Entry point of the command line `verbatim`. The commands are in `commands/`. */
 import { Command, CommanderError } from 'commander';
+import { useCredentials } from '../cli/client/credentials.ts';
+import { errorCode, exitCodes, Failure, fileFailure } from '../cli/terminal/failure.ts';
 import { version } from '../orderer/runtime/version.ts';
 import { commandGroups } from './command-groups.ts';
-import { useCredentials } from './credentials.ts';
-import { errorCode, exitCodes, Failure, fileFailure } from './failure.ts';
 
 const exitHelp = `
 Exit codes: 0 success · 1 failed, not found or not running · 2 usage · 3 configuration · 4 unreachable ·
@@ -41,7 +41,7 @@ function throwInsteadOfExit(command: Command): void {
 /** Prints the error that ended a command, and returns its exit code. */
 async function reportError(error: unknown): Promise<number> {
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : exitCodes.usage; // commander has printed the message
-  const { requestFailure } = await import('./connection.ts');
+  const { requestFailure } = await import('../cli/client/connection.ts');
   const failure = fileFailure(requestFailure(error));
   if (failure instanceof Failure) {
     console.error(failure.message);

@@ -1,5 +1,5 @@
 /**
- * Writes `api/package/index.d.ts`: the types of the package's public interface, and of nothing else,
+ * Writes `package/index.d.ts`: the types of the package's public interface, and of nothing else,
  * in one file. It is committed, because a package that is installed from git without install scripts
  * has no compiler.
  */

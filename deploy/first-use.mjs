@@ -25,6 +25,7 @@ import {
   root,
   SetupError,
 } from './addons.mjs';
+import { productFolders, writeReleasedModules } from './build-layout.mjs';
 
 const load = createRequire(import.meta.url);
 
@@ -57,31 +58,24 @@ export async function runProgram(file, { usesAddons, needsAddons }) {
 /** Compiles TypeScript by removing the types, and bundles the dashboard, unless there is JavaScript already. */
 export function compileJavaScript() {
   const out = join(root, 'out');
-  if (existsSync(join(out, 'api/package/node.js'))) return;
+  if (existsSync(join(out, 'package/node.js'))) return;
   try {
     const unfinished = mkdtempSync(`${out}-`);
     try {
-      for (const folder of [
-        'api',
-        'coordination',
-        'deploy',
-        'fabric',
-        'ledger',
-        'orderer',
-        'rdma-binding',
-      ]) {
+      for (const folder of productFolders) {
         for (const file of readdirSync(join(root, folder), { recursive: true })) {
           if (file.endsWith('.ts') && !file.endsWith('.d.ts'))
             removeTypes(join(root, folder, file), join(unfinished, folder, file));
         }
       }
+      writeReleasedModules(unfinished);
       tryToBuildDashboard(unfinished);
       renameSync(unfinished, out);
     } finally {
       rmSync(unfinished, { recursive: true, force: true });
     }
   } catch (error) {
-    if (existsSync(join(out, 'api/package/node.js'))) return; // another process was faster
+    if (existsSync(join(out, 'package/node.js'))) return; // another process was faster
     throw explain(error);
   }
 }

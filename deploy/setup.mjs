@@ -26,20 +26,12 @@ import {
   SetupError,
   toSetupError,
 } from './addons.mjs';
+import { productFolders, writeReleasedModules } from './build-layout.mjs';
 import { joinDeclarations } from './declarations.mjs';
 
 const modules = join(root, 'node_modules');
 const stampFolder = join(modules, '.verbatim');
-const sourceFolders = [
-  'orderer',
-  'ledger',
-  'rdma-binding',
-  'api',
-  'coordination',
-  'deploy',
-  'fabric',
-  'test',
-];
+const sourceFolders = [...productFolders, 'test'];
 
 async function hashFiles(files, ...settings) {
   const hash = createHash('sha256').update(JSON.stringify(settings));
@@ -200,7 +192,7 @@ async function packaged() {
 
 async function javascript() {
   const out = join(root, 'out');
-  const publicTypes = join(root, 'api/package/index.d.ts');
+  const publicTypes = join(root, 'package/index.d.ts');
   const inputs = async () => {
     const files = await Promise.all(sourceFolders.map((folder) => listFiles(join(root, folder))));
     const sources = files.flat().filter((file) => file.endsWith('.ts') && file !== publicTypes);
@@ -215,12 +207,13 @@ async function javascript() {
       if (!existsSync(source)) await rm(file, { force: true });
     }
     const result = await run(join(modules, '.bin/tsc'), []);
+    writeReleasedModules(out);
     // 2: there are type errors, but JavaScript was written. `npm run check` fails on them.
     if (result.code === 2) return `${result.output.trimEnd()}\n`;
     if (result.code !== 0) throw toSetupError('tsc', result);
-    const types = await run(join(modules, '.bin/tsc'), ['-p', 'api/package']);
-    if (types.code !== 0) throw toSetupError('tsc -p api/package', types);
-    joinDeclarations(join(out, 'declarations'), 'api/package/node.d.ts', publicTypes);
+    const types = await run(join(modules, '.bin/tsc'), ['-p', 'package']);
+    if (types.code !== 0) throw toSetupError('tsc -p package', types);
+    joinDeclarations(join(out, 'declarations'), 'package/node.d.ts', publicTypes);
   });
   await dashboard(out);
 }

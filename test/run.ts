@@ -21,6 +21,7 @@ const nativeTests = /^(rdma-binding|cluster|ledger\/bulk)\/|transport-(shm|tcp)|
 /** These take about fifteen minutes together. */
 const longTests = [
   'backup/commands',
+  'bench/fabric',
   'cluster/access',
   'cluster/applications',
   'cluster/backup',
@@ -53,7 +54,6 @@ const longTests = [
   'dashboard/pages',
   'dashboard/reference',
   'dashboard/verification',
-  'deploy/bench-fabric',
   'deployment/compose',
   'deployment/gateway-unit',
   'deployment/helm',

@@ -141,11 +141,11 @@ const layers: Readonly<Record<string, Rule>> = {
   'api/client/post-socket.ts': {
     imports: ['api/client/credentials.ts', 'api/client/request.ts', 'node:net', 'node:tls'],
   },
-  'api/package/': {
+  'package/': {
     imports: ['api/client/', 'coordination/client/', ...pureLedger, 'ledger/crypto/node.ts'],
     types: ['api/json-types.ts', 'coordination/wire/protocol.ts'],
   },
-  'api/package/import.mjs': { imports: ['deploy/first-use.mjs', 'out/api/package/node.js'] },
+  'package/import.mjs': { imports: ['deploy/first-use.mjs', 'out/package/node.js'] },
   'orderer/api-adapter/': {
     imports: base,
     types: [
@@ -184,7 +184,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'orderer/settings/settings-reader.ts',
       'rdma-binding/nic.ts',
       'fabric/grpc/http2/',
-      'fabric/network/',
+      'cli/fabric/',
       'fabric/settings/',
       'commander',
       'node:',
@@ -283,7 +283,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'orderer/',
       '!orderer/main.ts',
       '!orderer/orderer.ts',
-      'deploy/durable-files.ts',
+      'cli/machine/durable-files.ts',
       'fabric/grpc/deliver-client.ts',
       'fabric/rest/channel-rest.ts',
       'rdma-binding/sockets.ts',
@@ -305,11 +305,11 @@ const layers: Readonly<Record<string, Rule>> = {
     ],
     types: ['fabric/channels/', 'fabric/settings/', 'orderer/observability/log.ts'],
   },
-  'fabric/network/': {
+  'cli/fabric/': {
     imports: [
       ...pureLedger,
       'deploy/',
-      '!deploy/commands/',
+      '!cli/commands/',
       'fabric/grpc/deliver-client.ts',
       'fabric/grpc/orderer-connection.ts',
       'fabric/settings/',
@@ -321,18 +321,13 @@ const layers: Readonly<Record<string, Rule>> = {
     types: ['api/port.ts', 'fabric/channels/'],
     starts: ['fabric/main.ts'],
   },
-  'deploy/bench/rdma/register-link.ts': { imports: ['rdma-binding/', 'node:crypto'] },
-  'deploy/bench/rdma/lanes-replica.ts': {
-    imports: [
-      'deploy/bench/histogram.ts',
-      'ledger/crypto/',
-      'orderer/transport/',
-      'node:timers/promises',
-    ],
-    types: ['deploy/home.ts'],
+  'bench/rdma/register-link.ts': { imports: ['rdma-binding/', 'node:crypto'] },
+  'bench/rdma/lanes-replica.ts': {
+    imports: ['bench/histogram.ts', 'ledger/crypto/', 'orderer/transport/', 'node:timers/promises'],
+    types: ['cli/network/home.ts'],
   },
   // Writes the ledger and the journal of orderers that never ran.
-  'deploy/bench/long-chain.ts': { imports: ['deploy/', 'ledger/', 'orderer/', 'node:'] },
+  'bench/long-chain.ts': { imports: ['deploy/', 'ledger/', 'orderer/', 'node:'] },
 
   // Orchestrator
   'orderer/channel.ts': {
@@ -487,11 +482,11 @@ const entries = [
   'api/client/client.ts',
   'api/dashboard/browser/boot.ts',
   'api/dashboard/browser/main.ts',
-  'api/package/browser.ts',
-  'api/package/import.mjs',
-  'api/package/index.d.ts',
-  'api/package/node.ts',
-  'deploy/bench/rdma/busy-polling.ts',
+  'package/browser.ts',
+  'package/import.mjs',
+  'package/index.d.ts',
+  'package/node.ts',
+  'bench/rdma/busy-polling.ts',
   'deploy/cli.ts',
   'deploy/orderer.mjs',
   'deploy/setup.mjs',

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeDurably } from '../../deploy/durable-files.ts';
+import { writeDurably } from '../../cli/machine/durable-files.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';

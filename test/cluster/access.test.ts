@@ -8,8 +8,9 @@ import { connect } from 'node:tls';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { type Credentials, createFetch } from '../../api/client/credentials.ts';
-import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { isRunning, logFile } from '../../deploy/cluster.ts';
+import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { findRunningPid } from '../../cli/machine/processes.ts';
+import { isRunning, logFile } from '../../cli/network/cluster.ts';
 import {
   apiPort,
   apiUrl,
@@ -17,9 +18,8 @@ import {
   openNetwork,
   operationsPort,
   ordererHome,
-} from '../../deploy/home.ts';
-import { readSettings, settingsFile, writeJson } from '../../deploy/network.ts';
-import { findRunningPid } from '../../deploy/processes.ts';
+} from '../../cli/network/home.ts';
+import { readSettings, settingsFile, writeJson } from '../../cli/network/network.ts';
 import { verbatim } from '../support/command-line.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 

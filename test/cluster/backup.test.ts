@@ -3,10 +3,10 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
-import { auditNetwork } from '../../deploy/bench/audit.ts';
-import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { stopAllOrderers, stopOrderer } from '../../deploy/cluster.ts';
-import { apiUrl, ordererHome } from '../../deploy/home.ts';
+import { auditNetwork } from '../../bench/audit.ts';
+import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { stopAllOrderers, stopOrderer } from '../../cli/network/cluster.ts';
+import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

@@ -6,8 +6,8 @@ import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
 import { ProblemError } from '../../api/client/request.ts';
-import { createEnvelopeSigner } from '../../deploy/envelopes.ts';
-import { apiUrl, clientMsp, keyFile, type Network } from '../../deploy/home.ts';
+import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
+import { apiUrl, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
 
 const envelopesPerList = 10;
 /** Pause between two lists of a client. Keeps the chain short, since tests read all of it. */

@@ -2,10 +2,10 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { ordererPids, startBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { waitUntilAllVote } from '../../deploy/bench/failover.ts';
-import { isRunning, killOrderer, startStoppedOrderers } from '../../deploy/cluster.ts';
-import { ordererHome } from '../../deploy/home.ts';
+import { ordererPids, startBenchNetwork } from '../../bench/bench-network.ts';
+import { waitUntilAllVote } from '../../bench/failover.ts';
+import { isRunning, killOrderer, startStoppedOrderers } from '../../cli/network/cluster.ts';
+import { ordererHome } from '../../cli/network/home.ts';
 import { ClientLoad } from './client-load.ts';
 import { ServedChains } from './served-chains.ts';
 

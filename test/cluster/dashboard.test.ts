@@ -1,9 +1,9 @@
 /** Tests the dashboard in Chromium with four real orderers. */
 import t from 'tap';
-import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { waitUntilAllVote } from '../../deploy/bench/failover.ts';
-import { killOrderer } from '../../deploy/cluster.ts';
-import { apiUrl, readGenesisFile } from '../../deploy/home.ts';
+import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { waitUntilAllVote } from '../../bench/failover.ts';
+import { killOrderer } from '../../cli/network/cluster.ts';
+import { apiUrl, readGenesisFile } from '../../cli/network/home.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';

@@ -19,7 +19,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { ProblemError, request } from '../../api/client/request.ts';
-import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
+import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { writePidFile } from '../../cli/machine/processes.ts';
 import {
   isRunning,
   killOrderer,
@@ -27,9 +28,8 @@ import {
   ordererProgram,
   startStoppedOrderers,
   waitUntilReady,
-} from '../../deploy/cluster.ts';
-import { apiUrl, genesisFile, ordererHome } from '../../deploy/home.ts';
-import { writePidFile } from '../../deploy/processes.ts';
+} from '../../cli/network/cluster.ts';
+import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { Auditor } from '../../ledger/verify/audit.ts';
 import { verbatim } from '../support/command-line.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import t from 'tap';
-import { findFreeBasePort } from '../../deploy/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { fabricChain } from '../ledger/vectors.ts';
 import { readBlock } from '../support/block-reader.ts';
 import { verbatim } from '../support/command-line.ts';

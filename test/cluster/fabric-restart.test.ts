@@ -5,9 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
-import { findFreeBasePort } from '../../deploy/ports.ts';
-import { DeliverClient } from '../../fabric/grpc/deliver-client.ts';
-import { loadAdministrator } from '../../fabric/network/change-consenters.ts';
+import { loadAdministrator } from '../../cli/fabric/change-consenters.ts';
 import {
   adminAddress,
   administratorFolder,
@@ -16,9 +14,11 @@ import {
   ordererAddress,
   ordererFolder,
   restUrl,
-} from '../../fabric/network/home.ts';
-import { readAdminTls } from '../../fabric/network/participation.ts';
-import { portsOf } from '../../fabric/network/run-orderers.ts';
+} from '../../cli/fabric/home.ts';
+import { readAdminTls } from '../../cli/fabric/participation.ts';
+import { portsOf } from '../../cli/fabric/run-orderers.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { DeliverClient } from '../../fabric/grpc/deliver-client.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verifyBlockSignatures } from '../../ledger/fabric/block-signatures.ts';

@@ -5,15 +5,15 @@ import { ChannelCredentials } from '@grpc/grpc-js';
 import { signers } from '@hyperledger/fabric-gateway';
 import { common, orderer } from '@hyperledger/fabric-protos';
 import t, { type Test } from 'tap';
-import { findFreeBasePort } from '../../deploy/ports.ts';
-import { fetchChannelConfig, loadAdministrator } from '../../fabric/network/change-consenters.ts';
+import { fetchChannelConfig, loadAdministrator } from '../../cli/fabric/change-consenters.ts';
 import {
   administratorMspFolder,
   openFabricNetwork,
   ordererAddress,
   ordererTlsRoot,
-} from '../../fabric/network/home.ts';
-import { portsOf } from '../../fabric/network/run-orderers.ts';
+} from '../../cli/fabric/home.ts';
+import { portsOf } from '../../cli/fabric/run-orderers.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { connect, Responses, signedEnvelope } from '../fabric/support/grpc-fixture.ts';
 import { verbatim } from '../support/command-line.ts';

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
-import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
+import { startBenchNetwork } from '../../bench/bench-network.ts';
 import {
   isRunning,
   joiningFile,
@@ -21,8 +21,8 @@ import {
   startStoppedOrderers,
   stopOrderer,
   waitUntilReady,
-} from '../../deploy/cluster.ts';
-import { apiPort, apiUrl, ordererHome } from '../../deploy/home.ts';
+} from '../../cli/network/cluster.ts';
+import { apiPort, apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });

@@ -2,10 +2,10 @@
 import { rmSync } from 'node:fs';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
-import { auditNetwork } from '../../deploy/bench/audit.ts';
-import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { stopOrderer } from '../../deploy/cluster.ts';
-import { apiUrl, ordererHome } from '../../deploy/home.ts';
+import { auditNetwork } from '../../bench/audit.ts';
+import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { stopOrderer } from '../../cli/network/cluster.ts';
+import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });

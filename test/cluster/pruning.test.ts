@@ -4,11 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { request } from '../../api/client/request.ts';
-import { createBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { startStoppedOrderers, stopOrderer, waitUntilReady } from '../../deploy/cluster.ts';
-import { createEnvelopeSigner } from '../../deploy/envelopes.ts';
-import { apiUrl, clientMsp, genesisFile, keyFile, ordererHome } from '../../deploy/home.ts';
-import { readSettingsFile, settingsFile } from '../../deploy/network.ts';
+import { createBenchNetwork } from '../../bench/bench-network.ts';
+import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
+import { startStoppedOrderers, stopOrderer, waitUntilReady } from '../../cli/network/cluster.ts';
+import { apiUrl, clientMsp, genesisFile, keyFile, ordererHome } from '../../cli/network/home.ts';
+import { readSettingsFile, settingsFile } from '../../cli/network/network.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verbatim } from '../support/command-line.ts';
 

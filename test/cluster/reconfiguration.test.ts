@@ -3,16 +3,16 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { auditNetwork } from '../../deploy/bench/audit.ts';
-import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
+import { auditNetwork } from '../../bench/audit.ts';
+import { startBenchNetwork } from '../../bench/bench-network.ts';
 import {
   isRunning,
   killOrderer,
   signalOrderer,
   startStoppedOrderers,
   waitUntilReady,
-} from '../../deploy/cluster.ts';
-import { openNetwork, ordererHome } from '../../deploy/home.ts';
+} from '../../cli/network/cluster.ts';
+import { openNetwork, ordererHome } from '../../cli/network/home.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';

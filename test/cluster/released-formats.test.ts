@@ -1,6 +1,6 @@
 /** Networks that released versions stored (`test/vectors/released/`), opened by today's code. */
 import t from 'tap';
-import { findFreeBasePort } from '../../deploy/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { verbatim } from '../support/command-line.ts';
 import { releasedFormats, unpackReleased } from '../support/released-network.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';

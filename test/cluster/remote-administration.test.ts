@@ -5,11 +5,11 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { ordererProgram } from '../../deploy/cluster.ts';
-import { fetchHealth } from '../../deploy/health.ts';
-import { apiPort, apiUrl, ordererHome } from '../../deploy/home.ts';
-import { initNetwork } from '../../deploy/network.ts';
-import { findFreeBasePort } from '../../deploy/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { ordererProgram } from '../../cli/network/cluster.ts';
+import { fetchHealth } from '../../cli/network/health.ts';
+import { apiPort, apiUrl, ordererHome } from '../../cli/network/home.ts';
+import { initNetwork } from '../../cli/network/network.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

@@ -4,11 +4,11 @@ import { cpSync, renameSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { Client } from '../../api/client/client.ts';
-import { auditNetwork } from '../../deploy/bench/audit.ts';
-import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { startStoppedOrderers, stopAllOrderers } from '../../deploy/cluster.ts';
-import { fetchHealth } from '../../deploy/health.ts';
-import { apiUrl, ordererHome } from '../../deploy/home.ts';
+import { auditNetwork } from '../../bench/audit.ts';
+import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { startStoppedOrderers, stopAllOrderers } from '../../cli/network/cluster.ts';
+import { fetchHealth } from '../../cli/network/health.ts';
+import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });

@@ -5,7 +5,7 @@
 import { createPrivateKey, createPublicKey, verify } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { apiUrl, genesisFile, type Network, ordererHome } from '../../deploy/home.ts';
+import { apiUrl, genesisFile, type Network, ordererHome } from '../../cli/network/home.ts';
 import { InvariantChecker } from '../simulation/invariant-checker.ts';
 import { hash, readBlock } from '../support/block-reader.ts';
 

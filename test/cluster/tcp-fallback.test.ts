@@ -2,10 +2,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
-import { createBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { waitUntilAllVote } from '../../deploy/bench/failover.ts';
-import { startStoppedOrderers } from '../../deploy/cluster.ts';
-import { apiUrl, ordererHome, transportAddresses } from '../../deploy/home.ts';
+import { createBenchNetwork } from '../../bench/bench-network.ts';
+import { waitUntilAllVote } from '../../bench/failover.ts';
+import { startStoppedOrderers } from '../../cli/network/cluster.ts';
+import { apiUrl, ordererHome, transportAddresses } from '../../cli/network/home.ts';
 
 t.test('fallback: an orderer that shm does not reach is connected by tcp (X23)', async (t) => {
   const own = await createBenchNetwork({

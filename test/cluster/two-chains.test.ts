@@ -3,10 +3,10 @@ import { cpSync, renameSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
-import { auditNetwork } from '../../deploy/bench/audit.ts';
-import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { isRunning, stopAllOrderers } from '../../deploy/cluster.ts';
-import { apiUrl, ordererHome } from '../../deploy/home.ts';
+import { auditNetwork } from '../../bench/audit.ts';
+import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { isRunning, stopAllOrderers } from '../../cli/network/cluster.ts';
+import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });

@@ -2,8 +2,8 @@
 import { readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { genesisFile, networkFile, ordererHome } from '../../deploy/home.ts';
+import { createBenchNetwork } from '../../bench/bench-network.ts';
+import { genesisFile, networkFile, ordererHome } from '../../cli/network/home.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await createBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });

@@ -2,15 +2,15 @@
 import { readFileSync, rmSync } from 'node:fs';
 import t from 'tap';
 import type { ClusterJson } from '../../api/json-types.ts';
-import { startBenchNetwork } from '../../deploy/bench/bench-network.ts';
-import { waitUntilAllVote } from '../../deploy/bench/failover.ts';
+import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { waitUntilAllVote } from '../../bench/failover.ts';
 import {
   logFile,
   ordererProgram,
   startStoppedOrderers,
   stopOrderer,
-} from '../../deploy/cluster.ts';
-import { apiUrl, operationsPort } from '../../deploy/home.ts';
+} from '../../cli/network/cluster.ts';
+import { apiUrl, operationsPort } from '../../cli/network/home.ts';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
 import { buildNextVersion, greetingText, nextProtocol } from '../support/next-version.ts';
 import { ClientLoad } from './client-load.ts';

@@ -1,9 +1,9 @@
 /** The TypeScript client and its recipes. */
 import { once } from 'node:events';
 import t from 'tap';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { CoordinationClient } from '../../coordination/client/client.ts';
 import type { NodeChange } from '../../coordination/client/types.ts';
-import { findFreeBasePort } from '../../deploy/ports.ts';
 import { startFaultyProxy } from '../support/faulty-proxy.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';

@@ -1,6 +1,7 @@
 /** SASL with DIGEST-MD5, frame by frame. `cluster/coordination-gateway.test.ts` has real clients. */
 import { createHash } from 'node:crypto';
 import t from 'tap';
+import { parseJaasUsers } from '../../cli/coordination/jaas.ts';
 import { parseDirectives, verifyResponse } from '../../coordination/gateway/digest-md5.ts';
 import { JuteReader } from '../../coordination/wire/jute.ts';
 import {
@@ -10,7 +11,6 @@ import {
   readIdentity,
   writeAcl,
 } from '../../coordination/wire/protocol.ts';
-import { parseJaasUsers } from '../../deploy/coordination/jaas.ts';
 import { createBody, jute, RawClient, type RawReply } from './raw-client.ts';
 import { startGateway } from './service.ts';
 

@@ -5,7 +5,7 @@ import {
   findZooKeeper,
   startZooKeeper,
   type ZooKeeperServers,
-} from '../../deploy/bench/coordination/zookeeper.ts';
+} from '../../bench/coordination/zookeeper.ts';
 
 export const serverScript = '/usr/share/zookeeper/bin/zkServer.sh';
 

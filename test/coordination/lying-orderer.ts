@@ -12,15 +12,21 @@ import { pipeline } from 'node:stream';
 import { createEnvelope } from '../../api/client/create-envelope.ts';
 import { NodeConnection } from '../../api/client/node-connection.ts';
 import { RemoteChain } from '../../api/client/remote-chain.ts';
+import { loadKey } from '../../cli/client/envelopes.ts';
+import { pidFileIn } from '../../cli/machine/launch.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { writePidFile } from '../../cli/machine/processes.ts';
+import { stopOrderer } from '../../cli/network/cluster.ts';
+import {
+  apiPort,
+  networkHome,
+  openNetwork,
+  ordererHome,
+  ordererMsp,
+} from '../../cli/network/home.ts';
+import { ordererKeyFile, settingsFile } from '../../cli/network/network.ts';
 import { writeBundleHeader, writeOperation } from '../../coordination/state/operations.ts';
 import { opcodes } from '../../coordination/wire/protocol.ts';
-import { stopOrderer } from '../../deploy/cluster.ts';
-import { loadKey } from '../../deploy/envelopes.ts';
-import { apiPort, networkHome, openNetwork, ordererHome, ordererMsp } from '../../deploy/home.ts';
-import { pidFileIn } from '../../deploy/launch.ts';
-import { ordererKeyFile, settingsFile } from '../../deploy/network.ts';
-import { findFreeBasePort } from '../../deploy/ports.ts';
-import { writePidFile } from '../../deploy/processes.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { loadConfig } from '../../orderer/config.ts';

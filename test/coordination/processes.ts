@@ -5,8 +5,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { type Network, openNetwork } from '../../deploy/home.ts';
-import { findFreeBasePort } from '../../deploy/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { type Network, openNetwork } from '../../cli/network/home.ts';
 import { type CommandResult, commandLine, verbatim } from '../support/command-line.ts';
 
 export type GatewayProcess = {

@@ -1,6 +1,6 @@
 import t from 'tap';
+import { createAuthority, issueCertificate } from '../../cli/fabric/certificate.ts';
 import { CoordinationClient } from '../../coordination/client/client.ts';
-import { createAuthority, issueCertificate } from '../../fabric/network/certificate.ts';
 import { connectClient, startGateway } from './service.ts';
 
 const subject = (commonName: string) => ({ commonName, organisation: 'example' });

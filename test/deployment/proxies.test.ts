@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:http2';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { clientsFile } from '../../deploy/home.ts';
+import { clientsFile } from '../../cli/network/home.ts';
 import {
   apiPort,
   createOrderers,

@@ -2,9 +2,9 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { initNetwork } from '../../deploy/network.ts';
-import { type SeedOptions, seedOrderer } from '../../deploy/seed.ts';
-import { folderRecords, kubernetesRecords } from '../../deploy/seed-records.ts';
+import { initNetwork } from '../../cli/network/network.ts';
+import { type SeedOptions, seedOrderer } from '../../cli/volume/seed.ts';
+import { folderRecords, kubernetesRecords } from '../../cli/volume/seed-records.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 async function prepare(t: Test) {

@@ -5,7 +5,7 @@ import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import t, { type Test } from 'tap';
-import { findFreeBasePort } from '../../deploy/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
 import { Metrics } from '../../fabric/operations/metrics.ts';
 import { startOrderer } from '../../fabric/orderer.ts';

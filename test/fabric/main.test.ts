@@ -4,17 +4,17 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
-import { findFreeBasePort } from '../../deploy/ports.ts';
-import { createFabricNetwork } from '../../fabric/network/create-network.ts';
+import { createFabricNetwork } from '../../cli/fabric/create-network.ts';
 import {
   adminAddress,
   administratorFolder,
   blockFile,
   ordererFolder,
-} from '../../fabric/network/home.ts';
-import { parseOrganisations } from '../../fabric/network/options.ts';
-import { ParticipationClient, readAdminTls } from '../../fabric/network/participation.ts';
-import { portsOf } from '../../fabric/network/run-orderers.ts';
+} from '../../cli/fabric/home.ts';
+import { parseOrganisations } from '../../cli/fabric/options.ts';
+import { ParticipationClient, readAdminTls } from '../../cli/fabric/participation.ts';
+import { portsOf } from '../../cli/fabric/run-orderers.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
-import { findFreeBasePort } from '../../deploy/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import type { LocalIdentity } from '../../fabric/channels/channel.ts';
 import type { Credentials } from '../../fabric/channels/thread-messages.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';

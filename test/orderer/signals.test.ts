@@ -5,10 +5,10 @@ import { closeSync, existsSync, openSync, readFileSync, renameSync } from 'node:
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { ordererProgram } from '../../deploy/cluster.ts';
-import { ordererHome } from '../../deploy/home.ts';
-import { initNetwork } from '../../deploy/network.ts';
-import { findFreeBasePort } from '../../deploy/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { ordererProgram } from '../../cli/network/cluster.ts';
+import { ordererHome } from '../../cli/network/home.ts';
+import { initNetwork } from '../../cli/network/network.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test('signals: SIGHUP opens the log again, SIGUSR1 and SIGUSR2 do nothing', async (t) => {

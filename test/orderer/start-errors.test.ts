@@ -3,10 +3,10 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import t from 'tap';
-import { ordererProgram } from '../../deploy/cluster.ts';
-import { genesisFile, ordererHome } from '../../deploy/home.ts';
-import { initNetwork } from '../../deploy/network.ts';
-import { findFreeBasePort } from '../../deploy/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { ordererProgram } from '../../cli/network/cluster.ts';
+import { genesisFile, ordererHome } from '../../cli/network/home.ts';
+import { initNetwork } from '../../cli/network/network.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test(

@@ -18,7 +18,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { findFreeBasePort } from '../../out/deploy/ports.js';
+import { findFreeBasePort } from '../../out/cli/machine/ports.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const root = join(here, '../..');

@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { integerParser } from '../../deploy/output.ts';
+import { integerParser } from '../../cli/terminal/output.ts';
 import { scenarios } from './scenarios.ts';
 import { fileSystems, isolate, skipReason } from './virtual-disk.ts';
 

@@ -1,9 +1,9 @@
 /** Submits transactions, and records those that an orderer has reported as certified. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
-import { auditNetwork } from '../../deploy/bench/audit.ts';
-import { createEnvelopeSigner } from '../../deploy/envelopes.ts';
-import { apiUrl, clientMsp, keyFile, type Network } from '../../deploy/home.ts';
+import { auditNetwork } from '../../bench/audit.ts';
+import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
+import { apiUrl, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
 
 export type ReportedTransaction = {
   readonly id: string;

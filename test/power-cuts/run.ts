@@ -7,9 +7,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { killOrderer } from '../../deploy/cluster.ts';
-import { findNetwork, genesisFile, type Network, openNetwork } from '../../deploy/home.ts';
-import { findFreeBasePort } from '../../deploy/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { killOrderer } from '../../cli/network/cluster.ts';
+import { findNetwork, genesisFile, type Network, openNetwork } from '../../cli/network/home.ts';
 import { Random } from '../consensus/core-simulation/random.ts';
 import { verbatim } from '../support/command-line.ts';
 import { checkReported, type ReportedTransaction } from './reported-transactions.ts';

@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { networkFile, openNetwork, ordererHome } from '../../deploy/home.ts';
+import { networkFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { unpackReleased } from '../support/released-network.ts';
 import { type ReportedTransaction, TransactionLoad } from './reported-transactions.ts';

@@ -4,7 +4,7 @@
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { ordererHome } from '../../deploy/home.ts';
+import { ordererHome } from '../../cli/network/home.ts';
 import type { Random } from '../consensus/core-simulation/random.ts';
 import type { ReportedTransaction } from './reported-transactions.ts';
 import type { Site } from './scenarios.ts';

@@ -6,7 +6,7 @@
 
 import { randomBytes } from 'node:crypto';
 import t from 'tap';
-import { findFreeBasePort } from '../../deploy/ports.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { accessViolationSuite } from '../conformance/access-violations.ts';
 import { createRecordingDevice } from '../conformance/provider.ts';
 import {

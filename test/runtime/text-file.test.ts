@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { findNetwork } from '../../deploy/home.ts';
+import { findNetwork } from '../../cli/network/home.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/runtime/identity.ts';
 import { readTextFile } from '../../orderer/runtime/text-file.ts';

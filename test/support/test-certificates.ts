@@ -1,5 +1,5 @@
 /** Certificates for tests of TLS. They are valid for loopback only. */
-import { createAuthority, issueCertificate } from '../../fabric/network/certificate.ts';
+import { createAuthority, issueCertificate } from '../../cli/fabric/certificate.ts';
 
 export type TestKeyPair = { readonly certificate: string; readonly key: string };
 

@@ -2,7 +2,7 @@
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { listNicPorts } from '../../deploy/nics.ts';
+import { listNicPorts } from '../../cli/machine/nics.ts';
 import type { NicSettings } from '../../rdma-binding/interface.ts';
 import { checkTransfers } from '../../rdma-binding/transfer-check.ts';
 import { connectDevices, RecordingDevice } from '../support/recording-device.ts';

@@ -1,6 +1,6 @@
 import t from 'tap';
+import { metaPolicy } from '../../../cli/fabric/config-group.ts';
 import { submitConfigUpdate } from '../../../fabric/channels/config-update.ts';
-import { metaPolicy } from '../../../fabric/network/config-group.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { validateWrappedConfig } from '../../../ledger/fabric/update.ts';

@@ -5,15 +5,15 @@ import {
   addConsenter,
   removeConsenter,
   replaceConsenter,
-} from '../../../fabric/network/change-consenters.ts';
+} from '../../../cli/fabric/change-consenters.ts';
 import {
   type ConsenterChange,
   createConsenterUpdate,
   signConfigUpdate,
-} from '../../../fabric/network/config-update.ts';
-import { createFabricNetwork, createOrderer } from '../../../fabric/network/create-network.ts';
-import { administratorMspFolder, blockFile } from '../../../fabric/network/home.ts';
-import { parseOrganisations } from '../../../fabric/network/options.ts';
+} from '../../../cli/fabric/config-update.ts';
+import { createFabricNetwork, createOrderer } from '../../../cli/fabric/create-network.ts';
+import { administratorMspFolder, blockFile } from '../../../cli/fabric/home.ts';
+import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { type ChannelOptions, createConfigBlock } from '../../../fabric/network/config-block.ts';
+import { type ChannelOptions, createConfigBlock } from '../../../cli/fabric/config-block.ts';
 import { readMspFolder } from '../../../fabric/settings/msp-folder.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { fromUtf8, getBytes, getRepeatedBytes, getUint } from '../../../ledger/protobuf.ts';

@@ -2,18 +2,18 @@ import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } 
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { addOrderer, keepOldFolder } from '../../../fabric/network/change-orderers.ts';
+import { addOrderer, keepOldFolder } from '../../../cli/fabric/change-orderers.ts';
 import {
   createFabricNetwork,
   type FabricNetworkOptions,
-} from '../../../fabric/network/create-network.ts';
+} from '../../../cli/fabric/create-network.ts';
 import {
   blockFile,
   networkFile,
   openFabricNetwork,
   ordererFolder,
-} from '../../../fabric/network/home.ts';
-import { parseOrganisations } from '../../../fabric/network/options.ts';
+} from '../../../cli/fabric/home.ts';
+import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import { readOrdererSettings } from '../../../fabric/settings/orderer-settings.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';

@@ -1,12 +1,12 @@
 import t from 'tap';
-import type { FabricNetwork } from '../../../fabric/network/home.ts';
+import type { FabricNetwork } from '../../../cli/fabric/home.ts';
 import {
   parseAddress,
   parseOrganisations,
   requireChannelName,
   requireHosts,
   requireSameNetwork,
-} from '../../../fabric/network/options.ts';
+} from '../../../cli/fabric/options.ts';
 
 t.test('fabric network options: an organisation is new, or has an MSP folder', async (t) => {
   t.strictSame(parseOrganisations(['Org1', 'trade-msp', 'BankMSP=/etc/bank/msp']), [

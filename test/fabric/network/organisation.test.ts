@@ -7,7 +7,7 @@ import {
   createIdentity,
   createOrganisation,
   organisationFolder,
-} from '../../../fabric/network/organisation.ts';
+} from '../../../cli/fabric/organisation.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
 const organisation = { kind: 'orderer', domain: 'example.com' } as const;

@@ -10,8 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { createEnvelope } from '../../../api/client/create-envelope.ts';
-import { findFreeBasePort } from '../../../deploy/ports.ts';
-import { createFabricNetwork, createOrderer } from '../../../fabric/network/create-network.ts';
+import { createFabricNetwork, createOrderer } from '../../../cli/fabric/create-network.ts';
 import {
   adminPort,
   blockFile,
@@ -20,9 +19,10 @@ import {
   ordererFolder,
   ordererPort,
   restPort,
-} from '../../../fabric/network/home.ts';
-import { parseOrganisations } from '../../../fabric/network/options.ts';
-import { portsOf } from '../../../fabric/network/run-orderers.ts';
+} from '../../../cli/fabric/home.ts';
+import { parseOrganisations } from '../../../cli/fabric/options.ts';
+import { portsOf } from '../../../cli/fabric/run-orderers.ts';
+import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import type { Readiness } from '../../../fabric/operations/readiness.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { toolEnvironment, until } from '../../deployment/tools.ts';

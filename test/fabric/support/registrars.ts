@@ -7,17 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { createEnvelope } from '../../../api/client/create-envelope.ts';
-import { findFreeBasePort } from '../../../deploy/ports.ts';
-import type { LocalIdentity } from '../../../fabric/channels/channel.ts';
-import {
-  openRegistrar,
-  type RegistrarOptions,
-  type ThreadRegistrar,
-} from '../../../fabric/channels/registrar.ts';
-import { createSharedPort } from '../../../fabric/channels/shared-port.ts';
-import { createGrpcServer, type GrpcServer } from '../../../fabric/grpc/server.ts';
-import { metaPolicy } from '../../../fabric/network/config-group.ts';
-import { createFabricNetwork } from '../../../fabric/network/create-network.ts';
+import { metaPolicy } from '../../../cli/fabric/config-group.ts';
+import { createFabricNetwork } from '../../../cli/fabric/create-network.ts';
 import {
   administratorMspFolder,
   blockFile,
@@ -26,10 +17,19 @@ import {
   ordererMsp,
   ordererOrganisation,
   ordererPort,
-} from '../../../fabric/network/home.ts';
-import { parseOrganisations } from '../../../fabric/network/options.ts';
-import { createIdentity, identityFolder } from '../../../fabric/network/organisation.ts';
-import { portsOf } from '../../../fabric/network/run-orderers.ts';
+} from '../../../cli/fabric/home.ts';
+import { parseOrganisations } from '../../../cli/fabric/options.ts';
+import { createIdentity, identityFolder } from '../../../cli/fabric/organisation.ts';
+import { portsOf } from '../../../cli/fabric/run-orderers.ts';
+import { findFreeBasePort } from '../../../cli/machine/ports.ts';
+import type { LocalIdentity } from '../../../fabric/channels/channel.ts';
+import {
+  openRegistrar,
+  type RegistrarOptions,
+  type ThreadRegistrar,
+} from '../../../fabric/channels/registrar.ts';
+import { createSharedPort } from '../../../fabric/channels/shared-port.ts';
+import { createGrpcServer, type GrpcServer } from '../../../fabric/grpc/server.ts';
 import { Metrics } from '../../../fabric/operations/metrics.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';

@@ -1,6 +1,6 @@
 /** Updates and join blocks that Fabric's rules allow, and with which a channel could not go on. */
 import t from 'tap';
-import { metaPolicy, rolePolicy } from '../../../fabric/network/config-group.ts';
+import { metaPolicy, rolePolicy } from '../../../cli/fabric/config-group.ts';
 import { checkProposedUpdate, findJoinHazard } from '../../../ledger/config/proposed-update.ts';
 import { validateUpdate } from '../../../ledger/config/update.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { metaPolicy } from '../../../fabric/network/config-group.ts';
+import { metaPolicy } from '../../../cli/fabric/config-group.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';
 import { SignaturePolicy } from '../../../ledger/fabric/signature-policy.ts';
 import type { Identity, MspManager } from '../../../ledger/msp/msp.ts';

@@ -1,6 +1,6 @@
 /** Builds channel configs of organisations, with the keys of their members. */
-import { createConfigBlock } from '../../../fabric/network/config-block.ts';
-import { capability, newGroup, rolePolicy } from '../../../fabric/network/config-group.ts';
+import { createConfigBlock } from '../../../cli/fabric/config-block.ts';
+import { capability, newGroup, rolePolicy } from '../../../cli/fabric/config-group.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import {
   type FabricConfig,

@@ -3,7 +3,7 @@ import {
   encodeConsenter,
   encodeItems,
   encodeRaftConsenter,
-} from '../../../fabric/network/consenters.ts';
+} from '../../../cli/fabric/consenters.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
 import type { ConfigGroup } from '../../../ledger/fabric/config-tree.ts';

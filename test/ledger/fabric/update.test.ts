@@ -1,5 +1,5 @@
 import t from 'tap';
-import { metaPolicy } from '../../../fabric/network/config-group.ts';
+import { metaPolicy } from '../../../cli/fabric/config-group.ts';
 import type { CertificateCrypto, Crypto } from '../../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import {

@@ -1,5 +1,5 @@
 /** Channels under Fabric's rules as plain descriptions, and the orderers that can run them. */
-import { metaPolicy } from '../../../fabric/network/config-group.ts';
+import { metaPolicy } from '../../../cli/fabric/config-group.ts';
 import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
 import type { ConfigGroup } from '../../../ledger/fabric/config-tree.ts';
 import type { Consenter } from '../../../ledger/fabric/values.ts';

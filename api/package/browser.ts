@@ -1,8 +1,0 @@
-/** As `node.ts`, for browsers. It has no keys: a browser signs with its own `Signer`. */
-// biome-ignore-all lint/performance/noBarrelFile: the public interface of the package
-
-export { portableCrypto as defaultCrypto } from '../../ledger/crypto/portable.ts';
-export { verifyReceipt } from '../../ledger/verify/receipt.ts';
-export { Client } from '../client/client.ts';
-export { createEnvelope } from '../client/create-envelope.ts';
-export { ProblemError } from '../client/request.ts';

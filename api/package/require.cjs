@@ -1,3 +1,0 @@
-/** The package for `require`. */
-require('../../deploy/first-use.mjs').compileJavaScript();
-module.exports = require('../../out/api/package/node.js');

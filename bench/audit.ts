@@ -1,0 +1,96 @@
+/**
+ * Checks after a bench with faults that all orderers have the same valid chain, with every
+ * certified transaction exactly once.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Client } from '../api/client/client.ts';
+import { readChain } from '../cli/client/block-source.ts';
+import { apiUrl, type Network, readGenesisFile } from '../cli/network/home.ts';
+import { Failure } from '../cli/terminal/failure.ts';
+import { parseBlock } from '../ledger/block.ts';
+import { nodeCrypto } from '../ledger/crypto/node.ts';
+import { computeEnvelopeId } from '../ledger/envelope.ts';
+import { Auditor } from '../ledger/verify/audit.ts';
+
+/** Maximum time until all orderers have the same height. */
+const convergenceTimeoutMs = 30_000;
+
+export type AuditResult = { readonly blocks: number; readonly transactions: number };
+
+/**
+ * Reads and verifies every block of every orderer. `certifiedIds`: IDs, in hex, of the transactions
+ * that were reported as certified. Throws a Failure with the first problem.
+ */
+export async function auditNetwork(
+  network: Network,
+  certifiedIds: Iterable<string>,
+): Promise<AuditResult> {
+  const urls = network.orderers.map((id) => apiUrl(network, id));
+  const height = await waitForEqualHeights(urls.map((url) => new Client({ orderers: [url] })));
+  const genesis = readGenesisFile(network.home);
+  const transactionIds = new Set<string>();
+  const tips = await Promise.all(
+    // If the tips are equal, all chains are equal, so the transactions of one chain are enough.
+    urls.map((url, index) => auditChain(url, genesis, index === 0 ? transactionIds : undefined)),
+  );
+  const divergentIndex = tips.findIndex((tip) => tip !== tips[0]);
+  if (divergentIndex >= 0)
+    throw new Failure('unverified', `Orderers 1 and ${divergentIndex + 1} have different chains.`);
+  for (const transactionId of certifiedIds) {
+    if (!transactionIds.has(transactionId)) {
+      throw new Failure(
+        'unverified',
+        `Transaction ${transactionId} was reported as certified, but is in no block.`,
+      );
+    }
+  }
+  return { blocks: height, transactions: transactionIds.size };
+}
+
+/** Waits until all orderers have the same number of blocks. */
+async function waitForEqualHeights(clients: readonly Client[]): Promise<number> {
+  const deadline = performance.now() + convergenceTimeoutMs;
+  for (;;) {
+    const chains = await Promise.all(clients.map((client) => client.chain()));
+    const heights = chains.map(({ height }) => Number(height));
+    if (heights.every((height) => height === heights[0])) return heights[0]!;
+    if (performance.now() > deadline) {
+      throw new Failure(
+        'timeout',
+        `The orderers did not reach the same height: ${heights.join(', ')}.`,
+      );
+    }
+    await sleep(50);
+  }
+}
+
+/**
+ * Verifies a chain and returns the hash of its last block. Adds the IDs of all transactions, and
+ * throws if one occurs twice.
+ */
+async function auditChain(
+  url: string,
+  genesis: Uint8Array,
+  transactionIds: Set<string> | undefined,
+): Promise<string> {
+  const auditor = new Auditor(nodeCrypto, genesis);
+  let isGenesis = true;
+  for await (const block of readChain(url, auditor)) {
+    const problem = isGenesis ? undefined : auditor.check(block);
+    if (problem !== undefined) throw new Failure('unverified', `${url}: ${problem}.`);
+    if (!isGenesis && transactionIds !== undefined) addTransactionIds(transactionIds, block);
+    isGenesis = false;
+  }
+  return Buffer.from(auditor.tip).toString('hex');
+}
+
+function addTransactionIds(transactionIds: Set<string>, blockBytes: Uint8Array): void {
+  for (const envelope of parseBlock(blockBytes)?.data ?? []) {
+    const transactionId = Buffer.from(computeEnvelopeId(nodeCrypto.sha256, envelope)).toString(
+      'hex',
+    );
+    if (transactionIds.has(transactionId))
+      throw new Failure('unverified', `Transaction ${transactionId} occurs twice.`);
+    transactionIds.add(transactionId);
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * Removes the network of a bench. This process waits until its standard input ends, which also
+ * happens when the bench crashes. Then it kills every process that uses the network's folder, and
+ * removes the folder. Each line of the input names the pid file of another program to kill.
+ *
+ * node cleanup.js <home> remove|keep
+ */
+import { rmSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { findNodeProcesses, findRunningPid } from '../cli/machine/processes.ts';
+import { socketFolder } from '../cli/network/home.ts';
+
+function kill(pid: number): void {
+  try {
+    process.kill(pid, 'SIGKILL');
+  } catch {
+    // The process has already exited.
+  }
+}
+
+async function cleanUp(
+  home: string,
+  folderAction: string,
+  pidFiles: readonly string[],
+): Promise<void> {
+  const findProcesses = (): number[] => [
+    ...findNodeProcesses(home),
+    ...pidFiles.flatMap((file) => findRunningPid(file) ?? []),
+  ];
+  for (let pids = findProcesses(); pids.length > 0; pids = findProcesses()) {
+    for (const pid of pids) kill(pid);
+    await sleep(10);
+  }
+  if (folderAction !== 'remove') return;
+  for (const folder of [home, `${home}.unfinished`, socketFolder(home)]) {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+const [home, folderAction] = process.argv.slice(2);
+if (home && folderAction) {
+  const pidFiles = (await text(process.stdin)).split('\n').filter((line) => line !== '');
+  await cleanUp(home, folderAction, pidFiles);
+}

@@ -1,0 +1,116 @@
+/**
+ * The time of one write alone, and behind a gateway that of one signed transaction sent directly to
+ * an orderer. Both are measured in short turns, so that they see the same speed of the machine and
+ * the same compiled code.
+ */
+import { readFileSync } from 'node:fs';
+import { apiPort, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
+import { signerFromPem } from '../../ledger/crypto/node.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
+import { EnvelopeGenerator } from '../envelope-generator.ts';
+import { Histogram } from '../histogram.ts';
+import type { RunTiming } from '../runs.ts';
+import { createSubmissionSender, prepareSubmission } from '../submissions.ts';
+import { encodeCreate, encodeSetData } from './frames.ts';
+import type { RunningService } from './services.ts';
+import { SessionConnection } from './session-connection.ts';
+
+export type LoneWriteFigures = {
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  /** Until a transaction is certified, with all orderers in turn, as in `--one-in-flight`. */
+  readonly orderingP50Ms?: number;
+  /** The same at the orderer that is fastest, usually the primary. */
+  readonly fastestOrdererP50Ms?: number;
+  /** `p50Ms` less `orderingP50Ms`. */
+  readonly addedP50Ms?: number;
+};
+
+/** A client of one server, with one request at a time. */
+type Writer = {
+  readonly latencies: Histogram;
+  /** Work before a request that is not part of its time. */
+  prepare?(): void;
+  write(): Promise<unknown>;
+  close(): Promise<void> | void;
+};
+
+const sliceMs = 50;
+/** About the size of the envelope in which a gateway submits one setData of the bench. */
+const envelopeBytes = 430;
+
+export async function measureLoneWrites(
+  { ports, network }: RunningService,
+  { warmupSeconds, seconds }: RunTiming,
+): Promise<LoneWriteFigures> {
+  const clients = await Promise.all(ports.map(openClient));
+  const submitters = network?.orderers.map((id) => openSubmitter(network, id)) ?? [];
+  const groups = [clients, submitters].filter((group) => group.length > 0);
+  await writeInTurns(groups, warmupSeconds);
+  for (const { latencies } of groups.flat()) latencies.counts.fill(0);
+  await writeInTurns(groups, seconds * groups.length);
+  await Promise.all(groups.flat().map((writer) => writer.close()));
+  const writes = combineLatencies(clients);
+  const figures = { p50Ms: writes.percentile(0.5), p99Ms: writes.percentile(0.99) };
+  if (network === undefined) return figures;
+  const orderingP50Ms = combineLatencies(submitters).percentile(0.5);
+  const mediansMs = submitters.map(({ latencies }) => latencies.percentile(0.5));
+  const fastestOrdererP50Ms = Math.min(...mediansMs.filter((ms) => ms > 0));
+  const addedP50Ms = figures.p50Ms - orderingP50Ms;
+  return { ...figures, orderingP50Ms, fastestOrdererP50Ms, addedP50Ms };
+}
+
+/** The groups alternate, and the writers of a group take turns in its slices. */
+async function writeInTurns(groups: readonly Writer[][], seconds: number): Promise<void> {
+  const endMs = performance.now() + 1000 * seconds;
+  for (let turn = 0; performance.now() < endMs; turn++) {
+    for (const group of groups) await writeSlice(group[turn % group.length]!);
+  }
+}
+
+async function writeSlice(writer: Writer): Promise<void> {
+  const endMs = performance.now() + sliceMs;
+  while (performance.now() < endMs) {
+    writer.prepare?.();
+    const sentMs = performance.now();
+    await writer.write();
+    writer.latencies.record(performance.now() - sentMs);
+  }
+}
+
+function combineLatencies(writers: readonly Writer[]): Histogram {
+  const all = new Histogram();
+  for (const { latencies } of writers) all.add(latencies);
+  return all;
+}
+
+async function openClient(port: number, index: number): Promise<Writer> {
+  const connection = await SessionConnection.open(port);
+  const path = `/lone-${index}`;
+  await connection.request(encodeCreate(path));
+  const frame = encodeSetData(path);
+  return {
+    latencies: new Histogram(),
+    write: () => connection.request(frame),
+    close: () => connection.close(),
+  };
+}
+
+function openSubmitter(network: Network, id: number): Writer {
+  const signer = signerFromPem(readFileSync(keyFile(network.home, 'client'), 'utf8'));
+  const envelopes = new EnvelopeGenerator({
+    channel: network.channel,
+    creator: serializedIdentity(clientMsp, signer.publicKeyPem),
+    size: envelopeBytes,
+    perList: 1,
+    signer,
+  });
+  const request = prepareSubmission(envelopes.createList());
+  const sender = createSubmissionSender([apiPort(network, id)]);
+  return {
+    latencies: new Histogram(),
+    prepare: () => void envelopes.renewList(request.body),
+    write: () => sender.sendUntilConfirmed(request),
+    close: () => sender.stop(),
+  };
+}

@@ -1,0 +1,153 @@
+/**
+ * Generates the lists that the load generator submits. Envelopes differ only in nonce and
+ * signature, which are patched into prebuilt bytes, so that the load costs little compared with
+ * what it measures.
+ */
+import { randomBytes } from 'node:crypto';
+import type { Signer } from '../ledger/crypto/crypto.ts';
+import { nodeCrypto } from '../ledger/crypto/node.ts';
+import { encodeEnvelope, encodeList, encodePayload, headerTypes } from '../ledger/envelope.ts';
+
+const nonceBytes = 24;
+const signatureBytes = 64;
+
+export type EnvelopeOptions = {
+  readonly channel: string;
+  /** msp.SerializedIdentity of the sender. */
+  readonly creator: Uint8Array;
+  /** Size of one whole envelope in bytes. */
+  readonly size: number;
+  /** Envelopes in one list. */
+  readonly perList: number;
+  /** Signs with Ed25519. If absent, envelopes have random bytes as signature. */
+  readonly signer?: Signer | undefined;
+};
+
+/** Certified lists of one generator, by the number of their first envelope. */
+export type CertifiedLists = {
+  readonly senderId: Uint8Array;
+  readonly creator: Uint8Array;
+  readonly perList: number;
+  readonly firstNumbers: readonly number[];
+};
+
+/** Transaction IDs, in hex, of all envelopes in certified lists. */
+export function* transactionIdsOf(lists: CertifiedLists): Generator<string> {
+  const { senderId, creator, perList, firstNumbers } = lists;
+  for (const first of firstNumbers) {
+    for (let number = first; number < first + perList; number++) {
+      yield Buffer.from(nodeCrypto.sha256(nonceOf(senderId, number), creator)).toString('hex');
+    }
+  }
+}
+
+/** The nonce of the envelope with this number. */
+function nonceOf(senderId: Uint8Array, number: number): Uint8Array {
+  const nonce = Buffer.alloc(nonceBytes);
+  nonce.set(senderId);
+  nonce.writeUIntBE(number, nonceBytes - 6, 6);
+  return nonce;
+}
+
+export class EnvelopeGenerator {
+  /** Random first part of each nonce, so that generators never produce the same one. */
+  readonly #senderId: Uint8Array = randomBytes(16);
+  readonly #options: EnvelopeOptions;
+  /** A list with one envelope, and the offsets of its parts. */
+  readonly #template: Buffer;
+  readonly #payloadStart: number;
+  readonly #payloadEnd: number;
+  readonly #nonceStart: number;
+  readonly #signatureStart: number;
+  /** Signatures that were made in advance, for the numbers from 0. */
+  #presigned = Buffer.alloc(0);
+  #nextNumber = 0;
+
+  /** Throws an Error if `size` is less than the minimum size of an envelope. */
+  constructor(options: EnvelopeOptions) {
+    this.#options = options;
+    const nonce = nonceOf(this.#senderId, 0);
+    const signature = randomBytes(signatureBytes);
+    const { payload, envelope } = createEnvelopeOfSize(options, nonce, signature);
+    this.#template = Buffer.from(encodeList([envelope]));
+    this.#payloadStart = this.#template.indexOf(payload);
+    this.#payloadEnd = this.#payloadStart + payload.length;
+    this.#nonceStart = this.#template.indexOf(nonce);
+    this.#signatureStart = this.#template.length - signatureBytes;
+  }
+
+  /** Allocates a list. `renewList` must be called before each use. */
+  createList(): Buffer {
+    return Buffer.concat(Array.from({ length: this.#options.perList }, () => this.#template));
+  }
+
+  /**
+   * Gives all envelopes of a list new nonces and signatures. Returns the number of the first
+   * envelope.
+   */
+  renewList(list: Buffer): number {
+    const first = this.#nextNumber;
+    for (let offset = 0; offset < list.length; offset += this.#template.length) {
+      list.writeUIntBE(this.#nextNumber, offset + this.#nonceStart + nonceBytes - 6, 6);
+      if (this.#options.signer) this.#signEnvelope(list, offset, this.#options.signer);
+      this.#nextNumber++;
+    }
+    return first;
+  }
+
+  /** Describes the certified lists, given the numbers of their first envelopes. */
+  certifiedLists(firstNumbers: readonly number[]): CertifiedLists {
+    const { creator, perList } = this.#options;
+    return { senderId: this.#senderId, creator, perList, firstNumbers };
+  }
+
+  /** Signs this many envelopes in advance. Later ones are signed when they are due. */
+  presign(count: number): void {
+    const { signer } = this.#options;
+    if (!signer) return;
+    const signatures = Buffer.alloc(count * signatureBytes);
+    const envelope = Buffer.from(this.#template);
+    for (let number = 0; number < count; number++) {
+      envelope.writeUIntBE(number, this.#nonceStart + nonceBytes - 6, 6);
+      const payload = envelope.subarray(this.#payloadStart, this.#payloadEnd);
+      signatures.set(signer.sign(payload), number * signatureBytes);
+    }
+    this.#presigned = signatures;
+  }
+
+  #signEnvelope(list: Buffer, offset: number, signer: Signer): void {
+    const start = this.#nextNumber * signatureBytes;
+    const signature =
+      start < this.#presigned.length
+        ? this.#presigned.subarray(start, start + signatureBytes)
+        : signer.sign(list.subarray(offset + this.#payloadStart, offset + this.#payloadEnd));
+    list.set(signature, offset + this.#signatureStart);
+  }
+}
+
+type EncodedEnvelope = { readonly payload: Uint8Array; readonly envelope: Uint8Array };
+
+/** An envelope of the wanted size, or one byte smaller where length prefixes leave a gap. */
+function createEnvelopeOfSize(
+  options: EnvelopeOptions,
+  nonce: Uint8Array,
+  signature: Uint8Array,
+): EncodedEnvelope {
+  const { channel, creator, size } = options;
+  const timestampMs = Date.now();
+  const type = headerTypes.message;
+  const encodeWithData = (bytes: number): EncodedEnvelope => {
+    const data = Buffer.alloc(bytes, 'verbatim ');
+    const payload = encodePayload({ type, channel, timestampMs, creator, nonce, data });
+    return { payload, envelope: encodeEnvelope(payload, signature) };
+  };
+  const sizeMin = encodeWithData(0).envelope.length;
+  if (sizeMin > size) throw new Error(`the size must be at least ${sizeMin} bytes, not ${size}`);
+  let dataBytes = size - sizeMin;
+  let encoded = encodeWithData(dataBytes);
+  while (encoded.envelope.length > size) {
+    dataBytes -= encoded.envelope.length - size;
+    encoded = encodeWithData(dataBytes);
+  }
+  return encoded;
+}

@@ -1,0 +1,64 @@
+/** Puts of single keys to etcd, and their responses. */
+import {
+  encodeFrameHeader,
+  frameFlags,
+  frameHeaderBytes,
+  frameTypes,
+} from '../../fabric/grpc/http2/frames.ts';
+import { encodeHeaders } from '../../fabric/grpc/http2/headers.ts';
+import { messagePrefixBytes } from '../../fabric/grpc/http2/message-reader.ts';
+import { bytesField } from '../../ledger/protobuf.ts';
+import {
+  defaultRetryDelayMs,
+  type PreparedRequest,
+  type Protocol,
+  RequestSender,
+} from '../request-sender.ts';
+import { UnaryConnection, type UnaryResult } from './unary-connection.ts';
+
+/** Largest key and value together: a put is one frame of HTTP/2. */
+export const putBytesMax = 16_000;
+
+const headers = encodeHeaders({
+  ':method': 'POST',
+  ':scheme': 'http',
+  ':path': '/etcdserverpb.KV/Put',
+  ':authority': '127.0.0.1',
+  'content-type': 'application/grpc',
+  te: 'trailers',
+});
+
+/** Prepares an etcdserverpb.PutRequest. Its body is the key, which may be changed. */
+export function preparePut(key: Uint8Array, value: Uint8Array): PreparedRequest {
+  const [keyField, valueField] = [bytesField(1, key), bytesField(2, value)];
+  const messageBytes = keyField.length + valueField.length;
+  const prefix = Buffer.alloc(messagePrefixBytes);
+  prefix.writeUInt32BE(messageBytes, 1);
+  const dataBytes = prefix.length + messageBytes;
+  const bytes = Buffer.concat([
+    encodeFrameHeader(frameTypes.headers, frameFlags.endHeaders, 0, headers.length),
+    headers,
+    encodeFrameHeader(frameTypes.data, frameFlags.endStream, 0, dataBytes),
+    prefix,
+    keyField,
+    valueField,
+  ]);
+  const keyEnd = bytes.length - valueField.length;
+  return { bytes, body: bytes.subarray(keyEnd - key.length, keyEnd) };
+}
+
+/** Sends puts to the servers with these client ports. */
+export const createPutSender = (ports: readonly number[]): RequestSender<UnaryResult> =>
+  new RequestSender(ports, puts);
+
+/** gRPC status of a server that has no leader at the moment. */
+const unavailable = 14;
+
+const puts: Protocol<UnaryResult> = {
+  connect: (port) => new UnaryConnection(port, [0, frameHeaderBytes + headers.length]),
+  retryDelayOf({ status, why }) {
+    if (status === 0) return undefined;
+    if (status === 'disconnected' || status === unavailable) return defaultRetryDelayMs;
+    throw new Error(`etcd rejected a put: gRPC status ${status} ${why}`);
+  },
+};

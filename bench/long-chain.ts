@@ -1,0 +1,207 @@
+/**
+ * Creates a long chain quickly: signs blocks with the orderers' own keys and writes them to their
+ * folders, with a stable checkpoint at the end. The orderers continue from there when they start.
+ */
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { cp, open, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type Network, ordererHome, readGenesisFile } from '../cli/network/home.ts';
+import { encodeBlockPrefix, encodeBlockSuffix, hashData, headerDer } from '../ledger/block.ts';
+import {
+  certificateMetadata,
+  consenterMetadata,
+  metadataValue,
+  signBlock,
+} from '../ledger/certificate.ts';
+import type { ChannelConfig } from '../ledger/config/config.ts';
+import type { Signer } from '../ledger/crypto/crypto.ts';
+import { nodeCrypto, signerFromPem } from '../ledger/crypto/node.ts';
+import { computeEnvelopeId, splitList } from '../ledger/envelope.ts';
+import { diskFolder } from '../ledger/io/disk.ts';
+import { concat, empty, messageField } from '../ledger/protobuf.ts';
+import { openStore } from '../ledger/store/disk-store.ts';
+import type { NewBlock, Store } from '../ledger/store/store.ts';
+import { toHex } from '../ledger/text.ts';
+import { readGenesis } from '../ledger/verify/audit.ts';
+import { ChannelState } from '../orderer/blocks/channel-state.ts';
+import { signedBody } from '../orderer/encoding/codec.ts';
+import { encodeRecord, recordKinds } from '../orderer/encoding/journal-records.ts';
+import { openJournal } from '../orderer/journal/disk-journal.ts';
+import { EnvelopeGenerator } from './envelope-generator.ts';
+import { showProgress } from './progress.ts';
+
+const { sha256 } = nodeCrypto;
+/** Maximum number of bytes that wait for the disk, as in an orderer. */
+const pendingBytesMax = 8 << 20;
+/** Maximum size of the sample that `writeLongChain` returns. */
+const sampleBytesMax = 256 << 20;
+
+export type ChainShape = {
+  readonly blocks: number;
+  readonly perBlock: number;
+  readonly envelopeBytes: number;
+};
+
+type Chain = {
+  readonly config: ChannelConfig;
+  readonly genesis: NewBlock;
+  /** Keys of the replicas, by position. */
+  readonly signers: readonly Signer[];
+};
+
+/**
+ * Writes a chain to these orderers, which must be a quorum and must never have run. Returns its
+ * first blocks, up to 256 MiB.
+ */
+export async function writeLongChain(
+  network: Network,
+  ids: readonly number[],
+  shape: ChainShape,
+): Promise<readonly NewBlock[]> {
+  const genesisBlock = readGenesisFile(network.home);
+  const { config, hash } = readGenesis(nodeCrypto, genesisBlock);
+  const genesis = { number: 0, headerHash: hash, parts: [genesisBlock], envelopeIds: empty };
+  const homes = ids.map((id) => ordererHome(network.home, id));
+  const signers = homes.map((home) => signerFromPem(readFileSync(join(home, 'key.pem'), 'utf8')));
+  const [firstHome = '', ...otherHomes] = homes;
+  const store = await openStore({ home: diskFolder(firstHome), crypto: nodeCrypto });
+  const sample: NewBlock[] = [];
+  await appendAll(
+    store,
+    collectSample(generateBlocks({ config, genesis, signers }, shape), sample),
+  );
+  const { height, tip } = store;
+  await store.close();
+  for (const home of otherHomes) {
+    for (const name of ['ledger', 'tip']) {
+      await cp(join(firstHome, name), join(home, name), { recursive: true });
+    }
+    await syncFiles(join(home, 'ledger'));
+  }
+  await writeCheckpoint({ config, genesis, signers }, { height, tip }, homes, ids);
+  return sample;
+}
+
+/** Otherwise the kernel would write the copies during the measurement. */
+async function syncFiles(folder: string): Promise<void> {
+  for (const name of await readdir(folder, { recursive: true })) {
+    const file = await open(join(folder, name));
+    await file.sync().finally(() => file.close());
+  }
+}
+
+function* collectSample(blocks: Iterable<NewBlock>, sample: NewBlock[]): Generator<NewBlock> {
+  let bytes = 0;
+  for (const block of blocks) {
+    bytes += sizeOfBlock(block);
+    if (bytes <= sampleBytesMax) sample.push(block);
+    yield block;
+  }
+}
+
+export const sizeOfBlock = ({ parts }: NewBlock): number =>
+  parts.reduce((sum, part) => sum + part.length, 0);
+
+/** Appends blocks, waits whenever the disk is behind, and returns when all are durable. */
+export async function appendAll(store: Store, blocks: Iterable<NewBlock>): Promise<void> {
+  let onWritten = (): void => {};
+  store.onDurable(() => onWritten());
+  const waitForWrite = (): Promise<void> =>
+    new Promise((resolve) => {
+      onWritten = resolve;
+    });
+  for (const block of blocks) {
+    store.append(block);
+    while (store.waitingBytes > pendingBytesMax) await waitForWrite();
+  }
+  while (store.durableHeight < store.height) await waitForWrite();
+}
+
+/** Block 0 and the new blocks after it. */
+function* generateBlocks(chain: Chain, shape: ChainShape): Generator<NewBlock> {
+  const { channel } = chain.config;
+  const { blocks, perBlock, envelopeBytes } = shape;
+  const creator = randomBytes(124);
+  const envelopes = new EnvelopeGenerator({
+    channel,
+    creator,
+    size: envelopeBytes,
+    perList: perBlock,
+  });
+  const list = envelopes.createList();
+  let previous = chain.genesis;
+  yield previous;
+  while (previous.number < blocks) {
+    envelopes.renewList(list);
+    previous = createNextBlock(previous, splitList(list) ?? [], chain.signers);
+    yield previous;
+    if (previous.number % 1_000 === 0) {
+      showProgress(`Creating block ${previous.number.toLocaleString('en')} …`);
+    }
+  }
+}
+
+function createNextBlock(
+  previous: NewBlock,
+  envelopes: readonly Uint8Array[],
+  signers: readonly Signer[],
+): NewBlock {
+  const number = previous.number + 1;
+  const data = concat(envelopes.map((envelope) => messageField(1, envelope)));
+  const header = {
+    number,
+    previousHash: previous.headerHash,
+    dataHash: hashData(sha256, envelopes),
+  };
+  const headerBytes = headerDer(header);
+  const metadata = metadataValue(0, consenterMetadata({ sequence: number, timeMs: Date.now() }));
+  const signatures = signers.map((signer, replica) =>
+    signBlock({ id: replica + 1, signer }, randomBytes(24), metadata, headerBytes),
+  );
+  const tail = encodeBlockSuffix(certificateMetadata(metadata, signatures, 0));
+  return {
+    number,
+    headerHash: sha256(headerBytes),
+    parts: [encodeBlockPrefix(header, data.length), data, tail],
+    envelopeIds: concat(envelopes.map((envelope) => computeEnvelopeId(sha256, envelope))),
+  };
+}
+
+/** Writes a stable checkpoint at the end of the chain to the journals. */
+async function writeCheckpoint(
+  { config, genesis: { headerHash: genesis }, signers }: Chain,
+  { height, tip }: Pick<Store, 'height' | 'tip'>,
+  homes: readonly string[],
+  ids: readonly number[],
+): Promise<void> {
+  const { window, checkpointInterval, referencesMax } = config.settings;
+  const n = config.consenters.length;
+  const state = new ChannelState(n, window, { height, tip: toHex(tip), lastConfigBlock: 0 });
+  state.sequence = Math.ceil(height / checkpointInterval) * checkpointInterval;
+  state.timeMs = Date.now();
+  const encoded = state.encode();
+  const checkpoint = {
+    sequence: state.sequence,
+    height,
+    tip: toHex(tip),
+    state: toHex(sha256(encoded)),
+  };
+  const context = { epoch: genesis, n, window, referencesMax, sha256 };
+  const signedBytes = signedBody(context, { kind: 'checkpoint', ...checkpoint, proof: '' });
+  const signatures = signers.map((signer, replica) => ({
+    replica,
+    proof: toHex(signer.sign(signedBytes)),
+  }));
+  const stableRecord = encodeRecord({ kind: 'stable', certificate: { ...checkpoint, signatures } });
+  for (const [replica, home] of homes.entries()) {
+    const folder = diskFolder(home).folder('journal');
+    const journalOptions = { folder, orderer: ids[replica]!, genesis, mode: 'sync' } as const;
+    const { journal } = await openJournal(journalOptions, () => {});
+    journal.append(recordKinds.state, state.sequence, 0, [encoded]);
+    journal.append(stableRecord.kind, stableRecord.sequence, stableRecord.view, [
+      stableRecord.bytes,
+    ]);
+    await journal.close();
+  }
+}

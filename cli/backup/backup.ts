@@ -1,0 +1,186 @@
+/** `verbatim backup`: copies and verifies the chain of an orderer, running or not, with its keys. */
+import { existsSync, readFileSync } from 'node:fs';
+import { basename, isAbsolute, join, relative, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import {
+  type LedgerReader,
+  openLedgerReader,
+  readDurableHeight,
+} from '../../ledger/store/ledger-reader.ts';
+import { toHex } from '../../ledger/text.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
+import { ordererHome } from '../network/home.ts';
+import { Failure } from '../terminal/failure.ts';
+import { Progress } from '../terminal/progress.ts';
+import type { ArchiveWriter, ChannelEntry, Contents } from './archive.ts';
+import { ChainCheck } from './chain-check.ts';
+import {
+  findDefaultHome,
+  findLocalNetwork,
+  findOrderer,
+  folderIn,
+  isNumbered,
+  type LocalNetwork,
+  listChannels,
+  listNames,
+  type OrdererLocation,
+  readLedgerFolder,
+} from './location.ts';
+import { basesOf, listSmallFiles } from './small-files.ts';
+
+export type BackupSource = OrdererLocation & { readonly network?: LocalNetwork };
+
+/** Blocks reach the ledger about 100 ms after their certificate. */
+const settleMs = 500;
+/** Blocks are read in groups of about this size. */
+const readBytes = 4 << 20;
+
+/** The orderer that the options mean. In a local network, by default the one with the most blocks. */
+export async function findSource(
+  given: string | undefined,
+  id: number | undefined,
+): Promise<BackupSource> {
+  const home = given === undefined ? findDefaultHome(['rest', 'fabric']) : resolve(given);
+  if (home === undefined)
+    throw new Failure(
+      'configuration',
+      'No orderer was found on this machine. Name its folder with --home.',
+    );
+  const network = findLocalNetwork(home);
+  if (network !== undefined) {
+    const folders = id === undefined ? [...network.orderers.values()] : [folderIn(network, id)];
+    const { kind } = network;
+    const counts = await Promise.all(folders.map((home) => countBlocks({ kind, home })));
+    return { kind, home: folders[counts.indexOf(Math.max(...counts))]!, network };
+  }
+  const inner =
+    id === undefined
+      ? listNames(home)
+          .filter(isNumbered)
+          .map((name) => join(home, name))
+      : [ordererHome(home, id)];
+  if (inner.length > 1)
+    throw new Failure('usage', `${home} has several orderers. Choose one with --orderer.`);
+  const orderer = findOrderer(inner[0] ?? home);
+  if (orderer !== undefined) return orderer;
+  throw new Failure(
+    'configuration',
+    `${inner[0] ?? home} is not the folder of an orderer or of a network.`,
+  );
+}
+
+/** The folders of an orderer that contain a ledger, one for each channel. */
+function channelFolders({ kind, home }: OrdererLocation): string[] {
+  if (kind === 'rest') return existsSync(join(home, 'ledger')) ? [home] : [];
+  const ledgerFolder = readLedgerFolder(home);
+  return ledgerFolder === undefined
+    ? []
+    : listChannels(ledgerFolder).map((name) => join(ledgerFolder, name));
+}
+
+async function countBlocks(orderer: OrdererLocation): Promise<number> {
+  const heights = await Promise.all(channelFolders(orderer).map(readDurableHeight));
+  return heights.reduce((sum: number, height = 0) => sum + height, 0);
+}
+
+export async function writeBackup(source: BackupSource, archive: ArchiveWriter): Promise<Contents> {
+  const { kind, home, network } = source;
+  const time = new Date().toISOString();
+  const folders = channelFolders(source);
+  if (folders.length === 0)
+    throw new Failure('configuration', `The orderer in ${home} has no ledger.`);
+  await sleep(settleMs);
+  const ledgers: LedgerReader[] = [];
+  try {
+    const channels: ChannelEntry[] = [];
+    for (const folder of folders) {
+      ledgers.push(await inLedger(folder, () => openLedgerReader(folder, fastestCrypto)));
+      channels.push(await inLedger(folder, () => describeChannel(folder, ledgers.at(-1)!)));
+    }
+    const bases = basesOf(source, network);
+    const files = listSmallFiles(kind, bases);
+    const ledgerFolder = kind === 'rest' ? '' : innerOrAbsolute(home, readLedgerFolder(home)!);
+    const contents = { kind, orderer: basename(home), time, ledgerFolder, files, channels };
+    await archive.add('contents', Buffer.from(JSON.stringify(contents)));
+    for (const { base, path } of files)
+      await archive.add('file', readFileSync(join(bases[base]!, path)));
+    for (const [index, channel] of channels.entries())
+      await copyBlocks(folders[index]!, ledgers[index]!, channel, archive);
+    await archive.finish();
+    return contents;
+  } finally {
+    for (const ledger of ledgers) await ledger.close();
+  }
+}
+
+function innerOrAbsolute(home: string, folder: string): string {
+  const path = relative(home, folder);
+  return path.startsWith('..') || isAbsolute(path) ? folder : path;
+}
+
+async function describeChannel(
+  folder: string,
+  { oldest, height, read }: LedgerReader,
+): Promise<ChannelEntry> {
+  if (height <= oldest || existsSync(join(folder, 'join.block')))
+    throw new Failure(
+      'failed',
+      `The orderer has not copied the chain into ${folder} yet. Start it and wait, or back up another one.`,
+    );
+  const { config, hash } = readGenesis(fastestCrypto, (await read(0, 1))[0]!);
+  return { name: config.channel, genesis: toHex(hash), oldest, height };
+}
+
+async function copyBlocks(
+  folder: string,
+  ledger: LedgerReader,
+  channel: ChannelEntry,
+  archive: ArchiveWriter,
+): Promise<void> {
+  const { name, oldest, height } = channel;
+  console.error(
+    `Copying and verifying ${height - oldest} blocks of channel "${name}" from ${folder} …`,
+  );
+  const check = new ChainCheck(channel);
+  const progress = new Progress(Number.POSITIVE_INFINITY);
+  /** Returns the blocks that it has copied. */
+  const copy = async (from: number, countMax: number): Promise<Uint8Array[]> => {
+    const blocks = await inLedger(folder, () => ledger.read(from, countMax));
+    for (const bytes of blocks) {
+      const checked = check.add(bytes);
+      if (typeof checked === 'string') throw ledgerFailure(folder, checked);
+      await archive.add('block', bytes);
+    }
+    return blocks;
+  };
+  for (const number of [...ledger.kept].sort((a, b) => a - b)) await copy(number, 1);
+  for (let next = oldest, countMax = 1; next < height; ) {
+    const blocks = await copy(next, countMax);
+    next += blocks.length;
+    const largest = Math.max(...blocks.map(({ length }) => length));
+    countMax = Math.min(Math.ceil(readBytes / largest), 2 * countMax, 64);
+    progress.update(next, `  block ${next} of ${height}, ${formatBytes(archive.bytes)} so far`);
+  }
+}
+
+export const formatBytes = (bytes: number): string =>
+  bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
+
+/** Turns errors about the content of a ledger into a Failure. Those of the system stay as they are. */
+async function inLedger<T>(folder: string, read: () => Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (error) {
+    if (error instanceof Failure || (error as NodeJS.ErrnoException).errno !== undefined)
+      throw error;
+    throw ledgerFailure(folder, (error as Error).message);
+  }
+}
+
+function ledgerFailure(folder: string, why: string): Failure {
+  const remedy = why.includes('pruned')
+    ? 'Run the command again'
+    : 'Back up another orderer, or let `verbatim scrub` repair this one while it runs';
+  return new Failure('unverified', `No backup was made of ${folder}: ${why}. ${remedy}.`);
+}

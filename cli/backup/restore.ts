@@ -1,0 +1,195 @@
+/**
+ * `verbatim restore`: rebuilds the ledgers of stopped orderers from a backup. They get no journal, so
+ * they do not vote before a new epoch (protocol.md §9). Nothing is changed until the whole backup has
+ * been verified, and nothing is deleted.
+ */
+import { existsSync } from 'node:fs';
+import { cp, mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
+import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
+import { createStore, openStore } from '../../ledger/store/disk-store.ts';
+import { lockLedger, readDurableHeight } from '../../ledger/store/ledger-reader.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import { whenDurable } from '../../ledger/store/when-durable.ts';
+import { pidFileIn } from '../machine/launch.ts';
+import { findRunningPid } from '../machine/processes.ts';
+import { Failure } from '../terminal/failure.ts';
+import { Progress } from '../terminal/progress.ts';
+import type { ArchiveReader, ChannelEntry, Contents } from './archive.ts';
+import { ChainCheck } from './chain-check.ts';
+import { listNames } from './location.ts';
+import { writeMissingFiles } from './small-files.ts';
+import {
+  channelFolderOf,
+  type RestorePlan,
+  type RestoreTarget,
+  requireSameChains,
+} from './targets.ts';
+
+export type RestoreResult = {
+  /** Settings and keys that were missing. */
+  readonly files: readonly string[];
+  /** The ledgers that were there before: where each is now, and its blocks beyond the backup. */
+  readonly replaced: readonly { readonly folder: string; readonly laterBlocks: number }[];
+};
+
+/** A Fabric orderer deletes a folder with such a name at its start. */
+const scratchName = '.unfinished.restore';
+/** In this order: once the journal is gone, the orderer does not vote, whatever else it finds. */
+const replacedNames = ['journal', 'restart.block', 'mark', 'tip', 'ledger', 'join.block'];
+const waitingBytesMax = 32 << 20;
+
+export async function readSmallFiles(archive: ArchiveReader, { files }: Contents) {
+  const read = [];
+  for (const file of files) read.push({ ...file, bytes: await archive.read('file') });
+  return read;
+}
+
+/** Verifies the blocks of the next channel, and appends them to `store` if there is one. Returns block 0. */
+export async function readChannel(
+  archive: ArchiveReader,
+  channel: ChannelEntry,
+  store?: Store,
+): Promise<Uint8Array> {
+  const { name, oldest, height } = channel;
+  console.error(`Verifying ${height - oldest} blocks of channel "${name}" …`);
+  const progress = new Progress(Number.POSITIVE_INFINITY);
+  let genesisBlock: Uint8Array | undefined;
+  for (const check = new ChainCheck(channel); !check.isComplete; ) {
+    const bytes = await archive.read('block');
+    genesisBlock ??= bytes;
+    const checked = check.add(bytes);
+    if (typeof checked === 'string') throw archive.damage(checked);
+    if (checked.start) await store?.prune(checked.start);
+    if (checked.block) store?.append(checked.block);
+    if (store && store.waitingBytes > waitingBytesMax) await whenDurable(store);
+    progress.update(check.height, `  block ${check.height} of ${height}`);
+  }
+  if (store) await whenDurable(store);
+  return genesisBlock!;
+}
+
+export async function restore(
+  archive: ArchiveReader,
+  contents: Contents,
+  plan: RestorePlan,
+): Promise<RestoreResult> {
+  const files = await readSmallFiles(archive, contents);
+  const cleanups: (() => Promise<void>)[] = [];
+  /** The folders that this command has created, which it removes again if it fails. */
+  let created: string[] = [];
+  try {
+    for (const target of plan.targets) {
+      requireSameChains(target, contents);
+      const first = await mkdir(target.dataFolder, { recursive: true, mode: 0o700 });
+      if (first !== undefined) created.push(first);
+      await rm(scratchOf(target), { recursive: true, force: true });
+      cleanups.unshift(() => rm(scratchOf(target), { recursive: true, force: true }));
+      await requireStopped(target, contents, (unlock) => cleanups.unshift(unlock));
+    }
+    const [first, ...others] = plan.targets.map((target) => join(scratchOf(target), 'channels'));
+    for (const channel of contents.channels)
+      await buildLedger(archive, channel, join(first!, channel.name));
+    await archive.finish();
+    for (const other of others) await cp(first!, other, { recursive: true });
+    const written = [];
+    for (const bases of plan.bases) written.push(...(await writeMissingFiles(files, bases)));
+    created = [];
+    const replaced = [];
+    for (const target of plan.targets)
+      for (const channel of contents.channels) replaced.push(...(await install(target, channel)));
+    return { files: written, replaced };
+  } catch (error) {
+    if (!isDiskFull(error)) throw error;
+    const { dataFolder } = plan.targets[0]!;
+    throw new Failure(
+      'configuration',
+      `The disk of ${dataFolder} is full. A restore needs room for one more copy of the chain.`,
+    );
+  } finally {
+    for (const cleanup of cleanups) await cleanup();
+    for (const folder of created) await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** A write may also end early without an error number, and LevelDB reports only a text. */
+function isDiskFull(error: unknown): boolean {
+  const { code, message, cause } = error as NodeJS.ErrnoException;
+  const isFull = code === 'ENOSPC' || /bytes were written$|No space left/.test(message);
+  return isFull || (cause !== undefined && isDiskFull(cause));
+}
+
+const scratchOf = ({ dataFolder }: RestoreTarget): string => join(dataFolder, scratchName);
+
+/** Throws a Failure if the orderer runs. Otherwise it cannot start until the locks are released. */
+async function requireStopped(
+  target: RestoreTarget,
+  { channels }: Contents,
+  onLock: (unlock: () => Promise<void>) => void,
+): Promise<void> {
+  const running = new Failure(
+    'failed',
+    `The orderer in ${target.home} is running. Stop it first: nothing was changed.`,
+  );
+  if (findRunningPid(pidFileIn(target.home)) !== undefined) throw running;
+  for (const { name } of channels) {
+    const unlock = await lockLedger(
+      channelFolderOf(target, name),
+      join(scratchOf(target), 'locks', name),
+    );
+    if (unlock === undefined) throw running;
+    onLock(unlock);
+  }
+}
+
+async function buildLedger(
+  archive: ArchiveReader,
+  channel: ChannelEntry,
+  folder: string,
+): Promise<void> {
+  const home = diskFolder(folder);
+  await createStore(home);
+  let onFatal!: (error: Error) => void;
+  const failedWrite = new Promise<never>((_, reject) => {
+    onFatal = (error) => reject(error.cause ?? error);
+  });
+  const store = await openStore({ home, crypto, onFatal });
+  const genesisBlock = await Promise.race([
+    readChannel(archive, channel, store),
+    failedWrite,
+  ]).finally(() => Promise.race([store.close(), failedWrite]));
+  await writeFile(join(folder, 'genesis.block'), genesisBlock);
+}
+
+/** Moves a ledger that was built into its place, and the files that were there into a folder beside it. */
+async function install(
+  target: RestoreTarget,
+  { name, height }: ChannelEntry,
+): Promise<RestoreResult['replaced']> {
+  const [built, folder] = [
+    join(scratchOf(target), 'channels', name),
+    channelFolderOf(target, name),
+  ];
+  await makeDurable(built);
+  if (!existsSync(folder)) {
+    await rename(built, folder);
+    await syncEntry(target.dataFolder);
+    return [];
+  }
+  const laterBlocks = Math.max(0, ((await readDurableHeight(folder)) ?? 0) - height);
+  const present = replacedNames.filter((file) => existsSync(join(folder, file)));
+  const numbers = listNames(folder).map((file) => Number(/^replaced-(\d+)$/.exec(file)?.[1] ?? 0));
+  const aside = join(folder, `replaced-${Math.max(0, ...numbers) + 1}`);
+  if (present.length > 0) await mkdir(aside, { mode: 0o700 });
+  for (const file of present) {
+    await rename(join(folder, file), join(aside, file));
+    await Promise.all([aside, folder].map(syncEntry));
+  }
+  // Only the orderers for Fabric have block 0 in this folder.
+  for (const file of ['ledger', 'tip', ...(target.kind === 'fabric' ? ['genesis.block'] : [])])
+    await rename(join(built, file), join(folder, file));
+  await syncEntry(folder);
+  return present.length > 0 ? [{ folder: aside, laterBlocks }] : [];
+}

@@ -1,0 +1,84 @@
+/**
+ * The settings and keys in a backup. Links are left out: in containers they lead to files that the
+ * platform provides, and their targets do not belong to the orderer.
+ */
+import { lstatSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { makeDurable } from '../../ledger/io/durable-folder.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import type { Contents, FileEntry } from './archive.ts';
+import { type LocalNetwork, listNames, type OrdererLocation } from './location.ts';
+
+/** The folder of each base; undefined if the files of that base are not wanted. */
+export type Bases = Readonly<Partial<Record<FileEntry['base'], string | undefined>>> & {
+  /** Only the files in this folder are wanted. */
+  readonly within?: string;
+};
+
+const shared = 'genesis\\.block|clients\\.json|orderers\\.token|ca\\.pem';
+/** By kind and base: the names that are taken, with everything in them if they are folders. */
+const wanted: Readonly<Record<Contents['kind'], Partial<Record<FileEntry['base'], RegExp>>>> = {
+  rest: {
+    orderer: /^(orderer\.json|format|key\.pem\.next)$|\.(pem|crt|key)$/,
+    parent: new RegExp(`^(${shared})$`),
+    network: new RegExp(`^(${shared}|network\\.json|admin|client|orderer\\d+)$`),
+  },
+  fabric: {
+    orderer: /^(orderer\.yaml|msp|tls)$/,
+    network: /^(fabric-network\.json|organizations)$|\.block$/,
+  },
+};
+/** What running orderers and peers write into those folders. It must not come back with a restore. */
+const state =
+  /^(ledger|journal|mark|tip|boot|evidence|production|pid|log|joining|restart\.block|replaced-\d+|\..*)$|\.(old|new|aside|unfinished)$/;
+/** Larger files are no settings or keys. */
+const fileBytesMax = 16 << 20;
+
+export function basesOf(
+  { kind, home }: OrdererLocation,
+  network?: Pick<LocalNetwork, 'home'>,
+): Bases {
+  return {
+    orderer: home,
+    parent: kind === 'rest' ? dirname(home) : undefined,
+    network: network?.home,
+  };
+}
+
+export function listSmallFiles(kind: Contents['kind'], bases: Bases): FileEntry[] {
+  return (['orderer', 'parent', 'network'] as const).flatMap((base) => {
+    const folder = bases[base];
+    if (folder === undefined) return [];
+    const names = listNames(folder).filter((name) => wanted[kind][base]?.test(name));
+    return names.flatMap((name) => listBelow(folder, name)).map((path) => ({ base, path }));
+  });
+}
+
+function listBelow(folder: string, path: string): string[] {
+  const entry = lstatSync(join(folder, path));
+  if (!entry.isDirectory()) return entry.isFile() && entry.size <= fileBytesMax ? [path] : [];
+  const names = listNames(join(folder, path)).filter((name) => !state.test(name));
+  return names.flatMap((name) => listBelow(folder, `${path}/${name}`));
+}
+
+/**
+ * Writes the files that are missing, and returns their paths. An existing file is newer than the backup:
+ * it may have a new key, or lack a token that was revoked.
+ */
+export async function writeMissingFiles(
+  files: readonly (FileEntry & { readonly bytes: Uint8Array })[],
+  bases: Bases,
+): Promise<string[]> {
+  const written: string[] = [];
+  for (const { base, path, bytes } of files) {
+    const file = bases[base] && join(bases[base], path);
+    if (!file?.startsWith(`${bases.within ?? ''}/`)) continue;
+    if (lstatSync(file, { throwIfNoEntry: false }) !== undefined) continue;
+    const created = await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+    await writeDurably(file, bytes, { mode: 0o600 });
+    if (created !== undefined) await makeDurable(created);
+    written.push(file);
+  }
+  return written;
+}

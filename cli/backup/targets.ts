@@ -1,0 +1,172 @@
+/** Decides which orderers `verbatim restore` gives the chain to, and where the other files go. */
+import { existsSync, readFileSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { headerHash, parseBlock } from '../../ledger/block.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { toHex } from '../../ledger/text.ts';
+import { readFolderConfig } from '../machine/orderer-folder.ts';
+import { unitHome } from '../machine/unit.ts';
+import { Failure } from '../terminal/failure.ts';
+import type { Contents } from './archive.ts';
+import {
+  defaultNetworkHome,
+  findDefaultHome,
+  findLocalNetwork,
+  findOrderer,
+  folderIn,
+  isNumbered,
+  type LocalNetwork,
+  listNames,
+  type OrdererLocation,
+  readLedgerFolder,
+  settingsNames,
+} from './location.ts';
+import { type Bases, basesOf } from './small-files.ts';
+
+export type RestoreTarget = OrdererLocation & {
+  /** Holds the ledger, or the folder of each channel. */
+  readonly dataFolder: string;
+};
+
+export type RestorePlan = {
+  readonly targets: readonly RestoreTarget[];
+  /** Where missing settings and keys are written. */
+  readonly bases: readonly Bases[];
+  /** True if the targets belong to a local network. */
+  readonly isLocalNetwork: boolean;
+};
+
+export const channelFolderOf = ({ kind, dataFolder }: RestoreTarget, channel: string): string =>
+  kind === 'rest' ? dataFolder : join(dataFolder, channel);
+
+/** `ids`: orderers of a local network. By default, the one that the backup was made of. */
+export function planRestore(
+  contents: Contents,
+  given: string | undefined,
+  ids: readonly number[] | undefined,
+): RestorePlan {
+  const { kind, orderer, files } = contents;
+  const hasNetwork = files.some(({ base }) => base === 'network');
+  const fallback = hasNetwork
+    ? defaultNetworkHome(kind)
+    : kind === 'rest' && existsSync(unitHome)
+      ? unitHome
+      : undefined;
+  const home = given === undefined ? (findDefaultHome([kind]) ?? fallback) : resolve(given);
+  if (home === undefined)
+    throw new Failure(
+      'configuration',
+      'No orderer was found on this machine. Name its folder with --home.',
+    );
+  const network = findLocalNetwork(home);
+  if (network !== undefined) return planInNetwork(contents, network, ids);
+  if (ids !== undefined)
+    throw new Failure('usage', `--orderer is for a local network, and ${home} has none.`);
+  const isParent = (home === unitHome || listNames(home).some(isNumbered)) && isNumbered(orderer);
+  if (isParent) return planForOrderer(contents, join(home, orderer));
+  const isOrderer = findOrderer(home) !== undefined || /^orderer\d*(\.|$)/.test(basename(home));
+  return hasNetwork && !isOrderer
+    ? planLostNetwork(contents, home)
+    : planForOrderer(contents, home);
+}
+
+function planInNetwork(
+  contents: Contents,
+  network: LocalNetwork,
+  ids: readonly number[] | undefined,
+): RestorePlan {
+  const { kind, orderer, files } = contents;
+  requireKind(contents, network);
+  const own = [...network.orderers.values()].filter((folder) => basename(folder) === orderer);
+  const homes = ids === undefined ? own : [...new Set(ids)].map((id) => folderIn(network, id));
+  if (homes.length === 0)
+    throw new Failure(
+      'usage',
+      `This is a backup of ${orderer}, which ${network.home} does not have. Name the orderers to restore with --orderer.`,
+    );
+  const isLost = (home: string): boolean => !existsSync(join(home, settingsNames[kind]));
+  const lost = homes.filter((home) => isLost(home) && !own.includes(home));
+  const hasFiles = (home: string): boolean =>
+    files.some(
+      ({ base, path }) => base === 'network' && dirname(join(network.home, path)) === home,
+    );
+  const keyless = lost.find((home) => !hasFiles(home));
+  if (keyless !== undefined) throw otherOrderer(contents, keyless);
+  const bases = [
+    ...homes.filter((home) => own.includes(home)).map((home) => basesOf({ kind, home })),
+    ...lost.map((home) => ({ network: network.home, within: home })),
+  ];
+  return { targets: homes.map((home) => targetAt(contents, home)), bases, isLocalNetwork: true };
+}
+
+/** Every orderer gets the chain: one without a ledger would join with an empty journal, and vote. */
+function planLostNetwork(contents: Contents, home: string): RestorePlan {
+  if (listNames(home).length > 0)
+    throw new Failure(
+      'configuration',
+      `${home} has no network and is not empty. Name an empty folder with --home.`,
+    );
+  const targets = contents.files
+    .filter(
+      ({ base, path }) => base === 'network' && basename(path) === settingsNames[contents.kind],
+    )
+    .map(({ path }) => targetAt(contents, join(home, dirname(path))));
+  return { targets, bases: [{ network: home }], isLocalNetwork: true };
+}
+
+function planForOrderer(contents: Contents, home: string): RestorePlan {
+  const { kind, orderer } = contents;
+  const existing = findOrderer(home);
+  if (existing !== undefined) requireKind(contents, existing);
+  const isOther = basename(home) !== orderer;
+  const hasSettings = existsSync(join(home, settingsNames[kind]));
+  // Two orderers with one key would be one faulty orderer.
+  if (isOther && !hasSettings && [basename(home), orderer].every(isNumbered))
+    throw otherOrderer(contents, home);
+  const target = targetAt(contents, home);
+  const takesFiles = hasSettings ? !isOther : target.dataFolder !== home || kind === 'rest';
+  return { targets: [target], bases: takesFiles ? [basesOf(target)] : [], isLocalNetwork: false };
+}
+
+function targetAt({ kind, ledgerFolder }: Contents, home: string): RestoreTarget {
+  if (kind === 'rest') return { kind, home, dataFolder: home };
+  const fromBackup = process.env['ORDERER_FILELEDGER_LOCATION'] || ledgerFolder;
+  return { kind, home, dataFolder: readLedgerFolder(home) ?? resolve(home, fromBackup) };
+}
+
+const otherOrderer = ({ orderer }: Contents, home: string): Failure =>
+  new Failure(
+    'configuration',
+    `This is a backup of ${orderer}. It can give its chain to ${home}, but that folder lacks its own settings and key.`,
+  );
+
+function requireKind({ kind }: Contents, found: Pick<OrdererLocation, 'kind' | 'home'>): void {
+  if (found.kind === kind) return;
+  const [backup, folder] = kind === 'fabric' ? ['is', 'is not'] : ['is not', 'is'];
+  throw new Failure(
+    'configuration',
+    `This backup ${backup} of an orderer for Fabric, and ${found.home} ${folder}.`,
+  );
+}
+
+/** Throws a Failure if the target has a block 0 that differs from the one in the backup. */
+export function requireSameChains(target: RestoreTarget, { channels }: Contents): void {
+  for (const { name, genesis } of channels) {
+    const file = genesisFileOf(target, name);
+    const header = existsSync(file) ? parseBlock(readFileSync(file))?.header : undefined;
+    if (header === undefined || toHex(headerHash(nodeCrypto.sha256, header)) === genesis) continue;
+    throw new Failure(
+      'configuration',
+      `The backup has another chain than ${file}, so it belongs to another network. Nothing was changed.`,
+    );
+  }
+}
+
+function genesisFileOf(target: RestoreTarget, channel: string): string {
+  const { kind, home } = target;
+  if (kind === 'fabric') return join(channelFolderOf(target, channel), 'genesis.block');
+  const settings = join(home, settingsNames.rest);
+  return existsSync(settings)
+    ? readFolderConfig(home).genesis
+    : join(dirname(home), 'genesis.block');
+}

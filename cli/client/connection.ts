@@ -1,0 +1,162 @@
+/**
+ * Selects the orderers that a command uses and the block 0 it trusts, and explains failed requests.
+ */
+import { existsSync } from 'node:fs';
+import { Client } from '../../api/client/client.ts';
+import { isTlsFailure, ProblemError, ResponseError } from '../../api/client/request.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
+import { readStoredFile } from '../../orderer/runtime/stored-file.ts';
+import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
+import { describeInstalled } from '../machine/unit.ts';
+import {
+  apiUrl,
+  findNetwork,
+  genesisFile,
+  type Network,
+  networkFile,
+  networkHome,
+  readGenesisFile,
+} from '../network/home.ts';
+import { errorCode, Failure } from '../terminal/failure.ts';
+
+/** The URLs in `$VERBATIM_API`, separated by commas, else those of the network, else that of this machine. */
+export function ordererUrls(): string[] {
+  const urls = process.env['VERBATIM_API'];
+  const addresses = urls?.split(',').filter((address) => address.trim() !== '') ?? [];
+  if (addresses.length > 0) return addresses.map(parseUrl);
+  const network = findNetwork(networkHome());
+  if (network) return network.orderers.map((id) => apiUrl(network, id));
+  const installed = findInstalledConfig(networkHome());
+  if (installed) return [ownApiUrl(installed)];
+  throw new Failure(
+    'configuration',
+    `There is no network in ${networkHome()}. Start one with \`npm start\`, or set VERBATIM_API to the URL of an orderer.`,
+  );
+}
+
+/** The channel in the URLs of `$VERBATIM_API`, such as `localhost:9444/channels/trade`. */
+export function channelInUrls(): string | undefined {
+  return /\/channels\/([^/,]+)/.exec(process.env['VERBATIM_API'] ?? '')?.[1];
+}
+
+/** `https` if the environment or the network has settings for TLS. */
+function defaultScheme(): string {
+  const { VERBATIM_CA, VERBATIM_CERTIFICATE } = process.env;
+  return VERBATIM_CA || VERBATIM_CERTIFICATE || readNetwork()?.tls ? 'https' : 'http';
+}
+
+/** Adds the scheme to an address such as `localhost:8003`, and removes a final `/v1`. */
+export function parseUrl(text: string): string {
+  const address = text.trim();
+  const url = /^https?:\/\//i.test(address) ? address : `${defaultScheme()}://${address}`;
+  const isHostMissing = /^:?\d+$/.test(address); // Only a port: a number would be an IP address.
+  const hasOtherScheme = /:\/\/.*:\/\//.test(url);
+  if (URL.canParse(url) && !/\s/.test(url) && !isHostMissing && !hasOtherScheme) {
+    return url.replace(/\/+$/, '').replace(/\/v1$/, '');
+  }
+  throw new Failure(
+    'usage',
+    `"${address}" is not the URL of an orderer, such as http://localhost:8001 or 10.0.0.1:8001. Several are separated by commas.`,
+  );
+}
+
+/**
+ * Creates a client. It verifies receipts if the local network has a block 0 and no URL names another
+ * channel. It fails at once if no orderer is running, but waits for orderers that restart later.
+ */
+export function createClient(urls = ordererUrls()): Client {
+  const genesis = channelInUrls() === undefined ? findLocalGenesis() : undefined;
+  return new Client({
+    orderers: urls,
+    firstRetryMs: 0,
+    ...(genesis && { trust: { crypto: nodeCrypto, genesis } }),
+  });
+}
+
+/**
+ * Reads block 0 from the file, else from the local network. Never fetched from an orderer, because
+ * all verification is based on it.
+ */
+export function readTrustedGenesis(file?: string): Uint8Array {
+  const genesis = file === undefined ? findLocalGenesis() : readStoredFile(file);
+  try {
+    if (genesis) readGenesis(nodeCrypto, genesis);
+  } catch {
+    throw new Failure(
+      'configuration',
+      `${file ?? genesisFile(networkHome())} is not a block 0 in stored form. Copy it again, as a binary file.`,
+    );
+  }
+  if (genesis) return genesis;
+  throw new Failure(
+    'configuration',
+    'No trusted block 0 found. Name its file with --genesis <file>.',
+  );
+}
+
+function findLocalGenesis(): Uint8Array | undefined {
+  try {
+    return readGenesisFile(networkHome());
+  } catch (error) {
+    if (errorCode(error) === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Converts the error of a failed request to a Failure with an explanation. Returns other errors as
+ * they are.
+ */
+export function requestFailure(error: unknown): unknown {
+  if (error instanceof ProblemError) {
+    const { code, detail, status } = error.problem;
+    const hint = code === 'no-credentials' ? ' VERBATIM_TOKEN sets the token of this command.' : '';
+    return new Failure(status === 404 ? 'failed' : 'rejected', `${detail} (${code})${hint}`);
+  }
+  if (error instanceof AggregateError) {
+    const inner =
+      error.errors.find((failure) => failure instanceof ProblemError) ?? error.errors[0];
+    if (inner instanceof ProblemError) return requestFailure(inner);
+    if (inner instanceof ResponseError) {
+      return new Failure('unreachable', `No orderer returned a valid response: ${inner.message}.`);
+    }
+    if (isTlsFailure(inner)) {
+      return new Failure(
+        'unreachable',
+        `No TLS connection to an orderer: ${reasonOf(inner)}. The orderer must use TLS with a valid certificate for the name in its URL; VERBATIM_CA names the file of its CA.`,
+      );
+    }
+    return new Failure(
+      'unreachable',
+      `No orderer returned a valid response: ${reasonOf(inner)}. ${startAdvice()}`,
+    );
+  }
+  return error;
+}
+
+/** How to start orderers that do not respond. */
+function startAdvice(): string {
+  const home = networkHome();
+  const isInstalled = !existsSync(networkFile(home)) && !process.env['VERBATIM_API'];
+  const installed = isInstalled ? describeInstalled(home) : undefined;
+  if (installed !== undefined) return installed;
+  return readNetwork()?.hosts === undefined
+    ? '`verbatim network status` shows which are running, `verbatim network up` starts the others.'
+    : '`verbatim network status` shows their addresses. Start them on their machines.';
+}
+
+/** A URL needs no network.json, so a damaged one is no error. */
+function readNetwork(): Network | undefined {
+  try {
+    return findNetwork(networkHome());
+  } catch {
+    return undefined;
+  }
+}
+
+/** The reason why `fetch` failed is in the cause of its error. */
+function reasonOf(error: unknown): string {
+  const { cause, message } = error as Error;
+  return errorCode(cause) ?? (cause instanceof Error ? cause.message : message);
+}

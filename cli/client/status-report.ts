@@ -1,0 +1,86 @@
+/** The output of `verbatim status`: a table of the orderers, and sentences about what needs attention. */
+import type { OrdererState } from '../network/health.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
+
+type Reachable = Extract<OrdererState, { readonly role: unknown }>;
+
+const dayMs = 86_400_000;
+const expiryWarningDays = 14;
+const freeShareMin = 0.05;
+
+const isReachable = (state: OrdererState): state is Reachable => 'role' in state;
+
+/** A ready orderer sees a quorum that votes. */
+export const isOrdering = (states: readonly OrdererState[]): boolean =>
+  states.some(({ readiness }) => readiness === 'ready');
+
+export function statusRows(states: readonly OrdererState[]): object[] {
+  const reachable = states.filter(isReachable);
+  const hasDisks = reachable.some(({ disk }) => disk !== undefined);
+  const hasTls = reachable.some(({ certificateExpires }) => certificateExpires !== undefined);
+  return states.map((state) => {
+    const known: Partial<Reachable> = isReachable(state) ? state : {};
+    const { role, view, height, lag, transactionsPerSecond, version, protocol, disk } = known;
+    const cells = {
+      ...(hasDisks && { disk: disk && `${gigabytes(disk.freeBytes)} free` }),
+      ...(hasTls && { certificate: known.certificateExpires?.slice(0, 10) }),
+    };
+    const columns = {
+      role,
+      view,
+      height,
+      lag,
+      'tx/s': transactionsPerSecond,
+      version: version || undefined,
+      protocol,
+    };
+    const row = { id: state.id, ...columns, ...cells, readiness: state.readiness };
+    return Object.fromEntries(Object.entries(row).map(([name, value]) => [name, value ?? '-']));
+  });
+}
+
+/** Empty if all is well, or the table says everything. */
+export function statusNotes(states: readonly OrdererState[], nowMs: number): string[] {
+  const reachable = states.filter(isReachable);
+  const notes = [
+    ...(isOrdering(states) ? [] : ['Ordering has stopped: no orderer that responds is ready.']),
+    ...reachable.flatMap((state) => notesOf(state, nowMs)),
+    ...describeClientLists(reachable),
+  ];
+  // Parts of the notes are texts of the orderers.
+  return notes.map((note) => escapeForTerminal(Buffer.from(note)));
+}
+
+function notesOf(state: Reachable, nowMs: number): string[] {
+  const { id, why, warnings = [], disk, certificateExpires } = state;
+  const daysLeft = (Date.parse(certificateExpires ?? '') - nowMs) / dayMs;
+  const isDiskLow =
+    disk !== undefined && Number(disk.freeBytes) < freeShareMin * Number(disk.totalBytes);
+  return [
+    why !== undefined && `Orderer ${id} is not ready: ${why}.`,
+    ...warnings.map(({ detail }) => `Orderer ${id}: ${detail}`),
+    daysLeft > 0 &&
+      daysLeft < expiryWarningDays &&
+      `Orderer ${id}: A certificate in the chain of its API expires at ${certificateExpires}.`,
+    isDiskLow &&
+      `Orderer ${id}: Its disk has ${gigabytes(disk.freeBytes)} free, of ${gigabytes(disk.totalBytes)}.`,
+  ].filter((note) => note !== false);
+}
+
+function describeClientLists(states: readonly Reachable[]): string[] {
+  // Earlier versions report neither their clients nor warnings.
+  const reporting = states.filter(({ warnings }) => warnings !== undefined);
+  const digests = new Set(reporting.map(({ clientsDigest }) => clientsDigest));
+  if (digests.size < 2) return [];
+  const groups = [...digests].map((digest) => {
+    const ids = reporting
+      .filter(({ clientsDigest }) => clientsDigest === digest)
+      .map(({ id }) => id);
+    return `${digest === undefined ? 'no list' : `list ${digest.slice(0, 8)}`} at ${ids.join(', ')}`;
+  });
+  return [
+    `The orderers have different clients (${groups.join('; ')}). Copy the right clients.json to each, and give all the same api.access.`,
+  ];
+}
+
+const gigabytes = (bytes: string): string => `${(Number(bytes) / 1e9).toFixed(1)} GB`;

@@ -1,0 +1,51 @@
+/** `verbatim network address`: sets the addresses of an orderer in the files of this machine. */
+import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command } from 'commander';
+import { liveFilesAgeMaxMs } from '../../orderer/runtime/live-files.ts';
+import { findInstalledFolders } from '../machine/unit.ts';
+import { findConfiguredFolders, recordAddresses, setAddresses } from '../members/addresses.ts';
+import type { Addresses } from '../members/remote-steps.ts';
+import { findNetwork, networkHome, openNetwork } from '../network/home.ts';
+import { readSettingsFile, settingsFile } from '../network/network.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp, integerParser } from '../terminal/output.ts';
+
+export const addressCommand = new Command('address')
+  .description('set the addresses of a new or moved orderer in the settings on this machine')
+  .argument('<orderer>', 'number of the orderer', integerParser(1, 2 ** 32 - 1))
+  .option('--api <host:port>', 'address of its API')
+  .option('--transport <host:port>', 'its address for the other orderers')
+  .option('--fallback <host:port>', 'the same for TCP, if transport.fallback is used')
+  .option('--home <folder>', 'folder of the orderer to change (default: all on this machine)')
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim network address 5 --api 10.0.0.5:8001 --transport 10.0.0.5:7001'),
+  )
+  .action(async (id: number, { home, ...addresses }: Addresses & { readonly home?: string }) => {
+    if (Object.keys(addresses).length === 0)
+      throw new Failure('usage', 'Name at least one of --api, --transport and --fallback.');
+    const isAdministrator = home === undefined && findNetwork(networkHome())?.hosts !== undefined;
+    if (isAdministrator) {
+      await recordAddresses(networkHome(), id, addresses);
+      console.log(
+        `The commands of this machine use these addresses of orderer ${id}. Run the same command on the machine of each orderer.`,
+      );
+      return;
+    }
+    const folders = home === undefined ? findFolders() : [resolve(home)];
+    await setAddresses(folders, id, addresses);
+    await sleep(liveFilesAgeMaxMs);
+    for (const file of folders.map(settingsFile)) {
+      const effect =
+        readSettingsFile(file).id === id
+          ? 'It listens there after its next start'
+          : 'No restart is needed';
+      console.log(`${file} has these addresses of orderer ${id}. ${effect}.`);
+    }
+  });
+
+function findFolders(): string[] {
+  const installed = findNetwork(networkHome()) ? [] : findInstalledFolders(networkHome());
+  return installed.length > 0 ? installed : findConfiguredFolders(openNetwork(networkHome()).home);
+}

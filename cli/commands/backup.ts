@@ -1,0 +1,193 @@
+/** `verbatim backup` and `verbatim restore`: the files that they take, and what they print. */
+import { createReadStream, existsSync, rmSync, statSync } from 'node:fs';
+import { open, realpath, rename } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import { Command, Option } from 'commander';
+import { syncEntry, syncFile } from '../../ledger/io/durable-folder.ts';
+import { ArchiveReader, ArchiveWriter, type Contents, magic } from '../backup/archive.ts';
+import { findSource, formatBytes, writeBackup } from '../backup/backup.ts';
+import { startAdvice } from '../backup/location.ts';
+import { type RestoreResult, readChannel, readSmallFiles, restore } from '../backup/restore.ts';
+import { planRestore, type RestorePlan } from '../backup/targets.ts';
+import { asOwner } from '../machine/orderer-folder.ts';
+import { withLock } from '../machine/processes.ts';
+import { unitHome } from '../machine/unit.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp, integerParser } from '../terminal/output.ts';
+
+const parseId = integerParser(1, 2 ** 32 - 1);
+const homeOption = (): Option =>
+  new Option(
+    '--home <folder>',
+    "folder of the orderer, with its settings, or of a local network (default: this machine's)",
+  );
+
+const describeChannels = ({ channels }: Contents): string =>
+  channels
+    .map(({ name, oldest, height }) => `blocks ${oldest} to ${height - 1} of channel "${name}"`)
+    .join(', ');
+
+const backup = new Command('backup')
+  .description('copy and verify the chain and the keys of an orderer, while it runs')
+  .argument('<file>', 'the backup; - for standard output')
+  .addOption(homeOption())
+  .option(
+    '--orderer <number>',
+    'of a local network (default: the one with the most blocks)',
+    parseId,
+  )
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim backup monday.backup',
+      'verbatim backup - --home /var/lib/verbatim/orderer2 | gzip > monday.backup.gz',
+    ),
+  )
+  .action(async (file: string, flags: { readonly home?: string; readonly orderer?: number }) => {
+    const source = await findSource(flags.home, flags.orderer);
+    const write = async (archive: ArchiveWriter) => ({
+      contents: await writeBackup(source, archive),
+      archive,
+    });
+    const { contents, archive } = await (file === '-'
+      ? toStandardOutput(write)
+      : toFile(file, write));
+    const hasKeys = contents.files.some(({ path }) => /(key\.pem|\.key|_sk)$/.test(path));
+    const keys = source.network ? 'all keys of the network' : 'the keys of the orderer';
+    (file === '-' ? console.error : console.log)(
+      `${file === '-' ? 'The backup' : file} has ${describeChannels(contents)}, verified: ${formatBytes(archive.bytes)}.\n` +
+        (hasKeys
+          ? `It contains ${keys}: keep it secret.`
+          : "It contains no key, because the orderer's folder has none."),
+    );
+  });
+
+function toStandardOutput<T>(write: (archive: ArchiveWriter) => Promise<T>): Promise<T> {
+  if (process.stdout.isTTY)
+    throw new Failure('usage', 'A backup is not written to a terminal. Name a file.');
+  // Other commands end with 0 when the reader closes their output. An incomplete backup must not.
+  process.stdout.removeAllListeners('error').on('error', () => {});
+  return write(
+    new ArchiveWriter(
+      (bytes) =>
+        new Promise((resolve, reject) =>
+          process.stdout.write(bytes, (error) => (error ? reject(error) : resolve())),
+        ),
+    ),
+  );
+}
+
+/** An earlier backup of this name is replaced only by a complete one. */
+async function toFile<T>(name: string, write: (archive: ArchiveWriter) => Promise<T>): Promise<T> {
+  const file = await realpath(name).catch(() => name);
+  if (existsSync(name) && !(await isReplaceable(name)))
+    throw new Failure(
+      'usage',
+      `${name} exists and is not a backup. Name another file, or - for standard output.`,
+    );
+  const unfinished = `${file}.${process.pid}.unfinished`;
+  const output = await open(unfinished, 'wx', 0o600).catch((error: NodeJS.ErrnoException) => {
+    throw Object.assign(error, { path: name });
+  });
+  process.on('exit', () => rmSync(unfinished, { force: true }));
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(130));
+  try {
+    const result = await write(new ArchiveWriter((bytes) => output.writeFile(bytes)));
+    await syncFile(output.fd);
+    await rename(unfinished, file);
+    await syncEntry(dirname(file));
+    return result;
+  } finally {
+    await output.close();
+  }
+}
+
+async function isReplaceable(file: string): Promise<boolean> {
+  if (!statSync(file).isFile()) return false;
+  const start = Buffer.concat(await createReadStream(file, { end: magic.length - 1 }).toArray());
+  return start.length === 0 || start.equals(magic);
+}
+
+type RestoreFlags = { readonly home?: string; readonly orderer?: number[]; readonly check?: true };
+
+const restoreCommand = new Command('restore')
+  .description('put a backup back into a stopped orderer, so that it cannot vote twice')
+  .argument('<file>', 'the backup; - for standard input')
+  .addOption(homeOption())
+  .option(
+    '--orderer <numbers...>',
+    'of a local network (default: the one that was backed up)',
+    (text, ids: number[] = []) => [...ids, parseId(text)],
+  )
+  .option('--check', 'only verify the backup')
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim restore monday.backup',
+      'verbatim restore monday.backup --orderer 1 2 3 4',
+    ),
+  )
+  .action(async (file: string, { home, orderer, check }: RestoreFlags) => {
+    if (file !== '-' && statSync(file).isDirectory())
+      throw new Failure('usage', `${file} is a folder, and not a file of \`verbatim backup\`.`);
+    const input =
+      file === '-'
+        ? process.stdin
+        : (await open(file)).createReadStream({ highWaterMark: 1 << 20 });
+    const archive = new ArchiveReader(file === '-' ? 'The input' : file, input);
+    const contents = await archive.readContents();
+    const what = `${describeChannels(contents)}, as ${contents.orderer} had them at ${contents.time}`;
+    if (check) {
+      await readSmallFiles(archive, contents);
+      for (const channel of contents.channels) await readChannel(archive, channel);
+      await archive.finish();
+      return console.log(`The backup is intact. It has ${what}.`);
+    }
+    const plan = planRestore(contents, home, orderer);
+    const { dataFolder } = plan.targets[0]!;
+    const result = await withLock(`restore ${dataFolder}`, () =>
+      asOwner(dataFolder, () => restore(archive, contents, plan)),
+    );
+    const names = plan.targets.map((target) => basename(target.home)).join(', ');
+    console.log(
+      [`Restored into ${names}: ${what}.`, ...describeFiles(result), '', ...nextSteps(plan)].join(
+        '\n',
+      ),
+    );
+  });
+
+function describeFiles({ files, replaced }: RestoreResult): string[] {
+  const hasClients = files.some((file) => basename(file) === 'clients.json');
+  return [
+    files.length === 0
+      ? 'Settings and keys were left as they are.'
+      : `Settings and keys that were missing: ${files.length > 8 ? `${files.length} files` : files.join(', ')}.`,
+    ...(hasClients
+      ? ['clients.json is that of the backup: replace it if clients have changed since.']
+      : []),
+    ...replaced.map(({ folder, laterBlocks }) =>
+      laterBlocks > 0
+        ? `The previous ledger goes on for ${laterBlocks} ${laterBlocks === 1 ? 'block' : 'blocks'} after the backup. It is kept in ${folder}.`
+        : `The previous ledger is kept in ${folder}; delete it when the orderer works.`,
+    ),
+  ];
+}
+
+function nextSteps({ targets, isLocalNetwork }: RestorePlan): string[] {
+  const { kind, home, dataFolder } = targets[0]!;
+  const command = kind === 'fabric' ? 'verbatim fabric network' : 'verbatim network';
+  const isOwnedByRoot = dirname(home) === unitHome && statSync(home).uid === 0;
+  const steps = [
+    ...(isOwnedByRoot
+      ? [`Give the files to the service: \`chown -R verbatim: ${unitHome}\`.`]
+      : []),
+    isLocalNetwork
+      ? `Start the network with \`${command} up\`.`
+      : startAdvice({ kind, home }, dataFolder),
+    'A restored orderer fetches the later blocks from the others, and votes again after some seconds.',
+    `If too many were restored for that (two of four), nothing is ordered until the administrator runs \`${command} restart\`. It says first what that risks.`,
+  ];
+  return ['What comes next:', ...steps.map((step, index) => `${index + 1}. ${step}`)];
+}
+
+export const commands = [backup, restoreCommand];

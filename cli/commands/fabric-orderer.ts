@@ -1,0 +1,195 @@
+/** `verbatim fabric orderer …`: changes the orderers of a channel while they run. */
+import { readFileSync } from 'node:fs';
+import { Command } from 'commander';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import {
+  addConsenter,
+  type ChannelAccess,
+  changeConsenters,
+  fetchChannelConfig,
+  loadAdministrator,
+  removeConsenter,
+  replaceConsenter,
+  requireConsenter,
+  signChange,
+} from '../fabric/change-consenters.ts';
+import { addOrderer, removeOrderer, replaceOrderer } from '../fabric/change-orderers.ts';
+import type { ConsenterChange } from '../fabric/config-update.ts';
+import { formatAddress } from '../fabric/consenters.ts';
+import { readCertificates } from '../fabric/create-network.ts';
+import { type FabricNetwork, fabricHome, openFabricNetwork } from '../fabric/home.ts';
+import { parseAddress, parseMspFolder } from '../fabric/options.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { withLock } from '../machine/processes.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp, integerParser } from '../terminal/output.ts';
+
+/** Options for channels that other tools made. */
+type ChannelFlags = {
+  readonly admin?: readonly string[];
+  readonly orderer?: string;
+  readonly tlsRoot?: string;
+  readonly channel?: string;
+  readonly configBlock?: string;
+  readonly output?: string;
+};
+type CertificateFlags = ChannelFlags & { readonly certificates?: string };
+
+const parseId = integerParser(1, 2 ** 32 - 1);
+
+/** A command for a network made here or, with `--admin`, for any channel. */
+function changeCommand(name: string): Command {
+  return new Command(name)
+    .option(
+      '--admin <MSPID=FOLDER...>',
+      'for a channel made by other tools: MSP folders of the administrators who sign',
+    )
+    .option('--channel <name>', 'name of that channel')
+    .option('--orderer <host:port>', 'one of its orderers')
+    .option('--tls-root <file>', 'certificate that verifies the TLS certificate of that orderer')
+    .option(
+      '--config-block <file>',
+      'instead of these three: the config block that `peer channel fetch config` wrote',
+    )
+    .option(
+      '--output <file>',
+      'write the signed update, for `peer channel signconfigtx` and `peer channel update`',
+    );
+}
+
+const certificatesOption = [
+  '--certificates <MSPID=FOLDER>',
+  "folder of the new orderer, with msp/signcerts and tls/server.crt, as Fabric's cryptogen makes it",
+] as const;
+
+/** Runs one change at a time, because each is based on the config that the previous one created. */
+function runChange(
+  flags: ChannelFlags,
+  changes: {
+    /** Changes a network made here. Returns what was done. */
+    readonly local: (network: FabricNetwork) => Promise<string>;
+    readonly other: (config: FabricConfig) => ConsenterChange;
+  },
+): Promise<void> {
+  const home = fabricHome();
+  return withLock(`change ${home}`, async () => {
+    if (Object.keys(flags).length === 0) {
+      console.log(await changes.local(openFabricNetwork(home)));
+    } else if (flags.output === undefined) {
+      await changeConsenters(openChannel(flags), changes.other);
+      console.log('The change is in force.');
+    } else {
+      const administrators = readAdministrators(flags);
+      const config = await readConfig(flags);
+      const envelope = signChange(config, changes.other(config), administrators);
+      if (envelope === undefined) return console.log('The channel needs no change.');
+      await writeDurably(flags.output, envelope);
+      console.log(`The signed update is in ${flags.output}.`);
+    }
+  });
+}
+
+function readAdministrators({ admin = [] }: ChannelFlags): ChannelAccess['administrators'] {
+  const [first, ...others] = admin.map((text) => {
+    const { id, folder } = parseMspFolder('--admin', text);
+    return loadAdministrator(id, folder);
+  });
+  if (first) return [first, ...others];
+  throw new Failure('usage', 'Name the administrators of the channel with --admin.');
+}
+
+function openChannel(flags: ChannelFlags): ChannelAccess {
+  const { orderer, tlsRoot, channel } = flags;
+  const administrators = readAdministrators(flags);
+  if (!orderer || !tlsRoot || !channel) {
+    throw new Failure(
+      'usage',
+      'Use --channel, --orderer and --tls-root together, or --config-block with --output.',
+    );
+  }
+  const { host, port } = parseAddress(orderer);
+  const address = formatAddress(host, port);
+  return { address, tlsRoot: readFileSync(tlsRoot), channel, administrators };
+}
+
+async function readConfig(flags: ChannelFlags): Promise<FabricConfig> {
+  const { configBlock: file } = flags;
+  if (file === undefined) return fetchChannelConfig(openChannel(flags));
+  try {
+    return fabricConfigOfBlock(nodeCrypto, readFileSync(file));
+  } catch (error) {
+    throw new Failure('configuration', `${file}: ${(error as Error).message}`);
+  }
+}
+
+/** The entry of a new orderer for the config of a channel that other tools made. */
+function readConsenter(address: string | undefined, { certificates }: CertificateFlags) {
+  if (address === undefined || certificates === undefined) {
+    throw new Failure('usage', 'Name the address of the new orderer, and its --certificates.');
+  }
+  const { id, folder } = parseMspFolder('--certificates', certificates);
+  return { ...parseAddress(address), ...readCertificates(folder, id) };
+}
+
+const add = changeCommand('add')
+  .description('add an orderer to the channel')
+  .argument('[address]', 'of the new orderer, if it runs on another machine')
+  .option(...certificatesOption)
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim fabric orderer add',
+      'verbatim fabric orderer add 10.0.0.5:7050 --certificates OrdererMSP=orderer5 \\',
+      '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --tls-root tlsca.pem',
+    ),
+  )
+  .action((address: string | undefined, flags: CertificateFlags) =>
+    runChange(flags, {
+      local: async (network) => `Orderer ${await addOrderer(network, address)} was added.`,
+      other: (config) => addConsenter(config, readConsenter(address, flags)),
+    }),
+  );
+
+const remove = changeCommand('remove')
+  .description('remove an orderer from the channel')
+  .argument('<orderer>', 'its number in the channel config', parseId)
+  .addHelpText('after', exampleHelp('verbatim fabric orderer remove 2'))
+  .action((id: number, flags: ChannelFlags) =>
+    runChange(flags, {
+      local: async (network) => {
+        requireMember(network, id);
+        await removeOrderer(network, id);
+        return `Orderer ${id} was removed. Its folder has the ending .old now.`;
+      },
+      other: (config) => removeConsenter(config, requireConsenter(config, id).id),
+    }),
+  );
+
+const replace = changeCommand('replace')
+  .description('replace a broken or lost orderer, or its certificates')
+  .argument('<orderer>', 'its number in the channel config', parseId)
+  .argument('[address]', 'of the new orderer, for a channel made by other tools')
+  .option(...certificatesOption)
+  .addHelpText('after', exampleHelp('verbatim fabric orderer replace 2'))
+  .action((id: number, address: string | undefined, flags: CertificateFlags) =>
+    runChange(flags, {
+      local: async (network) => {
+        requireMember(network, id);
+        await replaceOrderer(network, id);
+        return `Orderer ${id} was replaced. The folder of the old one has the ending .old now.`;
+      },
+      other: (config) => replaceConsenter(config, id, readConsenter(address, flags)),
+    }),
+  );
+
+function requireMember({ orderers }: FabricNetwork, id: number): void {
+  if (orderers.includes(id)) return;
+  throw new Failure('usage', `Orderers of this network: ${orderers.join(', ')}.`);
+}
+
+export const orderer = new Command('orderer')
+  .description('add, remove and replace orderers of a running channel')
+  .addCommand(add)
+  .addCommand(remove)
+  .addCommand(replace);

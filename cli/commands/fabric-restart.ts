@@ -1,0 +1,156 @@
+/** `verbatim fabric network restart`: continues channels whose orderers were restored or moved. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline/promises';
+import { Command } from 'commander';
+import { formatAddress } from '../fabric/consenters.ts';
+import { administratorFolder, fabricHome, openFabricNetwork } from '../fabric/home.ts';
+import { parseAddress, parseMspFolder, requireChannelName } from '../fabric/options.ts';
+import { ParticipationClient, readAdminTls } from '../fabric/participation.ts';
+import type { PeerAccess } from '../fabric/peer-blocks.ts';
+import { createdOrganisations, peerEnvironment } from '../fabric/peer-environment.ts';
+import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
+import { participationClient, startOrderers } from '../fabric/run-orderers.ts';
+import { withLock } from '../machine/processes.ts';
+import { throwFailures } from '../network/cluster.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp } from '../terminal/output.ts';
+
+type Flags = {
+  readonly channel?: string;
+  readonly without?: readonly string[];
+  readonly orderer?: readonly string[];
+  readonly caFile?: string;
+  readonly clientCert?: string;
+  readonly clientKey?: string;
+  readonly peer?: readonly string[];
+  readonly reader?: string;
+  readonly block?: string;
+  readonly dryRun?: true;
+  readonly yes?: true;
+};
+
+type Access = Pick<RestartOptions, 'orderers' | 'tls' | 'peers'>;
+
+export const restart = new Command('restart')
+  .description('continue after the orderers were restored or moved; says first what that risks')
+  .option('--channel <name>', 'only this channel (default: all that stand still)')
+  .option('--without <numbers...>', 'orderers of this network that cannot take part')
+  .option('--orderer <host:port...>', 'for a network made by other tools: the admin ports')
+  .option('--ca-file <file>', 'for these ports, as for osnadmin')
+  .option('--client-cert <file>', 'the same')
+  .option('--client-key <file>', 'the same')
+  .option(
+    '--peer <host:port...>',
+    'peers from which later blocks are copied (default: the local peer of each organisation)',
+  )
+  .option('--reader <MSPID=FOLDER>', 'the MSP folder of a user that may read from these peers')
+  .option('--block <file>', 'collects the signatures of several operators, one after another')
+  .option('--dry-run', 'only say what would be done')
+  .option('--yes', 'do not ask on a terminal')
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim fabric network restart',
+      'verbatim fabric network restart --orderer o1:7053 o2:7053 o3:7053 --ca-file ca.crt --client-cert admin.crt --client-key admin.key --peer peer0:7051 --reader Org1MSP=user/msp',
+    ),
+  )
+  .action((flags: Flags) => withLock(`change ${fabricHome()}`, () => restartChannels(flags)));
+
+async function restartChannels(flags: Flags): Promise<void> {
+  if (flags.channel !== undefined) requireChannelName(flags.channel);
+  else if (flags.block !== undefined) throw new Failure('usage', '--block needs --channel.');
+  const access = flags.orderer ? accessFromFlags(flags) : await accessToOwnNetwork(flags);
+  const joined = await Promise.all(access.orderers.map((client) => client.list()));
+  const channels = flags.channel === undefined ? new Set(joined.flat()) : [flags.channel];
+  const failures: Failure[] = [];
+  let isNeeded = false;
+  for (const channel of channels) {
+    const orderers = access.orderers.filter((_, index) => joined[index]!.includes(channel));
+    if (orderers.length === 0) throw new Failure('failed', `No orderer has joined "${channel}".`);
+    const confirm = (risks: string) => askOperator(risks, flags);
+    try {
+      const blockFile = flags.block;
+      const result = await restartChannel({ ...access, channel, orderers, blockFile, confirm });
+      isNeeded ||= result !== undefined;
+      console.log(result ?? `Channel "${channel}" is ordering, and needs no restart.`);
+    } catch (error) {
+      // The other channels are restarted all the same.
+      if (!(error instanceof Failure)) throw error;
+      failures.push(error);
+    }
+  }
+  throwFailures(new Map(failures.entries()));
+  if (!isNeeded) throw new Failure('failed', 'There is nothing to restart.');
+}
+
+function accessFromFlags(flags: Flags): Access {
+  const { orderer = [], caFile, clientCert, clientKey, without } = flags;
+  if (without) throw new Failure('usage', 'Use either --orderer or --without.');
+  const files = [caFile, clientCert, clientKey].flatMap((file) => (file ? readFileSync(file) : []));
+  const [ca, cert, key] = files;
+  const tls = ca && cert && key && { ca, cert, key };
+  if (!tls && files.length > 0)
+    throw new Failure('usage', 'Use --ca-file, --client-cert and --client-key together.');
+  const addresses = new Set(orderer.map((text) => toAddress(text)));
+  const orderers = [...addresses].map((address) => new ParticipationClient(address, tls));
+  return { orderers, tls, peers: namedPeers(flags) };
+}
+
+/** Starts the orderers that are on this machine. */
+async function accessToOwnNetwork(flags: Flags): Promise<Access> {
+  const network = openFabricNetwork(fabricHome());
+  const { without = [] } = flags;
+  if (flags.caFile ?? flags.clientCert ?? flags.clientKey)
+    throw new Failure('usage', '--ca-file, --client-cert and --client-key need --orderer.');
+  const unknown = without.find((id) => !network.orderers.includes(Number(id)));
+  if (unknown !== undefined)
+    throw new Failure(
+      'usage',
+      `--without ${unknown}: the orderers are ${network.orderers.join(', ')}.`,
+    );
+  const ids = network.orderers.filter((id) => !without.map(Number).includes(id));
+  const ownPeers = createdOrganisations(network).map((organisation) => {
+    const { CORE_PEER_ADDRESS, CORE_PEER_MSPCONFIGPATH } = peerEnvironment(
+      network,
+      organisation,
+      'admin',
+    );
+    const reader = { id: organisation.mspId, folder: CORE_PEER_MSPCONFIGPATH! };
+    return { address: CORE_PEER_ADDRESS!, reader, isNamed: false };
+  });
+  const peers = flags.peer ? namedPeers(flags, ownPeers[0]?.reader) : ownPeers;
+  const failures = await startOrderers({ ...network, orderers: ids });
+  if (failures.size > 0) {
+    const advice = `An orderer that is missing may have the newest blocks. To continue without it: --without ${[...without, ...failures.keys()].join(' ')}`;
+    throwFailures(new Map([...failures.values(), new Failure('failed', advice)].entries()));
+  }
+  const tls = readAdminTls(join(administratorFolder(network.home), 'tls'));
+  return { orderers: ids.map((id) => participationClient(network, id)), tls, peers };
+}
+
+function namedPeers({ peer = [], reader: text }: Flags, fallback?: PeerAccess['reader']) {
+  const reader = text === undefined ? fallback : parseMspFolder('--reader', text);
+  if (peer.length === 0) return [];
+  if (reader === undefined) throw new Failure('usage', '--peer needs --reader.');
+  return peer.map((address) => ({ address: toAddress(address), reader, isNamed: true }));
+}
+
+function toAddress(text: string): string {
+  const { host, port } = parseAddress(text);
+  return formatAddress(host, port);
+}
+
+/** Without a terminal, the command itself is the consent. */
+async function askOperator(risks: string, { dryRun, yes }: Flags): Promise<boolean> {
+  console.log(risks);
+  if (dryRun || yes || !process.stdin.isTTY) return !dryRun;
+  const terminal = createInterface({ input: process.stdin, output: process.stdout });
+  try {
+    return /^y(es)?$/i.test((await terminal.question('Continue? [y/N] ')).trim());
+  } catch {
+    return false; // Ctrl-C or Ctrl-D
+  } finally {
+    terminal.close();
+  }
+}

@@ -1,0 +1,272 @@
+/** `verbatim fabric …`: orderers for the peers and clients of Hyperledger Fabric. */
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { createFabricNetwork } from '../fabric/create-network.ts';
+import {
+  blockFile,
+  type FabricNetwork,
+  fabricHome,
+  findFabricNetwork,
+  openFabricNetwork,
+  ordererAddress,
+  ordererFolder,
+  restUrl,
+} from '../fabric/home.ts';
+import {
+  parseOrganisations,
+  requireChannelName,
+  requireHosts,
+  requireSameNetwork,
+} from '../fabric/options.ts';
+import { fetchOrdererState, waitUntilOrdering } from '../fabric/orderer-states.ts';
+import {
+  createdOrganisations,
+  exportLines,
+  findOrganisation,
+  peerEnvironment,
+} from '../fabric/peer-environment.ts';
+import {
+  killOrderer,
+  requireFreePorts,
+  startOrderers,
+  stopOrderers,
+} from '../fabric/run-orderers.ts';
+import { logFileIn } from '../machine/launch.ts';
+import { throwFailures } from '../network/cluster.ts';
+import { networkBasePort } from '../network/home.ts';
+import { idsUpTo, orderersMax } from '../network/network.ts';
+import { exitCodes, Failure } from '../terminal/failure.ts';
+import {
+  exampleHelp,
+  integerParser,
+  printJson,
+  printLogs,
+  printTable,
+} from '../terminal/output.ts';
+import { orderer } from './fabric-orderer.ts';
+import { restart } from './fabric-restart.ts';
+
+type CreationFlags = {
+  readonly channel?: string;
+  readonly org?: readonly string[];
+  readonly orderers?: number;
+  readonly hosts?: readonly string[];
+  readonly peers?: FabricNetwork['peers'];
+};
+
+/** Only the options that were given. */
+function networkOptions(flags: CreationFlags): Partial<Omit<FabricNetwork, 'home'>> {
+  const { channel, org, hosts, peers } = flags;
+  if (channel !== undefined) requireChannelName(channel);
+  if (hosts !== undefined) requireHosts(hosts, orderersMax);
+  const count = hosts?.length ?? flags.orderers;
+  return {
+    ...(channel !== undefined && { channel }),
+    ...(org && { organisations: parseOrganisations(org) }),
+    ...(count !== undefined && { orderers: idsUpTo(count) }),
+    ...(hosts && { hosts }),
+    ...(peers && { peers }),
+    ...(process.env['VERBATIM_BASE_PORT'] && { basePort: networkBasePort(0) }),
+  };
+}
+
+/** A command with the options of a new network. */
+function creatingCommand(name: string): Command {
+  return new Command(name)
+    .option('--channel <name>', 'name of the channel (default: "mychannel")')
+    .option(
+      '--org <organisations...>',
+      'organisations with peers: a name for a new one (default: Org1), or MSPID=FOLDER with its MSP folder',
+    )
+    .option(
+      '--orderers <n>',
+      'number of orderers; 3f+1 tolerate f faulty ones (default: 4)',
+      integerParser(4, orderersMax),
+    )
+    .option('--hosts <addresses...>', 'for several machines: the address of each orderer')
+    .addOption(
+      new Option(
+        '--peers <version>',
+        "oldest version of Fabric's peers that join (default: 3)",
+      ).choices(['3', '2.5']),
+    );
+}
+
+const init = creatingCommand('init')
+  .description('create a network: certificates, config block and a folder for each orderer')
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim fabric network init --org BankMSP=/etc/bank/msp --peers 2.5',
+      'verbatim fabric network init --hosts 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4',
+    ),
+  )
+  .action(async (flags: CreationFlags) => {
+    const network = await create(fabricHome(), networkOptions(flags));
+    console.log(
+      network.hosts
+        ? hostsMessage(network)
+        : `The config block of channel "${network.channel}" is ${blockFile(network)}. Start the orderers with \`verbatim fabric network\`.`,
+    );
+  });
+
+const up = creatingCommand('up')
+  .description('start the orderers in the background; creates the network if there is none')
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim fabric network',
+      'verbatim fabric network --org Org1 Org2 --channel trade',
+    ),
+  )
+  .action(async (flags: CreationFlags) => {
+    const home = fabricHome();
+    const options = networkOptions(flags);
+    const existing = findFabricNetwork(home);
+    if (existing) requireSameNetwork(existing, options);
+    const network = existing ?? (await create(home, options));
+    if (!existing && network.hosts) return console.log(hostsMessage(network));
+    const failures = await startOrderers(network);
+    const running = network.orderers.filter((id) => !failures.has(id));
+    const standstill = running.length > 0 ? await waitUntilOrdering(network, running) : undefined;
+    if (standstill === undefined && running.length > 0) console.log(readyMessage(network, running));
+    throwFailures(new Map([...failures.values(), ...(standstill ? [standstill] : [])].entries()));
+  });
+
+async function create(
+  home: string,
+  options: Partial<Omit<FabricNetwork, 'home'>>,
+): Promise<FabricNetwork> {
+  const complete = {
+    channel: 'mychannel',
+    basePort: options.hosts ? 7050 : 6050,
+    orderers: idsUpTo(4),
+    peers: '3',
+    organisations: parseOrganisations(['Org1']),
+    ...options,
+  } as const;
+  if (!complete.hosts) await requireFreePorts(complete.basePort, complete.orderers.length);
+  console.log(`Creating a network in ${home} …`);
+  return createFabricNetwork(home, complete);
+}
+
+function hostsMessage(network: FabricNetwork): string {
+  return `Copy these folders to the machines, and start \`orderer\` there with FABRIC_CFG_PATH set to the folder:
+${network.orderers.map((id) => `  ${ordererFolder(network.home, id)}  →  ${network.hosts?.[id - 1]}`).join('\n')}
+Then join the channel on all of them with \`verbatim fabric network\`.`;
+}
+
+function readyMessage(network: FabricNetwork, running: readonly number[]): string {
+  const command = 'npx verbatim fabric network';
+  const home = process.env['VERBATIM_HOME'] && `  export VERBATIM_HOME=${network.home}\n`;
+  const [organisation] = createdOrganisations(network);
+  const peer =
+    organisation &&
+    `
+A peer of ${organisation.name}, with Fabric's program \`peer\` and its core.yaml:
+${home ?? ''}  eval "$(${command} env ${organisation.name} --peer)"
+  peer node start
+
+Its administrator, in another terminal:
+${home ?? ''}  eval "$(${command} env ${organisation.name})"
+  peer channel join -b ${blockFile(network)}
+`;
+  return `${running.length} orderers are running, channel "${network.channel}":
+${running.map((id) => `  ${ordererAddress(network, id)}`).join('\n')}
+
+Peers join with ${blockFile(network)}
+${
+  network.hosts
+    ? ''
+    : `\nThe REST interface, for the other commands of \`verbatim\`:
+  export VERBATIM_API=${running.map((id) => restUrl(network, id)).join(',')}\n`
+}${peer ?? ''}`;
+}
+
+const openNetwork = (): FabricNetwork => openFabricNetwork(fabricHome());
+
+/** Throws a Failure if the orderers are not on this machine. */
+function openLocalNetwork(): FabricNetwork {
+  const network = openNetwork();
+  if (network.hosts === undefined) return network;
+  throw new Failure(
+    'configuration',
+    `The orderers of this network run on other machines: ${network.hosts.join(', ')}.`,
+  );
+}
+
+const down = new Command('down')
+  .description('stop the orderers; the chain is kept')
+  .addHelpText('after', exampleHelp('verbatim fabric network down'))
+  .action(async () => {
+    const killed = await stopOrderers(openLocalNetwork());
+    const note = killed.length > 0 ? ` Killed after a timeout: ${killed.join(', ')}.` : '';
+    console.log(`All orderers are stopped.${note}`);
+  });
+
+const status = new Command('status')
+  .description('show which orderers are running, and whether they can order')
+  .option('--json', 'print JSON')
+  .addHelpText('after', exampleHelp('verbatim fabric network status'))
+  .action(async ({ json }: { readonly json?: boolean }) => {
+    const network = openNetwork();
+    const rows = await Promise.all(network.orderers.map((id) => fetchOrdererState(network, id)));
+    if (json) printJson(rows);
+    else printTable(rows);
+    if (!rows.every(({ state }) => state === 'ready')) process.exitCode = exitCodes.failed;
+  });
+
+const env = new Command('env')
+  .description("print the variables with which Fabric's program `peer` uses the network")
+  .argument('<organisation>', 'such as Org1')
+  .option(
+    '--peer',
+    'as the peer of the organisation, for `peer node start`; default: as its administrator',
+  )
+  .addHelpText('after', exampleHelp('eval "$(verbatim fabric network env Org1)"'))
+  .action((name: string, { peer }: { readonly peer?: boolean }) => {
+    const network = openNetwork();
+    const organisation = findOrganisation(network, name);
+    console.log(exportLines(peerEnvironment(network, organisation, peer ? 'peer' : 'admin')));
+  });
+
+function parseOrderer(text: string): number {
+  const { orderers } = openNetwork();
+  if (orderers.includes(Number(text))) return Number(text);
+  throw new InvalidArgumentError(`Orderers of this network: ${orderers.join(', ')}.`);
+}
+
+const kill = new Command('kill')
+  .description('end one orderer with SIGKILL, like a power failure')
+  .argument('<orderer>', 'number of the orderer', parseOrderer)
+  .addHelpText('after', exampleHelp('verbatim fabric network kill 1'))
+  .action((id: number) => {
+    if (!killOrderer(openLocalNetwork(), id))
+      throw new Failure('failed', `Orderer ${id} is not running.`);
+    console.log(`Orderer ${id} was killed. Start it again with \`verbatim fabric network\`.`);
+  });
+
+const logs = new Command('logs')
+  .description('show the last lines of the logs')
+  .argument('[orderer]', 'number of the orderer (default: all)', parseOrderer)
+  .option('-f, --follow', 'continue with new lines')
+  .addHelpText('after', exampleHelp('verbatim fabric network logs 2 --follow'))
+  .action(async (id: number | undefined, { follow }: { readonly follow?: boolean }) => {
+    const { home, orderers } = openLocalNetwork();
+    const ids = id === undefined ? orderers : [id];
+    await printLogs(
+      ids.map((id) => logFileIn(ordererFolder(home, id))),
+      follow,
+    );
+  });
+
+const network = new Command('network')
+  .description('create and run a network of orderers for Fabric on this machine')
+  .addCommand(up, { isDefault: true });
+for (const command of [init, down, status, env, kill, logs, restart]) network.addCommand(command);
+
+const fabric = new Command('fabric')
+  .description('orderers for the peers and clients of Hyperledger Fabric')
+  .addCommand(network)
+  .addCommand(orderer);
+
+export const commands = [fabric];

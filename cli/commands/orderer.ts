@@ -1,0 +1,59 @@
+/** `verbatim start` and `verbatim scrub`: run one orderer, or check the stored blocks. */
+import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { Command } from 'commander';
+import { nodeOptions } from '../machine/launch.ts';
+import { environmentOf, findOtherOwner } from '../machine/orderer-folder.ts';
+import { unitOrdererOf } from '../machine/unit.ts';
+import { ordererProgram } from '../network/cluster.ts';
+import { findNetwork, networkFile } from '../network/home.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp } from '../terminal/output.ts';
+import { scrubCommand } from './scrub.ts';
+
+/** True for a folder that stayed with the administrator as a model, without its key and its ledger. */
+const isModel = (folder: string): boolean =>
+  existsSync(join(folder, 'orderer.json')) &&
+  !['key.pem', 'ledger'].some((name) => existsSync(join(folder, name))) &&
+  findNetwork(dirname(folder))?.hosts !== undefined;
+
+const start = new Command('start')
+  .description('run one orderer in the foreground')
+  .requiredOption('--home <folder>', 'folder of the orderer, with its orderer.json')
+  .argument('[settings...]', 'such as --api.listen=127.0.0.1:8001; override orderer.json')
+  .allowUnknownOption()
+  .addHelpText('after', exampleHelp('verbatim start --home .verbatim/orderer1 --logLevel=debug'))
+  .action(async (settings: readonly string[], { home }: { readonly home: string }) => {
+    if (existsSync(networkFile(home))) {
+      throw new Failure(
+        'usage',
+        `${home} is the folder of a network. \`--home ${join(home, 'orderer1')}\` starts one of its orderers, \`verbatim network up\` all of them.`,
+      );
+    }
+    const folder = resolve(home);
+    if (isModel(folder)) {
+      throw new Failure(
+        'configuration',
+        `${home} is only the model of an orderer that runs on another machine. Start the orderer there.`,
+      );
+    }
+    // The unit could not open the files that root would create.
+    const owner = unitOrdererOf(folder) === undefined ? undefined : findOtherOwner(folder);
+    const orderer = spawn(
+      process.execPath,
+      [...nodeOptions, ordererProgram, '--home', home, ...settings],
+      {
+        stdio: 'inherit',
+        env: environmentOf(folder),
+        ...owner,
+      },
+    );
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+      process.on(signal, () => orderer.kill(signal));
+    process.exitCode = await new Promise<number>((onExit) =>
+      orderer.on('close', (code) => onExit(code ?? 1)),
+    );
+  });
+
+export const commands = [start, scrubCommand];

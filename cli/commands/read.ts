@@ -1,0 +1,161 @@
+/**
+ * `verbatim get | tail | status`: read blocks, transactions, receipts, and the status of the
+ * orderers.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command, Option } from 'commander';
+import type { BlockJson } from '../../api/json-types.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
+import { getBytes } from '../../ledger/protobuf.ts';
+import { toHex } from '../../ledger/text.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
+import { createClient, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
+import { isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
+import { fetchOrdererStates } from '../network/health.ts';
+import { exitCodes, Failure } from '../terminal/failure.ts';
+import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
+
+const getBlock = new Command('block')
+  .description('print a block as JSON, or in stored form')
+  .argument('[name]', 'number, hash, latest or oldest', 'latest')
+  .option('--raw', 'print the bytes of common.Block')
+  .addHelpText('after', exampleHelp('verbatim get block 1', 'verbatim get block 1 --raw > 1.block'))
+  .action(async (name: string, { raw }: { readonly raw?: boolean }) => {
+    if (raw) await printBytes(await createClient().blockBytes(name));
+    else printJson(await createClient().block(name));
+  });
+
+const getTransaction = new Command('tx')
+  .description('print the status of a transaction, its data, or its envelope')
+  .argument('<id>')
+  .addOption(
+    new Option(
+      '--data',
+      'print the submitted bytes; a terminal gets control characters escaped',
+    ).conflicts('raw'),
+  )
+  .option('--raw', 'print the bytes of common.Envelope')
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim get tx 5f0c…', 'verbatim get tx 5f0c… --data > order.json'),
+  )
+  .action(
+    async (id: string, { raw, data }: { readonly raw?: boolean; readonly data?: boolean }) => {
+      if (raw) await printBytes(await createClient().envelope(id));
+      else if (data) await printData(dataOf(id, await createClient().envelope(id)));
+      else printJson(await createClient().transaction(id));
+    },
+  );
+
+function dataOf(id: string, envelope: Uint8Array): Uint8Array {
+  const headers = parseHeaders(getBytes(envelope, 1));
+  if (headers !== undefined && toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)) === id) {
+    return headers.data;
+  }
+  throw new Failure('unverified', `The response of the orderer is not an envelope with id ${id}.`);
+}
+
+async function printData(data: Uint8Array): Promise<void> {
+  if (!process.stdout.isTTY) return printBytes(data);
+  const text = escapeForTerminal(data);
+  await printBytes(Buffer.from(text.endsWith('\n') ? text : `${text}\n`));
+  if (Buffer.byteLength(text) === data.length) return;
+  console.error(
+    'Bytes that are not text are shown as \\xNN. A file or a pipe gets the exact data.',
+  );
+}
+
+/** Resolves when all is written: the process exits after the command. */
+function printBytes(bytes: Uint8Array): Promise<void> {
+  return new Promise((resolve) => {
+    // An error ends the process in the handler of the stream.
+    process.stdout.write(bytes, (error) => error || resolve());
+  });
+}
+
+const getReceipt = new Command('receipt')
+  .description('print the proof that a transaction is in the chain')
+  .argument('<id>')
+  .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
+  .action(async (id: string) => printJson(await createClient().receipt(id)));
+
+const getEvidence = new Command('evidence')
+  .description('print proof of orderers that signed contradictory messages; usually none')
+  .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
+  .action(async () => printJson(await createClient().evidence()));
+
+const getGenesis = new Command('genesis')
+  .description('print the hash of block 0 from its file, for the verification in the dashboard')
+  .option('--genesis <file>', 'file with block 0 (default: that of the local network)')
+  .addHelpText('after', exampleHelp('verbatim get genesis'))
+  .action(({ genesis }: { readonly genesis?: string }) =>
+    console.log(toHex(readGenesis(nodeCrypto, readTrustedGenesis(genesis)).hash)),
+  );
+
+const get = new Command('get')
+  .description(
+    'print a block, a transaction, a receipt, evidence against orderers, or the genesis hash',
+  )
+  .addCommand(getBlock)
+  .addCommand(getTransaction)
+  .addCommand(getReceipt)
+  .addCommand(getEvidence)
+  .addCommand(getGenesis);
+
+type TailFlags = {
+  readonly number: number;
+  readonly follow?: boolean;
+  readonly from?: number;
+  readonly json?: boolean;
+};
+
+const tail = new Command('tail')
+  .description('list the newest blocks, one per line')
+  .option('-n, --number <blocks>', 'number of blocks', integerParser(0, 1_000_000), 10)
+  .option('--from <block>', 'first block', integerParser(0, Number.MAX_SAFE_INTEGER))
+  .option('-f, --follow', 'continue with new blocks')
+  .option('--json', 'print JSON')
+  .addHelpText('after', exampleHelp('verbatim tail --follow'))
+  .action(async ({ number, from, follow, json }: TailFlags) => {
+    const client = createClient();
+    const height = Number((await client.chain()).height);
+    const first = from ?? Math.max(0, height - number);
+    if (first >= height && !follow) return;
+    const until = follow ? {} : { until: height - 1, retryMs: 30_000 };
+    for await (const block of client.blocks({ from: first, ...until, transactions: 'none' })) {
+      if (json) printJson(block);
+      else console.log(formatBlock(block));
+    }
+  });
+
+function formatBlock({ number, time, kind, count, hash }: BlockJson): string {
+  const content = kind === 'config' ? 'config' : `${count} transaction${count === 1 ? '' : 's'}`;
+  return `${number.padStart(8)}  ${(time ?? '').padEnd(24)}  ${content.padEnd(18)}  ${hash.slice(0, 16)}`;
+}
+
+type StatusFlags = { readonly watch?: boolean; readonly json?: boolean };
+
+const status = new Command('status')
+  .description('show role, view, height, lag, rate and readiness of each orderer')
+  .option('-w, --watch', 'repeat every second')
+  .option('--json', 'print JSON')
+  .addHelpText(
+    'after',
+    `\nThe exit code is 1 if no orderer is ready.\n${exampleHelp('verbatim status --watch')}`,
+  )
+  .action(async ({ watch, json }: StatusFlags) => {
+    do {
+      const states = await fetchOrdererStates(ordererUrls(), { withReasons: true });
+      if (watch && process.stdout.isTTY) console.clear();
+      if (json) printJson(states);
+      else printTable(statusRows(states));
+      const notes = statusNotes(states, Date.now());
+      if (notes.length > 0 && !json) console.log(`\n${notes.join('\n')}`);
+      if (!watch && !isOrdering(states)) process.exitCode = exitCodes.failed;
+      if (watch) await sleep(1_000);
+    } while (watch);
+  });
+
+export const commands = [get, tail, status];

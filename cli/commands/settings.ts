@@ -1,0 +1,115 @@
+/** `verbatim network settings`: shows and changes the settings of the channel. */
+import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
+import { findResponders } from '../client/installations.ts';
+import { type ChannelAccess, changeConfig, fetchConfig } from '../members/channel-config.ts';
+import { fetchLastListedConfig, writersAfterAnyone } from '../members/writers.ts';
+import { unverifiedSettings } from '../network/network.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp, printTable } from '../terminal/output.ts';
+import { changeCommand, type KeyOption, withAccess } from './change-command.ts';
+import { anyoneWarning, printWriters } from './writers.ts';
+
+export const settingsCommand = changeCommand('settings')
+  .description('show or change the settings of the channel, which are the same for all orderers')
+  .argument('[name=value...]', 'settings to change')
+  .addHelpText('after', `\n${anyoneWarning}`)
+  .addHelpText('after', exampleHelp('verbatim network settings window=512 verify=all'))
+  .action(async (assignments: readonly string[], flags: KeyOption) => {
+    const requested = parseSettings(assignments);
+    const isReading = assignments.length === 0;
+    const change = async (access: ChannelAccess) => {
+      const writersNote = isReading ? undefined : await changeSettings(access, requested);
+      return { writersNote, config: await fetchConfig(access.urls) };
+    };
+    const { writersNote, config } = await withAccess(flags, change, isReading);
+    printTable(Object.entries(config.settings).map(([name, value]) => ({ name, value })));
+    if (config.settings.writers === 'anyone') console.log(`\n${anyoneWarning}`);
+    else if (writersNote !== undefined) {
+      console.log(`\n${writersNote}`);
+      printWriters(config);
+    }
+  });
+
+/** Adds a lower `batchEnvelopesMax` if blocks become too small, or signatures will be verified. */
+export function withFittingBatches(
+  requested: Partial<ChannelSettings>,
+  { batchEnvelopesMax, writers }: ChannelSettings,
+): Partial<ChannelSettings> {
+  const isRaised =
+    writers === 'anyone' && batchEnvelopesMax === unverifiedSettings.batchEnvelopesMax;
+  const fitting = Math.min(
+    isRaised && requested.writers === 'listed'
+      ? defaultSettings.batchEnvelopesMax
+      : batchEnvelopesMax,
+    requested.blockEnvelopesMax ?? batchEnvelopesMax,
+  );
+  return fitting < batchEnvelopesMax ? { batchEnvelopesMax: fitting, ...requested } : requested;
+}
+
+/** Returns where the writers come from, if they are listed now and were not before. */
+async function changeSettings(
+  access: ChannelAccess,
+  requested: Partial<ChannelSettings>,
+): Promise<string | undefined> {
+  if (requested.pruning === 'allowed') await requirePruningSupport(access);
+  const lastListed =
+    requested.writers === 'listed' ? await fetchLastListedConfig(access.urls) : undefined;
+  let writersNote: string | undefined;
+  await changeConfig(access, (config) => {
+    const settings = withFittingBatches(requested, config.settings);
+    if (settings.writers === undefined || settings.writers === config.settings.writers) {
+      const current: Readonly<Record<string, unknown>> = config.settings;
+      const isInForce = Object.entries(settings).every(([name, value]) => current[name] === value);
+      return isInForce ? undefined : { settings };
+    }
+    if (settings.writers === 'anyone') return { settings, writers: [] };
+    const { writers, note } = writersAfterAnyone(config, lastListed ?? 'unknown');
+    writersNote = note;
+    return { settings, writers };
+  });
+  return writersNote;
+}
+
+/** The setting cannot be undone, and orderers of version 0.1 could no longer take part. */
+async function requirePruningSupport({ urls }: ChannelAccess): Promise<void> {
+  const responders = await findResponders(urls, (await fetchConfig(urls)).consenters);
+  // Version 0.1 uses protocol 1, and does not report it.
+  const earlier = responders.filter(
+    ({ id, cluster }) => (cluster.members.find((member) => member.id === id)?.protocol ?? 1) === 1,
+  );
+  if (earlier.length === 0) return;
+  throw new Failure(
+    'failed',
+    `The orderers ${earlier.map(({ id }) => id).join(', ')} run version 0.1, which cannot take part in a channel that allows pruning. Upgrade them first. The channel was not changed.`,
+  );
+}
+
+const enumValues = {
+  verify: ['weak-quorum', 'all'],
+  writers: ['anyone', 'listed'],
+  pruning: ['forbidden', 'allowed'],
+} as const;
+
+/**
+ * Parses assignments such as `window=512 verify=all`. Throws a Failure for an unknown setting or a
+ * value of the wrong type. The channel checks the range.
+ */
+export function parseSettings(assignments: readonly string[]): Partial<ChannelSettings> {
+  return Object.fromEntries(assignments.map(parseSetting));
+}
+
+function parseSetting(assignment: string): [string, string | number] {
+  const [name = '', value = ''] = assignment.split(/=(.*)/s, 2);
+  if (!Object.hasOwn(defaultSettings, name)) {
+    const names = Object.keys(defaultSettings).join(', ');
+    throw new Failure('usage', `Unknown setting "${name}". Settings: ${names}.`);
+  }
+  const choices = Object.hasOwn(enumValues, name)
+    ? enumValues[name as keyof typeof enumValues]
+    : undefined;
+  if (choices?.some((choice) => choice === value)) return [name, value];
+  const isNumber = /^\d{1,15}$/.test(value) && Number(value) > 0;
+  if (choices === undefined && isNumber) return [name, Number(value)];
+  const expected = choices?.join(' or ') ?? 'a whole number above 0';
+  throw new Failure('usage', `${name} must be ${expected}, not "${value}".`);
+}

@@ -1,0 +1,133 @@
+/**
+ * `verbatim verify …`: verifies receipts, evidence, blocks and chains offline, trusting only block
+ * 0.
+ */
+import { buffer } from 'node:stream/consumers';
+import { Command } from 'commander';
+import { parseRawDataBlock } from '../../ledger/block.ts';
+import { parseCertificate } from '../../ledger/certificate.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { toHex } from '../../ledger/text.ts';
+import { Auditor, auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { verifyEvidence } from '../../ledger/verify/evidence.ts';
+import { verifyReceipt } from '../../ledger/verify/receipt.ts';
+import { decodeText } from '../../orderer/runtime/text-file.ts';
+import { readChain } from '../client/block-source.ts';
+import { readTrustedGenesis } from '../client/connection.ts';
+import { openInput } from '../client/envelopes.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp } from '../terminal/output.ts';
+
+type TrustFlags = { readonly genesis?: string };
+
+function verifyCommand(name: string): Command {
+  return new Command(name).option(
+    '--genesis <file>',
+    "trusted block 0 of the chain (default: the network's)",
+  );
+}
+
+const receipt = verifyCommand('receipt')
+  .description('verify a receipt: the transaction is in the block, and a quorum signed the block')
+  .argument('[file]', 'receipt in JSON (default: standard input)')
+  .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
+  .action(async (file: string | undefined, { genesis }: TrustFlags) => {
+    const verdict = verifyReceipt(nodeCrypto, await readJson(file), readTrustedGenesis(genesis));
+    if (!verdict.ok) throw new Failure('unverified', `Verification failed: ${verdict.why}.`);
+    const { signatures, n, block, index, writers } = verdict;
+    console.log(`block ${block}, index ${index}: ${signatures} of ${n} signatures valid`);
+    if (writers === 'anyone') {
+      console.log(
+        'The author is not proven: the channel accepts transactions of anyone, unverified.',
+      );
+    }
+  });
+
+async function readJson(file: string | undefined): Promise<unknown> {
+  const json = decodeText(await buffer(openInput(file)));
+  try {
+    return JSON.parse(json);
+  } catch {
+    throw new Failure('unverified', 'Verification failed: the input is not JSON.');
+  }
+}
+
+const evidence = verifyCommand('evidence')
+  .description('verify evidence: an orderer signed contradictory messages')
+  .argument('[file]', 'one item or a list, in JSON (default: standard input)')
+  .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
+  .action(async (file: string | undefined, { genesis }: TrustFlags) => {
+    const items = [await readJson(file)].flat();
+    for (const item of items) {
+      const verdict = verifyEvidence(nodeCrypto, item, readTrustedGenesis(genesis));
+      if (!verdict.ok) throw new Failure('unverified', `Verification failed: ${verdict.why}.`);
+      console.log(
+        `consenter ${verdict.consenter} signed two contradictory messages (${verdict.kind})`,
+      );
+    }
+    if (items.length === 0) console.log('no evidence');
+  });
+
+const block = verifyCommand('block')
+  .description('verify that a quorum signed a block; does not check the link to the previous block')
+  .argument(
+    '[files...]',
+    'common.Block in stored form (default: standard input), preceded by all earlier config blocks in order',
+  )
+  .addHelpText('after', exampleHelp('verbatim get block 1 --raw | verbatim verify block'))
+  .action(async (files: readonly string[], { genesis }: TrustFlags) => {
+    let { config } = readGenesis(nodeCrypto, readTrustedGenesis(genesis));
+    for (const file of files.length > 0 ? files : [undefined]) {
+      const storedBlock = parseRawDataBlock(await buffer(openInput(file)));
+      if (!storedBlock) {
+        throw new Failure(
+          'unverified',
+          'The input is not a block in stored form. `verbatim get block <number> --raw` prints one.',
+        );
+      }
+      const audited = auditBlock(nodeCrypto, config, storedBlock);
+      if (typeof audited === 'string')
+        throw new Failure('unverified', `Verification failed: ${audited}.`);
+      const signatures = parseCertificate(storedBlock.metadata)?.signatures.length;
+      const n = config.consenters.length;
+      console.log(`block ${storedBlock.header.number}: ${signatures} of ${n} signatures valid`);
+      config = audited.config;
+    }
+  });
+
+const chain = verifyCommand('chain')
+  .description('verify every hash, link and certificate from block 0 on')
+  .option(
+    '--from <source>',
+    "an orderer's address, or a folder with one block per file (default: the network)",
+  )
+  .addHelpText('after', exampleHelp('verbatim verify chain --from localhost:8003'))
+  .action(async ({ genesis, from }: TrustFlags & { readonly from?: string }) => {
+    const trusted = readTrustedGenesis(genesis);
+    const auditor = new Auditor(nodeCrypto, trusted);
+    let count = 0;
+    for await (const bytes of readChain(from, auditor)) {
+      const isFirst = count++ === 0;
+      const error = isFirst && equalBytes(bytes, trusted) ? undefined : auditor.check(bytes);
+      if (error !== undefined) throw new Failure('unverified', `Verification failed: ${error}.`);
+      if (process.stderr.isTTY && count % 1_000 === 0) process.stderr.write(`\r${count} blocks `);
+    }
+    const { height, oldest, tip, config } = auditor;
+    if (oldest > 0 && config.settings.pruning !== 'allowed') {
+      const why = `the blocks below ${oldest} are missing, and the channel forbids pruning`;
+      throw new Failure('unverified', `Verification failed: ${why}.`);
+    }
+    console.log(`${height - oldest} blocks valid; hash of the newest: ${toHex(tip)}`);
+    if (oldest > 0)
+      console.log(`The blocks below ${oldest} were pruned. Only their configs were verified.`);
+  });
+
+export const commands = [
+  new Command('verify')
+    .description('verify a receipt, a block, a whole chain or evidence offline')
+    .addCommand(receipt)
+    .addCommand(evidence)
+    .addCommand(block)
+    .addCommand(chain),
+];

@@ -1,0 +1,171 @@
+/** `verbatim network writers [add | remove]` and `allow`: the keys that may submit transactions. */
+import { createPublicKey } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { Command, InvalidArgumentError } from 'commander';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { generateSigner } from '../../ledger/crypto/node.ts';
+import { parsePublicKey } from '../../ledger/crypto/public-key.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
+import { readTextFile } from '../../orderer/runtime/text-file.ts';
+import { loadKey } from '../client/envelopes.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { changeConfig, checkChange, fetchConfig } from '../members/channel-config.ts';
+import {
+  describeWriters,
+  findFingerprint,
+  fingerprintOf,
+  requireOwnRules,
+  withoutKey,
+  withWriter,
+} from '../members/writers.ts';
+import { clientMsp } from '../network/home.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp, printJson, printTable } from '../terminal/output.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import { changeCommand, type KeyOption, withAccess } from './change-command.ts';
+
+export const anyoneWarning = `With writers=anyone, signatures of transactions are not verified:
+- Any program that may submit to an orderer can do so in any name, and so can a faulty orderer.
+- A receipt proves that a transaction was ordered, but not who sent it.
+- A forged transaction can take the id of a real one, which is then rejected.
+- No writer can be removed.
+\`verbatim network settings writers=listed\` returns to the last list of writers.`;
+
+export function printWriters(config: ChannelConfig): void {
+  const rows = describeWriters(config).map(({ fingerprint, mspId, orderer, identity }) => ({
+    fingerprint,
+    msp: escapeForTerminal(Buffer.from(mspId)).replace(/\s/g, ' '),
+    form: isCertificate(identity) ? 'certificate' : 'key',
+    owner: orderer === null ? 'client' : `orderer ${orderer}`,
+  }));
+  if (rows.length > 0) printTable(rows);
+  else console.log('The channel has no writers.');
+}
+
+const isCertificate = (pem: string): boolean => pem.includes('BEGIN CERTIFICATE');
+
+/** A certificate as it is, or the public key in the form that clients send it. */
+function readPublicKey(file: string): string {
+  const text = readTextFile(file);
+  if (parsePublicKey(text) !== undefined) {
+    return isCertificate(text)
+      ? text
+      : createPublicKey(text).export({ format: 'pem', type: 'spki' }).toString();
+  }
+  if (text !== '' && !text.includes('PRIVATE KEY')) {
+    throw new Failure(
+      'configuration',
+      `${file} has no key and no certificate in PEM format. It must have exactly one, of Ed25519 or P-256.`,
+    );
+  }
+  const { publicKeyPem } = loadKey(file);
+  console.error(`${file} is a private key: only its public key is used, which would suffice.`);
+  return publicKeyPem;
+}
+
+function parseMsp(text: string): string {
+  if (/^[^\p{C}]{1,256}$/u.test(text)) return text;
+  throw new InvalidArgumentError('It must have 1 to 256 characters, and no control characters.');
+}
+
+const withMsp = (command: Command): Command =>
+  command.option('--msp <name>', 'MSP id, the organisation of the key', parseMsp, clientMsp);
+
+type AddFlags = KeyOption & { readonly msp: string; readonly new?: boolean };
+
+async function addWriter(file: string, flags: AddFlags): Promise<void> {
+  if (flags.new && existsSync(file)) {
+    throw new Failure(
+      'configuration',
+      `${file} already exists and was not overwritten. Without --new, its key is added.`,
+    );
+  }
+  const created = flags.new ? generateSigner('ed25519') : undefined;
+  const pem = created?.signer.publicKeyPem ?? readPublicKey(file);
+  const writer = serializedIdentity(flags.msp, pem);
+  let isAdded = false;
+  const createChange = (config: ChannelConfig) => {
+    const change = withWriter(config, writer);
+    isAdded ||= change !== undefined;
+    return change;
+  };
+  await withAccess(flags, async (access) => {
+    if (created !== undefined) {
+      // The key is on disk before it is listed, and is not created for a change that must fail.
+      await checkChange(access, createChange);
+      await writeDurably(file, created.privateKeyPem, { mode: 0o600, isNew: true });
+      console.log(`The new private key is in ${file}.`);
+    }
+    await changeConfig(access, createChange);
+  });
+  console.log(`Writer ${fingerprintOf(pem)} ${isAdded ? 'was added' : 'is listed already'}.`);
+  const mspFlag = flags.msp === clientMsp ? '' : ` --msp ${flags.msp}`;
+  const keyName = created === undefined ? '<its private key>' : file;
+  console.log(
+    isCertificate(pem)
+      ? `The client can submit transactions whose creator is ${flags.msp} with exactly this certificate.`
+      : `The client can submit transactions: \`verbatim submit --key ${keyName}${mspFlag}\`.`,
+  );
+}
+
+const add = withMsp(changeCommand('add'))
+  .description('let another client submit transactions, signed with its own key')
+  .argument('<file>', "the client's public key or certificate in PEM")
+  .option('--new', 'create a private key in this file first')
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim network writers add partner.pub',
+      'verbatim network writers add --new shop.pem',
+    ),
+  )
+  .action(addWriter);
+
+const remove = changeCommand('remove')
+  .description('reject further transactions of a key; those in the chain remain')
+  .argument('<writer>', 'file with its key or certificate, or 8 to 64 digits of its fingerprint')
+  .option('--force', 'also remove the key of an orderer, or the last client')
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim network writers remove partner.pub',
+      'verbatim network writers remove 4de8ac95',
+    ),
+  )
+  .action(async (name: string, flags: KeyOption & { readonly force?: boolean }) => {
+    const isFile = existsSync(name);
+    if (!isFile && !/^[0-9a-f]{8,64}$/i.test(name)) {
+      throw new Failure(
+        'configuration',
+        `${name} is neither a file nor 8 to 64 hex digits of a fingerprint.`,
+      );
+    }
+    const prefix = isFile ? fingerprintOf(readPublicKey(name)) : name.toLowerCase();
+    await withAccess(flags, async (access) => {
+      const fingerprint = findFingerprint(await fetchConfig(access.urls), prefix);
+      await changeConfig(access, (config) => withoutKey(config, fingerprint, flags.force === true));
+      console.log(`Writer ${fingerprint} was removed: its transactions are rejected from now on.`);
+    });
+  });
+
+export const writersCommand = new Command('writers')
+  .description('list, add or remove the keys that may submit transactions')
+  .option('--json', 'print the list as JSON')
+  .allowExcessArguments(false)
+  .addHelpText('after', exampleHelp('verbatim network writers'))
+  .addCommand(add)
+  .addCommand(remove)
+  .action(async ({ json }: { readonly json?: boolean }) => {
+    const config = await withAccess({}, ({ urls }) => fetchConfig(urls), true);
+    requireOwnRules(config);
+    const policy = config.settings.writers;
+    if (json) printJson({ policy, writers: describeWriters(config) });
+    else if (policy === 'anyone') console.log(anyoneWarning);
+    else printWriters(config);
+  });
+
+export const allowCommand = withMsp(changeCommand('allow'))
+  .description('the same as `writers add`')
+  .argument('<file>', "the client's public key, certificate or private key in PEM")
+  .addHelpText('after', exampleHelp('verbatim network allow partner.pem'))
+  .action(addWriter);

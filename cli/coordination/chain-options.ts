@@ -1,0 +1,87 @@
+/** The options of the commands that follow the chain and write to it. */
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { NodeConnection } from '../../api/client/node-connection.ts';
+import type { FollowerOptions } from '../../coordination/chain/follower.ts';
+import type { Log } from '../../coordination/chain/log.ts';
+import { isOrdererIdentity } from '../../coordination/state/apply.ts';
+import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
+import { toHex } from '../../ledger/text.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
+import { ordererUrls, readTrustedGenesis } from '../client/connection.ts';
+import { readCredentials } from '../client/credentials.ts';
+import { loadKey } from '../client/envelopes.ts';
+import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';
+import { Failure } from '../terminal/failure.ts';
+
+export type ChainFlags = {
+  readonly genesis?: string;
+  readonly key?: string;
+  readonly msp: string;
+  readonly snapshots?: string;
+};
+
+/**
+ * Adds the options that `addFlags` defines. Each can be given as a variable, too, such as
+ * VERBATIM_GATEWAY_TLS_CERT. Templates leave variables empty, and set those of switches to false: both
+ * count as not set.
+ */
+export function withVariables(command: Command, addFlags: (command: Command) => Command): Command {
+  // Commander reads only the variable that an option has when it is added to the command.
+  for (const option of addFlags(new Command()).options) {
+    const name = `VERBATIM_GATEWAY_${option.name().toUpperCase().replaceAll('-', '_')}`;
+    const value = process.env[name];
+    const isOff = value === '' || (option.isBoolean() && /^(false|0)$/i.test(value ?? ''));
+    command.addOption(isOff ? option : option.env(name));
+  }
+  return command;
+}
+
+export const chainCommand = (name: string): Command =>
+  withVariables(new Command(name), addChainFlags);
+
+const addChainFlags = (command: Command): Command =>
+  command
+    .option('--genesis <file>', 'the trusted block 0 (default: that of the local network)')
+    .option(
+      '--key <file>',
+      'the private key of a writer of the channel (default: the local client)',
+    )
+    .option('--msp <id>', 'the organisation of that key', clientMsp)
+    .option(
+      '--snapshots <folder>',
+      'folder for snapshots (default: in that of the local network, or in ~/.cache)',
+    );
+
+/** Not in a home folder without a network: none could be created there afterwards. */
+function defaultSnapshots(): string {
+  if (findNetwork(networkHome()) !== undefined) return join(networkHome(), 'coordination');
+  return join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'verbatim-coordination');
+}
+
+export function followerOptions(flags: ChainFlags, log: Log): FollowerOptions {
+  const urls = ordererUrls();
+  const genesis = readTrustedGenesis(flags.genesis);
+  const { config, hash } = readGenesis(fastestCrypto, genesis);
+  if (config.fabricConfig !== undefined)
+    throw new Failure(
+      'configuration',
+      "The coordination service needs a channel under Verbatim's own rules, not Fabric's.",
+    );
+  const signer = loadKey(flags.key ?? keyFile(networkHome(), 'client'));
+  const creator = serializedIdentity(flags.msp, signer.publicKeyPem);
+  if (isOrdererIdentity(config, creator))
+    throw new Failure(
+      'configuration',
+      `${flags.msp} runs orderers: a gateway needs the key of a client.`,
+    );
+  const credentials = readCredentials();
+  return {
+    credentials: { crypto: fastestCrypto, genesis, signer, creator },
+    orderers: urls.map((url) => new NodeConnection(url, config.channel, credentials)),
+    snapshotFolder: flags.snapshots ?? join(defaultSnapshots(), toHex(hash).slice(0, 16)),
+    log,
+  };
+}

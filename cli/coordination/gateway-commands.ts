@@ -1,0 +1,139 @@
+/** `verbatim coordination start`: runs a gateway. */
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import type { Log } from '../../coordination/chain/log.ts';
+import type { Address } from '../../coordination/client/link.ts';
+import { Gateway, type GatewayOptions } from '../../coordination/gateway/gateway.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
+import { jsonLog } from '../../orderer/observability/log.ts';
+import { optimiseEarly } from '../../orderer/runtime/optimise-early.ts';
+import { version } from '../../orderer/runtime/version.ts';
+import { readCredentials } from '../client/credentials.ts';
+import { errorCode, Failure } from '../terminal/failure.ts';
+import { exampleHelp } from '../terminal/output.ts';
+import { chainCommand, followerOptions, withVariables } from './chain-options.ts';
+import { type GatewayFiles, openGatewayFiles } from './gateway-files.ts';
+import { addStartFlags, type StartFlags } from './gateway-flags.ts';
+import { gatewayMetrics } from './gateway-metrics.ts';
+import { createGatewayOperations, type OperationsPort } from './gateway-operations.ts';
+import { ordererProbe } from './orderer-probe.ts';
+
+const defaultListen: Address = { host: '127.0.0.1', port: 2181 };
+const fileCheckIntervalMs = 1_000;
+/** After this time, a gateway that is not ready says why. */
+const hintDelayMs = 3_000;
+
+function checkFlags(flags: StartFlags): void {
+  if (flags.minSessionTimeout > flags.maxSessionTimeout)
+    throw new Failure('usage', '--min-session-timeout is above --max-session-timeout.');
+  if ((flags.requireSasl || flags.saslSuperUsers) && flags.saslUsers === undefined)
+    throw new Failure('usage', '--require-sasl and --sasl-super-users need --sasl-users.');
+}
+
+function gatewayOptions(flags: StartFlags, { tls, users }: GatewayFiles, log: Log): GatewayOptions {
+  const options = followerOptions(flags, log);
+  const { channel } = readGenesis(options.credentials.crypto, options.credentials.genesis).config;
+  const credentials = readCredentials();
+  return {
+    ...options,
+    probes: options.orderers.map(({ url }) => ordererProbe(url, channel, credentials)),
+    listen: flags.listen ?? defaultListen,
+    version,
+    tls: tls?.live.get(),
+    sasl: users && {
+      passwordOf: (user) => users.live.get().get(user),
+      superUsers: flags.saslSuperUsers,
+      isRequired: flags.requireSasl,
+    },
+    superDigest: flags.superDigest,
+    remoteWords: flags.remoteWords,
+    timeoutMs: { min: flags.minSessionTimeout, max: flags.maxSessionTimeout },
+    connectionsMax: flags.maxConnections,
+    connectionsPerAddressMax: flags.maxConnectionsPerAddress,
+    watchBytesMax: flags.maxWatchBytes,
+    bufferedBytesMax: flags.maxBufferedBytes,
+    reapIntervalMs: flags.reapInterval,
+  };
+}
+
+/** Returns a handler for the failure of opening a port. */
+const explainListen =
+  ({ host, port }: Address, flag: string) =>
+  (error: unknown): never => {
+    const advice = `Choose another one with ${flag}.`;
+    if (errorCode(error) === 'EADDRINUSE')
+      throw new Failure('configuration', `Port ${port} is in use. ${advice}`);
+    if (errorCode(error) === 'EADDRNOTAVAIL')
+      throw new Failure('configuration', `${host} is no address of this machine. ${advice}`);
+    throw error;
+  };
+
+async function openOperations(address: Address, port: OperationsPort, log: Log): Promise<void> {
+  const server = createGatewayOperations(port).listen(address);
+  await once(server, 'listening').catch(explainListen(address, '--operations-listen'));
+  server.on('error', ({ message }) =>
+    log({ level: 'warn', message: 'connection not accepted', why: message }),
+  );
+  const { port: number } = server.address() as AddressInfo;
+  log({ level: 'info', message: 'operations port open', port: number });
+}
+
+async function start(flags: StartFlags): Promise<void> {
+  checkFlags(flags);
+  // A log on a full disk or a closed pipe must not end the gateway.
+  process.stderr.on('error', () => {});
+  const log = jsonLog('info', (line) => process.stderr.write(line));
+  let gateway: Gateway | undefined;
+  const files = openGatewayFiles(flags, log, (tls) => gateway?.view.listener.renewTls(tls));
+  optimiseEarly();
+  const options = gatewayOptions(flags, files, log);
+  const stopped = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)));
+  const whyNotServing = () =>
+    gateway ? gateway.view.readiness.whyNotServing : 'the gateway reads its snapshot';
+  const metrics = () => gatewayMetrics(gateway?.view, files);
+  // First: a large snapshot takes longer than a liveness probe waits.
+  if (flags.operationsListen)
+    await openOperations(flags.operationsListen, { metrics, whyNotServing }, log);
+  gateway = await Gateway.start(options).catch(explainListen(options.listen, '--listen'));
+  if (files.tls) gateway.view.listener.renewTls(files.tls.live.get());
+  setInterval(() => {
+    for (const file of [files.tls, files.users]) file?.live.get();
+  }, fileCheckIntervalMs);
+  announce(gateway, options.listen);
+  await stopped;
+  await gateway.close();
+}
+
+function announce(gateway: Gateway, { host }: Address): void {
+  const hint = setTimeout(() => {
+    const why = gateway.view.readiness.whyNotServing;
+    if (why !== undefined) console.error(`${why[0]!.toUpperCase()}${why.slice(1)}.`);
+  }, hintDelayMs);
+  void gateway.ready.then(() => {
+    clearTimeout(hint);
+    const { head, state } = gateway.follower.replica;
+    const address = `${host.includes(':') ? `[${host}]` : host}:${gateway.port}`;
+    if (head.config.settings.writers === 'anyone')
+      console.error(
+        'Warning: this channel has writers=anyone, so that an orderer can write as a gateway.',
+      );
+    if (!/^(127\.|::1$|localhost$)/.test(host))
+      console.error(
+        'Warning: clients on other machines have to trust this gateway and the network to it.',
+      );
+    console.log(
+      `Gateway ready at ${address}: ${state.tree.size} nodes, ${head.height} blocks. Ctrl-C stops it.`,
+    );
+  });
+}
+
+export const startCommand = withVariables(chainCommand('start'), addStartFlags)
+  .description("run a gateway: it serves ZooKeeper's clients, and verifies every block itself")
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim coordination start --listen 127.0.0.1:2182',
+      'VERBATIM_API=host1:8001,host2:8001,host3:8001,host4:8001 verbatim coordination start --genesis genesis.block --key key.pem',
+    ),
+  )
+  .action(start);

@@ -1,0 +1,85 @@
+/** The files of a gateway that are read again when they change: its certificate and its users. */
+import { readFileSync } from 'node:fs';
+import { createSecureContext } from 'node:tls';
+import { describeError, type Log } from '../../coordination/chain/log.ts';
+import type { GatewayTls } from '../../coordination/gateway/listener.ts';
+import { findCertificateFault } from '../../orderer/runtime/certificate-check.ts';
+import { LiveFiles } from '../../orderer/runtime/live-files.ts';
+import { decodeText } from '../../orderer/runtime/text-file.ts';
+import { Failure } from '../terminal/failure.ts';
+import type { StartFlags } from './gateway-flags.ts';
+import { type JaasUsers, parseJaasUsers } from './jaas.ts';
+
+export type LiveFile<T> = { readonly file: string; readonly live: LiveFiles<T> };
+
+export type GatewayFiles = {
+  readonly tls: LiveFile<GatewayTls> | undefined;
+  readonly users: LiveFile<JaasUsers> | undefined;
+};
+
+/** Throws a Failure if a file is invalid now. After a later fault, the previous content stays. */
+export function openGatewayFiles(
+  flags: StartFlags,
+  log: Log,
+  onTls: (tls: GatewayTls) => void,
+): GatewayFiles {
+  const { tlsCert, tlsKey, tlsCa, saslUsers } = flags;
+  const open = <T>(files: string[], read: (previous?: T) => T, onChange?: (value: T) => void) => {
+    const file = files[0]!;
+    const live = new LiveFiles<T>({
+      files,
+      read,
+      onChange(value) {
+        onChange?.(value);
+        log({ level: 'info', message: 'changed file in use', file });
+      },
+      onError: (why) => log({ level: 'error', message: 'changed file rejected', file, why }),
+    });
+    return { file, live };
+  };
+  const users = saslUsers === undefined ? undefined : open([saslUsers], () => readUsers(saslUsers));
+  if ((tlsCert ?? tlsKey ?? tlsCa) === undefined) return { tls: undefined, users };
+  if (tlsCert === undefined || tlsKey === undefined)
+    throw new Failure('usage', 'TLS needs both --tls-cert and --tls-key.');
+  const read = (previous?: GatewayTls): GatewayTls => {
+    const tls = readTls(tlsCert, tlsKey, tlsCa);
+    const use = { purposes: ['server'], previous: previous?.cert.toString() } as const;
+    const why = findCertificateFault(tls.cert.toString(), use);
+    if (why !== undefined && previous !== undefined) throw new Error(why);
+    if (why !== undefined)
+      log({ level: 'error', message: 'clients may reject the certificate', file: tlsCert, why });
+    return tls;
+  };
+  return { tls: open([tlsCert, tlsKey, ...(tlsCa ? [tlsCa] : [])], read, onTls), users };
+}
+
+function readUsers(file: string): JaasUsers {
+  const text = decodeText(readFileSync(file));
+  try {
+    return parseJaasUsers(text);
+  } catch (error) {
+    throw new Failure('configuration', `${file}: ${describeError(error)}.`);
+  }
+}
+
+function readTls(certFile: string, keyFile: string, caFile: string | undefined): GatewayTls {
+  const tls = {
+    cert: readFileSync(certFile),
+    key: readFileSync(keyFile),
+    ...(caFile && { ca: readFileSync(caFile) }),
+  };
+  if (tls.ca?.includes('BEGIN CERTIFICATE') === false)
+    throw new Failure('configuration', `${caFile} has no certificate in PEM.`);
+  try {
+    // Node takes an empty file for a missing option.
+    if (tls.cert.length === 0 || tls.key.length === 0) throw new Error('a file is empty');
+    createSecureContext(tls);
+  } catch (error) {
+    const why = describeError(error);
+    throw new Failure(
+      'configuration',
+      `${certFile} and ${keyFile} are not a certificate and its key in PEM: ${why}.`,
+    );
+  }
+  return tls;
+}

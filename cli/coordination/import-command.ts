@@ -1,0 +1,63 @@
+/** `verbatim coordination import`: copies the nodes of a ZooKeeper into the service. */
+import { OperatorError } from '../../coordination/chain/operator-link.ts';
+import { importZooKeeper } from '../../coordination/import/import.ts';
+import { formatZxid, ImportError } from '../../coordination/import/import-error.ts';
+import { readZooKeeper, type ZooKeeperState } from '../../coordination/import/read-folder.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp } from '../terminal/output.ts';
+import { type ChainFlags, chainCommand, followerOptions } from './chain-options.ts';
+
+type ImportFlags = ChainFlags & {
+  readonly logs?: string;
+  readonly check?: boolean;
+  readonly force?: boolean;
+};
+
+function describeSource({ file, transactionCount, zxid }: ZooKeeperState): string {
+  const logs = `${transactionCount} logged transactions`;
+  return `${file === undefined ? logs : `${file} and ${logs}`}, up to zxid ${formatZxid(zxid)}`;
+}
+
+function showProgress(written: number, total: number): void {
+  if (process.stderr.isTTY)
+    process.stderr.write(written < total ? `\r${written} of ${total} nodes` : '\r\x1b[K');
+}
+
+async function runImport(path: string, flags: ImportFlags): Promise<void> {
+  const source = await readZooKeeper(path, flags.logs);
+  const count = await importZooKeeper(
+    source,
+    followerOptions(flags, () => {}),
+    {
+      isForced: flags.force,
+      isCheckOnly: flags.check,
+      onWarning: (text) => console.error(`Warning: ${text}.`),
+      onProgress: showProgress,
+    },
+  );
+  const verb = flags.check ? 'Can import' : 'Imported';
+  console.log(
+    `${verb} ${count} nodes from ${describeSource(source)}. Ephemeral nodes left out: ${source.ephemeralCount}.`,
+  );
+  if (source.isVerified) console.log('The tree has the digest that ZooKeeper recorded for it.');
+}
+
+export const importCommand = chainCommand('import')
+  .description('copy the nodes of a stopped ZooKeeper into a service that has none yet')
+  .argument('<path>', 'the dataDir of a server, or one of its snapshots')
+  .option('--logs <folder>', 'its dataLogDir, if that is another folder')
+  .option('--check', 'only check the files and the service, and write no nodes')
+  .option('--force', 'also if transactions may be missing, or ACLs have unknown schemes')
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim coordination import /var/lib/zookeeper --check',
+      'verbatim coordination import /var/lib/zookeeper --logs /var/lib/zookeeper-log',
+    ),
+  )
+  .action((path: string, flags: ImportFlags) =>
+    runImport(path, flags).catch((error) => {
+      if (!(error instanceof ImportError || error instanceof OperatorError)) throw error;
+      throw new Failure('failed', `The import has failed: ${error.message}.`);
+    }),
+  );

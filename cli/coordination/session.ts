@@ -1,0 +1,107 @@
+/** The options and the session that all client commands of `verbatim coordination` have. */
+import { readFileSync } from 'node:fs';
+import { Command, Option } from 'commander';
+import { escapeControls } from '../../coordination/chain/log.ts';
+import { CoordinationClient } from '../../coordination/client/client.ts';
+import { parseAddress } from '../../coordination/client/link.ts';
+import { CoordinationError } from '../../coordination/client/types.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp, integerParser } from '../terminal/output.ts';
+
+export type SessionFlags = {
+  readonly server: string;
+  readonly sessionTimeout: number;
+  readonly auth?: string;
+  readonly tlsCa?: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly json?: boolean;
+};
+
+/** `example`: what follows the name of the command. */
+export function clientCommand(name: string, description: string, example: string): Command {
+  const server = new Option('--server <addresses>', 'gateways, separated by commas');
+  const auth = new Option('--auth <user:password>', 'credentials of the scheme digest');
+  return new Command(name)
+    .description(description)
+    .addOption(server.default('127.0.0.1:2181').env('VERBATIM_GATEWAYS'))
+    .addOption(auth.env('VERBATIM_GATEWAY_AUTH'))
+    .option(
+      '--session-timeout <ms>',
+      'timeout of the session',
+      integerParser(1_000, 24 * 3_600_000),
+      10_000,
+    )
+    .option('--tls-ca <file>', 'connect with TLS, and trust this authority')
+    .option('--tls-cert <file>', 'the certificate of this client')
+    .option('--tls-key <file>', 'its key')
+    .addHelpText('after', exampleHelp(`verbatim coordination ${name} ${example}`.trimEnd()));
+}
+
+function readTls({ tlsCa: ca, tlsCert: cert, tlsKey: key }: SessionFlags) {
+  const files = Object.entries({ ca, cert, key }).filter(([, file]) => file !== undefined);
+  if (files.length === 0) return undefined;
+  return Object.fromEntries(files.map(([name, file]) => [name, readFileSync(file!, 'utf8')]));
+}
+
+/** Runs `work` in a session of its own. `retryMs`: how long a lost connection is tried again. */
+export async function withSession(
+  flags: SessionFlags,
+  work: (client: CoordinationClient) => Promise<void>,
+  retryMs = 10_000,
+): Promise<void> {
+  const gateways = flags.server.split(',');
+  if (!gateways.every(parseAddress))
+    throw new Failure(
+      'usage',
+      `"${flags.server}" is not a list of gateways, such as 127.0.0.1:2181,127.0.0.1:2182.`,
+    );
+  const tls = readTls(flags);
+  let client: CoordinationClient | undefined;
+  try {
+    client = await CoordinationClient.connect({
+      gateways,
+      sessionTimeoutMs: flags.sessionTimeout,
+      firstRetryMs: 0,
+      retryMs,
+      credentials: flags.auth === undefined ? [] : [flags.auth],
+      ...(tls && { tls }),
+    });
+    await work(client);
+  } catch (error) {
+    throw error instanceof CoordinationError ? toFailure(error) : error;
+  } finally {
+    await client?.close();
+  }
+}
+
+function toFailure({ code, message }: CoordinationError): Failure {
+  if (code === 'connection-loss')
+    return new Failure(
+      'unreachable',
+      `The service is not available: ${message}. \`verbatim coordination start\` runs a gateway.`,
+    );
+  const isAbsent = code === 'no-node' || code === 'session-expired';
+  return new Failure(isAbsent ? 'failed' : 'rejected', `${message} (${code})`);
+}
+
+/** Aborts at the first signal that ends a command. Its reason is the name of the signal. */
+export function interruption(): AbortSignal {
+  const controller = new AbortController();
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+    process.on(name, () => controller.abort(name));
+  return controller.signal;
+}
+
+/** Data for a terminal: a string in JSON, without control characters. */
+export const quoteData = (data: Uint8Array): string =>
+  escapeControls(JSON.stringify(Object.values(dataJson(data))[0]));
+
+/** Data in JSON: as text if it is UTF-8, else in base64. */
+export function dataJson(
+  data: Uint8Array,
+): { readonly data: string } | { readonly base64: string } {
+  const bytes = Buffer.from(data);
+  const text = bytes.toString();
+  return bytes.equals(Buffer.from(text)) ? { data: text } : { base64: bytes.toString('base64') };
+}

@@ -1,0 +1,180 @@
+/** Adds, removes and replaces consenters of a running channel, each with one config update. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { LocalIdentity } from '../../fabric/channels/channel.ts';
+import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { proposeUpdate } from '../../ledger/fabric/update.ts';
+import type { Consenter } from '../../ledger/fabric/values.ts';
+import { orderersMin } from '../members/members.ts';
+import { Failure } from '../terminal/failure.ts';
+import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';
+import { formatAddress } from './consenters.ts';
+import { broadcast, fetchConfig, type OrdererAccess } from './orderer-client.ts';
+
+/** Time for a config update to be ordered. */
+const updateTimeoutMs = 60_000;
+
+export type ChannelAccess = Omit<OrdererAccess, 'identity'> & {
+  readonly channel: string;
+  /** They sign the update. The first one sends it. */
+  readonly administrators: readonly [LocalIdentity, ...LocalIdentity[]];
+};
+
+/** Throws a Failure that names the folder if it has no identity with its key. */
+export function loadAdministrator(id: string, folder: string): LocalIdentity {
+  try {
+    return loadLocalMsp({ id, folder }).identity;
+  } catch (error) {
+    throw new Failure('configuration', `${folder}: ${(error as Error).message}`);
+  }
+}
+
+const ordererAccess = (access: ChannelAccess): OrdererAccess => ({
+  ...access,
+  identity: access.administrators[0],
+});
+
+export const fetchChannelConfig = (access: ChannelAccess): Promise<FabricConfig> =>
+  fetchConfig(ordererAccess(access), access.channel);
+
+/**
+ * Changes the consenters, and resolves when the change is in force. Does nothing if the config has
+ * them already.
+ */
+export async function changeConsenters(
+  access: ChannelAccess,
+  change: (config: FabricConfig) => ConsenterChange,
+): Promise<void> {
+  const config = await fetchChannelConfig(access);
+  const envelope = signChange(config, change(config), access.administrators);
+  if (envelope === undefined) return;
+  const proposal = proposeUpdate(nodeCrypto, config, envelope);
+  if (proposal.kind === 'rejected') throw new Failure('rejected', proposal.why);
+  await broadcast(ordererAccess(access), envelope);
+  const deadline = performance.now() + updateTimeoutMs;
+  while ((await fetchChannelConfig(access)).sequence <= config.sequence) {
+    if (performance.now() > deadline) {
+      throw new Failure(
+        'timeout',
+        `The config update was accepted, and is not in force after ${updateTimeoutMs / 1000} s. Run the same command again to continue.`,
+      );
+    }
+    await sleep(200);
+  }
+}
+
+/**
+ * The envelope of a config update, signed by these administrators. Undefined if the config has these
+ * consenters already.
+ */
+export function signChange(
+  config: FabricConfig,
+  change: ConsenterChange,
+  administrators: ChannelAccess['administrators'],
+): Uint8Array | undefined {
+  const update = createConsenterUpdate(config, change);
+  return update && signConfigUpdate(config.channel, update, administrators);
+}
+
+/** Adds a consenter. One with the same address is an error. */
+export function addConsenter(
+  config: FabricConfig,
+  consenter: Omit<Consenter, 'id'> & { readonly id?: number },
+): ConsenterChange {
+  const { host, port } = consenter;
+  const present = config.consenters.find((each) => each.host === host && each.port === port);
+  if (present !== undefined && !hasSameCertificates(present, consenter)) {
+    throw new Failure(
+      'rejected',
+      `Orderer ${present.id} has the address ${formatAddress(host, port)} already. Replace it instead.`,
+    );
+  }
+  if (present !== undefined) {
+    return { consenters: config.consenters, endpoints: config.ordererEndpoints };
+  }
+  const id = consenter.id ?? Math.max(0, ...config.consenters.map((each) => each.id)) + 1;
+  return {
+    consenters: [...config.consenters, { ...consenter, id }],
+    endpoints: changeEndpoints(config, undefined, consenter),
+  };
+}
+
+/** Removes consenter `id`, unless it was removed before. */
+export function removeConsenter(config: FabricConfig, id: number): ConsenterChange {
+  const removed = config.consenters.find((each) => each.id === id);
+  if (removed === undefined) {
+    return { consenters: config.consenters, endpoints: config.ordererEndpoints };
+  }
+  if (config.consenters.length <= orderersMin) {
+    throw new Failure(
+      'rejected',
+      `Fewer than ${orderersMin} orderers tolerate no fault. Add another one first, or replace orderer ${id}.`,
+    );
+  }
+  return {
+    consenters: config.consenters.filter((each) => each !== removed),
+    endpoints: changeEndpoints(config, removed, undefined),
+  };
+}
+
+/** Gives consenter `id` other certificates or another address. */
+export function replaceConsenter(
+  config: FabricConfig,
+  id: number,
+  consenter: Omit<Consenter, 'id'>,
+): ConsenterChange {
+  const replaced = requireConsenter(config, id);
+  const { host, port } = consenter;
+  if (
+    hasSameCertificates(replaced, consenter) &&
+    replaced.host === host &&
+    replaced.port === port
+  ) {
+    return { consenters: config.consenters, endpoints: config.ordererEndpoints };
+  }
+  return {
+    consenters: config.consenters.map((each) => (each === replaced ? { ...consenter, id } : each)),
+    endpoints: changeEndpoints(config, replaced, consenter),
+  };
+}
+
+/** `present`: an entry of the config. In some Raft channels it has TLS certificates only. */
+function hasSameCertificates(present: Consenter, consenter: Omit<Consenter, 'id'>): boolean {
+  const isEqual = (key: 'identity' | 'serverTlsCertificate') =>
+    present[key].trim() === consenter[key].trim();
+  return isEqual('serverTlsCertificate') && (present.mspId === '' || isEqual('identity'));
+}
+
+export function requireConsenter({ consenters }: FabricConfig, id: number): Consenter {
+  const found = consenters.find((each) => each.id === id);
+  if (found) return found;
+  const ids = consenters.map((each) => each.id).join(', ');
+  throw new Failure('usage', `The channel has no orderer ${id}. Orderers: ${ids}.`);
+}
+
+type Place = Pick<Consenter, 'host' | 'port' | 'mspId'>;
+
+/** The endpoints without the address of one orderer, and with that of another. */
+function changeEndpoints(
+  { ordererEndpoints }: FabricConfig,
+  removed: Place | undefined,
+  added: Place | undefined,
+): FabricConfig['ordererEndpoints'] {
+  if (added && !ordererEndpoints.some(({ mspId }) => mspId === added.mspId)) {
+    throw new Failure(
+      'rejected',
+      `The channel has no orderer organisation ${added.mspId}. Add the organisation to the channel config first.`,
+    );
+  }
+  return ordererEndpoints.map(({ mspId, endpoints }) => {
+    const [before, after] = [removed, added].map((place) =>
+      place && ['', mspId].includes(place.mspId)
+        ? formatAddress(place.host, place.port)
+        : undefined,
+    );
+    const others = endpoints.filter((address) => address !== before || address === after);
+    const isListed = after === undefined || others.includes(after);
+    return { mspId, endpoints: isListed ? others : [...others, after] };
+  });
+}

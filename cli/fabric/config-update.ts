@@ -1,0 +1,178 @@
+/**
+ * Creates config updates that change the consenters of a channel: the list of consenters, the policy
+ * BlockValidation, which must name the same ones, and the endpoints of their organisations.
+ */
+import { randomBytes } from 'node:crypto';
+import type { LocalIdentity } from '../../fabric/channels/channel.ts';
+import {
+  encodeEnvelope,
+  encodePayload,
+  headerTypes,
+  serializedIdentity,
+} from '../../ledger/envelope.ts';
+import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import {
+  type ConfigGroup,
+  type ConfigPolicy,
+  type ConfigValue,
+  emptyGroup,
+  encodeGroup,
+  parseConfig,
+} from '../../ledger/fabric/config-tree.ts';
+import type { Consenter } from '../../ledger/fabric/values.ts';
+import {
+  bytesField,
+  concat,
+  empty,
+  equalBytes,
+  fromUtf8,
+  getBytes,
+  getRepeatedBytes,
+  messageField,
+  textField,
+} from '../../ledger/protobuf.ts';
+import { Failure } from '../terminal/failure.ts';
+import { encodeConsenter, encodeItems, encodeRaftConsenter } from './consenters.ts';
+
+export type ConsenterChange = {
+  /** Those that stay are the objects of the config in force. */
+  readonly consenters: readonly Consenter[];
+  /** The addresses for clients and peers, of each organisation with orderers. */
+  readonly endpoints: FabricConfig['ordererEndpoints'];
+};
+
+/**
+ * common.ConfigUpdate from the config in force to one with these consenters and endpoints. Undefined
+ * if it has them already.
+ */
+export function createConsenterUpdate(
+  config: FabricConfig,
+  change: ConsenterChange,
+): Uint8Array | undefined {
+  const channel = parseConfig(config.bytes).channelGroup;
+  const orderer = channel.groups.get('Orderer') ?? emptyGroup;
+  const organisations = changedOrganisations(orderer, change.endpoints);
+  const values = changedValues(orderer, consentersValue(config, orderer, change.consenters));
+  const policies = blockValidation(orderer, change);
+  if (values.size + organisations.size + policies.size === 0) return undefined;
+  const readOrganisations = [...organisations.keys()].map(
+    (name) => [name, stub(orderer.groups.get(name))] as const,
+  );
+  const read = { ...stub(orderer), groups: new Map(readOrganisations) };
+  const written = { ...stub(orderer), groups: organisations, values, policies };
+  const [readSet = empty, writeSet = empty] = [read, written].map((orderer) =>
+    encodeGroup({ ...stub(channel), groups: new Map([['Orderer', orderer]]) }),
+  );
+  return concat([
+    textField(1, config.channel),
+    messageField(2, readSet),
+    messageField(3, writeSet),
+  ]);
+}
+
+/** A group without its members, which an update then leaves as they are. */
+const stub = (group: ConfigGroup = emptyGroup): ConfigGroup => ({
+  ...emptyGroup,
+  version: group.version,
+});
+
+/** The values that differ, with their next versions. */
+function changedValues(
+  group: ConfigGroup,
+  values: Readonly<Record<string, Uint8Array>>,
+): ReadonlyMap<string, ConfigValue> {
+  const changed = Object.entries(values).flatMap(([name, value]) => {
+    const previous = group.values.get(name);
+    // A new value would change the membership of the group, which needs other signatures.
+    if (previous === undefined) throw missing(name);
+    const { version, modPolicy } = previous;
+    const isEqual = equalBytes(previous.value, value);
+    return isEqual ? [] : [[name, { version: version + 1, value, modPolicy }] as const];
+  });
+  return new Map(changed);
+}
+
+const missing = (name: string): Failure =>
+  new Failure('rejected', `The channel config has no ${name} for its orderers. Add it first.`);
+
+function blockValidation(
+  orderer: ConfigGroup,
+  { consenters }: ConsenterChange,
+): ReadonlyMap<string, ConfigPolicy> {
+  const previous = orderer.policies.get('BlockValidation');
+  if (previous === undefined) throw missing('policy BlockValidation');
+  // Other tools write Raft channels without the identities, and with another policy.
+  if (consenters.some(({ mspId }) => mspId === '')) return emptyGroup.policies;
+  const { version, modPolicy } = previous;
+  const policy = blockValidationPolicy(consenters);
+  if (equalBytes(previous.policy?.value ?? empty, policy.value)) return emptyGroup.policies;
+  return new Map([['BlockValidation', { version: version + 1, policy, modPolicy }]]);
+}
+
+/** The value that lists the consenters. The entries of those that stay are copied. */
+function consentersValue(
+  config: FabricConfig,
+  orderer: ConfigGroup,
+  consenters: readonly Consenter[],
+): Record<string, Uint8Array> {
+  const { type, metadata } = config.consensus;
+  const isRaft = type === 'etcdraft';
+  const list = isRaft ? metadata : (orderer.values.get('Orderers')?.value ?? empty);
+  const present = getRepeatedBytes(list, 1);
+  const encode = isRaft ? encodeRaftConsenter : encodeConsenter;
+  const items = encodeItems(
+    consenters.map((each) => present[config.consenters.indexOf(each)] ?? encode(each)),
+  );
+  if (!isRaft) return { Orderers: items };
+  const nextMetadata = concat([items, messageField(2, getBytes(metadata, 2))]);
+  return { ConsensusType: concat([textField(1, type), bytesField(2, nextMetadata)]) };
+}
+
+/** The organisations whose endpoints differ, by the names of their groups. */
+function changedOrganisations(
+  orderer: ConfigGroup,
+  endpoints: FabricConfig['ordererEndpoints'],
+): ReadonlyMap<string, ConfigGroup> {
+  const changed = [...orderer.groups].flatMap(([name, group]) => {
+    const msp = getBytes(group.values.get('MSP')?.value ?? empty, 2);
+    const addresses = endpoints.find(({ mspId }) => mspId === fromUtf8(getBytes(msp, 1)));
+    if (addresses === undefined) return [];
+    const value = concat(addresses.endpoints.map((address) => textField(1, address)));
+    const values = changedValues(group, { Endpoints: value });
+    return values.size === 0 ? [] : [[name, { ...stub(group), values }] as const];
+  });
+  return new Map(changed);
+}
+
+/**
+ * An envelope of type CONFIG_UPDATE with the signatures of these administrators, of whom the first
+ * one sends it.
+ */
+export function signConfigUpdate(
+  channel: string,
+  update: Uint8Array,
+  administrators: readonly [LocalIdentity, ...LocalIdentity[]],
+): Uint8Array {
+  const signatures = administrators.map((administrator) => {
+    const header = concat([
+      bytesField(1, identityOf(administrator)),
+      bytesField(2, randomBytes(24)),
+    ]);
+    const signature = administrator.signer.sign(concat([header, update]));
+    return messageField(2, bytesField(1, header), bytesField(2, signature));
+  });
+  const [sender] = administrators;
+  const payload = encodePayload({
+    type: headerTypes.configUpdate,
+    channel,
+    timestampMs: Date.now(),
+    creator: identityOf(sender),
+    nonce: randomBytes(24),
+    data: concat([bytesField(1, update), ...signatures]),
+  });
+  return encodeEnvelope(payload, sender.signer.sign(payload));
+}
+
+const identityOf = ({ mspId, certificate }: LocalIdentity): Uint8Array =>
+  serializedIdentity(mspId, certificate);

@@ -1,0 +1,155 @@
+/** Creates the files of a network: certificates, config block, and a folder for each orderer. */
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { readMspFolder, readPemFiles } from '../../fabric/settings/msp-folder.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import type { Consenter } from '../../ledger/fabric/values.ts';
+import { readMsp } from '../../ledger/msp/msp.ts';
+import { createHome } from '../machine/create-home.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { Failure } from '../terminal/failure.ts';
+import { type ChannelOptions, createConfigBlock } from './config-block.ts';
+import {
+  blockFile,
+  certificatesFolder,
+  type FabricNetwork,
+  findFabricNetwork,
+  networkFile,
+  openFabricNetwork,
+  ordererFolder,
+  ordererHost,
+  ordererMsp,
+  ordererMspFolder,
+  ordererName,
+  ordererOrganisation,
+  ordererPort,
+  type PeerOrganisation,
+  peerOrganisation,
+  settingsFile,
+} from './home.ts';
+import { ordererYaml } from './orderer-yaml.ts';
+import { createIdentity, createOrganisation, organisationFolder } from './organisation.ts';
+
+export type FabricNetworkOptions = Omit<FabricNetwork, 'home'>;
+
+/** `home` is complete afterwards, or does not exist. */
+export async function createFabricNetwork(
+  home: string,
+  options: FabricNetworkOptions,
+): Promise<FabricNetwork> {
+  await createHome(home, findFabricNetwork, (folder) => createFiles(folder, options));
+  return openFabricNetwork(home);
+}
+
+async function createFiles(home: string, options: FabricNetworkOptions): Promise<void> {
+  const certificates = certificatesFolder(home);
+  await createOrganisation(certificates, ordererOrganisation);
+  await createIdentity(certificates, ordererOrganisation, 'admin', 'Admin');
+  const consenters: Consenter[] = [];
+  for (const id of options.orderers) consenters.push(await createOrderer(home, options, id));
+  const peerOrganisations: ChannelOptions['peerOrganisations'][number][] = [];
+  for (const organisation of options.organisations) {
+    const { mspId } = organisation;
+    const isNew = 'domain' in organisation;
+    const folder = isNew ? await createPeers(home, organisation) : organisation.mspFolder;
+    // Peers of other organisations on this machine find each other there.
+    const hasPeerHere = isNew && options.hosts === undefined;
+    const anchorPeers = hasPeerHere ? [{ host: '127.0.0.1', port: organisation.peerPort }] : [];
+    const msp = readOrganisation(folder, mspId, options);
+    peerOrganisations.push({ name: mspId, mspId, msp, anchorPeers });
+  }
+  const block = createConfigBlock({
+    channel: options.channel,
+    peers: options.peers,
+    ordererOrganisation: {
+      name: 'OrdererOrg',
+      mspId: ordererMsp,
+      msp: readOrganisation(ordererMspFolder(home), ordererMsp, options),
+    },
+    consenters,
+    peerOrganisations,
+    timestampMs: Date.now(),
+    nonce: randomBytes(24),
+  });
+  fabricConfigOfBlock(nodeCrypto, block); // throws if orderers would refuse it
+  await writeFile(blockFile({ home, channel: options.channel }), block);
+  await writeFabricNetwork(home, options);
+}
+
+export function writeFabricNetwork(home: string, options: FabricNetworkOptions): Promise<void> {
+  return writeDurably(networkFile(home), `${JSON.stringify(options, null, 2)}\n`);
+}
+
+/** msp.MSPConfig. Throws a Failure that names the folder if channels would refuse it. */
+function readOrganisation(
+  folder: string,
+  mspId: string,
+  { peers }: Pick<FabricNetwork, 'peers'>,
+): Uint8Array {
+  try {
+    const msp = readMspFolder(folder, mspId);
+    readMsp(nodeCrypto, msp, peers === '3' ? 'v3.0' : 'v1.4.3');
+    return msp;
+  } catch (error) {
+    const { message } = error as Error;
+    throw new Failure('configuration', `${folder} is no valid MSP folder: ${message}.`);
+  }
+}
+
+/** Creates the folder of an orderer, with its certificates. Returns its entry for the config. */
+export async function createOrderer(
+  home: string,
+  network: Pick<FabricNetwork, 'basePort' | 'hosts'>,
+  id: number,
+): Promise<Consenter> {
+  const host = ordererHost(network, id);
+  const hosts = network.hosts === undefined ? ['localhost', host] : [host];
+  const name = ordererName(id);
+  await createIdentity(certificatesFolder(home), ordererOrganisation, 'orderer', name, hosts);
+  await writeFile(settingsFile(home, id), ordererYaml(network, id), { flag: 'wx' });
+  return readOrderer(home, network, id);
+}
+
+/** The entry for the config of an orderer that was created before. */
+export function readOrderer(
+  home: string,
+  network: Pick<FabricNetwork, 'basePort' | 'hosts'>,
+  id: number,
+): Consenter {
+  const folder = ordererFolder(home, id);
+  const place = { id, host: ordererHost(network, id), port: ordererPort(network, id) };
+  return { ...place, ...readCertificates(folder, ordererMsp) };
+}
+
+/** The certificates of an orderer, in a folder as `cryptogen` lays it out. */
+export function readCertificates(
+  folder: string,
+  mspId: string,
+): Omit<Consenter, 'id' | 'host' | 'port'> {
+  const [identity] = readPemFiles(join(folder, 'msp/signcerts'));
+  if (identity === undefined) {
+    throw new Failure('configuration', `${join(folder, 'msp/signcerts')} has no certificate.`);
+  }
+  const tlsCertificate = readFileSync(join(folder, 'tls/server.crt'), 'utf8');
+  return {
+    mspId,
+    identity: identity.toString(),
+    clientTlsCertificate: tlsCertificate,
+    serverTlsCertificate: tlsCertificate,
+  };
+}
+
+/** Creates an organisation with a peer, an administrator and a user. Returns its MSP folder. */
+async function createPeers(home: string, description: PeerOrganisation): Promise<string> {
+  const certificates = certificatesFolder(home);
+  const organisation = peerOrganisation(description);
+  await createOrganisation(certificates, organisation);
+  const hosts = ['localhost', '127.0.0.1'];
+  await createIdentity(certificates, organisation, 'peer', 'peer0', hosts);
+  await createIdentity(certificates, organisation, 'admin', 'Admin');
+  await createIdentity(certificates, organisation, 'client', 'User1');
+  return join(organisationFolder(certificates, organisation), 'msp');
+}

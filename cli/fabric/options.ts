@@ -1,0 +1,104 @@
+/** Checks the options with which a network is created. */
+import { isIP } from 'node:net';
+import { resolve } from 'node:path';
+import { channelNameError, nameError } from '../../ledger/fabric/config-map.ts';
+import { Failure } from '../terminal/failure.ts';
+import type { FabricNetwork } from './home.ts';
+
+/**
+ * The organisations named by `--org`: `Org1` for a new one, or `Org1MSP=FOLDER` for one whose MSP
+ * folder exists.
+ */
+export function parseOrganisations(texts: readonly string[]): FabricNetwork['organisations'] {
+  const organisations = texts.map((text, index) => {
+    if (text.includes('=')) {
+      const { id, folder } = parseMspFolder('--org', text);
+      return { mspId: id, mspFolder: folder };
+    }
+    const name = text.replace(/(.)MSP$/, '$1');
+    if (!/^[a-z\d]([a-z\d-]{0,40}[a-z\d])?$/i.test(name)) {
+      throw new Failure('usage', `--org ${text}: use up to 42 letters, digits and hyphens.`);
+    }
+    // Fabric's samples use these ports for the peers of one machine.
+    const peerPort = 7051 + 2000 * index;
+    return { name, mspId: `${name}MSP`, domain: `${name.toLowerCase()}.example.com`, peerPort };
+  });
+  const keys = organisations.map((each) => ('domain' in each ? each.domain : each.mspId));
+  const mspIds = organisations.map(({ mspId }) => mspId);
+  if (organisations.length > organisationsMax) {
+    throw new Failure('usage', `--org takes up to ${organisationsMax} organisations.`);
+  }
+  if (new Set(keys).size < keys.length || new Set(mspIds).size < mspIds.length) {
+    throw new Failure('usage', `--org ${texts.join(' ')}: an organisation is named twice.`);
+  }
+  return organisations;
+}
+
+/** The value MSPID=FOLDER of an option. */
+export function parseMspFolder(
+  option: string,
+  text: string,
+): { readonly id: string; readonly folder: string } {
+  const [, id = '', folder = ''] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
+  if (nameError(id) === undefined && folder !== '') return { id, folder: resolve(folder) };
+  throw new Failure('usage', `${option} ${text}: use MSPID=FOLDER, such as OrdererMSP=admin/msp.`);
+}
+
+/** An address with a port, such as `10.0.0.5:7050` or `[fd00::5]:7050`. */
+export function parseAddress(text: string): { readonly host: string; readonly port: number } {
+  const [, address = '', digits = ''] = /^(.+):(\d{1,5})$/.exec(text) ?? [];
+  const host = /^\[.*\]$/.test(address) ? address.slice(1, -1) : address;
+  const isAddress = isIP(host) === (host === address ? 4 : 6) || isHostName(address);
+  const port = Number(digits);
+  if (isAddress && port >= 1 && port <= 65_535) return { host, port };
+  throw new Failure('usage', `"${text}" is not an address with a port, such as 10.0.0.5:7050.`);
+}
+
+/** Keeps the ports of their peers below 65536. */
+const organisationsMax = 29;
+
+/** Throws a Failure unless Fabric accepts this name of a channel. */
+export function requireChannelName(name: string): void {
+  if (channelNameError(name) === undefined) return;
+  throw new Failure(
+    'usage',
+    `--channel ${name}: use lowercase letters, digits, dots and hyphens, and begin with a letter.`,
+  );
+}
+
+export function requireHosts(hosts: readonly string[], hostsMax: number): void {
+  const invalid = hosts.find((host) => isIP(host) === 0 && !isHostName(host));
+  if (invalid !== undefined) {
+    throw new Failure('usage', `"${invalid}" is not the name or IP address of a machine.`);
+  }
+  if (hosts.length < 4 || hosts.length > hostsMax || new Set(hosts).size < hosts.length) {
+    throw new Failure('usage', `--hosts needs 4 to ${hostsMax} different machines.`);
+  }
+}
+
+const isHostName = (text: string): boolean =>
+  text.length <= 253 &&
+  text.split('.').every((label) => /^[a-z\d-]{1,63}$/i.test(label) && !/^-|-$/.test(label));
+
+/** Throws a Failure if an option contradicts the network that exists already. */
+export function requireSameNetwork(
+  network: FabricNetwork,
+  options: Partial<Omit<FabricNetwork, 'home'>>,
+): void {
+  const names = {
+    channel: '--channel',
+    orderers: '--orderers',
+    hosts: '--hosts',
+    peers: '--peers',
+    organisations: '--org',
+    basePort: 'VERBATIM_BASE_PORT',
+  } as const;
+  for (const [key, name] of Object.entries(names) as [keyof typeof names, string][]) {
+    const [wanted, present] = [options[key], network[key]].map((value) => JSON.stringify(value));
+    if (wanted === undefined || wanted === present) continue;
+    throw new Failure(
+      'configuration',
+      `${network.home} contains a network that was created with another ${name}. Set VERBATIM_HOME to an empty folder for a second network, or remove that folder if its chain is no longer needed.`,
+    );
+  }
+}

@@ -1,0 +1,156 @@
+/** A client of the participation API: finds and joins channels as `osnadmin` does, and restarts them. */
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { request as requestHttp } from 'node:http';
+import { request as requestHttps } from 'node:https';
+import { join } from 'node:path';
+import type { Check } from '../../api/port.ts';
+import type { RestartState } from '../../fabric/channels/restart-steps.ts';
+import { encodeList } from '../../ledger/envelope.ts';
+import { errorCode, Failure } from '../terminal/failure.ts';
+
+/** Joining a channel creates its ledger. */
+const requestTimeoutMs = 30_000;
+/** Fabric's limit for a message, and so for a config block. */
+const responseBytesMax = 100 << 20;
+
+/** The state of one channel, as an orderer reports it. */
+export type ChannelInfo = {
+  readonly name: string;
+  readonly consensusRelation: string;
+  readonly status: string;
+  readonly height: number;
+};
+
+/** What Verbatim's orderers report besides. */
+export type ChannelState = RestartState & { readonly checks: readonly Check[] };
+
+/** The files of `osnadmin`'s options `--ca-file`, `--client-cert` and `--client-key`. */
+export type AdminTls = { readonly ca: Buffer; readonly cert: Buffer; readonly key: Buffer };
+
+type Response = { readonly status: number; readonly body: Buffer };
+type Content = { readonly type: string; readonly body: Uint8Array };
+
+/** `folder`: the TLS folder of an administrator, as Fabric's `cryptogen` makes it. */
+export function readAdminTls(folder: string): AdminTls {
+  const read = (name: string) => readFileSync(join(folder, name));
+  return { cert: read('client.crt'), key: read('client.key'), ca: read('ca.crt') };
+}
+
+/** The participation API of one orderer. */
+export class ParticipationClient {
+  /** Host and port. */
+  readonly address: string;
+  readonly #tls: AdminTls | undefined;
+
+  /** `tls`: undefined if the port has no TLS. */
+  constructor(address: string, tls: AdminTls | undefined) {
+    this.address = address;
+    this.#tls = tls;
+  }
+
+  /** The names of the channels that the orderer has joined. */
+  async list(): Promise<string[]> {
+    const { channels } = this.#parse<{ channels: { name: string }[] | null }>(
+      await this.#send('GET', ''),
+    );
+    return channels?.map(({ name }) => name) ?? [];
+  }
+
+  /** Undefined if the orderer has not joined the channel. */
+  async find(channel: string): Promise<ChannelInfo | undefined> {
+    const response = await this.#send('GET', `/${channel}`);
+    return response.status === 404 ? undefined : this.#parse(response);
+  }
+
+  async join(configBlock: Uint8Array): Promise<ChannelInfo> {
+    return this.#parse(await this.#send('POST', '', form('config-block', configBlock)));
+  }
+
+  /** The block with the config in force. */
+  async configBlock(channel: string): Promise<Uint8Array> {
+    return this.#bodyOf(await this.#send('GET', `/${channel}/blocks/config`));
+  }
+
+  /** Undefined if the orderer has not joined the channel, or its version does not report this. */
+  async state(channel: string): Promise<ChannelState | undefined> {
+    const response = await this.#send('GET', `/${channel}/restart`);
+    return response.status === 404 ? undefined : this.#parse(response);
+  }
+
+  /** Returns the restart block with this orderer's signature added. Empty: a new restart block. */
+  async signRestart(channel: string, block: Uint8Array): Promise<Uint8Array> {
+    return this.#bodyOf(await this.#send('POST', `/${channel}/restart`, form('block', block)));
+  }
+
+  /** Resolves when the orderer has verified these certified blocks, and has them on disk. */
+  async append(channel: string, blocks: readonly Uint8Array[]): Promise<void> {
+    const content = form('blocks', encodeList(blocks));
+    this.#bodyOf(await this.#send('PUT', `/${channel}/restart`, content));
+  }
+
+  #parse<Json>(response: Response): Json {
+    const text = this.#bodyOf(response).toString();
+    try {
+      return JSON.parse(text);
+    } catch {
+      throw new Failure('rejected', `${this.address} answered: ${text.slice(0, 200)}`);
+    }
+  }
+
+  /** Throws a Failure with the orderer's reason unless the request succeeded. */
+  #bodyOf({ status, body }: Response): Buffer {
+    if (status === 200 || status === 201) return body;
+    let reason = body.toString('utf8', 0, 200);
+    try {
+      reason = JSON.parse(body.toString()).error;
+    } catch {
+      // The beginning of the text is the reason.
+    }
+    throw new Failure('rejected', `${this.address} answered: ${reason || `HTTP status ${status}`}`);
+  }
+
+  #send(method: string, path: string, content?: Content): Promise<Response> {
+    const [scheme, request] = this.#tls ? ['https', requestHttps] : ['http', requestHttp];
+    const url = `${scheme}://${this.address}/participation/v1/channels${path}`;
+    const headers = content && {
+      'Content-Type': content.type,
+      'Content-Length': content.body.length,
+    };
+    return new Promise<Response>((resolve, reject) => {
+      const options = { ...this.#tls, agent: false, timeout: requestTimeoutMs, method };
+      const sent = request(url, { ...options, ...(headers && { headers }) });
+      sent.on('response', (response) => {
+        const parts: Buffer[] = [];
+        let length = 0;
+        response.on('data', (part: Buffer) => {
+          length += part.length;
+          if (length > responseBytesMax) response.destroy(new Error('the response is too long'));
+          else parts.push(part);
+        });
+        response.on('error', reject);
+        response.on('end', () =>
+          resolve({ status: response.statusCode ?? 0, body: Buffer.concat(parts) }),
+        );
+      });
+      sent.on('timeout', () => sent.destroy(new Error('no answer')));
+      sent.on('error', reject);
+      sent.end(content?.body);
+    }).catch((error: unknown) => {
+      const reason =
+        errorCode(error) === 'ECONNREFUSED' ? 'nothing listens there' : (error as Error).message;
+      throw new Failure(
+        'unreachable',
+        `The orderer at ${this.address} does not answer: ${reason}.`,
+      );
+    });
+  }
+}
+
+/** A form with one file. */
+function form(name: string, file: Uint8Array): Content {
+  const boundary = randomBytes(16).toString('hex');
+  const head = `--${boundary}\r\nContent-Disposition: form-data; name="${name}"; filename="${name}"\r\nContent-Type: application/octet-stream\r\n\r\n`;
+  const body = Buffer.concat([Buffer.from(head), file, Buffer.from(`\r\n--${boundary}--\r\n`)]);
+  return { type: `multipart/form-data; boundary=${boundary}`, body };
+}

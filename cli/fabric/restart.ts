@@ -1,0 +1,208 @@
+/**
+ * Continues a channel in which too many consenters have lost their votes, as after a restore or a
+ * move of all orderers (`docs/backup.md`). The orderers first get the blocks that only peers have kept.
+ * Then a quorum of them signs a config block that changes nothing, and it begins a new epoch.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { countSignatures } from '../../ledger/config/fabric-restart-block.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { Failure } from '../terminal/failure.ts';
+import { Progress } from '../terminal/progress.ts';
+import { describeFailedChecks } from './orderer-states.ts';
+import type { AdminTls, ChannelState, ParticipationClient } from './participation.ts';
+import { type PeerAccess, PeerChain } from './peer-blocks.ts';
+
+export type RestartOptions = {
+  readonly channel: string;
+  readonly orderers: readonly ParticipationClient[];
+  readonly tls: AdminTls | undefined;
+  readonly peers: readonly PeerAccess[];
+  /** Collects the signatures of orderers that belong to different operators. */
+  readonly blockFile?: string | undefined;
+  /** Shows what the restart risks. Nothing is changed if it resolves to false. */
+  readonly confirm: (risks: string) => Promise<boolean>;
+};
+
+type Orderer = { readonly client: ParticipationClient; readonly state: ChannelState };
+type Peer = { readonly chain: PeerChain; readonly height: number };
+
+/** Maximum time without a new block until all orderers have the newest one, and until they are ready. */
+const timeoutMs = 60_000;
+
+/** Returns a sentence about the result; undefined if the channel orders and needs no restart. */
+export async function restartChannel(options: RestartOptions): Promise<string | undefined> {
+  const { channel, blockFile } = options;
+  let orderers = await waitForCommonChain(options);
+  if (orderers === undefined) return undefined;
+  const { quorum } = orderers[0]!.state;
+  if (consentersAmong(orderers).length < quorum && blockFile === undefined) {
+    throw new Failure(
+      'failed',
+      `Channel "${channel}" needs the signatures of ${quorum} consenters, and ${consentersAmong(orderers).length} were named. Restore the others, or collect the signatures of their operators with --block <file>.`,
+    );
+  }
+  const { peers, notes } = await openPeers(options);
+  try {
+    if (!(await options.confirm(describeRisks(channel, orderers, peers, notes))))
+      return `Channel "${channel}" was not changed.`;
+    for (const peer of peers) await copyFromPeer(options, peer, orderers[0]!.state.height);
+  } finally {
+    for (const { chain } of peers) chain.close();
+  }
+  orderers = await waitForCommonChain(options);
+  return orderers && signAndAppend(options, orderers);
+}
+
+const consentersAmong = (orderers: readonly Orderer[]): Orderer[] =>
+  orderers.filter(({ state }) => state.consenter > 0);
+
+async function fetchStates({ channel, orderers }: RestartOptions): Promise<Orderer[]> {
+  return Promise.all(
+    orderers.map(async (client) => {
+      const state = await client.state(channel);
+      if (state !== undefined) return { client, state };
+      throw new Failure(
+        'failed',
+        `The orderer at ${client.address} has not joined "${channel}", or its version cannot restart a channel.`,
+      );
+    }),
+  );
+}
+
+/**
+ * Waits until the orderers, which copy blocks from each other without voting, have the same chain.
+ * Undefined if a quorum of them votes.
+ */
+async function waitForCommonChain(options: RestartOptions): Promise<Orderer[] | undefined> {
+  const { channel, blockFile } = options;
+  for (const progress = new Progress(timeoutMs); ; await sleep(100)) {
+    const orderers = await fetchStates(options);
+    const states = orderers.map(({ state }) => state);
+    if (states.some((state) => state.hasVotingQuorum && describeFailedChecks(state) === ''))
+      return undefined;
+    const [first] = states as [ChannelState];
+    const voters = states.filter(({ consenter, isRecovering }) => consenter > 0 && !isRecovering);
+    // Orderers that are only disconnected keep their votes, and continue without a restart.
+    const hasLostVotes = blockFile !== undefined || states.some((state) => state.isRecovering);
+    const isStopped =
+      hasLostVotes && voters.length < first.quorum && !states.some((each) => each.hasVotingQuorum);
+    const isCommon = states.every(
+      ({ tip, isConfigInForce }) => tip === first.tip && isConfigInForce,
+    );
+    if (isStopped && isCommon) return orderers;
+    const blocks = states.reduce((sum, { height }) => sum + height, 0);
+    progress.update(blocks, `The orderers are copying blocks from each other: ${blocks} together`);
+    if (!progress.hasTimedOut) continue;
+    const cause = isStopped
+      ? 'did not reach the same newest block. Check that they reach each other'
+      : 'have lost too few votes for a restart to help';
+    throw new Failure('timeout', `The orderers of "${channel}" ${cause}:\n${describe(orderers)}`);
+  }
+}
+
+const describe = (orderers: readonly Orderer[]): string =>
+  orderers
+    .map(
+      ({ client, state }) =>
+        `  ${client.address}: ${state.height} blocks; ${describeFailedChecks(state) || 'ready'}`,
+    )
+    .join('\n');
+
+/** The peers that answer, and a note about each of the others. */
+async function openPeers({ channel, orderers, tls, peers: wanted }: RestartOptions) {
+  const config = fabricConfigOfBlock(nodeCrypto, await orderers[0]!.configBlock(channel));
+  const [peers, notes]: [Peer[], string[]] = [[], []];
+  for (const access of wanted) {
+    const chain = new PeerChain(access, config, tls);
+    try {
+      peers.push({ chain, height: await chain.height() });
+    } catch (error) {
+      chain.close();
+      const why = `does not deliver "${channel}" (${(error as Error).message})`;
+      if (access.isNamed) throw new Failure('unreachable', `The peer at ${access.address} ${why}.`);
+      notes.push(`No peer at ${access.address} delivers this channel now.`);
+    }
+  }
+  return { peers, notes };
+}
+
+function describeRisks(
+  channel: string,
+  orderers: readonly Orderer[],
+  peers: readonly Peer[],
+  notes: readonly string[],
+): string {
+  const { height, consenters } = orderers[0]!.state;
+  const last = Math.max(height, ...peers.map((peer) => peer.height)) - 1;
+  const absent = consenters - consentersAmong(orderers).length;
+  return [
+    `Channel "${channel}" will continue after block ${last}. The orderers have the blocks up to ${height - 1}.`,
+    ...peers.map(
+      (peer) => `The peer at ${peer.chain.address} has the blocks up to ${peer.height - 1}.`,
+    ),
+    ...notes,
+    'What this risks:',
+    `- Blocks after ${last} that were ordered earlier are lost with their transactions, and new blocks get their numbers.`,
+    `- A peer that has such a block can follow the channel again only after \`peer node rollback -c ${channel} -b ${last}\`. To keep its blocks, start it and name it with --peer.`,
+    absent > 0
+      ? `- ${absent} of the ${consenters} consenters take no part in this command. If they have later blocks, or a quorum of the old orderers still runs, there will be two chains.`
+      : '- If the old orderers still run elsewhere, there will be two chains.',
+  ].join('\n');
+}
+
+/** Gives every orderer the peer's blocks from `height` on. The one before shows that it is one chain. */
+async function copyFromPeer(
+  { channel, orderers }: RestartOptions,
+  { chain, height: peerHeight }: Peer,
+  height: number,
+): Promise<void> {
+  const progress = new Progress(timeoutMs);
+  for (let next = Math.min(height, peerHeight) - 1; next < peerHeight; ) {
+    try {
+      const blocks = await chain.blocks(next);
+      // A peer that joined by a snapshot has no earlier blocks.
+      if (blocks.length === 0 && next >= height) throw new Error(`it lacks block ${next}`);
+      await Promise.all(orderers.map((client) => client.append(channel, blocks)));
+      next += Math.max(1, blocks.length);
+    } catch (error) {
+      const { message } = error as Error;
+      throw new Failure(
+        'rejected',
+        `The blocks of the peer at ${chain.address} were not copied, and "${channel}" was not restarted: ${message}`,
+      );
+    }
+    progress.update(next, `Copying from ${chain.address}: ${next} of ${peerHeight} blocks`);
+  }
+}
+
+async function signAndAppend(options: RestartOptions, orderers: readonly Orderer[]) {
+  const { channel, blockFile } = options;
+  const { height: number, quorum } = orderers[0]!.state;
+  let block: Uint8Array =
+    blockFile !== undefined && existsSync(blockFile) ? readFileSync(blockFile) : empty;
+  for (const { client } of consentersAmong(orderers))
+    block = await client.signRestart(channel, block);
+  if (blockFile !== undefined) await writeDurably(blockFile, block);
+  const count = countSignatures(block);
+  if (count < quorum)
+    return `${blockFile} has ${count} of the ${quorum} signatures that "${channel}" needs. The operator of the next orderer runs this command with that file.`;
+  for (const { client } of orderers) await client.append(channel, [block]);
+  for (const deadline = performance.now() + timeoutMs; ; await sleep(100)) {
+    const now = consentersAmong(await fetchStates(options));
+    if (
+      now.every(
+        ({ state }) => state.isConfigInForce && !state.isRecovering && !describeFailedChecks(state),
+      )
+    )
+      return `Channel "${channel}" orders again, after the config block ${number}.`;
+    if (performance.now() > deadline)
+      throw new Failure(
+        'timeout',
+        `Block ${number} is stored, but "${channel}" is not ready:\n${describe(now)}`,
+      );
+  }
+}

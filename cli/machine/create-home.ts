@@ -1,0 +1,73 @@
+/** Creates the folder of a network, with all of its files or not at all. */
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
+import { errorCode, Failure } from '../terminal/failure.ts';
+import { withLock } from './processes.ts';
+
+/**
+ * Calls `create` with a temporary folder next to `home`, and renames that folder. `findNetwork`
+ * returns a value if `home` contains a network already.
+ */
+export function createHome(
+  home: string,
+  findNetwork: (home: string) => unknown,
+  create: (folder: string) => Promise<void>,
+): Promise<void> {
+  return withLock(`init ${home}`, async () => {
+    if (findNetwork(home)) throw new Failure('failed', `${home} already contains a network.`);
+    if ((await readdir(home).catch(() => [])).length > 0) {
+      throw new Failure(
+        'configuration',
+        `${home} contains other files. Set VERBATIM_HOME to an empty folder.`,
+      );
+    }
+    if (home.split('/').includes('~')) {
+      throw new Failure(
+        'configuration',
+        `VERBATIM_HOME has a ~, which only a shell replaces. Write the whole path of your home folder instead of it.`,
+      );
+    }
+    const unfinished = `${home}.unfinished`;
+    try {
+      await rm(unfinished, { recursive: true, force: true });
+      await makeFolder(unfinished);
+      await create(unfinished);
+      await makeDurable(unfinished);
+      await rename(unfinished, home);
+      await syncEntry(dirname(home));
+    } catch (error) {
+      await rm(unfinished, { recursive: true, force: true }).catch(() => {}); // `error` says more
+      throw describe(home, error);
+    }
+  });
+}
+
+/**
+ * Creates a folder and those above it. Node's recursive `mkdir` never ends on a file system that
+ * responds with ENOENT, such as `/proc`.
+ */
+async function makeFolder(folder: string): Promise<void> {
+  if (existsSync(folder)) return;
+  await makeFolder(dirname(folder));
+  await mkdir(folder, { mode: 0o700 });
+}
+
+function describe(home: string, error: unknown): unknown {
+  const code = errorCode(error) ?? '';
+  if (code === 'EBUSY') {
+    return new Failure('configuration', `${home} is a mount point. Use a folder inside it.`);
+  }
+  if (['EACCES', 'EPERM', 'EROFS', 'ENOTDIR', 'ENOENT'].includes(code)) {
+    return new Failure(
+      'configuration',
+      `This user cannot create ${home}. Set VERBATIM_HOME to a folder that can be created.`,
+    );
+  }
+  if (code !== 'ENOSPC') return error;
+  return new Failure(
+    'configuration',
+    `The disk is full. The network in ${home} could not be created.`,
+  );
+}

@@ -1,0 +1,96 @@
+/** The folder of one orderer on this machine, whichever program runs it: settings, owner and process. */
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { formatFileName, loadConfig, type OrdererConfig } from '../../orderer/config.ts';
+import { readTextFile } from '../../orderer/runtime/text-file.ts';
+import { ConfigError } from '../../orderer/settings/settings-reader.ts';
+import { Failure } from '../terminal/failure.ts';
+import { findInstalledFolders, readUnitVariables, unitOrdererOf } from './unit.ts';
+
+export type Owner = { readonly uid: number; readonly gid: number };
+
+/** The environment of the orderer in this folder: with the variables of the unit, if that runs it. */
+export function environmentOf(folder: string): NodeJS.ProcessEnv {
+  const isOfUnit = unitOrdererOf(folder) !== undefined;
+  return { ...(isOfUnit && readUnitVariables()), ...process.env };
+}
+
+/** The settings as the orderer reads them. `text` stands for the content of its `orderer.json`. */
+export function readFolderConfig(
+  folder: string,
+  text = readTextFile(join(folder, 'orderer.json')),
+): OrdererConfig {
+  const isEarlierFolder = !existsSync(join(folder, formatFileName));
+  try {
+    const environment = environmentOf(folder);
+    return loadConfig({ home: folder, file: text, environment, flags: {}, isEarlierFolder });
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    throw new Failure('configuration', `${folder}: ${error.message}.`);
+  }
+}
+
+/** The settings of an orderer that is installed on this machine, for a `home` without a network. */
+export function findInstalledConfig(home: string): OrdererConfig | undefined {
+  const [folder] = existsSync(join(home, 'network.json')) ? [] : findInstalledFolders(home);
+  return folder === undefined ? undefined : readFolderConfig(folder);
+}
+
+/** The URL at which this machine reaches the API of its orderer. */
+export function ownApiUrl({ id, api, tls }: OrdererConfig): string {
+  const { host, port } = api.listen;
+  const ip = { '0.0.0.0': '127.0.0.1', '::': '::1' }[host] ?? host;
+  const address = `${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
+  // The certificate is valid for the name in `api.endpoints`.
+  if (tls.certificateFile === undefined) return `http://${address}`;
+  return api.endpoints[id] ?? `https://${address}`;
+}
+
+/**
+ * The user that runs the orderer of this folder, if this process is root and that user is another
+ * one. Files that root creates in the folder must belong to that user.
+ */
+export function findOtherOwner(folder: string): Owner | undefined {
+  return existsSync(join(folder, 'orderer.json')) ? findUser(folder) : undefined;
+}
+
+function findUser(folder: string): Owner | undefined {
+  if (process.geteuid?.() !== 0) return undefined;
+  if (!existsSync(folder)) return findUser(dirname(folder));
+  // Each start creates the file `boot`.
+  const boot = join(folder, 'boot');
+  const { uid, gid } = statSync(existsSync(boot) ? boot : folder);
+  return uid === 0 ? undefined : { uid, gid };
+}
+
+/**
+ * Runs `work` with the rights of the user that runs the orderer of this folder. For a missing folder,
+ * that is the owner of the nearest one above it.
+ */
+export async function asOwner<T>(folder: string, work: () => Promise<T>): Promise<T> {
+  const owner = findUser(folder);
+  if (owner === undefined) return work();
+  const group = process.getegid!();
+  process.setegid!(owner.gid);
+  process.seteuid!(owner.uid);
+  try {
+    return await work();
+  } finally {
+    process.seteuid!(0);
+    process.setegid!(group);
+  }
+}
+
+/** The process that holds the lock of the ledger in this folder, as `/proc/locks` lists it. */
+export function findLedgerProcess(folder: string): number | undefined {
+  try {
+    const { dev, ino } = statSync(join(folder, 'ledger/repaired/LOCK'), { bigint: true });
+    const hex = (value: bigint): string => value.toString(16).padStart(2, '0');
+    const [major, minor] = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
+    const lock = new RegExp(` (\\d+) ${hex(major)}:${hex(minor)}:${ino} `);
+    const pid = lock.exec(readFileSync('/proc/locks', 'latin1'))?.[1];
+    return pid === undefined ? undefined : Number(pid);
+  } catch {
+    return undefined; // The folder has no ledger.
+  }
+}

@@ -1,0 +1,104 @@
+/** Sets the addresses of one orderer in the files of this machine. */
+import { existsSync } from 'node:fs';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import { readFolderConfig } from '../machine/orderer-folder.ts';
+import { findNetwork, findOrdererFolders, ordererHome } from '../network/home.ts';
+import {
+  type OrdererSettings,
+  readSettingsFile,
+  settingsFile,
+  writeJson,
+  writeNetwork,
+} from '../network/network.ts';
+import { Failure } from '../terminal/failure.ts';
+import type { Addresses } from './remote-steps.ts';
+
+export function requireValidAddresses({ api, transport, fallback }: Addresses): void {
+  for (const address of [api, transport, fallback]) {
+    if (address === undefined) continue;
+    const port = Number(/^(?:\[[\da-f:.]+\]|[\w.-]+):(\d{1,5})$/i.exec(address)?.[1]);
+    if (port >= 1 && port <= 65_535 && URL.canParse(`http://${address}`)) continue;
+    throw new Failure('usage', `An address must be host:port, not "${address}".`);
+  }
+}
+
+/** Changes the `orderer.json` in each of the folders. If one would be invalid, none is changed. */
+export async function setAddresses(
+  folders: readonly string[],
+  id: number,
+  addresses: Addresses,
+): Promise<void> {
+  requireValidAddresses(addresses);
+  const changes = folders.map((folder) => {
+    const settings = withAddresses(readSettingsFile(settingsFile(folder)), id, addresses);
+    if (readFolderConfig(folder, JSON.stringify(settings)).transport.provider === 'shm') {
+      throw new Failure('configuration', `${folder} uses shared memory, and no such addresses.`);
+    }
+    return { folder, settings };
+  });
+  for (const { folder, settings } of changes) await writeJson(settingsFile(folder), settings);
+}
+
+function withAddresses(
+  settings: OrdererSettings,
+  id: number,
+  { api, transport, fallback }: Addresses,
+): OrdererSettings {
+  const url = `${settings.tls?.certificateFile ? 'https' : 'http'}://${api}`;
+  const { endpoints, listen } = settings.api;
+  // An orderer that listens at all addresses, or behind a proxy, continues to do so.
+  const isListening = settings.id === id && endpoints?.[id]?.endsWith(`//${listen}`);
+  return {
+    ...settings,
+    api: {
+      ...settings.api,
+      ...(api && { endpoints: { ...endpoints, [id]: url } }),
+      ...(api && isListening && { listen: api }),
+    },
+    transport: {
+      ...settings.transport,
+      ...(transport && { addresses: { ...settings.transport.addresses, [id]: transport } }),
+      ...(fallback && { fallback: { ...settings.transport.fallback, [id]: fallback } }),
+    },
+  };
+}
+
+/** The folders in the home of a network that have an `orderer.json`. */
+export const findConfiguredFolders = (home: string): string[] =>
+  findOrdererFolders(home)
+    .map((id) => ordererHome(home, id))
+    .filter((folder) => existsSync(settingsFile(folder)));
+
+/**
+ * Sets the addresses at the administrator of a network on several machines: for its commands, and in
+ * the models for later orderers.
+ */
+export async function recordAddresses(
+  home: string,
+  id: number,
+  addresses: Addresses,
+): Promise<void> {
+  const network = findNetwork(home);
+  if (network?.hosts === undefined) return;
+  await setAddresses(findConfiguredFolders(home), id, addresses);
+  if (addresses.api === undefined) return;
+  await writeNetwork(home, {
+    ...network,
+    addresses: { ...network.addresses, [id]: addresses.api },
+  });
+}
+
+/** Makes the commands of the administrator's machine use the orderers that the channel has now. */
+export async function recordMembers(
+  home: string,
+  consenters: readonly ConsenterEntry[],
+): Promise<void> {
+  const network = findNetwork(home);
+  if (network?.hosts === undefined) return;
+  const added = consenters
+    .filter(({ id }) => network.hosts![id - 1] === undefined)
+    .map(({ id, host, port }) => [id, `${host.includes(':') ? `[${host}]` : host}:${port}`]);
+  const addresses = { ...Object.fromEntries(added), ...network.addresses };
+  const orderers = consenters.map(({ id }) => id).sort((a, b) => a - b);
+  await writeNetwork(home, { ...network, orderers, ...(added.length > 0 && { addresses }) });
+}

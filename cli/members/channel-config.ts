@@ -1,0 +1,174 @@
+/**
+ * Changes the channel config: signs a config update as administrator, submits it, and waits until
+ * the orderers use it.
+ */
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Client } from '../../api/client/client.ts';
+import { ProblemError } from '../../api/client/request.ts';
+import type { ChainJson } from '../../api/json-types.ts';
+import { hashData, parseBlock } from '../../ledger/block.ts';
+import { identityPem } from '../../ledger/config/approval.ts';
+import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
+import { type ConfigChange, configUpdate, validateUpdate } from '../../ledger/config/update.ts';
+import type { Signer } from '../../ledger/crypto/crypto.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { publicKeyId } from '../../ledger/crypto/public-key.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { loadKey } from '../client/envelopes.ts';
+import { fetchJson } from '../client/installations.ts';
+import { isRunning } from '../network/cluster.ts';
+import { apiUrl, keyFile, type Network } from '../network/home.ts';
+import { Failure } from '../terminal/failure.ts';
+import { Progress } from '../terminal/progress.ts';
+import { requireQuorum } from './quorum-check.ts';
+
+/** Maximum time without a new block until an orderer that responds uses the new config. */
+const activationTimeoutMs = 60_000;
+/** How often an update is created again because another change was ordered first. */
+const attemptsMax = 5;
+
+/** The orderers that a change is submitted to, and the file with the administrator's key. */
+export type ChannelAccess = {
+  readonly urls: readonly string[];
+  readonly adminKey: string;
+  /** True if the orderers run on other machines: whether new members can connect is not certain. */
+  readonly isRemote?: boolean;
+};
+
+/** Returns the change of this config; undefined if the config needs none. */
+export type CreateChange = (config: ChannelConfig) => ConfigChange | undefined;
+
+/** The running orderers of a local network. Throws a Failure if there are none. */
+export function localAccess(network: Network): ChannelAccess {
+  const running = network.orderers.filter((id) => isRunning(network, id));
+  const adminKey = keyFile(network.home, 'admin');
+  if (running.length > 0) return { urls: running.map((id) => apiUrl(network, id)), adminKey };
+  throw new Failure(
+    'unreachable',
+    `No orderer of the network in ${network.home} is running on this machine. Start them with \`verbatim network up\`. If they run on other machines, set VERBATIM_API to the URL of one of them.`,
+  );
+}
+
+const fetchChain = (url: string): Promise<ChainJson> => fetchJson(`${url}/v1/chain`);
+
+/**
+ * Fetches the newest config block that one of the orderers has. Its certificate is not verified: an
+ * update is signed for the header of one config block, and has no effect on another chain.
+ */
+export async function fetchConfigBlock(urls: readonly string[]): Promise<Uint8Array> {
+  const client = new Client({ orderers: urls, firstRetryMs: 0 });
+  const chains = await Promise.all(urls.map((url) => fetchChain(url).catch(() => undefined)));
+  const numbers = chains.flatMap((chain) => (chain ? [Number(chain.lastConfigBlock)] : []));
+  const newest = numbers.length > 0 ? Math.max(...numbers) : (await client.chain()).lastConfigBlock;
+  const bytes = await client.blockBytes(newest);
+  if (hasDataOfHeader(bytes)) return bytes;
+  throw new Failure('unverified', `The data of config block ${newest} does not match its header.`);
+}
+
+export function hasDataOfHeader(blockBytes: Uint8Array): boolean {
+  const block = parseBlock(blockBytes);
+  if (block === undefined) return false;
+  return equalBytes(block.header.dataHash, hashData(nodeCrypto.sha256, block.data));
+}
+
+export async function fetchConfig(urls: readonly string[]): Promise<ChannelConfig> {
+  return channelConfig(nodeCrypto, await fetchConfigBlock(urls));
+}
+
+/**
+ * Throws a Failure if the change would be rejected, or could not be ordered, or would leave too few
+ * running orderers. `stopping`: an orderer that will be stopped before the change.
+ */
+export async function checkChange(
+  access: ChannelAccess,
+  createChange: CreateChange,
+  stopping?: number,
+): Promise<void> {
+  await createUpdate(access, createChange, stopping);
+}
+
+/**
+ * Applies a change to the config in force. Resolves when every orderer that responds uses the new
+ * config. New consenters must be running.
+ */
+export async function changeConfig(
+  access: ChannelAccess,
+  createChange: CreateChange,
+): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    const envelope = await createUpdate(access, createChange);
+    if (envelope === undefined) return;
+    try {
+      const { block } = await new Client({ orderers: access.urls }).submit(envelope);
+      if (block !== undefined) return await waitUntilActive(access.urls, Number(block.number));
+    } catch (error) {
+      const isOutdated = error instanceof ProblemError && error.code === 'config-outdated';
+      if (isOutdated && attempt < attemptsMax) continue;
+      throw error;
+    }
+    // An earlier update with the same change may have been ordered instead.
+    if (createChange(await fetchConfig(access.urls)) === undefined) return;
+    throw new Failure(
+      'timeout',
+      'The change is under way: it was submitted, but not ordered yet, and may still take effect. `verbatim status` shows whether a quorum is running. Run the same command again to finish the change.',
+    );
+  }
+}
+
+/** Undefined if the config needs no change. */
+async function createUpdate(
+  access: ChannelAccess,
+  createChange: CreateChange,
+  stopping?: number,
+): Promise<Uint8Array | undefined> {
+  const current = await fetchConfigBlock(access.urls);
+  const config = channelConfig(nodeCrypto, current);
+  const change = createChange(config);
+  if (change === undefined) return undefined;
+  const administrator = findAdministrator(config, access.adminKey);
+  const options = { timestampMs: Date.now(), nonce: randomBytes(24) };
+  const envelope = configUpdate(nodeCrypto, current, change, [administrator], options);
+  const verdict = validateUpdate(nodeCrypto, current, envelope, options.timestampMs);
+  if (verdict.kind === 'rejected') {
+    throw new Failure('rejected', `Invalid config update: ${verdict.why}.`);
+  }
+  const { urls, isRemote = false } = access;
+  const next = change.consenters ?? config.consenters;
+  await requireQuorum(urls, { current: config.consenters, next, stopping, isRemote });
+  return envelope;
+}
+
+/** The administrator of the channel with the key in this file, and its position, from 1. */
+export function findAdministrator(
+  { administrators }: ChannelConfig,
+  file: string,
+): { readonly id: number; readonly identity: Uint8Array; readonly signer: Signer } {
+  const signer = loadKey(file);
+  const key = publicKeyId(signer.publicKeyPem);
+  const index = administrators.findIndex((identity) => publicKeyId(identityPem(identity)) === key);
+  const identity = administrators[index];
+  if (identity !== undefined) return { id: index + 1, identity, signer };
+  throw new Failure(
+    'rejected',
+    `The key in ${file} is not that of an administrator of the channel.`,
+  );
+}
+
+/** Waits until the orderers that respond use the config of this block. */
+async function waitUntilActive(urls: readonly string[], block: number): Promise<void> {
+  for (const url of urls) {
+    const progress = new Progress(activationTimeoutMs);
+    for (;;) {
+      // An orderer that does not respond will adopt the new config when it is back.
+      const chain = await fetchChain(url).catch(() => undefined);
+      if (chain === undefined || Number(chain.lastConfigBlock) >= block) break;
+      progress.update(Number(chain.height), `${url} is still at block ${chain.height} of ${block}`);
+      if (progress.hasTimedOut) {
+        console.error(`${url} does not use the config of block ${block} yet.`);
+        break;
+      }
+      await sleep(20);
+    }
+  }
+}

@@ -1,0 +1,113 @@
+/** Checks that a quorum votes on a change of the channel config, and that one will vote after it. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { MemberJson } from '../../api/json-types.ts';
+import { quorumSize } from '../../ledger/certificate.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import {
+  describeMissingKey,
+  fetchInstallations,
+  findResponders,
+  holdsKey,
+  type Responder,
+} from '../client/installations.ts';
+import { fetchHealth, notReadyReasons } from '../network/health.ts';
+import { Failure } from '../terminal/failure.ts';
+
+/** Time for connections that are being set up, such as after the previous change. */
+const connectionTimeoutMs = 5_000;
+
+export type PlannedChange = {
+  readonly current: readonly ConsenterEntry[];
+  readonly next: readonly ConsenterEntry[];
+  /** An orderer that will be stopped before the change. */
+  readonly stopping: number | undefined;
+  /** True if a new member runs on another machine: whether the others can connect to it is not certain. */
+  readonly isRemote: boolean;
+};
+
+/** Waits a few seconds for a quorum, before and after the change. */
+export async function requireQuorum(urls: readonly string[], change: PlannedChange): Promise<void> {
+  const deadline = performance.now() + connectionTimeoutMs;
+  for (;;) {
+    const problem = await findQuorumProblem(await findResponders(urls, change.current), change);
+    if (problem === undefined) return;
+    if (performance.now() > deadline) {
+      throw new Failure('failed', `${problem} The channel was not changed.`);
+    }
+    await sleep(200);
+  }
+}
+
+async function findQuorumProblem(
+  responders: readonly Responder[],
+  { current, next, stopping, isRemote }: PlannedChange,
+): Promise<string | undefined> {
+  const members = bestView(responders).filter(({ id }) => id !== stopping);
+  const voters = members.filter(isVoting).map(({ id }) => id);
+  const absent = current
+    .map(({ id }) => id)
+    .filter((id) => !members.some((member) => member.id === id && member.connected));
+  const remedies = [
+    ...(absent.length > 0 ? [`Start ${absent.join(', ')} first.`] : []),
+    ...members
+      .filter((member) => member.connected && !isVoting(member))
+      .map(({ id, notReady = [] }) => [`Orderer ${id} does not vote.`, ...notReady].join(' ')),
+  ];
+  const quorum = quorumSize(current.length);
+  if (voters.length < quorum) {
+    const restart =
+      current.length - absent.length < quorum
+        ? ` If they are lost for good, \`verbatim network restart --replace ${absent.join(' ')}\` continues without them.`
+        : '';
+    return `${voters.length} of ${current.length} orderers can vote on the change, and ${quorum} are needed. ${remedies.join(' ')}${restart}`;
+  }
+  // Each config begins an epoch, in which an orderer reads its key from the folder again.
+  const installations = await fetchInstallations(responders);
+  const nextVoters = next.filter((member) => {
+    const previous = current.find(({ id }) => id === member.id);
+    const isNewKey = previous?.identity !== member.identity;
+    if (!voters.includes(member.id)) return isNewKey && !isRemote;
+    const installation = installations.find(({ id }) => id === member.id);
+    if (installation === undefined) return !isNewKey || !isRemote;
+    if (holdsKey(installation, member)) return true;
+    remedies.push(`Orderer ${member.id} lacks its key: ${describeMissingKey(installation)}.`);
+    return false;
+  });
+  const nextQuorum = quorumSize(next.length);
+  if (nextVoters.length < nextQuorum) {
+    return `After the change ${nextVoters.length} of ${next.length} orderers would be sure to vote, and ${nextQuorum} are needed to order transactions. ${remedies.join(' ')}`;
+  }
+  const health = await Promise.all(responders.map(({ url }) => fetchHealth(url)));
+  const votes = health.some((state) => state?.checks['quorum']?.status === 'pass');
+  return votes ? undefined : `No quorum of the orderers is voting: ${notReadyReasons(health[0])}.`;
+}
+
+/** Version 0.1 reports neither `role` nor `notReady`. */
+function isVoting({ connected, role, notReady = [] }: MemberJson): boolean {
+  // Without a quorum every member has this sentence, which says nothing about the member itself.
+  const reasons = notReady.filter((reason) => !/quorum/.test(reason));
+  return connected && role !== 'recovering' && role !== 'changing' && reasons.length === 0;
+}
+
+/**
+ * The members, as the orderer that sees the most voters reports them. Only a member itself reports
+ * that it has another chain than the others.
+ */
+function bestView(responders: readonly Responder[]): readonly MemberJson[] {
+  const conflicting = responders.flatMap(({ id, cluster }) =>
+    cluster.members.filter(
+      (member) =>
+        member.id === id && member.notReady?.some((text) => text.includes('check history')),
+    ),
+  );
+  const views = responders.map(({ cluster }) =>
+    cluster.members.map((member) => conflicting.find(({ id }) => id === member.id) ?? member),
+  );
+  return views.sort((a, b) => b.filter(isVoting).length - a.filter(isVoting).length)[0] ?? [];
+}
+
+/** Ids of the members that vote. */
+export const findVoters = (responders: readonly Responder[]): number[] =>
+  bestView(responders)
+    .filter(isVoting)
+    .map(({ id }) => id);

@@ -1,0 +1,72 @@
+/** Creates and changes `clients.json`, and the tokens of a network's own parts. */
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import {
+  type ClientEntries,
+  type ClientEntry,
+  formatClients,
+  hashToken,
+  parseClients,
+} from '../../api/rest/access/client-list.ts';
+import { roles } from '../../api/rest/access/roles.ts';
+import { readTextFile } from '../../orderer/runtime/text-file.ts';
+import { readToken } from '../../orderer/runtime/tls-files.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { Failure } from '../terminal/failure.ts';
+import { clientsFile, orderersTokenFile, tokenFile } from './home.ts';
+
+/** The entry with which orderers read each other's chain. */
+const orderersName = 'orderers';
+const commandLineName = 'command-line';
+
+/** 256 random bits. The prefix lets scanners find tokens that were published by mistake. */
+export const createToken = (): string => `vbt_${randomBytes(32).toString('base64url')}`;
+
+/** Empty if the file does not exist. */
+export function readClients(file: string): Map<string, ClientEntry> {
+  if (!existsSync(file)) return new Map();
+  const entries = parseClients(readTextFile(file));
+  if (typeof entries !== 'string') return new Map(entries);
+  throw new Failure('configuration', `${file} is invalid: ${entries}.`);
+}
+
+/** Changes nothing if an orderer would reject the entries. */
+export async function writeClients(file: string, entries: ClientEntries): Promise<void> {
+  const text = formatClients(entries);
+  const fault = parseClients(text);
+  if (typeof fault === 'string') throw new Failure('usage', `Nothing was changed: ${fault}.`);
+  await writeDurably(file, text);
+}
+
+/** False if the orderers have a token that no client has. */
+export function hasOrderersEntry(home: string): boolean {
+  if (!existsSync(orderersTokenFile(home))) return true;
+  const hash = hashToken(readTextFile(orderersTokenFile(home)).trim());
+  return [...readClients(clientsFile(home)).values()].some(
+    ({ tokenSha256 }) => tokenSha256 === hash,
+  );
+}
+
+/** Gives the orderers and the command line a token and an entry, unless they have them. */
+export async function createOwnClients(home: string): Promise<void> {
+  const entries = readClients(clientsFile(home));
+  const own = [
+    [orderersName, orderersTokenFile(home), ['reader']],
+    [commandLineName, tokenFile(home), roles],
+  ] as const;
+  for (const [name, file, roles] of own) {
+    if (!existsSync(file)) {
+      // The orderers on other machines may still use the token of the entry.
+      if (name === orderersName && entries.has(name)) continue;
+      await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+      await writeDurably(file, `${createToken()}\n`, { mode: 0o600, isNew: true });
+    }
+    const tokenSha256 = hashToken(readToken(file));
+    if ([...entries.values()].some((entry) => entry.tokenSha256 === tokenSha256)) continue;
+    // Without a limit, which would slow down copying and verifying the chain.
+    entries.set(name, { roles, requestsPerSecond: 0, ...entries.get(name), tokenSha256 });
+  }
+  await writeClients(clientsFile(home), entries);
+}

@@ -1,0 +1,168 @@
+/**
+ * `npm start` and `verbatim network start`: runs a local network in the foreground until Ctrl-C.
+ */
+import { existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { quorumSize } from '../../ledger/certificate.ts';
+import { lockedMemoryWarning } from '../machine/locked-memory.ts';
+import { acquireLock } from '../machine/processes.ts';
+import { describeInstalled } from '../machine/unit.ts';
+import { Failure } from '../terminal/failure.ts';
+import {
+  exitReason,
+  isRunning,
+  requireFreePorts,
+  startNetwork,
+  stopAllOrderers,
+  throwFailures,
+} from './cluster.ts';
+import { apiUrl, caFile, findNetwork, type Network, openNetwork, tokenFile } from './home.ts';
+import {
+  changeEndpoints,
+  idsUpTo,
+  initNetwork,
+  type NetworkOptions,
+  readSettings,
+  replaceLostSockets,
+} from './network.ts';
+
+/** How often to check for orderers that exited or were started by another command. */
+const pollIntervalMs = 300;
+
+/**
+ * Resolves when the network was stopped by a signal or another command. `program`: see
+ * LaunchOptions.
+ */
+export async function runNetwork(
+  home: string,
+  options: NetworkOptions,
+  program?: string,
+): Promise<void> {
+  const release = await acquireLock(`run ${home}`);
+  if (!release) {
+    throw new Failure(
+      'failed',
+      `The network in ${home} is already running in another terminal. Stop it there with Ctrl-C.`,
+    );
+  }
+  const stop = new AbortController();
+  const stopped = new Promise<undefined>((resolve) =>
+    stop.signal.addEventListener('abort', () => resolve(undefined)),
+  );
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.on(signal, () => stop.abort());
+  }
+  const begin = performance.now();
+  const network = await prepareNetwork(home, options);
+  try {
+    const starting = startNetwork(network, { detached: false, ...(program && { program }) });
+    const failures = (await Promise.race([starting, stopped]))?.failures ?? new Map();
+    if (!stop.signal.aborted) {
+      const running = network.orderers.length - failures.size;
+      if (running < quorumSize(network.orderers.length)) throwFailures(failures);
+      for (const { message } of failures.values()) console.error(message);
+      console.log(readyMessage(network, (performance.now() - begin) / 1000));
+      await Promise.race([watchUntilStopped(network, stop.signal), stopped]);
+    }
+    console.log(stop.signal.aborted ? '\nStopping …' : 'All orderers have exited.');
+  } finally {
+    const killed = await stopAllOrderers(openNetwork(home));
+    if (killed.length > 0) console.log(`Killed after a timeout: ${killed.join(', ')}.`);
+    release();
+  }
+}
+
+/**
+ * Opens the network, or creates one. Applies a changed base port or provider if no orderer is
+ * running.
+ */
+export async function prepareNetwork(home: string, options: NetworkOptions): Promise<Network> {
+  const warning = lockedMemoryWarning();
+  if (warning) console.error(warning);
+  const network = findNetwork(home);
+  if (network === undefined) {
+    const installed = describeInstalled(home);
+    if (installed) throw new Failure('configuration', `No network was created. ${installed}`);
+    await requireFreePorts(options, idsUpTo(options.orderers));
+    console.log(`Creating a network in ${home} …`);
+    return initNetwork(home, options);
+  }
+  if (network.hosts !== undefined) return network;
+  await requireSameTls(network);
+  const isStopped = !network.orderers.some((id) => isRunning(network, id));
+  if (isStopped) await replaceLostSockets(network);
+  const basePort = process.env['VERBATIM_BASE_PORT'] ? options.basePort : network.basePort;
+  if (basePort === network.basePort && options.provider === undefined) return network;
+  const currentProvider = (await readSettings(network, network.orderers[0]!)).transport.provider;
+  const { provider = currentProvider } = options;
+  if (basePort === network.basePort && provider === currentProvider) return network;
+  if (isStopped) {
+    await requireFreePorts({ basePort }, network.orderers);
+    return changeEndpoints(network, basePort, provider);
+  }
+  if (provider === currentProvider) return network;
+  throw new Failure(
+    'failed',
+    `Orderers are already running with the provider ${currentProvider}. Stop them with \`verbatim network down\`.`,
+  );
+}
+
+/** Commands find the URLs of the orderers in `network.json`, and would wait for these in vain. */
+async function requireSameTls(network: Network): Promise<void> {
+  for (const id of network.orderers) {
+    const settings = await readSettings(network, id).catch(() => undefined);
+    if (network.tls !== undefined || !settings?.tls?.certificateFile) continue;
+    throw new Failure(
+      'configuration',
+      `Orderer ${id} has settings for TLS, and network.json has none. Turn it on for the whole network: \`verbatim network tls --certificate <file> --key <file> --ca <file>\`.`,
+    );
+  }
+}
+
+/** Reports orderers that exit or start, until none is running or `stop` aborts. */
+async function watchUntilStopped(network: Network, stop: AbortSignal): Promise<void> {
+  const { home } = network;
+  let previous = network.orderers;
+  while (previous.length > 0) {
+    await sleep(pollIntervalMs);
+    if (stop.aborted) return;
+    // Orderers may have been added or removed.
+    const { orderers } = openNetwork(home);
+    const running = orderers.filter((id) => isRunning(network, id));
+    for (const id of previous.filter((id) => orderers.includes(id) && !running.includes(id))) {
+      const reason = exitReason(network, id);
+      console.log(`Orderer ${id} has exited. Start it again with \`npx verbatim network up\`.`);
+      if (reason) console.log(reason);
+    }
+    for (const id of running.filter((id) => !previous.includes(id))) {
+      console.log(`Orderer ${id} is running.`);
+    }
+    previous = running;
+  }
+}
+
+function readyMessage(network: Network, seconds: number): string {
+  const addresses = network.orderers.map((id) => `  ${apiUrl(network, id)}`);
+  const home = process.env['VERBATIM_HOME'] && `  export VERBATIM_HOME=${network.home}\n`;
+  const [first = '', second = ''] = addresses;
+  const curlFlags = [
+    ...(existsSync(caFile(network.home)) ? [` --cacert ${caFile(network.home)}`] : []),
+    ...(existsSync(tokenFile(network.home))
+      ? [` --oauth2-bearer "$(cat ${tokenFile(network.home)})"`]
+      : []),
+  ];
+  return `
+${network.orderers.length} orderers are ready after ${seconds.toFixed(1)} s, channel "${network.channel}":
+${addresses.join('\n')}
+
+Dashboard: ${first.trim()}/
+
+Try in another terminal:
+${home ?? ''}  echo hello | npx verbatim submit
+  curl -s${curlFlags.join('')} ${second.trim()}/v1/blocks/latest
+  npx verbatim get receipt <id> | npx verbatim verify receipt
+  npx verbatim network kill 1
+
+Ctrl-C stops the orderers. The chain is kept in ${network.home}
+`;
+}

@@ -1,0 +1,157 @@
+/** Queries the status and readiness of orderers, as they report it themselves. */
+import { request } from '../../api/client/request.ts';
+import type {
+  ChainJson,
+  ClusterJson,
+  HealthJson,
+  MemberJson,
+  ProblemJson,
+} from '../../api/json-types.ts';
+
+/** After this time, an orderer counts as unreachable. */
+const requestTimeoutMs = 2_000;
+
+/** Readiness shown for a failed check of `/readyz`. The first failed one of this list counts. */
+const readinessByCheck = {
+  consenter: 'following',
+  recovering: 'recovering',
+  lag: 'catching up',
+  quorum: 'no quorum',
+  agreement: 'changing view',
+  disk: 'slow disk',
+  progress: 'stalled',
+} as const;
+
+/** What an orderer reports about its disk and its files. Earlier versions report none of it. */
+type LocalState = Pick<ClusterJson, 'disk' | 'certificateExpires' | 'clientsDigest' | 'warnings'>;
+
+type ReachableOrderer = Pick<ClusterJson, 'role' | 'view' | 'transactionsPerSecond'> &
+  LocalState & {
+    /** The failed checks, if it is not ready. */
+    readonly why?: string;
+    readonly id: number;
+    /** Of its program, and of the protocol between orderers. */
+    readonly version: string;
+    readonly protocol: number;
+    readonly height: string;
+    readonly readiness:
+      | 'ready'
+      | 'not ready'
+      | (typeof readinessByCheck)[keyof typeof readinessByCheck];
+  };
+
+/** `lag`: number of blocks behind the highest orderer that responds. */
+export type OrdererState =
+  | (ReachableOrderer & { readonly lag: string })
+  | { readonly id: number; readonly readiness: 'unreachable' };
+
+/**
+ * Queries the orderers at these URLs and all members they list. Throws if none of them responds.
+ */
+export async function fetchOrdererStates(
+  urls: readonly string[],
+  { withReasons = false } = {},
+): Promise<OrdererState[]> {
+  const { members } = await Promise.any(urls.map(fetchCluster));
+  const endpoints = new Set([...urls, ...members.map(({ endpoint }) => endpoint)]);
+  const reachable = (
+    await Promise.all([...endpoints].map((url) => fetchOrdererState(url, withReasons)))
+  ).filter((state) => !!state);
+  const highest = Math.max(...reachable.map(({ height }) => Number(height)));
+  return members.map(({ id }) => {
+    const orderer = reachable.find((state) => state.id === id);
+    if (orderer === undefined) return { id, readiness: 'unreachable' };
+    return { ...orderer, lag: String(highest - Number(orderer.height)) };
+  });
+}
+
+export async function fetchCluster(url: string): Promise<ClusterJson> {
+  const signal = AbortSignal.timeout(requestTimeoutMs);
+  return (await (await request(`${url}/v1/cluster`, { signal })).json()) as ClusterJson;
+}
+
+async function fetchOrdererState(
+  url: string,
+  withReasons: boolean,
+): Promise<ReachableOrderer | undefined> {
+  const [cluster, health] = await Promise.all([
+    fetchCluster(url).catch(() => undefined),
+    fetchHealth(url),
+  ]);
+  if (cluster === undefined || health === undefined) return undefined;
+  const { self: id, members, role, view, transactionsPerSecond } = cluster;
+  const own: Partial<MemberJson> = members.find((member) => member.id === id) ?? {};
+  // Version 0.1 does not list versions, and uses protocol 1.
+  const { height = '0', version = await fetchVersion(url), protocol = 1 } = own;
+  const readiness = readinessOf(health);
+  const { disk, certificateExpires, clientsDigest, warnings } = cluster;
+  const why = withReasons && readiness !== 'ready' ? notReadyReasons(health) : '';
+  return {
+    ...{ id, role, view, height, transactionsPerSecond, version, protocol, readiness },
+    ...(why && { why }),
+    ...(disk && { disk }),
+    ...(certificateExpires && { certificateExpires }),
+    ...(clientsDigest && { clientsDigest }),
+    ...(warnings && { warnings }),
+  };
+}
+
+/** Empty if the response does not contain it. */
+async function fetchVersion(url: string): Promise<string> {
+  try {
+    const signal = AbortSignal.timeout(requestTimeoutMs);
+    const { version } = (await (await request(`${url}/`, { signal })).json()) as {
+      readonly version?: unknown;
+    };
+    return typeof version === 'string' ? version : '';
+  } catch {
+    return '';
+  }
+}
+
+function readinessOf({ status, checks }: HealthJson): ReachableOrderer['readiness'] {
+  if (status === 'pass') return 'ready';
+  const failed = Object.entries(readinessByCheck).find(([name]) => checks[name]?.status === 'fail');
+  return failed?.[1] ?? 'not ready';
+}
+
+/** Undefined if the orderer does not respond. */
+export async function fetchHealth(url: string): Promise<HealthJson | undefined> {
+  try {
+    const response = await fetch(`${url}/readyz`, {
+      signal: AbortSignal.timeout(requestTimeoutMs),
+    });
+    const body = (await response.json()) as HealthJson | ProblemJson;
+    // An orderer with too many connections responds with a problem document.
+    return 'checks' in body ? (body as HealthJson) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Number of blocks that the orderer has; undefined if it does not respond. */
+export async function fetchHeight(url: string): Promise<number | undefined> {
+  try {
+    const signal = AbortSignal.timeout(requestTimeoutMs);
+    const { height } = (await (await request(`${url}/v1/chain`, { signal })).json()) as ChainJson;
+    return height === undefined ? undefined : Number(height);
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * True if so many orderers may have lost votes that only the administrators can restart ordering.
+ */
+export function isRestartNeeded(health: HealthJson | undefined): boolean {
+  return health?.checks['recovering']?.hint?.includes('network restart') === true;
+}
+
+/** Lists the failed checks, and the hints of checks that pass but may soon fail. */
+export function notReadyReasons(health: HealthJson | undefined): string {
+  if (health === undefined) return 'no response';
+  return Object.entries(health.checks)
+    .filter(([, { status, hint }]) => status === 'fail' || hint)
+    .map(([name, { observed, hint }]) => `${name}: ${hint || observed}`)
+    .join(', ');
+}

@@ -1,0 +1,226 @@
+/** Paths, ports and addresses of a local network, and its description in `network.json`. */
+import { createHash } from 'node:crypto';
+import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
+import { homedir, networkInterfaces, tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import type { OrdererConfig } from '../../orderer/config.ts';
+import { readStoredFile } from '../../orderer/runtime/stored-file.ts';
+import { readTextFile } from '../../orderer/runtime/text-file.ts';
+import { findNicAddress } from '../machine/nics.ts';
+import { describeInstalled } from '../machine/unit.ts';
+import { errorCode, Failure, fileFailure } from '../terminal/failure.ts';
+
+/** The content of `network.json`. */
+export type Network = {
+  readonly home: string;
+  readonly channel: string;
+  /** The API of orderer i has the port basePort + i − 1. */
+  readonly basePort: number;
+  /** Consenter ids of the orderers. */
+  readonly orderers: readonly number[];
+  /** The machine of each orderer, by id from 1. Undefined if all run on this one. */
+  readonly hosts?: readonly string[];
+  /** With `hosts`: `host:port` of the API of orderers that were added or moved, by id. */
+  readonly addresses?: Readonly<Record<string, string>>;
+  /** The version that created the network, or started it first; undefined before 0.2.0. */
+  readonly version?: string;
+  /** Undefined if the API has no TLS. */
+  readonly tls?: {
+    /** The section `tls` of each orderer's settings. */
+    readonly settings: { readonly certificateFile: string };
+    /** The name of this machine that the certificate is valid for, if all orderers run here. */
+    readonly host?: string;
+  };
+};
+
+type Endpoints = Pick<Network, 'basePort' | 'hosts' | 'addresses' | 'tls'>;
+
+export const clientMsp = 'ClientMSP';
+export const ordererMsp = 'OrdererMSP';
+
+/** The folder of the project: the one that holds package.json. */
+function projectFolder(): string {
+  let folder = import.meta.dirname;
+  while (!existsSync(join(folder, 'package.json'))) folder = dirname(folder);
+  return folder;
+}
+
+/**
+ * `$VERBATIM_HOME`. By default `.verbatim/` in a checkout, and a folder of the user where Verbatim is
+ * installed as a package: npm deletes whatever is in `node_modules`. `name`: that of the default
+ * folder.
+ */
+export function networkHome(name = 'verbatim'): string {
+  if (process.env['VERBATIM_HOME']) return resolve(process.env['VERBATIM_HOME']);
+  const project = projectFolder();
+  if (!project.split('/').includes('node_modules')) return join(project, `.${name}`);
+  return resolve(process.env['XDG_DATA_HOME'] || join(homedir(), '.local/share'), name);
+}
+
+/** `$VERBATIM_BASE_PORT` */
+export function networkBasePort(defaultPort: number): number {
+  const text = process.env['VERBATIM_BASE_PORT'] || String(defaultPort);
+  const port = /^\d{1,5}$/.test(text) ? Number(text) : 0;
+  if (port >= 1 && port <= 65_000) return port;
+  throw new Failure('configuration', `VERBATIM_BASE_PORT must be from 1 to 65000, not "${text}".`);
+}
+
+export const networkFile = (home: string): string => join(home, 'network.json');
+export const genesisFile = (home: string): string => join(home, 'genesis.block');
+export const readGenesisFile = (home: string): Uint8Array =>
+  readStoredFile(genesisFile(home), 'copy it from any machine of the network');
+export const keyFile = (home: string, owner: 'client' | 'admin'): string =>
+  join(home, owner, 'key.pem');
+/** The token of the command line. */
+export const tokenFile = (home: string): string => join(home, 'client', 'token');
+export const clientsFile = (home: string): string => join(home, 'clients.json');
+export const orderersTokenFile = (home: string): string => join(home, 'orderers.token');
+/** The CA of the orderers' TLS certificates. */
+export const caFile = (home: string): string => join(home, 'ca.pem');
+/** The files of the network that the machine of each orderer needs beside its folder. */
+export const sharedFiles = (home: string): string[] => [
+  genesisFile(home),
+  ...[clientsFile, orderersTokenFile, caFile].map((file) => file(home)).filter(existsSync),
+];
+export const ordererHome = (home: string, id: number): string => join(home, `orderer${id}`);
+/** Ids of the orderers with a folder, in ascending order. They need not be members of the channel. */
+export const findOrdererFolders = (home: string): number[] =>
+  readdirSync(home)
+    .flatMap((name) => /^orderer(\d+)$/.exec(name)?.[1] ?? [])
+    .map(Number)
+    .sort((a, b) => a - b);
+export const apiPort = ({ basePort, hosts, addresses }: Endpoints, id: number): number =>
+  hosts === undefined ? basePort + id - 1 : Number(addresses?.[id]?.split(':').at(-1) ?? basePort);
+const operationsPortOffset = 100;
+/** The port of `GET /metrics` in a local network. */
+export const operationsPort = (network: Endpoints, id: number): number =>
+  apiPort(network, id) + operationsPortOffset;
+export const apiHost = ({ hosts, addresses }: Endpoints, id: number): string =>
+  addresses?.[id]?.replace(/:\d+$/, '') ?? hosts?.[id - 1] ?? '127.0.0.1';
+export const apiUrl = (network: Endpoints, id: number): string =>
+  `${network.tls ? 'https' : 'http'}://${network.tls?.host ?? apiHost(network, id)}:${apiPort(network, id)}`;
+/**
+ * The address of `GET /metrics`. `endpoints`: API URLs by consenter id. Where several orderers have
+ * the same port with different addresses of this machine, each gets the next port for its metrics.
+ */
+export function metricsAddress(endpoints: Readonly<Record<string, string>>, id: number): string {
+  const { hostname, port } = new URL(endpoints[id]!);
+  const neighbours = Object.entries(endpoints).filter(([other, url]) => {
+    const address = new URL(url);
+    return Number(other) < id && address.port === port && isOwnAddress(address.hostname);
+  });
+  const step = isOwnAddress(hostname) ? neighbours.length : 0;
+  return `127.0.0.1:${Number(port || 80) + operationsPortOffset + step}`;
+}
+
+/** True for an IP address of this machine. */
+export function isOwnAddress(host: string): boolean {
+  const ip = host.replace(/^\[|\]$/g, '');
+  const interfaces = Object.values(networkInterfaces()).flat();
+  return /^(127\.|localhost$)/.test(ip) || interfaces.some((entry) => entry?.address === ip);
+}
+
+/** Between orderers on several machines. The API has the port 8001 by default, this one 7001. */
+const transportPort = ({ basePort }: Endpoints): number =>
+  basePort > 2000 ? basePort - 1000 : basePort + 1000;
+
+/** How the orderers of a network connect to each other. */
+export type Provider = OrdererConfig['transport']['provider'];
+
+/**
+ * The IP address on which the orderers of this machine listen for each other: for tcp a second
+ * loopback address, so that all ports are free, and for verbs that of an RDMA device.
+ */
+export const transportHost = (provider: Provider): string =>
+  ({ shm: () => '', tcp: () => '127.0.0.2', verbs: findNicAddress })[provider]();
+
+/**
+ * The address on which each orderer listens for the others, by consenter id. `folder` is that of the
+ * sockets, for shm.
+ */
+export function transportAddresses(
+  network: Pick<Network, 'home' | 'basePort' | 'hosts'>,
+  provider: Provider,
+  ids: readonly number[],
+  folder?: string,
+): Record<string, string> {
+  if (network.hosts !== undefined) {
+    const port = transportPort(network);
+    return Object.fromEntries(network.hosts.map((host, index) => [index + 1, `${host}:${port}`]));
+  }
+  const sockets = provider === 'shm' ? (folder ?? socketFolder(network.home)) : '';
+  const host = transportHost(provider);
+  const addressOf = (id: number): string =>
+    provider === 'shm' ? join(sockets, String(id)) : `${host}:${apiPort(network, id)}`;
+  return Object.fromEntries(ids.map((id) => [id, addressOf(id)]));
+}
+
+/** Folder for the Unix sockets of a network: in the temporary folder, or else in `/tmp`. */
+export function socketFolder(home: string): string {
+  const name = `verbatim-${createHash('sha256').update(home).digest('hex').slice(0, 12)}`;
+  const folder = [tmpdir(), '/tmp'].map((parent) => resolve(parent, name)).find(canHoldSockets);
+  if (folder !== undefined) return folder;
+  throw new Failure(
+    'configuration',
+    `The orderers have no folder for their sockets: neither ${tmpdir()} nor /tmp exists, is writable and has a short path. Set TMPDIR to such a folder.`,
+  );
+}
+
+/** The kernel's limit for the path of a socket, without the final zero. */
+const socketPathBytesMax = 107;
+
+/** True if orderers can create this folder or use it, and its path is short enough for sockets. */
+export function canHoldSockets(folder: string): boolean {
+  if (Buffer.byteLength(join(folder, '00')) > socketPathBytesMax) return false;
+  try {
+    accessSync(existsSync(folder) ? folder : dirname(folder), constants.W_OK | constants.X_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+const networkRemedy =
+  'write it again with the values of this network, such as {"channel": "main", "basePort": 8001, "orderers": [1, 2, 3, 4]}';
+
+/** Undefined if there is no network in this folder. */
+export function findNetwork(home: string): Network | undefined {
+  let text: string;
+  try {
+    text = readTextFile(networkFile(home), networkRemedy);
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR'].includes(errorCode(error) ?? '')) return undefined;
+    throw fileFailure(error);
+  }
+  try {
+    const { channel, basePort, orderers, hosts, addresses, version, tls } = JSON.parse(text);
+    const isValid = typeof channel === 'string' && Number.isInteger(basePort);
+    if (isValid && Array.isArray(orderers) && orderers.every(Number.isInteger)) {
+      return {
+        home,
+        channel,
+        basePort,
+        orderers,
+        ...(Array.isArray(hosts) && { hosts }),
+        ...(addresses instanceof Object && { addresses }),
+        ...(typeof version === 'string' && { version }),
+        ...(typeof tls?.settings === 'object' && { tls }),
+      };
+    }
+  } catch {
+    // Reported below, like any other invalid content.
+  }
+  throw new Failure(
+    'configuration',
+    `${networkFile(home)} is damaged: channel, basePort or orderers is missing or invalid. To repair it, ${networkRemedy}.`,
+  );
+}
+
+export function openNetwork(home: string): Network {
+  const network = findNetwork(home);
+  if (network) return network;
+  throw new Failure(
+    'configuration',
+    `There is no network in ${home}. ${describeInstalled(home) ?? 'Create one with `verbatim network init`.'}`,
+  );
+}

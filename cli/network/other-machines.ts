@@ -1,0 +1,92 @@
+/**
+ * Recognises orderers whose folders are here but run on other machines. Started from here, too, they
+ * would begin a second chain with the same keys.
+ */
+import { lookup } from 'node:dns/promises';
+import { basename } from 'node:path';
+import { diskFolder } from '../../ledger/io/disk.ts';
+import { readIncarnation } from '../../orderer/runtime/incarnation.ts';
+import { version } from '../../orderer/runtime/version.ts';
+import { unitName } from '../machine/unit.ts';
+import { Failure } from '../terminal/failure.ts';
+import {
+  apiHost,
+  findOrdererFolders,
+  isOwnAddress,
+  type Network,
+  ordererHome,
+  sharedFiles,
+} from './home.ts';
+import { type OrdererSettings, readSettings, writeNetwork } from './network.ts';
+
+type Transport = OrdererSettings['transport'];
+
+/** How the orderers of a network with `hosts` get to their machines. */
+export function describeInstallation(home: string): string {
+  const files = sharedFiles(home).map((file) => basename(file));
+  return `Machine i needs ${files.join(', ')} and orderer<i>/. Start the orderer there with \`systemctl start ${unitName('<i>')}\` if it is installed as in docs/operations.md, or else with \`verbatim start --home <folder>/orderer<i>\`.`;
+}
+
+/** Throws if the whole network runs on other machines, or may do so. */
+export async function requireThisMachine(network: Network): Promise<void> {
+  if (network.hosts !== undefined) {
+    throw new Failure(
+      'configuration',
+      `The orderers of this network run on other machines: ${network.orderers.map((id) => apiHost(network, id)).join(', ')}. ${describeInstallation(network.home)} \`verbatim status\` shows them from here.`,
+    );
+  }
+  if (network.version !== undefined || (await hasBeenStarted(network))) return;
+  const providers = (await readTransports(network)).map(({ provider }) => provider);
+  if (providers.length === 0 || providers.every((provider) => provider === 'shm')) return;
+  throw new Failure(
+    'configuration',
+    `The network in ${network.home} was never started here. Version 0.1.0 created it for ${providers[0]}, as for several machines. If its orderers run on other machines, they must not be started here again: delete orderer<i>/, and set VERBATIM_API to the URL of an orderer. If they are to run on this machine, type \`verbatim network up --here\` once.`,
+  );
+}
+
+/** Makes `requireThisMachine` accept a network that version 0.1.0 created. */
+export async function assignToThisMachine(network: Network): Promise<void> {
+  if (network.hosts === undefined) await writeNetwork(network.home, { ...network, version });
+}
+
+/** The address of another machine on which this orderer runs; undefined if it belongs here. */
+export async function findOtherMachine(network: Network, id: number): Promise<string | undefined> {
+  const own = await readTransport(network, id);
+  // Behind NAT, its address for the others is not one of this machine.
+  if (own && 'listen' in own && own.listen) return undefined;
+  for (const transport of await readTransports(network)) {
+    const addresses = transport.addresses as Readonly<Record<number, string>> | undefined;
+    const address = transport.provider === 'shm' ? undefined : addresses?.[id];
+    if (address !== undefined && (await isOtherMachine(address.replace(/:\d+$/, ''))))
+      return address;
+  }
+  return undefined;
+}
+
+/** True if any orderer with a folder here was started, also one that is not a member. */
+async function hasBeenStarted({ home }: Network): Promise<boolean> {
+  const starts = findOrdererFolders(home).map((id) =>
+    readIncarnation(diskFolder(ordererHome(home, id))),
+  );
+  const incarnations = await Promise.all(starts.map((start) => start.catch(() => undefined)));
+  return incarnations.some((incarnation = 0) => incarnation > 0);
+}
+
+/** The transport settings of all orderers with readable settings. */
+async function readTransports(network: Network): Promise<Transport[]> {
+  const transports = await Promise.all(network.orderers.map((id) => readTransport(network, id)));
+  return transports.filter((transport) => transport !== undefined);
+}
+
+/** Undefined if the settings are missing or invalid, which the start of the orderer reports. */
+async function readTransport(network: Network, id: number): Promise<Transport | undefined> {
+  const settings = await readSettings(network, id).catch(() => undefined);
+  return (settings as Partial<OrdererSettings> | undefined)?.transport;
+}
+
+async function isOtherMachine(host: string): Promise<boolean> {
+  if (/^(0\.0\.0\.0|\[::\])$/.test(host)) return false;
+  // A name that cannot be resolved now may be one of this machine.
+  const addresses = await lookup(host.replace(/^\[|\]$/g, ''), { all: true }).catch(() => []);
+  return addresses.length > 0 && !addresses.some(({ address }) => isOwnAddress(address));
+}

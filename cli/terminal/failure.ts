@@ -1,0 +1,42 @@
+/** Exit codes and errors of the command line. */
+import { FileError } from '../../orderer/runtime/stored-file.ts';
+
+/** Exit codes, as `verbatim --help` lists them. */
+export const exitCodes = {
+  /** Not found, not running, not ready, or another failure. */
+  failed: 1,
+  usage: 2,
+  configuration: 3,
+  unreachable: 4,
+  timeout: 5,
+  unverified: 6,
+  /** Rejected by an orderer, or invalid for the channel. */
+  rejected: 7,
+} as const;
+
+/** Ends the command with a message on standard error and an exit code. */
+export class Failure extends Error {
+  override readonly name = 'Failure';
+  readonly exitCode: number;
+
+  constructor(kind: keyof typeof exitCodes, message: string) {
+    super(message);
+    this.exitCode = exitCodes[kind];
+  }
+}
+
+/** The code of a system error, such as `ENOENT`. */
+export function errorCode(error: unknown): string | undefined {
+  const { code } = (error ?? {}) as { readonly code?: unknown };
+  return typeof code === 'string' ? code : undefined;
+}
+
+/** Formats a file system error in the style of Unix tools: `key.pem: no such file or directory`. */
+export function fileFailure(error: unknown): unknown {
+  if (error instanceof FileError) return new Failure('configuration', `${error.message}.`);
+  const { code, errno, path, message } = error as NodeJS.ErrnoException;
+  if (code === 'ENOSPC') return new Failure('configuration', 'The disk is full.');
+  if (errno === undefined) return error;
+  const reason = message.replace(/^\w+: |, \w+( '.*')?$/g, '');
+  return new Failure('configuration', path === undefined ? reason : `${path}: ${reason}`);
+}

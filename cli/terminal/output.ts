@@ -1,0 +1,64 @@
+/** Output formats, and options that several commands share. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { InvalidArgumentError, Option } from 'commander';
+import { networkHome, openNetwork, type Provider } from '../network/home.ts';
+
+/** The section `Example` at the end of a command's help. */
+export function exampleHelp(...lines: readonly string[]): string {
+  return `\nExample:\n${lines.map((line) => `  ${line}`).join('\n')}`;
+}
+
+/** Prints JSON, indented on a terminal and on one line otherwise. */
+export function printJson(value: unknown): void {
+  console.log(JSON.stringify(value, null, process.stdout.isTTY ? 2 : undefined));
+}
+
+/** Prints rows in columns. All rows have the same members, whose names are the header. */
+export function printTable(rows: readonly object[]): void {
+  const names = Object.keys(rows[0] ?? {});
+  const lines = [names, ...rows.map((row) => Object.values(row).map(String))];
+  const widths = names.map((_, column) => Math.max(...lines.map((line) => line[column]!.length)));
+  for (const line of lines) {
+    const cells = line.map((cell, column) => cell.padEnd(widths[column]!));
+    console.log(cells.join('  ').trimEnd());
+  }
+}
+
+/** Prints the last lines of log files, and with `follow` also new ones until it is interrupted. */
+export async function printLogs(files: readonly string[], follow = false): Promise<void> {
+  const args = ['-n', '20', ...(follow ? ['-F'] : []), ...files];
+  await once(spawn('tail', args, { stdio: 'inherit' }), 'close');
+}
+
+/** Returns a parser for an option that is a whole number within a range. */
+export function integerParser(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const number = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
+    if (number >= min && number <= max) return number;
+    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
+  };
+}
+
+/** The option `--provider`. */
+export function providerOption(): Option {
+  const choices: readonly Provider[] = ['shm', 'tcp', 'verbs'];
+  return new Option(
+    '--provider <name>',
+    'transport between orderers: shared memory (shm, default for a new network), tcp, or RDMA (verbs)',
+  ).choices(choices);
+}
+
+/** The option `--durability`. */
+export function durabilityOption(): Option {
+  const about = 'send votes after writing them to disk (sync), or at once (memory)';
+  return new Option('--durability <mode>', about).choices(['sync', 'memory']).default('sync');
+}
+
+/** Parses the number of an orderer of the local network. */
+export function parseOrdererId(text: string): number {
+  const id = Number(text);
+  const { orderers } = openNetwork(networkHome());
+  if (orderers.includes(id)) return id;
+  throw new InvalidArgumentError(`Orderers of this network: ${orderers.join(', ')}.`);
+}

@@ -1,0 +1,92 @@
+/**
+ * Checks every stored block of an orderer: in its folder if the orderer is stopped, through its API
+ * if it is running.
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Client } from '../../api/client/client.ts';
+import { ProblemError, request } from '../../api/client/request.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
+import { openStore } from '../../ledger/store/disk-store.ts';
+import { asOwner } from '../machine/orderer-folder.ts';
+
+export type ScrubResult = {
+  readonly blocks: number;
+  /** Number of blocks that are still damaged at the end. */
+  readonly damaged: number;
+};
+
+/** Blocks read in parallel. */
+const concurrentReads = 16;
+/** Maximum time for a running orderer to repair a block from the others. */
+const repairTimeoutMs = 10_000;
+
+/** `onMessage` is called for each damaged block. */
+export async function scrubStopped(
+  folder: string,
+  onMessage: (message: string) => void,
+): Promise<ScrubResult> {
+  // Opening a store would create it.
+  for (const path of [folder, join(folder, 'ledger')]) {
+    if (!existsSync(path)) throw new Error(`${path} is missing`);
+  }
+  // It creates files, too, which the orderer must be able to open.
+  return asOwner(folder, () => scrubStore(folder, onMessage));
+}
+
+async function scrubStore(
+  folder: string,
+  onMessage: (message: string) => void,
+): Promise<ScrubResult> {
+  const store = await openStore({ home: diskFolder(folder), crypto: nodeCrypto });
+  for (const note of store.opened.notes) onMessage(note);
+  const scrubbed = await store.scrub((number, damage) => {
+    if (damage !== undefined) onMessage(`block ${number}: ${damage}`);
+  });
+  await store.close();
+  return scrubbed;
+}
+
+export async function scrubRunning(
+  url: string,
+  onMessage: (message: string) => void,
+): Promise<ScrubResult> {
+  const chain = await new Client({ orderers: [url], firstRetryMs: 0 }).chain();
+  const [oldest, height] = [Number(chain.oldest), Number(chain.height)];
+  let damaged = 0;
+  for (let first = oldest; first < height; first += concurrentReads) {
+    const numbers = Array.from(
+      { length: Math.min(concurrentReads, height - first) },
+      (_, i) => first + i,
+    );
+    const results = await Promise.all(
+      numbers.map((number) => readRepaired(url, number, onMessage)),
+    );
+    damaged += results.filter((isGood) => !isGood).length;
+  }
+  return { blocks: height - oldest, damaged };
+}
+
+/** Reads a block, and retries while it is damaged. Returns false if it is not repaired in time. */
+async function readRepaired(
+  url: string,
+  number: number,
+  onMessage: (message: string) => void,
+): Promise<boolean> {
+  const deadline = performance.now() + repairTimeoutMs;
+  for (let attempts = 0; performance.now() < deadline; attempts++) {
+    try {
+      await request(`${url}/v1/blocks/${number}?transactions=none`, {});
+      if (attempts > 0) onMessage(`block ${number} was repaired`);
+      return true;
+    } catch (error) {
+      if (error instanceof ProblemError && error.code === 'pruned') return true;
+      if (!(error instanceof ProblemError) || error.code !== 'damaged-block') throw error;
+      if (attempts === 0) onMessage(error.message);
+      await sleep(50);
+    }
+  }
+  return false;
+}

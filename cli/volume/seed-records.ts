@@ -1,0 +1,98 @@
+/** Records that an orderer has had a folder (`seed.ts`). They are kept outside of its volume. */
+import { readFileSync } from 'node:fs';
+import { request } from 'node:https';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { writeDurably } from '../machine/durable-files.ts';
+import { errorCode, Failure } from '../terminal/failure.ts';
+
+export type SeedRecords = {
+  /** True if this call has created the record. Of all calls with one name, at most one does. */
+  add(name: string): Promise<boolean>;
+};
+
+/** Files in a folder. It must exist: a missing one may be a volume that is not mounted. */
+export function folderRecords(folder: string): SeedRecords {
+  return {
+    async add(name) {
+      try {
+        await writeDurably(join(folder, name), `${new Date().toISOString()}\n`, { isNew: true });
+        return true;
+      } catch (error) {
+        if (errorCode(error) === 'EEXIST') return false;
+        if (errorCode(error) !== 'ENOENT') throw error;
+        throw new Failure('configuration', `The folder of the records, ${folder}, is missing.`);
+      }
+    },
+  };
+}
+
+const serviceAccountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
+const kubernetesTimeoutMs = 15_000;
+
+/** ConfigMaps in the namespace of the pod. Its service account needs only the right to create them. */
+export function kubernetesRecords(environment: NodeJS.ProcessEnv): SeedRecords {
+  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = environment;
+  if (!host) {
+    throw new Failure(
+      'configuration',
+      '--records kubernetes works only in a pod: KUBERNETES_SERVICE_HOST is not set.',
+    );
+  }
+  return {
+    async add(name) {
+      const { status, body } = await createConfigMap(host, port, name);
+      if (status === 201) return true;
+      const { reason, message } = parseStatus(body);
+      if (status === 409 && reason === 'AlreadyExists') return false;
+      const why = message ?? `status ${status}`;
+      throw new Failure('rejected', `ConfigMap ${name} was not created: ${why}.`);
+    },
+  };
+}
+
+/** Empty if the response is not from Kubernetes, such as that of a proxy. */
+function parseStatus(body: string): { readonly reason?: string; readonly message?: string } {
+  try {
+    return JSON.parse(body) ?? {};
+  } catch {
+    return {};
+  }
+}
+
+function createConfigMap(
+  host: string,
+  port: string,
+  name: string,
+): Promise<{ readonly status: number | undefined; readonly body: string }> {
+  const read = (file: string): string =>
+    readFileSync(join(serviceAccountFolder, file), 'utf8').trim();
+  const options = {
+    host,
+    port,
+    method: 'POST',
+    path: `/api/v1/namespaces/${read('namespace')}/configmaps`,
+    ca: read('ca.crt'),
+    headers: { authorization: `Bearer ${read('token')}`, 'content-type': 'application/json' },
+    signal: AbortSignal.timeout(kubernetesTimeoutMs),
+  };
+  const configMap = {
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    // Without the label of a release: tools that prune a release must not delete it.
+    metadata: { name, labels: { 'app.kubernetes.io/component': 'verbatim-seed-record' } },
+    immutable: true,
+    data: { meaning: 'This orderer may have voted. Keep this record as long as its chain.' },
+  };
+  return new Promise((resolve, reject) => {
+    const onError = ({ message }: Error): void => {
+      const why = `no response from the Kubernetes API (${message})`;
+      reject(new Failure('unreachable', `ConfigMap ${name} was not created: ${why}.`));
+    };
+    request(options, (response) => {
+      text(response).then((body) => resolve({ status: response.statusCode, body }), onError);
+    })
+      .on('error', onError)
+      .end(JSON.stringify(configMap));
+  });
+}

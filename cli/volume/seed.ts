@@ -1,0 +1,128 @@
+/**
+ * Creates the folder of an orderer in an empty volume. An empty volume is either new, or replaces one
+ * that was lost with the orderer's votes, and only a record outside of it distinguishes the two. The first
+ * folder of an orderer gets an empty journal. Each later one gets none, so the orderer does not vote
+ * until a new epoch begins (protocol.md §9).
+ */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { mkdir, readlink, rename, rm, symlink } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
+import { toHex } from '../../ledger/text.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
+import { loadConfig, type OrdererConfig } from '../../orderer/config.ts';
+import { readTextFile } from '../../orderer/runtime/text-file.ts';
+import { ConfigError } from '../../orderer/settings/settings-reader.ts';
+import { readTrustedGenesis } from '../client/connection.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { createOrdererFolder, settingsFile } from '../network/network.ts';
+import { Failure } from '../terminal/failure.ts';
+import type { SeedRecords } from './seed-records.ts';
+
+export type SeedOptions = {
+  readonly home: string;
+  /** `orderer.json` in the folder becomes a link to this file. */
+  readonly settings: string;
+  /** Copied to the file that the setting `key` names. */
+  readonly key?: string | undefined;
+  readonly records: SeedRecords;
+  readonly environment: NodeJS.ProcessEnv;
+  readonly onWarning: (message: string) => void;
+};
+
+/** `first`: the orderer has never voted. `again`: it may have. `kept`: the folder existed. */
+export type SeedResult = { readonly id: number; readonly kind: 'first' | 'again' | 'kept' };
+
+export async function seedOrderer(options: SeedOptions): Promise<SeedResult> {
+  const { home, settings, key, records, environment, onWarning } = options;
+  // All inputs first: a start that fails for one of them must not use up the first folder.
+  const config = readOrdererConfig(home, settings, environment);
+  const genesis = readTrustedGenesis(config.genesis);
+  const keys = key === undefined ? undefined : readKeys(key);
+  const { id } = config;
+  const record = `verbatim-${toHex(readGenesis(nodeCrypto, genesis).hash).slice(0, 24)}-orderer${id}`;
+
+  let kind: SeedResult['kind'] = 'kept';
+  if (existsSync(home) && readdirSync(home).length > 0) {
+    // The folder may come from another place, which has its record. Its start needs none.
+    await records.add(record).catch(({ message }: Error) => onWarning(message));
+  } else {
+    kind = await createFolder(config, genesis, settings, () => records.add(record));
+  }
+  await linkSettings(home, settings);
+  if (keys !== undefined) await writeKeys(config.key, keys);
+  return { id, kind };
+}
+
+/** The settings of the orderer in `home`, if `file` is its `orderer.json`. */
+export function readOrdererConfig(
+  home: string,
+  file: string,
+  environment: NodeJS.ProcessEnv,
+): OrdererConfig {
+  try {
+    return loadConfig({ home, file: readTextFile(file), environment, flags: {} });
+  } catch (error) {
+    throw error instanceof ConfigError ? new Failure('configuration', `${error.message}.`) : error;
+  }
+}
+
+/** The record is durable before the folder has its name. A crash in between counts as a loss. */
+async function createFolder(
+  { home, id, api, transport }: OrdererConfig,
+  genesis: Uint8Array,
+  settings: string,
+  addRecord: () => Promise<boolean>,
+): Promise<'first' | 'again'> {
+  const unfinished = `${home}.unfinished`;
+  await rm(unfinished, { recursive: true, force: true });
+  try {
+    await mkdir(unfinished, { mode: 0o700 });
+    await createOrdererFolder(unfinished, genesis, {
+      id,
+      api: { access: api.access },
+      transport: { provider: transport.provider },
+    });
+    await linkSettings(unfinished, settings);
+    const isFirst = await addRecord();
+    if (!isFirst) await rm(join(unfinished, 'journal'), { recursive: true });
+    await makeDurable(unfinished);
+    await rename(unfinished, home);
+    await syncEntry(dirname(home));
+    return isFirst ? 'first' : 'again';
+  } finally {
+    await rm(unfinished, { recursive: true, force: true });
+  }
+}
+
+async function linkSettings(home: string, target: string): Promise<void> {
+  const link = settingsFile(home);
+  if (link === target || (await readlink(link).catch(() => undefined)) === target) return;
+  await rm(`${link}.new`, { force: true });
+  await symlink(target, `${link}.new`);
+  await rename(`${link}.new`, link);
+  await syncEntry(home);
+}
+
+/** A key, and its successor during `verbatim network rekey`. */
+type Keys = { readonly current: string; readonly next: string | undefined };
+
+function readKeys(file: string): Keys {
+  const next = `${file}.next`;
+  return { current: readTextFile(file), next: existsSync(next) ? readTextFile(next) : undefined };
+}
+
+/**
+ * Kubernetes lets the group of a pod read the files of a Secret, and an orderer rejects such a key.
+ * So it gets a copy that only its user can read.
+ */
+async function writeKeys(file: string, { current, next }: Keys): Promise<void> {
+  const write = async (path: string, pem: string): Promise<void> => {
+    if (existsSync(path) && readFileSync(path, 'utf8') === pem) return;
+    await writeDurably(path, pem, { mode: 0o600 });
+  };
+  await write(file, current);
+  if (next === undefined) await rm(`${file}.next`, { force: true });
+  else await write(`${file}.next`, next);
+}

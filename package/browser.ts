@@ -1,0 +1,8 @@
+/** As `node.ts`, for browsers. It has no keys: a browser signs with its own `Signer`. */
+// biome-ignore-all lint/performance/noBarrelFile: the public interface of the package
+
+export { Client } from '../api/client/client.ts';
+export { createEnvelope } from '../api/client/create-envelope.ts';
+export { ProblemError } from '../api/client/request.ts';
+export { portableCrypto as defaultCrypto } from '../ledger/crypto/portable.ts';
+export { verifyReceipt } from '../ledger/verify/receipt.ts';

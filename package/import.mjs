@@ -1,0 +1,16 @@
+/** The package for `import`. The names are those of `node.ts`. */
+import { compileJavaScript } from '../deploy/first-use.mjs';
+
+compileJavaScript();
+export const {
+  Client,
+  CoordinationClient,
+  CoordinationError,
+  createEnvelope,
+  createFetch,
+  defaultCrypto,
+  generateSigner,
+  ProblemError,
+  signerFromPem,
+  verifyReceipt,
+} = await import('../out/package/node.js');

@@ -1,0 +1,44 @@
+/**
+ * What an application gets from the installed package, in Node: the client, what it needs to sign
+ * transactions and to verify receipts, and the client of the coordination service. Nothing else is
+ * public. `index.d.ts` is generated from this file.
+ */
+// biome-ignore-all lint/performance/noBarrelFile: the public interface of the package
+
+export type { StreamOptions } from '../api/client/block-stream.ts';
+export type { ClientOptions, DataOptions, SubmitOptions } from '../api/client/client.ts';
+export { Client } from '../api/client/client.ts';
+export type { EnvelopeOptions } from '../api/client/create-envelope.ts';
+export { createEnvelope } from '../api/client/create-envelope.ts';
+export type { Credentials } from '../api/client/credentials.ts';
+export { createFetch } from '../api/client/credentials.ts';
+export type { Fetch } from '../api/client/request.ts';
+export { ProblemError } from '../api/client/request.ts';
+export type {
+  BlockJson,
+  ChainJson,
+  ClusterJson,
+  HeaderEventJson,
+  ItemJson,
+  ProblemJson,
+  TransactionJson,
+} from '../api/json-types.ts';
+export { CoordinationClient } from '../coordination/client/client.ts';
+export type {
+  CoordinationOptions,
+  CreateOptions,
+  Lock,
+  NodeChange,
+  TransactionPart,
+  WatchOptions,
+} from '../coordination/client/types.ts';
+export { CoordinationError } from '../coordination/client/types.ts';
+export type { AclEntry, Stat } from '../coordination/wire/protocol.ts';
+export type { Crypto, PublicKey, Signer } from '../ledger/crypto/crypto.ts';
+export {
+  generateSigner,
+  nodeCrypto as defaultCrypto,
+  signerFromPem,
+} from '../ledger/crypto/node.ts';
+export type { Receipt, ReceiptVerdict } from '../ledger/verify/receipt.ts';
+export { verifyReceipt } from '../ledger/verify/receipt.ts';

@@ -1,0 +1,3 @@
+/** The package for `require`. */
+require('../deploy/first-use.mjs').compileJavaScript();
+module.exports = require('../out/package/node.js');

@@ -1,0 +1,219 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import t, { type Test } from 'tap';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { findNodeProcesses } from '../../cli/machine/processes.ts';
+import {
+  exitReason,
+  isRunning,
+  killOrderer,
+  logFile,
+  startNetwork,
+  startStoppedOrderers,
+  stopAllOrderers,
+  throwFailures,
+  waitUntilReady,
+} from '../../cli/network/cluster.ts';
+import { fetchHealth, notReadyReasons } from '../../cli/network/health.ts';
+import {
+  apiPort,
+  apiUrl,
+  type Network,
+  networkFile,
+  openNetwork,
+  ordererHome,
+} from '../../cli/network/home.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+const launchOptions = { detached: true, program: join(import.meta.dirname, 'fake-orderer.js') };
+
+/** Creates a network whose orderers are `fake-orderer.ts`: without keys, chain and journals. */
+async function createFakeNetwork(
+  t: Test,
+  faults: Readonly<Record<number, string>> = {},
+): Promise<Network> {
+  const home = await makeTempFolder(t);
+  const basePort = await findFreeBasePort(4);
+  writeFileSync(
+    networkFile(home),
+    JSON.stringify({ channel: 'main', basePort, orderers: [1, 2, 3, 4] }),
+  );
+  const network = openNetwork(home);
+  for (const id of network.orderers) {
+    const api = { listen: `127.0.0.1:${apiPort(network, id)}` };
+    mkdirSync(ordererHome(home, id));
+    writeFileSync(join(ordererHome(home, id), 'orderer.json'), JSON.stringify({ api }));
+    writeFileSync(join(ordererHome(home, id), 'fault'), faults[id] ?? '');
+  }
+  t.teardown(() => {
+    for (const id of network.orderers) killOrderer(network, id);
+  });
+  return network;
+}
+
+const running = (network: Network) => network.orderers.filter((id) => isRunning(network, id));
+
+t.test('start: reports an orderer without a folder, and starts the others', async (t) => {
+  const network = await createFakeNetwork(t);
+  rmSync(ordererHome(network.home, 3), { recursive: true });
+  await t.rejects(startStoppedOrderers(network, launchOptions), {
+    message:
+      'The folder of orderer 3 is missing. Replace the orderer with `verbatim network replace 3`.',
+  });
+  t.strictSame(running(network), [1, 2, 4]);
+});
+
+t.test('start and stop: starts each stopped orderer once, and stops all', async (t) => {
+  const network = await createFakeNetwork(t);
+  const both = await Promise.all([
+    startStoppedOrderers(network, launchOptions),
+    startStoppedOrderers(network, launchOptions),
+  ]);
+  t.strictSame(both.flat(), [1, 2, 3, 4], 'two concurrent calls start each orderer once');
+  await waitUntilReady(network, [1, 2, 3, 4]);
+  t.ok(killOrderer(network, 2));
+  while (isRunning(network, 2)) await sleep(5);
+  t.notOk(killOrderer(network, 2));
+  t.strictSame(running(network), [1, 3, 4]);
+  t.strictSame(await startStoppedOrderers(network, launchOptions), [2]);
+  await waitUntilReady(network, [2]);
+  t.strictSame(await stopAllOrderers(network), [], 'no orderer had to be killed');
+  t.strictSame(running(network), []);
+});
+
+t.test('start: shows the error output of an orderer that exits during its start', async (t) => {
+  const network = await createFakeNetwork(t, { 3: 'fail' });
+  await startStoppedOrderers(network, launchOptions);
+  while (isRunning(network, 3)) await sleep(5);
+  await startStoppedOrderers(network, launchOptions);
+  await t.rejects(
+    waitUntilReady(network, [3]),
+    /Orderer 3 exited during its start:\ncannot open the journal$/,
+  );
+});
+
+t.test('start: reports why an orderer is not ready in time', async (t) => {
+  const network = await createFakeNetwork(t, { 1: 'unready' });
+  await startStoppedOrderers(network, launchOptions);
+  while ((await fetchHealth(apiUrl(network, 1))) === undefined) await sleep(5);
+  await t.rejects(
+    waitUntilReady(network, [1], 0),
+    /not ready after 0 s: quorum: no connection to 2/,
+  );
+  t.equal(notReadyReasons(undefined), 'no response');
+});
+
+/** Another program on the API port of these orderers. */
+async function occupyPorts(t: Test, network: Network, ids: readonly number[]): Promise<void> {
+  for (const id of ids) {
+    const other = createServer().listen(apiPort(network, id), '127.0.0.1');
+    await once(other, 'listening');
+    t.teardown(() => other.close());
+  }
+}
+
+t.test('start: reports a port in use, and starts the others', async (t) => {
+  const network = await createFakeNetwork(t);
+  await occupyPorts(t, network, [2]);
+  const message = new RegExp(`^Port ${apiPort(network, 2)} is in use by another program`);
+  await t.rejects(startStoppedOrderers(network, launchOptions), { message });
+  t.strictSame(running(network), [1, 3, 4]);
+});
+
+t.test('start: starts nothing if ports in use leave no quorum', async (t) => {
+  const network = await createFakeNetwork(t);
+  await occupyPorts(t, network, [2, 3]);
+  await t.rejects(startStoppedOrderers(network, launchOptions), /^Port \d+ is in use/);
+  t.strictSame(running(network), [], 'so that other ports can be chosen');
+});
+
+t.test('start: an orderer that cannot write to its disk does not stop the others', async (t) => {
+  const network = await createFakeNetwork(t, { 3: 'fail' });
+  mkdirSync(logFile(network, 1));
+  const { failures } = await startNetwork(network, launchOptions);
+  t.match(failures.get(1), { message: /^Orderer 1 was not started: EISDIR/, exitCode: 3 });
+  t.match(failures.get(3), { message: /Orderer 3 exited during its start:\ncannot open/ });
+  rmdirSync(logFile(network, 1));
+  const next = await startNetwork(network, launchOptions);
+  t.strictSame([next.started, [...next.failures.keys()]], [[1], [3]]);
+  t.strictSame(running(network), [1, 2, 4]);
+  t.throws(() => throwFailures(next.failures), /Orderer 3 exited/);
+  t.equal(exitReason(network, 3), 'cannot open the journal');
+  t.equal(
+    exitReason({ ...network, orderers: [9] }, 9).slice(0, 31),
+    'The folder of orderer 9 is miss',
+  );
+});
+
+t.test('start: kills an orderer if its pid file cannot be written', async (t) => {
+  const network = await createFakeNetwork(t);
+  const { home } = network;
+  mkdirSync(join(ordererHome(home, 1), 'pid.new'));
+  await t.rejects(startStoppedOrderers(network, launchOptions), {
+    message: /^Orderer 1 was not started: EISDIR/,
+  });
+  // A killed process needs a moment to exit.
+  while (findNodeProcesses(ordererHome(home, 1)).length > 0) await sleep(5);
+  rmdirSync(join(ordererHome(home, 1), 'pid.new'));
+  t.strictSame(await startStoppedOrderers(network, launchOptions), [1]);
+  await waitUntilReady(network, network.orderers);
+});
+
+/** Runs a network in the foreground of another process. `until` waits for text in its output. */
+function startForeground(t: Test, home: string, port: number) {
+  const program = join(import.meta.dirname, 'fake-network.js');
+  const child = spawn(process.execPath, [program, home, String(port)]);
+  t.teardown(() => child.kill('SIGKILL'));
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on('data', (text) => {
+      output += text;
+    });
+  }
+  const waitForOutput = async (words: string): Promise<void> => {
+    while (!output.includes(words) && child.exitCode === null) await sleep(5);
+    t.match(output, words);
+  };
+  return { child, until: waitForOutput, ended: endOf(child) };
+}
+
+async function endOf(child: ChildProcess): Promise<unknown> {
+  return (await once(child, 'close'))[0];
+}
+
+t.test('foreground: creates, starts and watches a network, and stops it on Ctrl-C', async (t) => {
+  const home = join(await makeTempFolder(t), 'home');
+  const port = await findFreeBasePort(4);
+  const first = startForeground(t, home, port);
+  await first.until('Ctrl-C stops the orderers');
+  const network = openNetwork(home);
+  t.strictSame(running(network), [1, 2, 3, 4]);
+
+  const second = startForeground(t, home, port);
+  await second.until('is already running in another terminal');
+  t.equal(await second.ended, 1);
+
+  appendFileSync(logFile(network, 4), '{"message":"busy"}\ndisk failure\n');
+  killOrderer(network, 4);
+  await first.until('Orderer 4 has exited');
+  await first.until('disk failure');
+  await startStoppedOrderers(network, launchOptions);
+  await first.until('Orderer 4 is running');
+  first.child.kill('SIGINT');
+  t.equal(await first.ended, 0);
+  t.strictSame(running(network), [], 'including the one started by another command');
+});
+
+t.test('foreground: uses running orderers, and ends when they are stopped elsewhere', async (t) => {
+  const network = await createFakeNetwork(t);
+  await startStoppedOrderers(network, launchOptions);
+  const { until, ended } = startForeground(t, network.home, network.basePort);
+  await until('4 orderers are ready');
+  await stopAllOrderers(network);
+  await until('All orderers have exited');
+  t.equal(await ended, 0);
+});

@@ -1,0 +1,73 @@
+import fs, {
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { dirname, join } from 'node:path';
+import t, { type Test } from 'tap';
+import { writeDurably } from '../../cli/machine/durable-files.ts';
+import { changeEndpoints, initNetwork } from '../../cli/network/network.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+const identify = ({ ino, size, mtimeMs }: fs.Stats): string => `${ino} ${size} ${mtimeMs}`;
+
+/** The state of each file and folder when it was last synced. */
+function recordSyncs(t: Test): Set<string> {
+  const synced = new Set<string>();
+  const { fsync, fdatasync } = fs;
+  const record =
+    (sync: typeof fsync) =>
+    (fd: number, callback: fs.NoParamCallback): void => {
+      synced.add(identify(fs.fstatSync(fd)));
+      sync(fd, callback);
+    };
+  Object.assign(fs, { fsync: record(fsync), fdatasync: record(fdatasync) });
+  syncBuiltinESMExports();
+  t.teardown(() => {
+    Object.assign(fs, { fsync, fdatasync });
+    syncBuiltinESMExports();
+  });
+  return synced;
+}
+
+function listAll(path: string): string[] {
+  if (!lstatSync(path).isDirectory()) return [path];
+  return [path, ...readdirSync(path).flatMap((name) => listAll(join(path, name)))];
+}
+
+t.test('durable files: a new network survives a power failure at once', async (t) => {
+  const parent = await makeTempFolder(t);
+  const home = join(parent, 'new/folders/home');
+  const synced = recordSyncs(t);
+  const unsynced = (): string[] =>
+    [parent, join(parent, 'new'), dirname(home), ...listAll(home)].filter(
+      (path) => !synced.has(identify(statSync(path))),
+    );
+  const options = { channel: 'main', writers: 'listed', orderers: 4, durability: 'sync' } as const;
+  const network = await initNetwork(home, { ...options, basePort: 9001 });
+  t.strictSame(unsynced(), []);
+  await changeEndpoints(network, 9101, 'shm');
+  t.strictSame(unsynced(), []);
+});
+
+t.test(
+  'durable files: a file is replaced as a whole, and keeps its rights and links',
+  async (t) => {
+    const folder = await makeTempFolder(t);
+    const [file, link] = [join(folder, 'file'), join(folder, 'link')];
+    writeFileSync(file, 'old', { mode: 0o600 });
+    symlinkSync('file', link);
+    writeFileSync(`${file}.new`, 'left behind by a crash');
+    await writeDurably(link, 'new');
+    t.equal(readFileSync(file, 'utf8'), 'new');
+    t.equal(statSync(file).mode & 0o777, 0o600);
+    t.ok(lstatSync(link).isSymbolicLink());
+    t.strictSame(readdirSync(folder), ['file', 'link']);
+    await t.rejects(writeDurably(file, 'other', { isNew: true }), { code: 'EEXIST' });
+    t.equal(readFileSync(file, 'utf8'), 'new');
+  },
+);

@@ -1,0 +1,106 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import {
+  createEnvelopeSigner,
+  groupEnvelopes,
+  type InputOptions,
+  readInputs,
+} from '../../cli/client/envelopes.ts';
+import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
+import {
+  computeEnvelopeId,
+  parseEnvelope,
+  parseHeaders,
+  parseSerializedIdentity,
+} from '../../ledger/envelope.ts';
+import { toHex } from '../../ledger/text.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
+t.test('envelopes: signed by their creator, with a new nonce each', async (t) => {
+  const key = join(await makeTempFolder(t), 'key.pem');
+  const { signer, privateKeyPem } = generateSigner('p256');
+  writeFileSync(key, privateKeyPem, { mode: 0o600 });
+  const make = createEnvelopeSigner({ key, msp: 'Org1', channel: 'main' });
+  const data = Buffer.from('hello');
+  const bytes = make(data);
+  const { payload, signature } = parseEnvelope(bytes)!;
+  const headers = parseHeaders(payload)!;
+  t.equal(headers.channel, 'main');
+  t.strictSame(Buffer.from(headers.data), data);
+  const creator = parseSerializedIdentity(headers.creator)!;
+  t.equal(creator.mspId, 'Org1');
+  t.equal(Buffer.from(creator.idBytes).toString(), signer.publicKeyPem);
+  t.ok(nodeCrypto.publicKey(creator.idBytes)?.verify(payload, signature));
+  const ids = [bytes, make(data)].map((envelope) =>
+    toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)),
+  );
+  t.not(ids[0], ids[1]);
+  const missing = { name: 'Failure', exitCode: 3 };
+  t.throws(
+    () => createEnvelopeSigner({ key: `${key}.not`, msp: 'Org1', channel: 'main' }),
+    missing,
+  );
+});
+
+t.test('input: a file is one transaction, or one per line', async (t) => {
+  const file = join(await makeTempFolder(t), 'data');
+  writeFileSync(file, 'one\ntwo\r\n\nthree');
+  const read = async (options: InputOptions) =>
+    (await collect(readInputs([file], options))).map(String);
+  t.strictSame(await read({}), ['one\ntwo\r\n\nthree']);
+  t.strictSame(await read({ lines: true }), ['one', 'two', 'three']);
+  t.strictSame(await read({ lines: true, allowEmpty: true }), ['one', 'two', '', 'three']);
+});
+
+t.test('input: a line keeps its bytes, without line ends and byte order mark', async (t) => {
+  const file = join(await makeTempFolder(t), 'data');
+  const read = async () => (await collect(readInputs([file], { lines: true }))).map(String);
+  writeFileSync(file, '\uFEFFa\u2028b\r\n\r\nc\rd\r\n\r\n');
+  t.strictSame(await read(), ['a\u2028b', 'c\rd']);
+  const long = 'x'.repeat(200_000);
+  writeFileSync(file, `\n${long}\r\n${long}`);
+  t.strictSame(await read(), [long, long]);
+  writeFileSync(file, Buffer.from([0xe9, 0x0a]));
+  t.strictSame(await collect(readInputs([file], { lines: true })), [Buffer.from([0xe9])]);
+  writeFileSync(file, Buffer.from('\uFEFFa\n', 'utf16le'));
+  await t.rejects(read(), { name: 'Failure', message: /UTF-16 text.*iconv/ });
+});
+
+t.test('input: without data, no transaction is created unless asked for', async (t) => {
+  const folder = await makeTempFolder(t);
+  const [empty, full] = [join(folder, 'empty'), join(folder, 'full')];
+  writeFileSync(empty, '');
+  writeFileSync(full, 'x');
+  await t.rejects(collect(readInputs([empty])), { name: 'Failure', message: /--allow-empty/ });
+  t.equal((await collect(readInputs([empty], { allowEmpty: true }))).length, 1);
+  t.strictSame((await collect(readInputs([empty, full]))).map(String), ['x']);
+  t.strictSame(await collect(readInputs([empty], { lines: true })), []);
+  const inputs = readInputs([full, join(folder, 'missing')]);
+  await t.rejects(inputs.next(), { code: 'ENOENT' }, 'before the first file is submitted');
+});
+
+t.test('envelopes: grouped into requests by number and size, in order', async (t) => {
+  const sizes = async (items: readonly Uint8Array[]) => {
+    async function* each() {
+      yield* items;
+    }
+    return (await collect(groupEnvelopes(each()))).map((group) => group.length);
+  };
+  const small = new Uint8Array(1);
+  const large = new Uint8Array(5 << 20);
+  t.strictSame(await sizes([]), []);
+  t.strictSame(await sizes(Array.from({ length: 2_001 }, () => small)), [1_000, 1_000, 1]);
+  t.strictSame(await sizes([small, large, large, small]), [2, 2]);
+  t.strictSame(
+    await sizes([new Uint8Array(9 << 20), small]),
+    [1, 1],
+    'an oversized envelope is alone in its group',
+  );
+});

@@ -1,0 +1,52 @@
+import t from 'tap';
+import type { Check } from '../../api/port.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { fetchOrdererStates } from '../../cli/network/health.ts';
+import { startTestApi } from '../support/test-api.ts';
+
+const failingCheck = (name: string): Check => ({ name, pass: false, observed: 'bad' });
+
+t.test('status: queries every orderer of the channel, even if only one URL is given', async (t) => {
+  const orderers = await Promise.all([1, 2, 3].map(() => startTestApi(t)));
+  const urls = [...orderers.map(({ url }) => url), `http://127.0.0.1:${await findFreeBasePort(1)}`];
+  for (const [index, { port }] of orderers.entries()) {
+    const { members } = port.main.cluster();
+    port.main.clusterOverrides = {
+      self: index + 1,
+      role: index === 0 ? 'primary' : 'backup',
+      members: members.map((member, peer) => ({
+        ...member,
+        endpoint: urls[peer]!,
+        height: 9 - index,
+      })),
+    };
+    if (index > 0)
+      port.failingChecks = [
+        failingCheck('agreement'),
+        failingCheck(index === 1 ? 'lag' : 'recovering'),
+      ];
+  }
+  const common = { view: '0', transactionsPerSecond: 0.5, version: '0.0.0-test', protocol: 1 };
+  const states = [
+    { ...common, id: 1, role: 'primary', height: '9', lag: '0', readiness: 'ready' },
+    { ...common, id: 2, role: 'backup', height: '8', lag: '1', readiness: 'catching up' },
+    { ...common, id: 3, role: 'backup', height: '7', lag: '2', readiness: 'recovering' },
+    { id: 4, readiness: 'unreachable' },
+  ];
+  t.strictSame(await fetchOrdererStates([urls[1]!]), states);
+  t.strictSame(
+    await fetchOrdererStates(urls.toReversed()),
+    states,
+    'an unreachable orderer is listed by the others',
+  );
+  // An orderer of version 0.1 lists no versions.
+  const [, { port: old }] = orderers as [unknown, (typeof orderers)[0]];
+  const members = old.main.cluster().members.map(({ version, protocol, ...others }) => others);
+  Object.assign(old.main, { clusterOverrides: { ...old.main.clusterOverrides, members } });
+  old.version = '0.1.0';
+  const versions = (await fetchOrdererStates(urls)).map((s) => 'version' in s && s.version);
+  t.strictSame(versions, ['0.0.0-test', '0.1.0', '0.0.0-test', false]);
+  await t.rejects(fetchOrdererStates([urls[3]!]), {
+    errors: [{ cause: { code: 'ECONNREFUSED' } }],
+  });
+});

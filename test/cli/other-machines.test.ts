@@ -1,0 +1,58 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import t from 'tap';
+import { networkFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
+import { initNetwork, readSettings, settingsFile } from '../../cli/network/network.ts';
+import {
+  assignToThisMachine,
+  findOtherMachine,
+  requireThisMachine,
+} from '../../cli/network/other-machines.ts';
+import { verbatim } from '../support/command-line.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+const options = {
+  channel: 'main',
+  basePort: 8001,
+  orderers: 4,
+  writers: 'listed',
+  durability: 'sync',
+} as const;
+
+/** As version 0.1.0 wrote it. */
+function removeVersion(home: string): void {
+  const { version: _, ...network } = JSON.parse(readFileSync(networkFile(home), 'utf8'));
+  writeFileSync(networkFile(home), JSON.stringify(network));
+}
+
+t.test('network up: does not start what version 0.1.0 created for other machines', async (t) => {
+  const home = `${await makeTempFolder(t)}/home`;
+  await requireThisMachine(await initNetwork(home, { ...options, provider: 'tcp' }));
+  removeVersion(home);
+  const up = await verbatim(['network', 'up'], { VERBATIM_HOME: home });
+  t.match(up, { code: 3, stderr: /never started here.*`verbatim network up --here`/ });
+  await assignToThisMachine(openNetwork(home));
+  await requireThisMachine(openNetwork(home));
+});
+
+t.test('network up: starts what version 0.1.0 created for this machine', async (t) => {
+  const home = `${await makeTempFolder(t)}/home`;
+  await initNetwork(home, options);
+  removeVersion(home);
+  await requireThisMachine(openNetwork(home));
+});
+
+t.test('network up: finds addresses of other machines in the settings', async (t) => {
+  const home = `${await makeTempFolder(t)}/home`;
+  const network = await initNetwork(home, { ...options, provider: 'tcp' });
+  const settings = await readSettings(network, 1);
+  const addresses = {
+    1: '0.0.0.0:7001',
+    2: '203.0.113.2:7001',
+    3: 'localhost:7001',
+    4: '[::1]:7001',
+  };
+  const changed = { ...settings, transport: { ...settings.transport, addresses } };
+  writeFileSync(settingsFile(ordererHome(home, 1)), JSON.stringify(changed));
+  const found = await Promise.all([1, 2, 3, 4].map((id) => findOtherMachine(network, id)));
+  t.strictSame(found, [undefined, '203.0.113.2:7001', undefined, undefined]);
+});

@@ -1,0 +1,60 @@
+import t from 'tap';
+import { statusNotes, statusRows } from '../../cli/client/status-report.ts';
+import type { OrdererState } from '../../cli/network/health.ts';
+import { verbatim } from '../support/command-line.ts';
+import { startTestApi } from '../support/test-api.ts';
+
+const nowMs = Date.parse('2030-01-01T00:00:00Z');
+const earlier = {
+  role: 'backup',
+  view: '0',
+  height: '1',
+  lag: '0',
+  transactionsPerSecond: 0,
+  version: '1',
+  protocol: 1,
+  readiness: 'ready',
+} as const;
+const ready = { ...earlier, warnings: [], clientsDigest: 'a'.repeat(64) };
+
+t.test('status: says nothing more if all is well, also during an upgrade', async (t) => {
+  const states: OrdererState[] = [
+    { id: 1, ...ready },
+    { id: 2, ...earlier },
+    { id: 3, readiness: 'unreachable' },
+  ];
+  t.strictSame(statusNotes(states, nowMs), []);
+});
+
+t.test('status: names warnings, scarce space, a near expiry and different clients', async (t) => {
+  const warning = { code: 'file-rejected', subject: 'f', detail: 'It is\u001b[2J bad.' } as const;
+  const disk = { freeBytes: '1000000000', totalBytes: '50000000000' };
+  const states: OrdererState[] = [
+    { id: 1, ...ready, warnings: [warning], disk },
+    { id: 2, ...ready, certificateExpires: '2030-01-06T00:00:00.000Z' },
+    { id: 3, ...ready, clientsDigest: 'b'.repeat(64) },
+  ];
+  t.match(statusNotes(states, nowMs), [
+    /^Orderer 1: It is\\x1b\[2J bad\.$/,
+    /^Orderer 1: Its disk has 1\.0 GB free, of 50\.0 GB/,
+    /^Orderer 2: .* expires at 2030-01-06/,
+    /different clients \(list aaaaaaaa at 1, 2; list bbbbbbbb at 3\)/,
+  ]);
+  t.match(statusRows(states), [
+    { disk: '1.0 GB free', certificate: '-' },
+    { certificate: '2030-01-06' },
+  ]);
+});
+
+t.test('status: fails, and says why, while no orderer is ready', async (t) => {
+  const { url, port } = await startTestApi(t);
+  port.failingChecks = [{ name: 'quorum', pass: false, observed: '2', hint: 'no connection to 3' }];
+  const environment = { VERBATIM_API: url };
+  t.match(await verbatim(['status'], environment), {
+    code: 1,
+    stdout:
+      /no quorum\n(.*\n)*\nOrdering has stopped.*\nOrderer 1 is not ready: .*no connection to 3/,
+  });
+  const { code, stdout } = await verbatim(['status', '--json'], environment);
+  t.match([code, JSON.parse(stdout)[0]], [1, { readiness: 'no quorum', why: /no connection/ }]);
+});
