@@ -10,7 +10,7 @@ import type { Evidence } from '../ledger/verify/evidence.ts';
 /** Stages of a transaction, in this order. A client chooses for which one to wait. */
 export type TransactionStage = 'admitted' | 'decided' | 'certified';
 
-/** Reasons to reject an envelope. `api/rest/errors.ts` has status, title and remedy for each. */
+/** Reasons to reject an envelope. `api/http/errors.ts` has status, title and remedy for each. */
 export type RejectionCode =
   | 'bad-envelope'
   | 'wrong-type'

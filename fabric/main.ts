@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { LogLevel } from '../orderer/observability/log.ts';
-import { describeError, LogOutput } from '../orderer/runtime/log-output.ts';
+import { describeError, LogOutput } from '../orderer/observability/log-output.ts';
 import { prepareEarlyOptimisation } from '../orderer/runtime/optimise-early.ts';
 import { openRegistrar } from './channels/registrar.ts';
 import { createSharedPort } from './channels/shared-port.ts';

@@ -3,13 +3,13 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
-import { formatFileName, loadConfig } from './config.ts';
+import { FileError } from './files/stored-file.ts';
+import { readTextFile } from './files/text-file.ts';
+import { type Orderer, openOrderer } from './host/orderer.ts';
 import { jsonLog, type Log } from './observability/log.ts';
-import { type Orderer, openOrderer } from './orderer.ts';
-import { describeError, LogOutput } from './runtime/log-output.ts';
+import { describeError, LogOutput } from './observability/log-output.ts';
 import { prepareEarlyOptimisation } from './runtime/optimise-early.ts';
-import { FileError } from './runtime/stored-file.ts';
-import { readTextFile } from './runtime/text-file.ts';
+import { formatFileName, loadConfig } from './settings/config.ts';
 import { ConfigError, settingsRemedy } from './settings/settings-reader.ts';
 
 /**

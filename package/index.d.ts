@@ -1,5 +1,519 @@
 // Generated from node.ts by `npm run build`. Do not edit.
 
+type StreamOptions = {
+    /** The first block. Default: `latest`, the newest one. */
+    readonly from?: number | 'oldest' | 'latest';
+    /** The last block. Without it, the generator follows the chain without end. */
+    readonly until?: number;
+    readonly transactions?: 'ids' | 'full' | 'none';
+    /**
+     * Time without a single byte from an orderer, in ms, after which the next one is used. Default
+     * 40,000. Orderers send a comment every 15 s, so a smaller value than that drops healthy streams.
+     */
+    readonly stallMs?: number;
+    /**
+     * Time without a response from any orderer, in ms, after which the generator throws. Default
+     * 600,000; until the first response, the `firstRetryMs` of the client.
+     */
+    readonly retryMs?: number;
+    readonly signal?: AbortSignal;
+};
+
+type ClientOptions = {
+    /** Base URLs, such as `http://127.0.0.1:8001`, tried in this order. */
+    readonly orderers: readonly string[];
+    /** Default: the orderers' default channel. */
+    readonly channel?: string;
+    /**
+     * Time without a response, in ms, after which the request is also sent to the next orderer. The
+     * first response wins, whichever orderer sends it. Default 2,000.
+     */
+    readonly silenceMs?: number;
+    /**
+     * Time, in ms, for which a request is repeated while all orderers are unreachable, restarting or
+     * overloaded. Default 30,000. With 0, each orderer is tried once.
+     */
+    readonly retryMs?: number;
+    /** The same until an orderer has responded for the first time. Default: `retryMs`. */
+    readonly firstRetryMs?: number;
+    /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
+    readonly token?: string | undefined;
+    /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
+    readonly fetch?: Fetch | undefined;
+    /** The trusted block 0. With it, receipts are verified before they are returned. */
+    readonly trust?: {
+        readonly crypto: Crypto;
+        readonly genesis: Uint8Array;
+    };
+};
+
+/** The part of `fetch` that the client uses. */
+type Fetch = (url: string, init: FetchInit) => Promise<Response>;
+
+type FetchInit = {
+    readonly method?: string;
+    readonly headers?: Readonly<Record<string, string>>;
+    readonly body?: Uint8Array;
+    readonly signal?: AbortSignal;
+};
+
+interface Crypto extends BlockDataReader {
+    /** SHA-256 of the concatenated parts, 32 bytes. */
+    sha256(...parts: readonly Uint8Array[]): Uint8Array;
+    /**
+     * Parses a PEM of type `PUBLIC KEY` or `CERTIFICATE`. Undefined unless it contains a valid
+     * Ed25519 or P-256 key.
+     */
+    publicKey(pem: Uint8Array | string): PublicKey | undefined;
+    /**
+     * Required for channels with Fabric's organisations. All implementations here have it; one of an
+     * application may do without.
+     */
+    readonly certificates?: CertificateCrypto | undefined;
+}
+
+/**
+ * Reads a block's data (common.BlockData: `0a length envelope` for each envelope) without copying
+ * it.
+ */
+interface BlockDataReader {
+    /** SHA-256 of the concatenated envelopes; undefined if the data is malformed. */
+    dataHash(data: Uint8Array): Uint8Array | undefined;
+    /**
+     * The envelope IDs, 32 bytes each; undefined if the data is malformed or an envelope is not
+     * canonical.
+     */
+    envelopeIds(data: Uint8Array): Uint8Array | undefined;
+}
+
+/** The key of a consenter, or of a client in channels with Verbatim's own rules. */
+interface PublicKey extends VerificationKey {
+    readonly algorithm: 'ed25519' | 'p256';
+}
+
+/** A key that verifies signatures, parsed and validated once and then used many times. */
+interface VerificationKey {
+    /** `rsa` is the algorithm of keys that certificates may have, but that verify nothing. */
+    readonly algorithm: KeyAlgorithm | 'rsa';
+    /**
+     * True if `signature` is a valid signature of `message`. Returns false for malformed input and
+     * never throws.
+     */
+    verify(message: Uint8Array, signature: Uint8Array): boolean;
+}
+
+type KeyAlgorithm = 'ed25519' | Curve;
+
+type Curve = 'p224' | 'p256' | 'p384' | 'p521';
+
+/** The algorithms of X.509 certificates. */
+interface CertificateCrypto {
+    /** The hash of the concatenated parts. */
+    hash(algorithm: HashAlgorithm, ...parts: readonly Uint8Array[]): Uint8Array;
+    /** Imports a key: 32 bytes for Ed25519, else 04 ‖ x ‖ y. Undefined unless it is valid. */
+    key(algorithm: KeyAlgorithm, bytes: Uint8Array): CertificateKey | undefined;
+}
+
+/** The hash functions of certificates and of Fabric's organisations. */
+type HashAlgorithm = 'sha1' | 'sha256' | 'sha384' | 'sha512' | 'sha3-256' | 'sha3-384';
+
+/** The key of an X.509 certificate. */
+interface CertificateKey extends VerificationKey {
+    readonly algorithm: KeyAlgorithm;
+    /**
+     * As `verify`, for signatures of certificates: ECDSA hashes the message with `hash`, and accepts
+     * a high s. Ed25519 ignores `hash`.
+     */
+    verifyWith(hash: HashAlgorithm, message: Uint8Array, signature: Uint8Array): boolean;
+}
+
+type DataOptions = SubmitOptions & {
+    /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
+    readonly idempotencyKey?: string;
+};
+
+type SubmitOptions = {
+    readonly wait?: TransactionStage;
+    /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
+    readonly timeoutSeconds?: number;
+    readonly signal?: AbortSignal;
+};
+
+/** Stages of a transaction, in this order. A client chooses for which one to wait. */
+type TransactionStage = 'admitted' | 'decided' | 'certified';
+
+/**
+ * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
+ * returns a valid response.
+ */
+declare class Client {
+    #private;
+    constructor({ orderers, channel, silenceMs, retryMs, firstRetryMs, token, fetch, trust, }: ClientOptions);
+    /** Submits one signed envelope (common.Envelope). */
+    submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
+    /**
+     * Submits signed envelopes in one request. The results are in the same order. Envelopes for which
+     * the orderer has no capacity are submitted again.
+     */
+    submitList(envelopes: readonly Uint8Array[], options?: SubmitOptions): Promise<readonly ItemJson[]>;
+    /**
+     * Submits data that the orderer wraps in an envelope and signs. Each orderer would create a
+     * different envelope, so the data goes to one that responds, and to the next one only if it was
+     * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
+     * because then the data may have been accepted.
+     */
+    submitData(data: Uint8Array, options?: DataOptions): Promise<TransactionJson>;
+    /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
+    transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
+    envelope(id: string): Promise<Uint8Array>;
+    /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
+    receipt(id: string): Promise<Receipt>;
+    /**
+     * Proof of orderers that signed contradictory messages, as known to one orderer. Check each item
+     * with `verifyEvidence`.
+     */
+    evidence(): Promise<Evidence[]>;
+    /** `name`: number, hash, `latest` or `oldest`. */
+    block(name: number | string, transactions?: StreamOptions['transactions']): Promise<BlockJson>;
+    /** The block as stored: common.Block. `ledger/verify/audit.ts` verifies it. */
+    blockBytes(name: number | string): Promise<Uint8Array>;
+    /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
+    storedBlocks(from: number): Promise<Uint8Array[]>;
+    /**
+     * Yields blocks in order without gaps, then new ones as they are certified. Continues at another
+     * orderer when a stream ends or stalls, and after a pause when none responds.
+     */
+    blocks(options?: StreamOptions): AsyncGenerator<BlockJson, void, void>;
+    /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
+    headers(options?: Omit<StreamOptions, 'transactions'>): AsyncGenerator<HeaderEventJson, void, void>;
+    chain(): Promise<ChainJson>;
+    cluster(): Promise<ClusterJson>;
+}
+
+/**
+ * Status of one transaction. `duplicate` is present only in responses to a submission, the content
+ * only with `?decode=`, once the transaction is certified.
+ */
+type TransactionJson = Partial<ContentJson> & {
+    readonly id: string;
+    readonly status: TransactionStage;
+    readonly duplicate?: boolean;
+    readonly block?: PlaceJson;
+};
+
+/** What the envelope of a transaction says. */
+type ContentJson = {
+    /** Name of common.HeaderType, such as `MESSAGE`. */
+    readonly type: string;
+    readonly creator: CreatorJson;
+    /** As the creator wrote it; orderers do not verify it. */
+    readonly time: string | null;
+    /** Bytes of the envelope. */
+    readonly size: number;
+    /** Present with `?decode=`: base64, text, or any JSON value. */
+    readonly data?: unknown;
+};
+
+/** `fingerprint`: SHA-256 of the public key in DER. */
+type CreatorJson = {
+    readonly mspId: string;
+    readonly fingerprint: string;
+};
+
+/**
+ * Position of a transaction in the chain. `hash` and `time` are present once the block is
+ * certified.
+ */
+type PlaceJson = {
+    readonly number: string;
+    readonly index: number;
+    readonly hash?: string;
+    readonly time?: string;
+};
+
+/**
+ * Result of one item of a list. `status` is the HTTP status that a single submission would have
+ * had.
+ */
+type ItemJson = {
+    readonly index: number;
+    readonly status: number;
+    readonly id?: string;
+    readonly duplicate?: boolean;
+    readonly block?: PlaceJson;
+    readonly problem?: {
+        readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
+        readonly detail: string;
+    };
+};
+
+/** Reasons to reject an envelope. `api/http/errors.ts` has status, title and remedy for each. */
+type RejectionCode = 'bad-envelope' | 'wrong-type' | 'no-such-channel' | 'too-large' | 'bad-signature' | 'not-a-writer' | 'identity-conflict' | 'pool-full' | 'recovering' | 'catching-up' | 'shutting-down' | 'not-a-consenter' | 'config-outdated' | 'config-unauthorised' | 'config-invalid' | 'restart-too-soon' | 'too-many-waiters';
+
+/**
+ * A receipt as JSON. Hashes and IDs are lowercase hex, other bytes base64, block numbers decimal
+ * strings.
+ */
+type Receipt = {
+    readonly version: 1;
+    readonly channel: ChannelId;
+    readonly genesisHash: Digest;
+    readonly id: Digest;
+    readonly envelope: string;
+    readonly index: number;
+    readonly header: {
+        readonly number: string;
+        readonly previousHash: string;
+        readonly dataHash: Digest;
+    };
+    readonly metadataValue: string;
+    readonly signatures: readonly {
+        readonly consenter: number;
+        readonly identifierHeader: string;
+        readonly signature: string;
+    }[];
+    readonly inclusion: {
+        readonly kind: 'data';
+        readonly envelopes: readonly string[];
+    };
+    readonly members: {
+        /** Number of the config block whose consenters signed. */
+        readonly configBlock: string;
+        /**
+         * All config blocks after block 0, up to and including `configBlock`. They connect the
+         * consenters of block 0 to the signers.
+         */
+        readonly blocks: readonly string[];
+    };
+};
+
+/** The name of a channel. Each channel has a chain of its own. */
+type ChannelId = string;
+
+/** A SHA-256 value as 64 lowercase hex digits: compares with `===`, keys a Map, prints well. */
+type Digest = string;
+
+/** Evidence as JSON. Bytes are in base64. */
+type Evidence = {
+    readonly version: 1;
+    /** ID of the consenter that signed both statements. */
+    readonly consenter: number;
+    readonly kind: StatementKind;
+    readonly statements: readonly {
+        readonly signed: string;
+        readonly signature: string;
+    }[];
+    readonly members: {
+        /** Number of the config block that was in force. */
+        readonly configBlock: string;
+        /** All config blocks after block 0, up to and including `configBlock`. */
+        readonly blocks: readonly string[];
+    };
+};
+
+type StatementKind = keyof typeof subjectBytes | 'block';
+
+/**
+ * Length of the subject of each kind of statement, in bytes: what the statement is about. The rest
+ * of the statement is its content.
+ */
+declare const subjectBytes: {
+    readonly checkpoint: 8;
+    readonly 'view-change': 8;
+    readonly 'new-view': 4;
+    readonly batch: 16;
+};
+
+/** `transactions`: ids, ids with envelopes, or absent, depending on `?transactions=`. */
+type BlockJson = HeaderJson & {
+    readonly bytes: string;
+    readonly count: number;
+    readonly transactions?: readonly string[] | readonly FullTransactionJson[];
+};
+
+/** All a light client needs of a block. The genesis block has no time, sequence or signatures. */
+type HeaderJson = {
+    readonly number: string;
+    readonly hash: string;
+    readonly previousHash: string;
+    readonly dataHash: string;
+    readonly time: string | null;
+    readonly sequence: string | null;
+    readonly kind: 'config' | 'transactions';
+    /**
+     * `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its
+     * creator may be forged. Absent in version 0.1.
+     */
+    readonly writers?: 'listed' | 'anyone';
+    readonly certificate: CertificateJson;
+};
+
+type CertificateJson = {
+    readonly lastConfig: string;
+    readonly metadataValue: string;
+    readonly signatures: readonly SignatureJson[];
+};
+
+type SignatureJson = {
+    readonly consenter: number;
+    readonly identifierHeader: string;
+    readonly signature: string;
+};
+
+type FullTransactionJson = {
+    readonly id: string;
+    readonly envelope: string;
+};
+
+/** An event of the stream of headers. `configBlock`: common.Block, if it is of the kind `config`. */
+type HeaderEventJson = HeaderJson & {
+    readonly configBlock?: string;
+};
+
+type ChainJson = {
+    readonly channel: string;
+    readonly height: string;
+    readonly tip: string;
+    readonly genesis: string;
+    readonly lastConfigBlock: string;
+    readonly oldest: string;
+    readonly time: string | null;
+    /** True while the orderer fetches newer blocks from others. Absent in version 0.1. */
+    readonly catchingUp?: boolean;
+};
+
+type ClusterJson = {
+    readonly self: number;
+    readonly n: number;
+    readonly f: number;
+    readonly quorum: number;
+    readonly view: string;
+    readonly primary: number;
+    readonly role: 'primary' | 'backup' | 'changing' | 'recovering' | 'following';
+    /** Transactions certified at this orderer, averaged over the last ten seconds. */
+    readonly transactionsPerSecond: number;
+    readonly provider: string;
+    readonly durability: 'sync' | 'memory';
+    readonly members: readonly MemberJson[];
+    /** Of the ledger. Absent if it cannot be read, and in earlier versions. */
+    readonly disk?: DiskJson;
+    /** The earliest expiry in the certificate chain of the API. Absent without TLS. */
+    readonly certificateExpires?: string;
+    /** Equal at orderers that have the same clients. Present if `api.access` is `clients`. */
+    readonly clientsDigest?: string;
+    /** Absent in earlier versions. */
+    readonly warnings?: readonly WarningJson[];
+};
+
+type MemberJson = {
+    readonly id: number;
+    readonly mspId: string;
+    readonly endpoint: string;
+    readonly publicKey: string;
+    readonly connected: boolean;
+    /** Version of its program; empty if it is unknown. */
+    readonly version: string;
+    /**
+     * Version of the protocol between it and this orderer; of this orderer: the newest one it supports.
+     */
+    readonly protocol: number;
+    readonly height: string;
+    readonly lag: string;
+    readonly view: string;
+    readonly role: MemberRole;
+    /** What carries the connection to it. */
+    readonly provider: string;
+    /** Its faults that this orderer has counted since its start. */
+    readonly suspicions: readonly SuspicionJson[];
+    /** True if it is the primary, and this orderer suspects it. */
+    readonly isSuspected: boolean;
+    /** Sentences: why it is not ready, as far as this orderer can see. */
+    readonly notReady: readonly string[];
+};
+
+type MemberRole = 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
+
+type SuspicionJson = {
+    readonly reason: string;
+    readonly count: number;
+};
+
+type DiskJson = {
+    readonly freeBytes: string;
+    readonly totalBytes: string;
+};
+
+/** A fault of this orderer's files or settings. It does not affect readiness. */
+type WarningJson = {
+    readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored';
+    /** The path of the file, or the name of the setting. */
+    readonly subject: string;
+    /** Sentences with the cause and the remedy. */
+    readonly detail: string;
+};
+
+type EnvelopeOptions = {
+    readonly channel: string;
+    /** MSP id, the organisation of the key. Default `ClientMSP`, as in a local network. */
+    readonly msp?: string;
+    /**
+     * The certificate of the key, in PEM, for channels under Hyperledger Fabric's rules. By default, the
+     * public key is the identity.
+     */
+    readonly certificate?: string;
+    readonly signer: Signer;
+    readonly data: Uint8Array;
+};
+
+/** A signing key. */
+interface Signer {
+    /** Only identities of Fabric's organisations may have others than `ed25519` and `p256`. */
+    readonly algorithm: KeyAlgorithm;
+    /** PEM of the public key (`PUBLIC KEY`). */
+    readonly publicKeyPem: string;
+    sign(message: Uint8Array): Uint8Array;
+}
+
+/**
+ * Returns a signed envelope (common.Envelope) for `Client.submit`. Each has a new nonce, so the same
+ * data twice is two transactions. To repeat a submission, send the same envelope again.
+ */
+declare function createEnvelope({ channel, msp, signer, certificate, data, }: EnvelopeOptions): Uint8Array;
+
+/** Certificates and keys are in PEM format. */
+type Credentials = {
+    readonly token?: string | undefined;
+    /** The CAs of the orderers' certificates. Default: those that Node trusts. */
+    readonly ca?: string | undefined;
+    /** A client certificate, and its key. */
+    readonly certificate?: string | undefined;
+    readonly key?: string | undefined;
+};
+
+/** Returns `fetch` with these credentials, for the option `fetch` of a `Client`. */
+declare function createFetch(credentials: Credentials): Fetch;
+
+/** The orderer rejected the request. `/problems/{code}` on any orderer explains the code. */
+declare class ProblemError extends Error {
+    readonly name = "ProblemError";
+    readonly code: string;
+    readonly problem: ProblemJson;
+    /** Time after which the orderer may accept the same request. */
+    readonly retryAfterMs: number | undefined;
+    constructor(problem: ProblemJson, retryAfterMs?: number);
+}
+
+/** RFC 9457. Extension members hold the details: `limit`, `size`, `id`, `block`, `errors` … */
+type ProblemJson = {
+    readonly type: string;
+    readonly title: string;
+    readonly status: number;
+    readonly code: string;
+    readonly detail: string;
+    readonly instance: string;
+    readonly [extension: string]: unknown;
+};
+
 /**
  * A session with the coordination service. Requests take effect in the order of the calls. While the
  * client moves to another gateway they wait, and each write takes effect once. Methods reject with a
@@ -238,85 +752,6 @@ declare class CoordinationError extends Error {
     constructor(number: number, path?: string, detail?: string);
 }
 
-interface Crypto extends BlockDataReader {
-    /** SHA-256 of the concatenated parts, 32 bytes. */
-    sha256(...parts: readonly Uint8Array[]): Uint8Array;
-    /**
-     * Parses a PEM of type `PUBLIC KEY` or `CERTIFICATE`. Undefined unless it contains a valid
-     * Ed25519 or P-256 key.
-     */
-    publicKey(pem: Uint8Array | string): PublicKey | undefined;
-    /**
-     * Required for channels with Fabric's organisations. All implementations here have it; one of an
-     * application may do without.
-     */
-    readonly certificates?: CertificateCrypto | undefined;
-}
-
-/**
- * Reads a block's data (common.BlockData: `0a length envelope` for each envelope) without copying
- * it.
- */
-interface BlockDataReader {
-    /** SHA-256 of the concatenated envelopes; undefined if the data is malformed. */
-    dataHash(data: Uint8Array): Uint8Array | undefined;
-    /**
-     * The envelope IDs, 32 bytes each; undefined if the data is malformed or an envelope is not
-     * canonical.
-     */
-    envelopeIds(data: Uint8Array): Uint8Array | undefined;
-}
-
-/** The key of a consenter, or of a client in channels with Verbatim's own rules. */
-interface PublicKey extends VerificationKey {
-    readonly algorithm: 'ed25519' | 'p256';
-}
-
-/** A key that verifies signatures, parsed and validated once and then used many times. */
-interface VerificationKey {
-    /** `rsa` is the algorithm of keys that certificates may have, but that verify nothing. */
-    readonly algorithm: KeyAlgorithm | 'rsa';
-    /**
-     * True if `signature` is a valid signature of `message`. Returns false for malformed input and
-     * never throws.
-     */
-    verify(message: Uint8Array, signature: Uint8Array): boolean;
-}
-
-type KeyAlgorithm = 'ed25519' | Curve;
-
-type Curve = 'p224' | 'p256' | 'p384' | 'p521';
-
-/** The algorithms of X.509 certificates. */
-interface CertificateCrypto {
-    /** The hash of the concatenated parts. */
-    hash(algorithm: HashAlgorithm, ...parts: readonly Uint8Array[]): Uint8Array;
-    /** Imports a key: 32 bytes for Ed25519, else 04 ‖ x ‖ y. Undefined unless it is valid. */
-    key(algorithm: KeyAlgorithm, bytes: Uint8Array): CertificateKey | undefined;
-}
-
-/** The hash functions of certificates and of Fabric's organisations. */
-type HashAlgorithm = 'sha1' | 'sha256' | 'sha384' | 'sha512' | 'sha3-256' | 'sha3-384';
-
-/** The key of an X.509 certificate. */
-interface CertificateKey extends VerificationKey {
-    readonly algorithm: KeyAlgorithm;
-    /**
-     * As `verify`, for signatures of certificates: ECDSA hashes the message with `hash`, and accepts
-     * a high s. Ed25519 ignores `hash`.
-     */
-    verifyWith(hash: HashAlgorithm, message: Uint8Array, signature: Uint8Array): boolean;
-}
-
-/** A signing key. */
-interface Signer {
-    /** Only identities of Fabric's organisations may have others than `ed25519` and `p256`. */
-    readonly algorithm: KeyAlgorithm;
-    /** PEM of the public key (`PUBLIC KEY`). */
-    readonly publicKeyPem: string;
-    sign(message: Uint8Array): Uint8Array;
-}
-
 declare function generateSigner(algorithm: Signer['algorithm']): {
     readonly signer: Signer;
     readonly privateKeyPem: string;
@@ -329,49 +764,6 @@ declare const nodeCrypto: Crypto;
  * Throws unless it is an Ed25519 or P-256 key.
  */
 declare function signerFromPem(pem: string): Signer;
-
-/**
- * A receipt as JSON. Hashes and IDs are lowercase hex, other bytes base64, block numbers decimal
- * strings.
- */
-type Receipt = {
-    readonly version: 1;
-    readonly channel: ChannelId;
-    readonly genesisHash: Digest;
-    readonly id: Digest;
-    readonly envelope: string;
-    readonly index: number;
-    readonly header: {
-        readonly number: string;
-        readonly previousHash: string;
-        readonly dataHash: Digest;
-    };
-    readonly metadataValue: string;
-    readonly signatures: readonly {
-        readonly consenter: number;
-        readonly identifierHeader: string;
-        readonly signature: string;
-    }[];
-    readonly inclusion: {
-        readonly kind: 'data';
-        readonly envelopes: readonly string[];
-    };
-    readonly members: {
-        /** Number of the config block whose consenters signed. */
-        readonly configBlock: string;
-        /**
-         * All config blocks after block 0, up to and including `configBlock`. They connect the
-         * consenters of block 0 to the signers.
-         */
-        readonly blocks: readonly string[];
-    };
-};
-
-/** The name of a channel. Each channel has a chain of its own. */
-type ChannelId = string;
-
-/** A SHA-256 value as 64 lowercase hex digits: compares with `===`, keys a Map, prints well. */
-type Digest = string;
 
 type ReceiptVerdict = {
     readonly ok: true;
@@ -505,406 +897,6 @@ type ChannelSettings = {
  */
 declare function verifyReceipt(crypto: Crypto, receipt: unknown, genesisBlockBytes: Uint8Array): ReceiptVerdict;
 
-type StreamOptions = {
-    /** The first block. Default: `latest`, the newest one. */
-    readonly from?: number | 'oldest' | 'latest';
-    /** The last block. Without it, the generator follows the chain without end. */
-    readonly until?: number;
-    readonly transactions?: 'ids' | 'full' | 'none';
-    /**
-     * Time without a single byte from an orderer, in ms, after which the next one is used. Default
-     * 40,000. Orderers send a comment every 15 s, so a smaller value than that drops healthy streams.
-     */
-    readonly stallMs?: number;
-    /**
-     * Time without a response from any orderer, in ms, after which the generator throws. Default
-     * 600,000; until the first response, the `firstRetryMs` of the client.
-     */
-    readonly retryMs?: number;
-    readonly signal?: AbortSignal;
-};
-
-type ClientOptions = {
-    /** Base URLs, such as `http://127.0.0.1:8001`, tried in this order. */
-    readonly orderers: readonly string[];
-    /** Default: the orderers' default channel. */
-    readonly channel?: string;
-    /**
-     * Time without a response, in ms, after which the request is also sent to the next orderer. The
-     * first response wins, whichever orderer sends it. Default 2,000.
-     */
-    readonly silenceMs?: number;
-    /**
-     * Time, in ms, for which a request is repeated while all orderers are unreachable, restarting or
-     * overloaded. Default 30,000. With 0, each orderer is tried once.
-     */
-    readonly retryMs?: number;
-    /** The same until an orderer has responded for the first time. Default: `retryMs`. */
-    readonly firstRetryMs?: number;
-    /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
-    readonly token?: string | undefined;
-    /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
-    readonly fetch?: Fetch | undefined;
-    /** The trusted block 0. With it, receipts are verified before they are returned. */
-    readonly trust?: {
-        readonly crypto: Crypto;
-        readonly genesis: Uint8Array;
-    };
-};
-
-/** The part of `fetch` that the client uses. */
-type Fetch = (url: string, init: FetchInit) => Promise<Response>;
-
-type FetchInit = {
-    readonly method?: string;
-    readonly headers?: Readonly<Record<string, string>>;
-    readonly body?: Uint8Array;
-    readonly signal?: AbortSignal;
-};
-
-type DataOptions = SubmitOptions & {
-    /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
-    readonly idempotencyKey?: string;
-};
-
-type SubmitOptions = {
-    readonly wait?: TransactionStage;
-    /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
-    readonly timeoutSeconds?: number;
-    readonly signal?: AbortSignal;
-};
-
-/** Stages of a transaction, in this order. A client chooses for which one to wait. */
-type TransactionStage = 'admitted' | 'decided' | 'certified';
-
-/**
- * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
- * returns a valid response.
- */
-declare class Client {
-    #private;
-    constructor({ orderers, channel, silenceMs, retryMs, firstRetryMs, token, fetch, trust, }: ClientOptions);
-    /** Submits one signed envelope (common.Envelope). */
-    submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
-    /**
-     * Submits signed envelopes in one request. The results are in the same order. Envelopes for which
-     * the orderer has no capacity are submitted again.
-     */
-    submitList(envelopes: readonly Uint8Array[], options?: SubmitOptions): Promise<readonly ItemJson[]>;
-    /**
-     * Submits data that the orderer wraps in an envelope and signs. Each orderer would create a
-     * different envelope, so the data goes to one that responds, and to the next one only if it was
-     * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
-     * because then the data may have been accepted.
-     */
-    submitData(data: Uint8Array, options?: DataOptions): Promise<TransactionJson>;
-    /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
-    transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
-    envelope(id: string): Promise<Uint8Array>;
-    /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
-    receipt(id: string): Promise<Receipt>;
-    /**
-     * Proof of orderers that signed contradictory messages, as known to one orderer. Check each item
-     * with `verifyEvidence`.
-     */
-    evidence(): Promise<Evidence[]>;
-    /** `name`: number, hash, `latest` or `oldest`. */
-    block(name: number | string, transactions?: StreamOptions['transactions']): Promise<BlockJson>;
-    /** The block as stored: common.Block. `ledger/verify/audit.ts` verifies it. */
-    blockBytes(name: number | string): Promise<Uint8Array>;
-    /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
-    storedBlocks(from: number): Promise<Uint8Array[]>;
-    /**
-     * Yields blocks in order without gaps, then new ones as they are certified. Continues at another
-     * orderer when a stream ends or stalls, and after a pause when none responds.
-     */
-    blocks(options?: StreamOptions): AsyncGenerator<BlockJson, void, void>;
-    /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
-    headers(options?: Omit<StreamOptions, 'transactions'>): AsyncGenerator<HeaderEventJson, void, void>;
-    chain(): Promise<ChainJson>;
-    cluster(): Promise<ClusterJson>;
-}
-
-/**
- * Status of one transaction. `duplicate` is present only in responses to a submission, the content
- * only with `?decode=`, once the transaction is certified.
- */
-type TransactionJson = Partial<ContentJson> & {
-    readonly id: string;
-    readonly status: TransactionStage;
-    readonly duplicate?: boolean;
-    readonly block?: PlaceJson;
-};
-
-/** What the envelope of a transaction says. */
-type ContentJson = {
-    /** Name of common.HeaderType, such as `MESSAGE`. */
-    readonly type: string;
-    readonly creator: CreatorJson;
-    /** As the creator wrote it; orderers do not verify it. */
-    readonly time: string | null;
-    /** Bytes of the envelope. */
-    readonly size: number;
-    /** Present with `?decode=`: base64, text, or any JSON value. */
-    readonly data?: unknown;
-};
-
-/** `fingerprint`: SHA-256 of the public key in DER. */
-type CreatorJson = {
-    readonly mspId: string;
-    readonly fingerprint: string;
-};
-
-/**
- * Position of a transaction in the chain. `hash` and `time` are present once the block is
- * certified.
- */
-type PlaceJson = {
-    readonly number: string;
-    readonly index: number;
-    readonly hash?: string;
-    readonly time?: string;
-};
-
-/**
- * Result of one item of a list. `status` is the HTTP status that a single submission would have
- * had.
- */
-type ItemJson = {
-    readonly index: number;
-    readonly status: number;
-    readonly id?: string;
-    readonly duplicate?: boolean;
-    readonly block?: PlaceJson;
-    readonly problem?: {
-        readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
-        readonly detail: string;
-    };
-};
-
-/** Reasons to reject an envelope. `api/rest/errors.ts` has status, title and remedy for each. */
-type RejectionCode = 'bad-envelope' | 'wrong-type' | 'no-such-channel' | 'too-large' | 'bad-signature' | 'not-a-writer' | 'identity-conflict' | 'pool-full' | 'recovering' | 'catching-up' | 'shutting-down' | 'not-a-consenter' | 'config-outdated' | 'config-unauthorised' | 'config-invalid' | 'restart-too-soon' | 'too-many-waiters';
-
-/** Evidence as JSON. Bytes are in base64. */
-type Evidence = {
-    readonly version: 1;
-    /** ID of the consenter that signed both statements. */
-    readonly consenter: number;
-    readonly kind: StatementKind;
-    readonly statements: readonly {
-        readonly signed: string;
-        readonly signature: string;
-    }[];
-    readonly members: {
-        /** Number of the config block that was in force. */
-        readonly configBlock: string;
-        /** All config blocks after block 0, up to and including `configBlock`. */
-        readonly blocks: readonly string[];
-    };
-};
-
-type StatementKind = keyof typeof subjectBytes | 'block';
-
-/**
- * Length of the subject of each kind of statement, in bytes: what the statement is about. The rest
- * of the statement is its content.
- */
-declare const subjectBytes: {
-    readonly checkpoint: 8;
-    readonly 'view-change': 8;
-    readonly 'new-view': 4;
-    readonly batch: 16;
-};
-
-/** `transactions`: ids, ids with envelopes, or absent, depending on `?transactions=`. */
-type BlockJson = HeaderJson & {
-    readonly bytes: string;
-    readonly count: number;
-    readonly transactions?: readonly string[] | readonly FullTransactionJson[];
-};
-
-/** All a light client needs of a block. The genesis block has no time, sequence or signatures. */
-type HeaderJson = {
-    readonly number: string;
-    readonly hash: string;
-    readonly previousHash: string;
-    readonly dataHash: string;
-    readonly time: string | null;
-    readonly sequence: string | null;
-    readonly kind: 'config' | 'transactions';
-    /**
-     * `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its
-     * creator may be forged. Absent in version 0.1.
-     */
-    readonly writers?: 'listed' | 'anyone';
-    readonly certificate: CertificateJson;
-};
-
-type CertificateJson = {
-    readonly lastConfig: string;
-    readonly metadataValue: string;
-    readonly signatures: readonly SignatureJson[];
-};
-
-type SignatureJson = {
-    readonly consenter: number;
-    readonly identifierHeader: string;
-    readonly signature: string;
-};
-
-type FullTransactionJson = {
-    readonly id: string;
-    readonly envelope: string;
-};
-
-/** An event of the stream of headers. `configBlock`: common.Block, if it is of the kind `config`. */
-type HeaderEventJson = HeaderJson & {
-    readonly configBlock?: string;
-};
-
-type ChainJson = {
-    readonly channel: string;
-    readonly height: string;
-    readonly tip: string;
-    readonly genesis: string;
-    readonly lastConfigBlock: string;
-    readonly oldest: string;
-    readonly time: string | null;
-    /** True while the orderer fetches newer blocks from others. Absent in version 0.1. */
-    readonly catchingUp?: boolean;
-};
-
-type ClusterJson = {
-    readonly self: number;
-    readonly n: number;
-    readonly f: number;
-    readonly quorum: number;
-    readonly view: string;
-    readonly primary: number;
-    readonly role: 'primary' | 'backup' | 'changing' | 'recovering' | 'following';
-    /** Transactions certified at this orderer, averaged over the last ten seconds. */
-    readonly transactionsPerSecond: number;
-    readonly provider: string;
-    readonly durability: 'sync' | 'memory';
-    readonly members: readonly MemberJson[];
-    /** Of the ledger. Absent if it cannot be read, and in earlier versions. */
-    readonly disk?: DiskJson;
-    /** The earliest expiry in the certificate chain of the API. Absent without TLS. */
-    readonly certificateExpires?: string;
-    /** Equal at orderers that have the same clients. Present if `api.access` is `clients`. */
-    readonly clientsDigest?: string;
-    /** Absent in earlier versions. */
-    readonly warnings?: readonly WarningJson[];
-};
-
-type MemberJson = {
-    readonly id: number;
-    readonly mspId: string;
-    readonly endpoint: string;
-    readonly publicKey: string;
-    readonly connected: boolean;
-    /** Version of its program; empty if it is unknown. */
-    readonly version: string;
-    /**
-     * Version of the protocol between it and this orderer; of this orderer: the newest one it supports.
-     */
-    readonly protocol: number;
-    readonly height: string;
-    readonly lag: string;
-    readonly view: string;
-    readonly role: MemberRole;
-    /** What carries the connection to it. */
-    readonly provider: string;
-    /** Its faults that this orderer has counted since its start. */
-    readonly suspicions: readonly SuspicionJson[];
-    /** True if it is the primary, and this orderer suspects it. */
-    readonly isSuspected: boolean;
-    /** Sentences: why it is not ready, as far as this orderer can see. */
-    readonly notReady: readonly string[];
-};
-
-type MemberRole = 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
-
-type SuspicionJson = {
-    readonly reason: string;
-    readonly count: number;
-};
-
-type DiskJson = {
-    readonly freeBytes: string;
-    readonly totalBytes: string;
-};
-
-/** A fault of this orderer's files or settings. It does not affect readiness. */
-type WarningJson = {
-    readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored';
-    /** The path of the file, or the name of the setting. */
-    readonly subject: string;
-    /** Sentences with the cause and the remedy. */
-    readonly detail: string;
-};
-
-type EnvelopeOptions = {
-    readonly channel: string;
-    /** MSP id, the organisation of the key. Default `ClientMSP`, as in a local network. */
-    readonly msp?: string;
-    /**
-     * The certificate of the key, in PEM, for channels under Hyperledger Fabric's rules. By default, the
-     * public key is the identity.
-     */
-    readonly certificate?: string;
-    readonly signer: Signer;
-    readonly data: Uint8Array;
-};
-
-/**
- * Returns a signed envelope (common.Envelope) for `Client.submit`. Each has a new nonce, so the same
- * data twice is two transactions. To repeat a submission, send the same envelope again.
- */
-declare function createEnvelope({ channel, msp, signer, certificate, data, }: EnvelopeOptions): Uint8Array;
-
-/** Certificates and keys are in PEM format. */
-type Credentials = {
-    readonly token?: string | undefined;
-    /** The CAs of the orderers' certificates. Default: those that Node trusts. */
-    readonly ca?: string | undefined;
-    /** A client certificate, and its key. */
-    readonly certificate?: string | undefined;
-    readonly key?: string | undefined;
-};
-
-/** Returns `fetch` with these credentials, for the option `fetch` of a `Client`. */
-declare function createFetch(credentials: Credentials): Fetch;
-
-/** The orderer rejected the request. `/problems/{code}` on any orderer explains the code. */
-declare class ProblemError extends Error {
-    readonly name = "ProblemError";
-    readonly code: string;
-    readonly problem: ProblemJson;
-    /** Time after which the orderer may accept the same request. */
-    readonly retryAfterMs: number | undefined;
-    constructor(problem: ProblemJson, retryAfterMs?: number);
-}
-
-/** RFC 9457. Extension members hold the details: `limit`, `size`, `id`, `block`, `errors` … */
-type ProblemJson = {
-    readonly type: string;
-    readonly title: string;
-    readonly status: number;
-    readonly code: string;
-    readonly detail: string;
-    readonly instance: string;
-    readonly [extension: string]: unknown;
-};
-
-export { CoordinationClient };
-export type { CoordinationOptions, CreateOptions, Lock, NodeChange, TransactionPart, WatchOptions };
-export { CoordinationError };
-export type { AclEntry, Stat };
-export type { Crypto, PublicKey, Signer };
-export { generateSigner, nodeCrypto as defaultCrypto, signerFromPem };
-export type { Receipt, ReceiptVerdict };
-export { verifyReceipt };
 export type { StreamOptions };
 export type { ClientOptions, DataOptions, SubmitOptions };
 export { Client };
@@ -915,3 +907,11 @@ export { createFetch };
 export type { Fetch };
 export { ProblemError };
 export type { BlockJson, ChainJson, ClusterJson, HeaderEventJson, ItemJson, ProblemJson, TransactionJson };
+export { CoordinationClient };
+export type { CoordinationOptions, CreateOptions, Lock, NodeChange, TransactionPart, WatchOptions };
+export { CoordinationError };
+export type { AclEntry, Stat };
+export type { Crypto, PublicKey, Signer };
+export { generateSigner, nodeCrypto as defaultCrypto, signerFromPem };
+export type { Receipt, ReceiptVerdict };
+export { verifyReceipt };

@@ -2,10 +2,10 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { problems } from '../api/rest/errors.ts';
+import { problems } from '../api/http/errors.ts';
 import { codeOf, root, type Source, sources } from './support/sources.ts';
 
-const folders = ['orderer', 'ledger', 'rdma-binding', 'api', 'coordination', 'deploy', 'fabric'];
+const folders = ['orderer', 'ledger', 'rdma-binding', 'api', 'coordination', 'deploy', 'fabric', 'cli', 'bench', 'package'];
 
 /** Path prefixes. One with `!` excludes files that an earlier one includes. */
 type Paths = readonly string[];
@@ -33,8 +33,8 @@ const services: Paths = [
   'orderer/evidence/',
   'orderer/journal/journal.ts',
   'orderer/observability/',
-  'orderer/reconfiguration/config-history.ts',
-  'orderer/reconfiguration/epoch.ts',
+  'orderer/epoch/config-history.ts',
+  'orderer/epoch/epoch.ts',
   'orderer/runtime/',
   'orderer/transport/transport.ts',
   'orderer/types.ts',
@@ -60,57 +60,61 @@ const layers: Readonly<Record<string, Rule>> = {
   // Composition root
   'orderer/main.ts': {
     imports: [
-      'orderer/orderer.ts',
-      'orderer/config.ts',
+      'orderer/host/orderer.ts',
+      'orderer/settings/config.ts',
       'orderer/settings/settings-reader.ts',
       'orderer/observability/',
-      'orderer/runtime/log-output.ts',
+      'orderer/observability/log-output.ts',
       'orderer/runtime/optimise-early.ts',
-      'orderer/runtime/stored-file.ts',
-      'orderer/runtime/text-file.ts',
+      'orderer/files/stored-file.ts',
+      'orderer/files/text-file.ts',
       'node:',
     ],
   },
-  'orderer/open-channel.ts': {
-    imports: ['orderer/', '!orderer/main.ts', '!orderer/orderer.ts', 'ledger/', 'node:'],
+  'orderer/host/open-channel.ts': {
+    imports: ['orderer/', '!orderer/main.ts', '!orderer/host/orderer.ts', 'ledger/', 'node:'],
   },
-  'orderer/orderer.ts': {
+  'orderer/host/orderer.ts': {
     imports: ['orderer/', '!orderer/main.ts', 'ledger/', 'api/client/remote-chain.ts', 'node:'],
   },
-  'orderer/api-access.ts': {
+  'orderer/host/api-access.ts': {
     imports: [
       'api/client/',
-      'api/rest/access/',
+      'api/access/',
       'orderer/runtime/',
       'rdma-binding/socket-owner.ts',
       'node:',
     ],
-    types: ['api/rest/tls-handshakes.ts', 'orderer/config.ts', 'orderer/observability/log.ts'],
-  },
-  'orderer/orderer-files.ts': {
-    imports: ['orderer/api-access.ts', 'orderer/runtime/', 'orderer/settings/', 'node:'],
     types: [
-      'api/port.ts',
-      'orderer/api-adapter/local-status.ts',
-      'orderer/config.ts',
+      'api/http/tls-handshakes.ts',
+      'orderer/settings/config.ts',
       'orderer/observability/log.ts',
     ],
   },
-  'orderer/api-servers.ts': {
+  'orderer/host/orderer-files.ts': {
+    imports: ['orderer/host/api-access.ts', 'orderer/runtime/', 'orderer/settings/', 'node:'],
+    types: [
+      'api/port.ts',
+      'orderer/api-adapter/local-status.ts',
+      'orderer/settings/config.ts',
+      'orderer/observability/log.ts',
+    ],
+  },
+  'orderer/host/api-servers.ts': {
     imports: [
-      'api/operations.ts',
-      'api/rest/access/',
+      'orderer/host/operations-server.ts',
+      'api/access/',
       'api/rest/server.ts',
       'ledger/crypto/sodium.ts',
-      'orderer/config.ts',
+      'orderer/settings/config.ts',
       'node:',
     ],
-    types: ['api/port.ts', 'orderer/api-access.ts', 'orderer/observability/log.ts'],
+    types: ['api/port.ts', 'orderer/host/api-access.ts', 'orderer/observability/log.ts'],
   },
   'orderer/reconfiguration/epoch-manager.ts': {
     imports: [
       ...base,
-      'orderer/channel.ts',
+      'orderer/channel/channel.ts',
       'orderer/reconfiguration/',
       'orderer/transport/null-transport.ts',
     ],
@@ -119,7 +123,7 @@ const layers: Readonly<Record<string, Rule>> = {
 
   // Interfaces
   'api/': { imports: pureLedger },
-  'api/operations.ts': {
+  'orderer/host/operations-server.ts': {
     imports: ['api/rest/', '!api/rest/server.ts', 'node:crypto', 'node:http'],
     types: ['api/port.ts'],
   },
@@ -152,7 +156,7 @@ const layers: Readonly<Record<string, Rule>> = {
       ...services,
       'api/port.ts',
       'orderer/admission/types.ts',
-      'orderer/channel.ts',
+      'orderer/channel/channel.ts',
       'orderer/reconfiguration/epoch-manager.ts',
     ],
   },
@@ -161,25 +165,25 @@ const layers: Readonly<Record<string, Rule>> = {
       'api/client/',
       'api/dashboard/build.mjs',
       'api/hidden-characters.ts',
-      'api/operations.ts',
-      'api/rest/http-server.ts',
-      'api/rest/limits.ts',
-      'api/rest/access/client-list.ts',
-      'api/rest/access/roles.ts',
+      'orderer/host/operations-server.ts',
+      'api/http/http-server.ts',
+      'api/http/limits.ts',
+      'api/access/client-list.ts',
+      'api/access/roles.ts',
       'coordination/',
       'ledger/',
-      'orderer/config.ts',
+      'orderer/settings/config.ts',
       'orderer/journal/disk-journal.ts',
       'orderer/observability/log.ts',
-      'orderer/runtime/certificate-check.ts',
+      'orderer/files/certificate-check.ts',
       'ledger/io/durable-folder.ts',
-      'orderer/runtime/identity.ts',
-      'orderer/runtime/incarnation.ts',
-      'orderer/runtime/live-files.ts',
+      'orderer/files/identity.ts',
+      'orderer/recovery/incarnation.ts',
+      'orderer/files/live-files.ts',
       'orderer/runtime/optimise-early.ts',
-      'orderer/runtime/stored-file.ts',
-      'orderer/runtime/text-file.ts',
-      'orderer/runtime/tls-files.ts',
+      'orderer/files/stored-file.ts',
+      'orderer/files/text-file.ts',
+      'orderer/files/tls-files.ts',
       'orderer/runtime/version.ts',
       'orderer/settings/settings-reader.ts',
       'rdma-binding/nic.ts',
@@ -218,7 +222,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'fabric/main.ts': {
     imports: [
       'fabric/',
-      'orderer/runtime/log-output.ts',
+      'orderer/observability/log-output.ts',
       'orderer/runtime/optimise-early.ts',
       'node:',
     ],
@@ -229,7 +233,7 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: [
       ...pureLedger,
       'ledger/crypto/node.ts',
-      'orderer/runtime/certificate-check.ts',
+      'orderer/files/certificate-check.ts',
       'yaml',
       'node:',
     ],
@@ -240,7 +244,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'fabric/tls/',
       'api/limits/',
       'orderer/observability/log.ts',
-      'orderer/runtime/certificate-check.ts',
+      'orderer/files/certificate-check.ts',
       'node:',
     ],
     types: [
@@ -254,7 +258,7 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: [
       'api/limits/',
       ...pureLedger,
-      'api/rest/browser-access.ts',
+      'api/http/browser-access.ts',
       'fabric/channels/channel.ts',
       'fabric/operations/',
       'node:',
@@ -266,7 +270,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'fabric/tls/',
       'api/limits/',
       ...pureLedger,
-      'api/rest/response-buffers.ts',
+      'api/http/response-buffers.ts',
       'ledger/crypto/node.ts',
       'fabric/channels/',
       '@grpc/grpc-js',
@@ -282,14 +286,14 @@ const layers: Readonly<Record<string, Rule>> = {
       'ledger/',
       'orderer/',
       '!orderer/main.ts',
-      '!orderer/orderer.ts',
+      '!orderer/host/orderer.ts',
       'cli/machine/durable-files.ts',
       'fabric/grpc/deliver-client.ts',
       'fabric/rest/channel-rest.ts',
       'rdma-binding/sockets.ts',
       'node:',
     ],
-    types: ['api/port.ts', 'api/rest/browser-access.ts'],
+    types: ['api/port.ts', 'api/http/browser-access.ts'],
     starts: ['fabric/channels/channel-thread.ts'],
   },
   'fabric/rest/': {
@@ -330,14 +334,14 @@ const layers: Readonly<Record<string, Rule>> = {
   'bench/long-chain.ts': { imports: ['deploy/', 'ledger/', 'orderer/', 'node:'] },
 
   // Orchestrator
-  'orderer/channel.ts': {
+  'orderer/channel/channel.ts': {
     imports: [
       'orderer/',
       '!orderer/api-adapter/',
       '!orderer/journal/',
       '!orderer/main.ts',
-      '!orderer/open-channel.ts',
-      '!orderer/orderer.ts',
+      '!orderer/host/open-channel.ts',
+      '!orderer/host/orderer.ts',
       '!orderer/transport/',
       ...base,
     ],
@@ -363,7 +367,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'orderer/catch-up/download.ts',
       'orderer/verification/received-blocks.ts',
     ],
-    types: [...services, 'orderer/channel.ts'],
+    types: [...services, 'orderer/channel/channel.ts'],
   },
   'orderer/recovery/': {
     imports: [...base, 'orderer/consensus/'],
@@ -374,7 +378,7 @@ const layers: Readonly<Record<string, Rule>> = {
     types: ['orderer/consensus/types.ts'],
   },
   'orderer/observability/': {
-    imports: ['orderer/consensus/suspicion.ts'],
+    imports: ['orderer/consensus/pbft/suspicion.ts'],
     types: [...pureLedger, 'orderer/consensus/'],
   },
   'orderer/runtime/': {
@@ -401,7 +405,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'node:os',
       'node:worker_threads',
     ],
-    types: ['ledger/store/store.ts', 'orderer/reconfiguration/config-history.ts'],
+    types: ['ledger/store/store.ts', 'orderer/epoch/config-history.ts'],
     starts: ['orderer/verification/'],
   },
   'orderer/transport/': {
@@ -432,10 +436,10 @@ const layers: Readonly<Record<string, Rule>> = {
   'rdma-binding/': { imports: ['node:'] },
 
   // Base
-  'orderer/config.ts': { imports: ['orderer/settings/', 'node:net', 'node:path'] },
+  'orderer/settings/config.ts': { imports: ['orderer/settings/', 'node:net', 'node:path'] },
   'orderer/settings/': {
     imports: ['ledger/json-fault.ts', 'node:net'],
-    types: ['orderer/config.ts'],
+    types: ['orderer/settings/config.ts'],
   },
   'orderer/dependencies.ts': { imports: [], types: [...pureLedger, ...services] },
   'orderer/types.ts': { imports: [], types: ['orderer/consensus/types.ts'] },
@@ -661,7 +665,7 @@ t.test('manuals: named files and cited sections exist', async (t) => {
       .map(([, name]) => `${manual}: ${name}`),
   );
   t.strictSame(missing, []);
-  const protocol = readFileSync(join(root, 'orderer/consensus/protocol.md'), 'utf8');
+  const protocol = readFileSync(join(root, 'orderer/consensus/pbft/protocol.md'), 'utf8');
   const cited = all.flatMap(({ text }) => text.match(/(?<=protocol\.md[^)]*§)\d+/g) ?? []);
   t.ok(cited.length > 0);
   t.strictSame(

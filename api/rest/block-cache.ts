@@ -11,9 +11,9 @@ import {
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
+import { type Problem, problem } from '../http/errors.ts';
 import type { BlockJson, CertificateJson, HeaderJson, PlaceJson } from '../json-types.ts';
 import type { ChannelPort } from '../port.ts';
-import { type Problem, problem } from './errors.ts';
 import { formatNumber } from './parameters.ts';
 import { base64, formatTime, hex } from './text.ts';
 

@@ -3,7 +3,7 @@
  * total size of unfinished bodies is bounded, so that many slow clients cannot exhaust the memory.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type Problem, problem } from './errors.ts';
+import { type Problem, problem } from '../http/errors.ts';
 
 /**
  * The first buffer of a body has room for this multiple of its first chunk, so that most bodies never

@@ -4,12 +4,12 @@
  * sent, so a slow client uses no memory, and a stream can be resumed anywhere.
  */
 import type { BlockNumber } from '../../ledger/types.ts';
+import { isProblem, schemaProblem } from '../http/errors.ts';
+import { formatEvent, formatPosition, parseCursor, retryText } from '../http/event-stream.ts';
+import type { Limits } from '../http/limits.ts';
 import type { CancelSignal } from '../port.ts';
 import type { ParsedBlock } from './block-cache.ts';
-import { isProblem, schemaProblem } from './errors.ts';
-import { formatEvent, formatPosition, parseCursor, retryText } from './event-stream.ts';
 import { pollUntil } from './height-waiters.ts';
-import type { Limits } from './limits.ts';
 import { textType } from './media-types.ts';
 import type { BlockStart, QueryParameters } from './parameters.ts';
 import {

@@ -3,7 +3,7 @@
  * that trusts only block 0 can derive the consenters of a later block.
  */
 import type { BlockNumber } from '../../ledger/types.ts';
-import { isProblem, type Problem } from './errors.ts';
+import { isProblem, type Problem } from '../http/errors.ts';
 import type { ChannelContext } from './route.ts';
 
 /**

@@ -7,21 +7,12 @@ import { strict as assert } from 'node:assert';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
-import { keepConnection } from '../limits/connection-limit.ts';
-import type { ChannelPort, Port } from '../port.ts';
-import type { AccessControl } from './access/access-control.ts';
-import type { Client } from './access/roles.ts';
-import { BlockCache } from './block-cache.ts';
-import { BodyReader } from './body-reader.ts';
-import { BrowserAccess, type BrowserAccessOptions } from './browser-access.ts';
-import { ClientSignal } from './client-signal.ts';
-import { isProblem, type Problem, problem } from './errors.ts';
-import { HeightWaiters } from './height-waiters.ts';
-import type { Limits } from './limits.ts';
-import { bodyEncodingOf, mediaTypeOf, negotiateMediaType } from './media-types.ts';
-import { type QueryParameters, readQuery } from './parameters.ts';
-import { readWithoutFalseDenial, waitBeforeRead } from './read-waits.ts';
-import { authorise, checkRequest } from './request-checks.ts';
+import type { AccessControl } from '../access/access-control.ts';
+import type { Client } from '../access/roles.ts';
+import { BrowserAccess, type BrowserAccessOptions } from '../http/browser-access.ts';
+import { ClientSignal } from '../http/client-signal.ts';
+import { isProblem, type Problem, problem } from '../http/errors.ts';
+import type { Limits } from '../http/limits.ts';
 import {
   type CommonHeaders,
   formatProblem,
@@ -31,8 +22,18 @@ import {
   sendProblem,
   sendResponse,
   sendStream,
-} from './respond.ts';
-import { ConcurrencyLimit, ResponseBufferLimit } from './response-buffers.ts';
+} from '../http/respond.ts';
+import { ConcurrencyLimit, ResponseBufferLimit } from '../http/response-buffers.ts';
+import type { SimpleHead } from '../http/simple-head.ts';
+import { keepConnection } from '../limits/connection-limit.ts';
+import type { ChannelPort, Port } from '../port.ts';
+import { BlockCache } from './block-cache.ts';
+import { BodyReader } from './body-reader.ts';
+import { HeightWaiters } from './height-waiters.ts';
+import { bodyEncodingOf, mediaTypeOf, negotiateMediaType } from './media-types.ts';
+import { type QueryParameters, readQuery } from './parameters.ts';
+import { readWithoutFalseDenial, waitBeforeRead } from './read-waits.ts';
+import { authorise, checkRequest } from './request-checks.ts';
 import { RetryAfterScheduler } from './retry-after.ts';
 import {
   type ChannelContext,
@@ -46,7 +47,6 @@ import {
   type StreamResponse,
 } from './route.ts';
 import { allowedMethods } from './routes.ts';
-import type { SimpleHead } from './simple-head.ts';
 import { hex } from './text.ts';
 
 export type Logger = { error(fields: object, message: string): void };

@@ -5,9 +5,9 @@
  */
 import { encodeList, parseHeaders, splitList } from '../../ledger/envelope.ts';
 import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
+import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
 import type { ItemResult, ListResult, SignedForClient, SubmitOptions } from '../port.ts';
 import { ParsedBlock } from './block-cache.ts';
-import { isProblem, type Problem, problem, schemaProblem } from './errors.ts';
 import type { QueryParameters } from './parameters.ts';
 import type { ChannelRequest } from './route.ts';
 import { type Submission, signForClient } from './submission.ts';

@@ -4,7 +4,7 @@
  */
 import { parse } from 'node:querystring';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { type Problem, schemaProblem } from './errors.ts';
+import { type Problem, schemaProblem } from '../http/errors.ts';
 import type { Schema } from './schemas.ts';
 
 export type QueryParameter<T> = {

@@ -1,11 +1,11 @@
 /** The checks that decide whether a request is served at all: its form, its web page, its client. */
 import type { IncomingMessage } from 'node:http';
+import type { AccessControl, AccessRequest } from '../access/access-control.ts';
+import { type Client, checkRole } from '../access/roles.ts';
+import type { BrowserAccess } from '../http/browser-access.ts';
+import { isProblem, type Problem, problem } from '../http/errors.ts';
+import type { CommonHeaders } from '../http/respond.ts';
 import type { ChannelPort } from '../port.ts';
-import type { AccessControl, AccessRequest } from './access/access-control.ts';
-import { type Client, checkRole } from './access/roles.ts';
-import type { BrowserAccess } from './browser-access.ts';
-import { isProblem, type Problem, problem } from './errors.ts';
-import type { CommonHeaders } from './respond.ts';
 import type { Route } from './route.ts';
 
 const clientWithoutRoles: Client = { name: undefined, roles: new Set() };

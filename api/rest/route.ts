@@ -5,12 +5,12 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Client } from '../access/roles.ts';
+import type { Problem } from '../http/errors.ts';
+import type { Limits } from '../http/limits.ts';
 import type { CancelSignal, ChannelPort, Port } from '../port.ts';
-import type { Client } from './access/roles.ts';
 import type { BlockCache } from './block-cache.ts';
-import type { Problem } from './errors.ts';
 import type { HeightWaiters } from './height-waiters.ts';
-import type { Limits } from './limits.ts';
 import {
   integerParameter,
   type ParameterValues,

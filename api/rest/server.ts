@@ -10,13 +10,13 @@ import {
   fastify,
 } from 'fastify';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import { AccessControl } from '../access/access-control.ts';
+import type { BrowserAccessOptions } from '../http/browser-access.ts';
+import { problem } from '../http/errors.ts';
+import { createHttpServer, type HttpServerOptions, rejectOnSocket } from '../http/http-server.ts';
+import { defaultLimits, type Limits } from '../http/limits.ts';
 import type { Port } from '../port.ts';
-import { AccessControl } from './access/access-control.ts';
-import type { BrowserAccessOptions } from './browser-access.ts';
 import { Dispatcher, type HttpExchange, type Logger, queryOf } from './dispatcher.ts';
-import { problem } from './errors.ts';
-import { createHttpServer, type HttpServerOptions, rejectOnSocket } from './http-server.ts';
-import { defaultLimits, type Limits } from './limits.ts';
 import { methodsOf, pathsOf, prepareRoute } from './route.ts';
 import { submitRoute } from './routes/submit.ts';
 import { routes } from './routes.ts';

@@ -3,12 +3,12 @@
  * the simplest form (`submission-connection.ts`).
  */
 import type { Socket } from 'node:net';
+import { rejectOnSocket } from '../http/http-server.ts';
+import type { Limits } from '../http/limits.ts';
+import { parseSimpleHead } from '../http/simple-head.ts';
+import { type Submission, SubmissionConnection } from '../http/submission-connection.ts';
 import type { Dispatcher } from './dispatcher.ts';
-import { rejectOnSocket } from './http-server.ts';
-import type { Limits } from './limits.ts';
 import type { PreparedRoute } from './route.ts';
-import { parseSimpleHead } from './simple-head.ts';
-import { type Submission, SubmissionConnection } from './submission-connection.ts';
 
 /** A client repeats its head, but for the length of the body. */
 const cachedHeadsMax = 1_000;

@@ -5,9 +5,9 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { countItems, encodeList } from '../../ledger/envelope.ts';
+import { type Client, checkRole } from '../access/roles.ts';
+import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
 import type { ChannelPort } from '../port.ts';
-import { type Client, checkRole } from './access/roles.ts';
-import { isProblem, type Problem, problem, schemaProblem } from './errors.ts';
 import { envelopesType, jsonType } from './media-types.ts';
 import { fromBase64 } from './text.ts';
 import { createTurnQueue } from './turn-queue.ts';

@@ -9,7 +9,7 @@ import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Auditor } from '../../ledger/verify/audit.ts';
 import { verifyChainStart } from '../../ledger/verify/chain-start.ts';
-import { readStoredFile } from '../../orderer/runtime/stored-file.ts';
+import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { Failure } from '../terminal/failure.ts';
 import { createClient, parseUrl } from './connection.ts';
 

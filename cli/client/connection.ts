@@ -6,7 +6,7 @@ import { Client } from '../../api/client/client.ts';
 import { isTlsFailure, ProblemError, ResponseError } from '../../api/client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { readStoredFile } from '../../orderer/runtime/stored-file.ts';
+import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import { describeInstalled } from '../machine/unit.ts';
 import {

@@ -2,13 +2,13 @@
 import { existsSync } from 'node:fs';
 import { type Credentials, createFetch } from '../../api/client/credentials.ts';
 import { withToken } from '../../api/client/request.ts';
-import type { OrdererConfig } from '../../orderer/config.ts';
 import {
   isToken,
   readCertificates,
   readKeyPair,
   readToken,
-} from '../../orderer/runtime/tls-files.ts';
+} from '../../orderer/files/tls-files.ts';
+import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { findInstalledConfig } from '../machine/orderer-folder.ts';
 import { caFile, networkHome, tokenFile } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import { liveFilesAgeMaxMs } from '../../orderer/runtime/live-files.ts';
+import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { findInstalledFolders } from '../machine/unit.ts';
 import { findConfiguredFolders, recordAddresses, setAddresses } from '../members/addresses.ts';
 import type { Addresses } from '../members/remote-steps.ts';

@@ -12,7 +12,7 @@ import { toHex } from '../../ledger/text.ts';
 import { Auditor, auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { verifyEvidence } from '../../ledger/verify/evidence.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
-import { decodeText } from '../../orderer/runtime/text-file.ts';
+import { decodeText } from '../../orderer/files/text-file.ts';
 import { readChain } from '../client/block-source.ts';
 import { readTrustedGenesis } from '../client/connection.ts';
 import { openInput } from '../client/envelopes.ts';

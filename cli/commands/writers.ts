@@ -6,7 +6,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { parsePublicKey } from '../../ledger/crypto/public-key.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
-import { readTextFile } from '../../orderer/runtime/text-file.ts';
+import { readTextFile } from '../../orderer/files/text-file.ts';
 import { loadKey } from '../client/envelopes.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { changeConfig, checkChange, fetchConfig } from '../members/channel-config.ts';

@@ -2,7 +2,7 @@
 import type { Metric } from '../../api/port.ts';
 import { latencyBoundsMs, type Totals } from '../../coordination/gateway/statistics.ts';
 import { type GatewayView, outstandingOf } from '../../coordination/gateway/view.ts';
-import { earliestExpiryMs } from '../../orderer/runtime/certificate-check.ts';
+import { earliestExpiryMs } from '../../orderer/files/certificate-check.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import type { GatewayFiles } from './gateway-files.ts';
 

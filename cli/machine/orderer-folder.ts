@@ -1,8 +1,8 @@
 /** The folder of one orderer on this machine, whichever program runs it: settings, owner and process. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { formatFileName, loadConfig, type OrdererConfig } from '../../orderer/config.ts';
-import { readTextFile } from '../../orderer/runtime/text-file.ts';
+import { readTextFile } from '../../orderer/files/text-file.ts';
+import { formatFileName, loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
 import { ConfigError } from '../../orderer/settings/settings-reader.ts';
 import { Failure } from '../terminal/failure.ts';
 import { findInstalledFolders, readUnitVariables, unitOrdererOf } from './unit.ts';

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
-import { readTextFile } from '../../orderer/runtime/text-file.ts';
+import { readTextFile } from '../../orderer/files/text-file.ts';
 import { ordererUrls } from '../client/connection.ts';
 import {
   fetchInstallations,

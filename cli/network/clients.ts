@@ -9,10 +9,10 @@ import {
   formatClients,
   hashToken,
   parseClients,
-} from '../../api/rest/access/client-list.ts';
-import { roles } from '../../api/rest/access/roles.ts';
-import { readTextFile } from '../../orderer/runtime/text-file.ts';
-import { readToken } from '../../orderer/runtime/tls-files.ts';
+} from '../../api/access/client-list.ts';
+import { roles } from '../../api/access/roles.ts';
+import { readTextFile } from '../../orderer/files/text-file.ts';
+import { readToken } from '../../orderer/files/tls-files.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { Failure } from '../terminal/failure.ts';
 import { clientsFile, orderersTokenFile, tokenFile } from './home.ts';

@@ -5,7 +5,7 @@
 import { lookup } from 'node:dns/promises';
 import { basename } from 'node:path';
 import { diskFolder } from '../../ledger/io/disk.ts';
-import { readIncarnation } from '../../orderer/runtime/incarnation.ts';
+import { readIncarnation } from '../../orderer/recovery/incarnation.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import { unitName } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';

@@ -1,5 +1,5 @@
 /** Exit codes and errors of the command line. */
-import { FileError } from '../../orderer/runtime/stored-file.ts';
+import { FileError } from '../../orderer/files/stored-file.ts';
 
 /** Exit codes, as `verbatim --help` lists them. */
 export const exitCodes = {

@@ -11,7 +11,7 @@ import { diskFolder } from '../../ledger/io/disk.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { createStore } from '../../ledger/store/disk-store.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
-import { createIncarnation } from '../../orderer/runtime/incarnation.ts';
+import { createIncarnation } from '../../orderer/recovery/incarnation.ts';
 
 export const genesisFile = 'genesis.block';
 /**

@@ -15,10 +15,10 @@ import { type ApiDependencies, createApiPort } from '../../orderer/api-adapter/a
 import { ReadinessMonitor } from '../../orderer/api-adapter/readiness-monitor.ts';
 import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
 import { versionOf } from '../../orderer/encoding/protocol-versions.ts';
+import { type ChannelConnections, openChannel } from '../../orderer/host/open-channel.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { Log, LogEntry } from '../../orderer/observability/log.ts';
-import { type ChannelConnections, openChannel } from '../../orderer/open-channel.ts';
-import { describeError } from '../../orderer/runtime/log-output.ts';
+import { describeError } from '../../orderer/observability/log-output.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import { TlsTunnels } from '../../orderer/transport/tls-tunnels.ts';

@@ -12,8 +12,8 @@ import { diskFolder } from '../../ledger/io/disk.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
+import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
-import { ConfigHistory } from '../../orderer/reconfiguration/config-history.ts';
 import { BlockVerifierPool } from '../../orderer/verification/block-verifier-pool.ts';
 import {
   blockBytesMax,

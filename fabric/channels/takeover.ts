@@ -11,7 +11,7 @@ import {
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { Store } from '../../ledger/store/store.ts';
-import type { Epoch } from '../../orderer/reconfiguration/epoch.ts';
+import type { Epoch } from '../../orderer/epoch/epoch.ts';
 
 /** True if orderers of this project ordered the block, and not Fabric's own. */
 export function isOwnBlock(bytes: Uint8Array): boolean {

@@ -1,7 +1,7 @@
 /** The messages between the main thread and the thread of a channel. */
 import type { KeyObject } from 'node:crypto';
+import type { BrowserAccessOptions } from '../../api/http/browser-access.ts';
 import type { Check } from '../../api/port.ts';
-import type { BrowserAccessOptions } from '../../api/rest/browser-access.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { LogEntry, LogLevel } from '../../orderer/observability/log.ts';
 import type { DurationName } from '../../orderer/observability/metrics.ts';

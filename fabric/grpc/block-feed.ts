@@ -2,7 +2,7 @@
  * The blocks of one channel as encoded responses, for all its Deliver streams: most of them request
  * the same newest blocks at the same time.
  */
-import { ConcurrencyLimit } from '../../api/rest/response-buffers.ts';
+import { ConcurrencyLimit } from '../../api/http/response-buffers.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { FieldReader, getBytes, messageField } from '../../ledger/protobuf.ts';
 import type { Channel } from '../channels/channel.ts';

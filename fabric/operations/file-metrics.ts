@@ -1,5 +1,5 @@
 /** Metrics of the identity and the TLS files, under the names that Verbatim's alerts use. */
-import { earliestExpiryMs } from '../../orderer/runtime/certificate-check.ts';
+import { earliestExpiryMs } from '../../orderer/files/certificate-check.ts';
 import type { OrdererFiles } from '../settings/orderer-files.ts';
 import type { Metrics } from './metrics.ts';
 

@@ -3,7 +3,7 @@
  * this orderer with it. Statuses and texts are those of Fabric 3.1.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import { BrowserAccess } from '../../api/rest/browser-access.ts';
+import { BrowserAccess } from '../../api/http/browser-access.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import { createHttpServer, sendJson, sendNotFound } from '../operations/http-server.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';

@@ -10,13 +10,13 @@ import {
   type Server,
   type ServerResponse,
 } from 'node:http';
+import { BrowserAccess } from '../../api/http/browser-access.ts';
+import { type Problem, problem } from '../../api/http/errors.ts';
+import { createHttpServer, createHttpsServer, rejectOnSocket } from '../../api/http/http-server.ts';
+import { defaultLimits } from '../../api/http/limits.ts';
+import { forwardedPrefix, sendProblem } from '../../api/http/respond.ts';
 import { keepConnection } from '../../api/limits/connection-limit.ts';
 import { descriptorsMax } from '../../api/limits/descriptors.ts';
-import { BrowserAccess } from '../../api/rest/browser-access.ts';
-import { type Problem, problem } from '../../api/rest/errors.ts';
-import { createHttpServer, createHttpsServer, rejectOnSocket } from '../../api/rest/http-server.ts';
-import { defaultLimits } from '../../api/rest/limits.ts';
-import { forwardedPrefix, sendProblem } from '../../api/rest/respond.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { Channel, Registrar } from '../channels/channel.ts';
 import type { RestOptions } from '../channels/thread-messages.ts';

@@ -5,7 +5,7 @@
 import {
   type CertificateUse,
   findCertificateFault,
-} from '../../orderer/runtime/certificate-check.ts';
+} from '../../orderer/files/certificate-check.ts';
 import type { LocalIdentity } from '../channels/channel.ts';
 import { loadLocalMsp } from './local-msp.ts';
 import type { OrdererSettings } from './orderer-settings.ts';

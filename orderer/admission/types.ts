@@ -11,7 +11,7 @@ export type WaitOptions = {
   readonly signal?: Pick<AbortSignal, 'aborted' | 'addEventListener' | 'removeEventListener'>;
 };
 
-/** Why an envelope is rejected. `api/rest/errors.ts` has a status and a title for each code. */
+/** Why an envelope is rejected. `api/http/errors.ts` has a status and a title for each code. */
 export type RejectionCode =
   | 'bad-envelope'
   | 'wrong-type'

@@ -12,7 +12,7 @@ import type {
 } from '../../api/port.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
-import type { Channel } from '../channel.ts';
+import type { Channel } from '../channel/channel.ts';
 import { parseDigest, toHex } from '../encoding/bytes.ts';
 import { submitChecked } from './client-check.ts';
 import { ClientSigner } from './client-signer.ts';

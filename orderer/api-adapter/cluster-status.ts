@@ -1,7 +1,7 @@
 /** The orderers of the channel, as this one sees them. The status of a peer is not verified. */
 import type { Check, ClusterStatus, Member, MemberRole } from '../../api/port.ts';
 import { faultsTolerated, quorumSize } from '../../ledger/certificate.ts';
-import type { Status } from '../consensus/message.ts';
+import type { Status } from '../consensus/pbft/message.ts';
 import { newestProtocol } from '../encoding/protocol-versions.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { readinessChecks } from './readiness-checks.ts';

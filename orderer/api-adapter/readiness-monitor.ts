@@ -4,7 +4,7 @@
  */
 import type { Check } from '../../api/port.ts';
 import { faultsTolerated } from '../../ledger/certificate.ts';
-import type { Replica } from '../consensus/state.ts';
+import type { Replica } from '../consensus/pbft/state.ts';
 import type { Log } from '../observability/log.ts';
 
 const intervalMs = 1_000;

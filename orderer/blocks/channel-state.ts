@@ -7,7 +7,7 @@
 import { strict as assert } from 'node:assert';
 import type { Digest, Proposal, Reference, ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter, toHex } from '../encoding/bytes.ts';
-import type { Epoch } from '../reconfiguration/epoch.ts';
+import type { Epoch } from '../epoch/epoch.ts';
 
 /**
  * Batch numbers of one incarnation of an origin: H, the highest that took effect, and which of

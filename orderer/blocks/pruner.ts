@@ -10,8 +10,8 @@ import { parseCertificate, parseConsenterMetadata } from '../../ledger/certifica
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
+import type { ConfigHistory } from '../epoch/config-history.ts';
 import type { Log } from '../observability/log.ts';
-import type { ConfigHistory } from '../reconfiguration/config-history.ts';
 
 /** Blocks beyond either limit are deleted. Infinity is no limit. */
 export type Retention = { readonly ageMs: number; readonly bytes: number };

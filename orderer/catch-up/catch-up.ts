@@ -8,8 +8,8 @@
  */
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { CheckpointCertificate } from '../consensus/message.ts';
-import type { Trace } from '../consensus/trace.ts';
+import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
+import type { Trace } from '../consensus/pbft/trace.ts';
 import type { ReplicaId, Sequence } from '../consensus/types.ts';
 import { ByteReader, toHex } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/codec.ts';

@@ -5,8 +5,8 @@
  * that were already fetched are kept.
  */
 
-import type { CheckpointCertificate } from '../consensus/message.ts';
-import type { Trace } from '../consensus/trace.ts';
+import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
+import type { Trace } from '../consensus/pbft/trace.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/codec.ts';

@@ -4,12 +4,12 @@
  * a `persist` wait here until the record is durable, while the core processes further inputs.
  */
 import { strict as assert } from 'node:assert';
-import type { CoreRecord, Effect, FaultReport } from '../consensus/effect.ts';
-import type { Input } from '../consensus/input.ts';
-import type { CheckpointCertificate, Message } from '../consensus/message.ts';
-import type { Replica } from '../consensus/state.ts';
-import { step } from '../consensus/step.ts';
-import type { Trace } from '../consensus/trace.ts';
+import type { CoreRecord, Effect, FaultReport } from '../consensus/pbft/effect.ts';
+import type { Input } from '../consensus/pbft/input.ts';
+import type { CheckpointCertificate, Message } from '../consensus/pbft/message.ts';
+import type { Replica } from '../consensus/pbft/state.ts';
+import { step } from '../consensus/pbft/step.ts';
+import type { Trace } from '../consensus/pbft/trace.ts';
 import type { Reference, ReplicaId } from '../consensus/types.ts';
 import {
   type CodecContext,

@@ -10,7 +10,7 @@ import type {
   CheckpointCertificate,
   NewView,
   ViewChange,
-} from '../consensus/message.ts';
+} from '../consensus/pbft/message.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { fromHex, toHex } from '../encoding/bytes.ts';
 import { type CodecContext, encodeCertificate, signedBody } from '../encoding/codec.ts';

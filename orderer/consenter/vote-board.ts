@@ -10,7 +10,7 @@
  * batch. A register is overwritten only by a higher (sequence, view) or (incarnation, number).
  */
 
-import type { Commit, Prepare } from '../consensus/message.ts';
+import type { Commit, Prepare } from '../consensus/pbft/message.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import type { Attestation } from '../types.ts';
 

@@ -13,7 +13,7 @@ import type {
   PrePrepare,
   Status,
   ViewChange,
-} from '../consensus/message.ts';
+} from '../consensus/pbft/message.ts';
 import type { Digest, Proposal, Reference } from '../consensus/types.ts';
 import { ByteReader, ByteWriter, fromHex, toHex } from './bytes.ts';
 

@@ -3,7 +3,7 @@
  * `consensus/effect.ts`). The other kinds are written and read by the stages.
  */
 
-import type { CoreRecord } from '../consensus/effect.ts';
+import type { CoreRecord } from '../consensus/pbft/effect.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import {
   type CodecContext,

@@ -3,9 +3,9 @@
  * connections. Orderers appear by consenter id, not by their position in the config.
  */
 import type { Consenter } from '../../ledger/config/membership.ts';
-import type { FaultReport } from '../consensus/effect.ts';
-import type { Peer, Replica, Timers } from '../consensus/state.ts';
-import { slowTicksMax } from '../consensus/suspicion.ts';
+import type { FaultReport } from '../consensus/pbft/effect.ts';
+import type { Peer, Replica, Timers } from '../consensus/pbft/state.ts';
+import { slowTicksMax } from '../consensus/pbft/suspicion.ts';
 import type { ReplicaId, View } from '../consensus/types.ts';
 import type { Log, LogLevel } from './log.ts';
 import type { Metrics } from './metrics.ts';

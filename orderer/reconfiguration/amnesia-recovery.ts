@@ -10,7 +10,7 @@ import { restartRequest } from '../../ledger/config/update.ts';
 import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import type { Channel } from '../channel.ts';
+import type { Channel } from '../channel/channel.ts';
 
 /** Retry interval: a request can be lost, outdated by another config, or too early. */
 const requestIntervalMs = 1_000;

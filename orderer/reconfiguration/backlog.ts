@@ -5,9 +5,9 @@
  */
 import { faultsTolerated } from '../../ledger/certificate.ts';
 import type { Store } from '../../ledger/store/store.ts';
-import type { Channel } from '../channel.ts';
-import type { Status } from '../consensus/message.ts';
-import type { Replica } from '../consensus/state.ts';
+import type { Channel } from '../channel/channel.ts';
+import type { Status } from '../consensus/pbft/message.ts';
+import type { Replica } from '../consensus/pbft/state.ts';
 import type { ReplicaId, Sequence } from '../consensus/types.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
 

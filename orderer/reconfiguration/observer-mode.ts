@@ -4,7 +4,7 @@
  * this mode.
  */
 import { quorumSize } from '../../ledger/certificate.ts';
-import type { Channel } from '../channel.ts';
+import type { Channel } from '../channel/channel.ts';
 import { ChainFollower, type ChainFollowerDependencies } from './chain-follower.ts';
 
 /**

@@ -23,12 +23,12 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
-import type { Channel } from '../channel.ts';
+import type { Channel } from '../channel/channel.ts';
 import type { ReplicaId } from '../consensus/types.ts';
+import type { ConfigHistory } from '../epoch/config-history.ts';
+import type { Epoch } from '../epoch/epoch.ts';
 import type { Log } from '../observability/log.ts';
 import { appendRun } from '../verification/received-blocks.ts';
-import type { ConfigHistory } from './config-history.ts';
-import type { Epoch } from './epoch.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
 
 export type OperatorRestartDependencies = {

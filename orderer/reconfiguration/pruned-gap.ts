@@ -9,8 +9,8 @@ import type { Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { verifyChainStart } from '../../ledger/verify/chain-start.ts';
 import type { BlockSource } from '../catch-up/download.ts';
+import type { ConfigHistory } from '../epoch/config-history.ts';
 import type { Log } from '../observability/log.ts';
-import type { ConfigHistory } from './config-history.ts';
 
 export interface PrunedSource extends BlockSource {
   readonly name: string;

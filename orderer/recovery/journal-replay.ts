@@ -5,8 +5,8 @@
  * Records of earlier epochs are ignored.
  */
 
-import type { CoreRecord } from '../consensus/effect.ts';
-import type { CheckpointCertificate } from '../consensus/message.ts';
+import type { CoreRecord } from '../consensus/pbft/effect.ts';
+import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
 import { type CodecContext, decodeCertificate } from '../encoding/codec.ts';
 import { decodeRecord, recordKinds } from '../encoding/journal-records.ts';
 import type { JournalRecord } from '../journal/journal.ts';

@@ -5,19 +5,19 @@
 import { strict as assert } from 'node:assert';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
-import type { CoreConfig } from '../consensus/config.ts';
-import type { CoreRecord } from '../consensus/effect.ts';
-import { initialState } from '../consensus/initial-state.ts';
-import type { CheckpointCertificate } from '../consensus/message.ts';
-import { restore, retainedRecords } from '../consensus/restore.ts';
-import type { Replica } from '../consensus/state.ts';
-import type { Trace } from '../consensus/trace.ts';
+import type { CoreConfig } from '../consensus/pbft/config.ts';
+import type { CoreRecord } from '../consensus/pbft/effect.ts';
+import { initialState } from '../consensus/pbft/initial-state.ts';
+import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
+import { restore, retainedRecords } from '../consensus/pbft/restore.ts';
+import type { Replica } from '../consensus/pbft/state.ts';
+import type { Trace } from '../consensus/pbft/trace.ts';
 import type { NodeOptions } from '../dependencies.ts';
 import { toHex } from '../encoding/bytes.ts';
 import { type CodecContext, proposalDigest, viewChangeDigest } from '../encoding/codec.ts';
 import { encodeRecord, recordKinds } from '../encoding/journal-records.ts';
+import type { Epoch } from '../epoch/epoch.ts';
 import type { Journal } from '../journal/journal.ts';
-import type { Epoch } from '../reconfiguration/epoch.ts';
 import type { ReplayedState } from './journal-replay.ts';
 
 /**

@@ -1,5 +1,5 @@
 /** Finds settings that are valid, and yet do not do what the operator expects. */
-import type { OrdererConfig } from '../config.ts';
+import type { OrdererConfig } from './config.ts';
 
 export type IgnoredSetting = { readonly name: string; readonly why: string };
 

@@ -12,7 +12,7 @@ import type { BlockNumber } from '../../ledger/types.ts';
 import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { toHex } from '../encoding/bytes.ts';
-import type { ConfigHistory } from '../reconfiguration/config-history.ts';
+import type { ConfigHistory } from '../epoch/config-history.ts';
 
 /** The trusted data by which blocks are verified. */
 export type VerificationContext = {

@@ -1,8 +1,8 @@
 import t from 'tap';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { readinessChecks } from '../../orderer/api-adapter/readiness-checks.ts';
-import { restore } from '../../orderer/consensus/restore.ts';
-import { step } from '../../orderer/consensus/step.ts';
+import { restore } from '../../orderer/consensus/pbft/restore.ts';
+import { step } from '../../orderer/consensus/pbft/step.ts';
 import { config, genesis, initialStatus } from '../consensus/fixtures.ts';
 
 t.test('readiness: after a start, an orderer is not ready until it votes', async (t) => {

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { ReadinessMonitor } from '../../orderer/api-adapter/readiness-monitor.ts';
-import type { Replica } from '../../orderer/consensus/state.ts';
+import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 
 /** Replica 0 of four; `others`: what the other three report as certified. */
 function replica(certified: number, ...others: (number | undefined)[]): Replica {

@@ -4,17 +4,17 @@ import { Agent, type IncomingMessage, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
-import { NodeConnection } from '../../api/client/node-connection.ts';
-import { createOperationsServer } from '../../api/operations.ts';
-import { ClientList, formatClients, parseClients } from '../../api/rest/access/client-list.ts';
+import { ClientList, formatClients, parseClients } from '../../api/access/client-list.ts';
 import {
   createAddressList,
   findClientAddress,
   RequestCounter,
-} from '../../api/rest/access/rate-limits.ts';
+} from '../../api/access/rate-limits.ts';
+import { Client } from '../../api/client/client.ts';
+import { NodeConnection } from '../../api/client/node-connection.ts';
 import { pathsOf } from '../../api/rest/route.ts';
 import { routes } from '../../api/rest/routes.ts';
+import { createOperationsServer } from '../../orderer/host/operations-server.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { damage } from '../support/damage.ts';
 import { Writer } from '../support/fake-port.ts';

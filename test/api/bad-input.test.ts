@@ -2,7 +2,7 @@
  * Tests that each kind of invalid input gets its documented problem and leaves the chain unchanged.
  */
 import t from 'tap';
-import { problems } from '../../api/rest/errors.ts';
+import { problems } from '../../api/http/errors.ts';
 import { encodeEnvelope, encodeList, parseEnvelope } from '../../ledger/envelope.ts';
 import { concat } from '../../ledger/protobuf.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';

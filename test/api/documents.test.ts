@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
-import { problems } from '../../api/rest/errors.ts';
+import { problems } from '../../api/http/errors.ts';
 import { pathsOf } from '../../api/rest/route.ts';
 import { routes } from '../../api/rest/routes.ts';
 import { schemas } from '../../api/rest/schemas.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import type { Client } from '../../api/rest/access/roles.ts';
+import type { Client } from '../../api/access/roles.ts';
 import { readSubmission } from '../../api/rest/submission.ts';
 import { parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';

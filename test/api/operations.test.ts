@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import t from 'tap';
-import { createOperationsServer, formatMetrics } from '../../api/operations.ts';
 import type { Metric } from '../../api/port.ts';
+import { createOperationsServer, formatMetrics } from '../../orderer/host/operations-server.ts';
 
 const metrics: Metric[] = [
   { name: 'height', help: 'Certified blocks.', kind: 'gauge', values: [{ value: 7 }] },

@@ -13,7 +13,7 @@ import t, { type Test } from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { type Credentials, createFetch } from '../../api/client/credentials.ts';
 import { NodeConnection } from '../../api/client/node-connection.ts';
-import type { Limits } from '../../api/rest/limits.ts';
+import type { Limits } from '../../api/http/limits.ts';
 import { type FakeOptions, Writer } from '../support/fake-port.ts';
 import { until } from '../support/test-api.ts';
 import { TestAuthority } from '../support/test-certificates.ts';

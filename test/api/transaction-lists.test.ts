@@ -1,10 +1,10 @@
 import { createHash, createPublicKey } from 'node:crypto';
 import t from 'tap';
-import { unrestrictedClient } from '../../api/rest/access/roles.ts';
+import { unrestrictedClient } from '../../api/access/roles.ts';
+import { defaultLimits } from '../../api/http/limits.ts';
 import { BlockCache, type ParsedBlock } from '../../api/rest/block-cache.ts';
 import { streamChain } from '../../api/rest/chain-stream.ts';
 import { HeightWaiters } from '../../api/rest/height-waiters.ts';
-import { defaultLimits } from '../../api/rest/limits.ts';
 import { blockHeaders } from '../../api/rest/routes/blocks.ts';
 import { schemas } from '../../api/rest/schemas.ts';
 import { TransactionScan } from '../../api/rest/transaction-scan.ts';

@@ -28,7 +28,7 @@ t.test('profile: a sample belongs to the innermost function with a stage', async
     calls: [{ name: 'copy' }],
   };
   const blocks = { file: `${project}orderer/blocks/assembler.js`, calls: [hash] };
-  const turn = { file: `${project}orderer/channel.js`, calls: [blocks] };
+  const turn = { file: `${project}orderer/channel/channel.js`, calls: [blocks] };
   t.strictSame(stagesOf(turn), { 'event loop': 1, 'other JavaScript': 1, blocks: 3 });
   const sign = { ...hash, name: 'sign' };
   t.strictSame(stagesOf({ ...blocks, calls: [sign] }), {

@@ -4,7 +4,7 @@ import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import type { ChainStart } from '../../ledger/store/store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { Pruner, type Retention } from '../../orderer/blocks/pruner.ts';
-import { ConfigHistory } from '../../orderer/reconfiguration/config-history.ts';
+import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { memoryStore } from '../support/memory-store.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';

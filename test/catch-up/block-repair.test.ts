@@ -4,7 +4,7 @@ import { readGenesis } from '../../ledger/verify/audit.ts';
 import { BlockRepair } from '../../orderer/catch-up/block-repair.ts';
 import { encodeBlocksResponse } from '../../orderer/catch-up/peer-source.ts';
 import { ByteReader } from '../../orderer/encoding/bytes.ts';
-import { ConfigHistory } from '../../orderer/reconfiguration/config-history.ts';
+import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { memoryStore } from '../support/memory-store.ts';
 import { TestCluster } from '../support/test-cluster.ts';
 

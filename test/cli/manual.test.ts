@@ -2,13 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { AccessControl } from '../../api/rest/access/access-control.ts';
+import { AccessControl } from '../../api/access/access-control.ts';
 import { exitCodes } from '../../cli/terminal/failure.ts';
 import {
   collectMetrics,
   type MetricsSources,
 } from '../../orderer/api-adapter/prometheus-metrics.ts';
-import { accessMetrics } from '../../orderer/api-servers.ts';
+import { accessMetrics } from '../../orderer/host/api-servers.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';
 import { root } from '../support/sources.ts';
 

@@ -24,9 +24,9 @@ import {
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { loadConfig } from '../../orderer/config.ts';
-import { loadIdentity } from '../../orderer/runtime/identity.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
 import { version } from '../../orderer/runtime/version.ts';
+import { loadConfig } from '../../orderer/settings/config.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const options = {

@@ -1,8 +1,8 @@
 /** The memory for received messages is bounded, whatever a Byzantine replica sends (I19, B33). */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/initial-state.ts';
-import type { Message } from '../../orderer/consensus/message.ts';
-import { step } from '../../orderer/consensus/step.ts';
+import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import type { Message } from '../../orderer/consensus/pbft/message.ts';
+import { step } from '../../orderer/consensus/pbft/step.ts';
 import { batch, config, genesis } from './fixtures.ts';
 
 const byzantine = 3;

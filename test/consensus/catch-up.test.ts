@@ -1,6 +1,6 @@
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/initial-state.ts';
-import { step } from '../../orderer/consensus/step.ts';
+import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import { step } from '../../orderer/consensus/pbft/step.ts';
 import { config } from './fixtures.ts';
 
 const certificateAt = (sequence: number) => ({

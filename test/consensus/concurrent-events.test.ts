@@ -3,11 +3,11 @@
  * each decision is emitted once, and the replica continues.
  */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/initial-state.ts';
-import type { Input } from '../../orderer/consensus/input.ts';
-import type { CheckpointCertificate, Message } from '../../orderer/consensus/message.ts';
-import type { Replica } from '../../orderer/consensus/state.ts';
-import { step } from '../../orderer/consensus/step.ts';
+import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import type { Input } from '../../orderer/consensus/pbft/input.ts';
+import type { CheckpointCertificate, Message } from '../../orderer/consensus/pbft/message.ts';
+import type { Replica } from '../../orderer/consensus/pbft/state.ts';
+import { step } from '../../orderer/consensus/pbft/step.ts';
 import type { Reference } from '../../orderer/consensus/types.ts';
 import { digests, newViewOf, proposalOf, reference } from './readable-digests.ts';
 

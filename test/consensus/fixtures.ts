@@ -1,7 +1,7 @@
 /** Configuration and messages for unit tests of one replica among four. */
-import type { CoreConfig } from '../../orderer/consensus/config.ts';
-import type { Effect, FaultReport } from '../../orderer/consensus/effect.ts';
-import type { CheckpointCertificate, Status } from '../../orderer/consensus/message.ts';
+import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
+import type { Effect, FaultReport } from '../../orderer/consensus/pbft/effect.ts';
+import type { CheckpointCertificate, Status } from '../../orderer/consensus/pbft/message.ts';
 import type { Reference } from '../../orderer/consensus/types.ts';
 
 export const config: CoreConfig = {

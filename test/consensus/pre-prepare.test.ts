@@ -1,8 +1,8 @@
 /** The time of a proposal when one clock is wrong or Byzantine. */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/initial-state.ts';
-import type { Input } from '../../orderer/consensus/input.ts';
-import { step } from '../../orderer/consensus/step.ts';
+import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import type { Input } from '../../orderer/consensus/pbft/input.ts';
+import { step } from '../../orderer/consensus/pbft/step.ts';
 import { batch, config, genesis, initialStatus } from './fixtures.ts';
 
 /** The time that the primary proposes, given its own clock and those of the others, ms. */

@@ -5,7 +5,7 @@ import {
   faultsTolerated,
   quorumSize,
   weakQuorumSize,
-} from '../../orderer/consensus/quorum.ts';
+} from '../../orderer/consensus/pbft/quorum.ts';
 
 const sizes = Array.from({ length: 31 }, (_, i) => i + 1);
 

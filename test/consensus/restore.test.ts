@@ -1,9 +1,9 @@
 /** The state of a replica that is restored from journals in unusual order. */
 import t from 'tap';
-import type { CoreRecord } from '../../orderer/consensus/effect.ts';
-import type { NewView, ViewChange } from '../../orderer/consensus/message.ts';
-import { restore, retainedRecords } from '../../orderer/consensus/restore.ts';
-import type { Replica } from '../../orderer/consensus/state.ts';
+import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
+import type { NewView, ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import { restore, retainedRecords } from '../../orderer/consensus/pbft/restore.ts';
+import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { configOf } from './lockstep/lockstep.ts';
 import { newViewOf, proposalOf } from './readable-digests.ts';
 

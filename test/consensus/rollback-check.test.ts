@@ -1,11 +1,11 @@
 /** A restarted replica compares its journal with the votes that the others received from it. */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/initial-state.ts';
-import type { LastReceived, Status } from '../../orderer/consensus/message.ts';
-import { restore } from '../../orderer/consensus/restore.ts';
-import { isNonVoting } from '../../orderer/consensus/rollback-check.ts';
-import type { Replica } from '../../orderer/consensus/state.ts';
-import { step } from '../../orderer/consensus/step.ts';
+import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import type { LastReceived, Status } from '../../orderer/consensus/pbft/message.ts';
+import { restore } from '../../orderer/consensus/pbft/restore.ts';
+import { isNonVoting } from '../../orderer/consensus/pbft/rollback-check.ts';
+import type { Replica } from '../../orderer/consensus/pbft/state.ts';
+import { step } from '../../orderer/consensus/pbft/step.ts';
 import { config, genesis, initialStatus } from './fixtures.ts';
 
 const nothing = { view: 0, sequence: 0 };

@@ -1,8 +1,8 @@
 /** Malformed or conflicting messages, and states that a correct replica never reaches. */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/initial-state.ts';
-import type { Message } from '../../orderer/consensus/message.ts';
-import { step } from '../../orderer/consensus/step.ts';
+import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import type { Message } from '../../orderer/consensus/pbft/message.ts';
+import { step } from '../../orderer/consensus/pbft/step.ts';
 import { batch, config, genesis, reportedFaults } from './fixtures.ts';
 
 const backup = () => initialState(config, { certificate: genesis });

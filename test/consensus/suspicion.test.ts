@@ -1,12 +1,12 @@
 /** View timeouts, suspicions and their withdrawal. */
 import t from 'tap';
-import { initialState } from '../../orderer/consensus/initial-state.ts';
-import type { Input } from '../../orderer/consensus/input.ts';
-import type { Message } from '../../orderer/consensus/message.ts';
-import type { Replica } from '../../orderer/consensus/state.ts';
-import { isIdle, step } from '../../orderer/consensus/step.ts';
-import { slowTicksMax, timeoutTicks } from '../../orderer/consensus/suspicion.ts';
-import { startViewChange } from '../../orderer/consensus/view-change.ts';
+import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import type { Input } from '../../orderer/consensus/pbft/input.ts';
+import type { Message } from '../../orderer/consensus/pbft/message.ts';
+import type { Replica } from '../../orderer/consensus/pbft/state.ts';
+import { isIdle, step } from '../../orderer/consensus/pbft/step.ts';
+import { slowTicksMax, timeoutTicks } from '../../orderer/consensus/pbft/suspicion.ts';
+import { startViewChange } from '../../orderer/consensus/pbft/view-change.ts';
 import { batch, config, genesis } from './fixtures.ts';
 
 /** A backup that has measured no duration of votes. */

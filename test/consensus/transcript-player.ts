@@ -20,12 +20,12 @@
  *   choose 1 null              replica 1 forges the choices of its next new-views
  *   show decide by             from now on, shows only lines with one of these words; `show all`
  */
-import type { CoreRecord, Effect } from '../../orderer/consensus/effect.ts';
-import type { Input } from '../../orderer/consensus/input.ts';
-import type { Message, NewView, ViewChange } from '../../orderer/consensus/message.ts';
-import { restore } from '../../orderer/consensus/restore.ts';
-import type { Replica } from '../../orderer/consensus/state.ts';
-import { step } from '../../orderer/consensus/step.ts';
+import type { CoreRecord, Effect } from '../../orderer/consensus/pbft/effect.ts';
+import type { Input } from '../../orderer/consensus/pbft/input.ts';
+import type { Message, NewView, ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import { restore } from '../../orderer/consensus/pbft/restore.ts';
+import type { Replica } from '../../orderer/consensus/pbft/state.ts';
+import { step } from '../../orderer/consensus/pbft/step.ts';
 import type { Digest, Reference, ReplicaId, Sequence } from '../../orderer/consensus/types.ts';
 import { type ChainPoint, SimulatedChain } from './core-simulation/simulated-chain.ts';
 import { digests, proposalOf, reference } from './readable-digests.ts';

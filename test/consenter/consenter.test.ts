@@ -1,6 +1,6 @@
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import { initialState } from '../../orderer/consensus/initial-state.ts';
+import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import { Consenter } from '../../orderer/consenter/consenter.ts';
 import { encodeRegister, registerIndex } from '../../orderer/consenter/vote-board.ts';
 import { type CodecContext, encodeFrame } from '../../orderer/encoding/codec.ts';

@@ -5,11 +5,11 @@
  */
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import type { Effect } from '../../orderer/consensus/effect.ts';
-import { initialState } from '../../orderer/consensus/initial-state.ts';
-import type { Message, ViewChange } from '../../orderer/consensus/message.ts';
-import type { Replica } from '../../orderer/consensus/state.ts';
-import { step } from '../../orderer/consensus/step.ts';
+import type { Effect } from '../../orderer/consensus/pbft/effect.ts';
+import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import type { Message, ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import type { Replica } from '../../orderer/consensus/pbft/state.ts';
+import { step } from '../../orderer/consensus/pbft/step.ts';
 import type { Digest, Proposal, Reference } from '../../orderer/consensus/types.ts';
 import {
   MessageAuthenticator,

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
-import type { CheckpointCertificate } from '../../orderer/consensus/message.ts';
+import type { CheckpointCertificate } from '../../orderer/consensus/pbft/message.ts';
 import { MessageAuthenticator } from '../../orderer/consenter/message-authenticator.ts';
 import type { CodecContext } from '../../orderer/encoding/codec.ts';
 import { noopEquivocationDetector } from '../support/noop-equivocation.ts';

@@ -29,9 +29,9 @@ import { writeBundleHeader, writeOperation } from '../../coordination/state/oper
 import { opcodes } from '../../coordination/wire/protocol.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import { loadConfig } from '../../orderer/config.ts';
-import { openOrderer } from '../../orderer/orderer.ts';
-import { readTextFile } from '../../orderer/runtime/text-file.ts';
+import { readTextFile } from '../../orderer/files/text-file.ts';
+import { openOrderer } from '../../orderer/host/orderer.ts';
+import { loadConfig } from '../../orderer/settings/config.ts';
 import { type RdmaOptions, rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 import { certifiedBlock } from '../support/certified-block.ts';

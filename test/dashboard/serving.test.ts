@@ -6,7 +6,7 @@ import { getAssets, readAssets, selectEncoding } from '../../api/dashboard/asset
 import { writeDashboard } from '../../api/dashboard/html.ts';
 import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
 import { writeReference } from '../../api/dashboard/reference/page.ts';
-import { problems } from '../../api/rest/errors.ts';
+import { problems } from '../../api/http/errors.ts';
 import { pathsOf } from '../../api/rest/route.ts';
 import { routes } from '../../api/rest/routes.ts';
 import { schemas } from '../../api/rest/schemas.ts';

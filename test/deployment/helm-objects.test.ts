@@ -1,6 +1,6 @@
 /** The objects that the Helm chart renders. */
 import t from 'tap';
-import { loadConfig } from '../../orderer/config.ts';
+import { loadConfig } from '../../orderer/settings/config.ts';
 import { chart, flags, type Manifest, render, template } from './chart.ts';
 import { image } from './containers.ts';
 import { run, skipReason } from './tools.ts';

@@ -1,7 +1,7 @@
 /** M1–M50: bugs that other implementations of such protocols had. */
 import type { Mutant, OmittedMutant } from './mutant.ts';
 
-const core = 'orderer/consensus';
+const core = 'orderer/consensus/pbft';
 
 export const knownBugs: readonly Mutant[] = [
   // Quorum and view
@@ -165,7 +165,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M23',
     bug: 'reuses the incarnation number of the previous start',
-    file: 'orderer/runtime/incarnation',
+    file: 'orderer/recovery/incarnation',
     was: 'last?.isTorn ? 2 : 1',
     becomes: '0',
   },

@@ -1,7 +1,7 @@
 /** M51–M92: each omits one rule of the protocol. Without it, simulations found errors. */
 import type { Mutant } from './mutant.ts';
 
-const core = 'orderer/consensus';
+const core = 'orderer/consensus/pbft';
 
 export const omittedRules: readonly Mutant[] = [
   {

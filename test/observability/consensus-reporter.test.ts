@@ -1,5 +1,5 @@
 import t from 'tap';
-import { slowTicksMax } from '../../orderer/consensus/suspicion.ts';
+import { slowTicksMax } from '../../orderer/consensus/pbft/suspicion.ts';
 import {
   type ClusterReport,
   ConsensusReporter,

@@ -4,9 +4,9 @@
  * rejects by itself.
  */
 import t from 'tap';
+import { problems } from '../../api/http/errors.ts';
+import type { Limits } from '../../api/http/limits.ts';
 import type { ChannelPort, Port } from '../../api/port.ts';
-import { problems } from '../../api/rest/errors.ts';
-import type { Limits } from '../../api/rest/limits.ts';
 import { buildServer } from '../../api/rest/server.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {

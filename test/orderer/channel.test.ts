@@ -3,7 +3,7 @@ import t, { type Test } from 'tap';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { Auditor } from '../../ledger/verify/audit.ts';
-import { Channel } from '../../orderer/channel.ts';
+import { Channel } from '../../orderer/channel/channel.ts';
 import { frameKinds } from '../../orderer/encoding/codec.ts';
 import { memoryStore } from '../support/memory-store.ts';
 import { until } from '../support/test-api.ts';

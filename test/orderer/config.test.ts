@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap';
-import { loadConfig } from '../../orderer/config.ts';
+import { loadConfig } from '../../orderer/settings/config.ts';
 import { ConfigError, type ConfigSources } from '../../orderer/settings/settings-reader.ts';
 
 const minimal = { id: 2, transport: { addresses: { 1: '/run/v/1', 2: '/run/v/2' } } };

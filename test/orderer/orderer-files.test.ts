@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
 import { localMetrics } from '../../orderer/api-adapter/local-status.ts';
-import { loadConfig } from '../../orderer/config.ts';
+import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
+import { openOrdererFiles } from '../../orderer/host/orderer-files.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
-import { openOrdererFiles } from '../../orderer/orderer-files.ts';
-import { liveFilesAgeMaxMs } from '../../orderer/runtime/live-files.ts';
+import { loadConfig } from '../../orderer/settings/config.ts';
 import { intermediate, pemOf, root, server, serverKey } from '../runtime/certificate-chains.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

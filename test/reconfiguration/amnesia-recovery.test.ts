@@ -7,7 +7,7 @@ import { validateUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import type { Channel } from '../../orderer/channel.ts';
+import type { Channel } from '../../orderer/channel/channel.ts';
 import { AmnesiaRecovery } from '../../orderer/reconfiguration/amnesia-recovery.ts';
 import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';
 import { until } from '../support/test-api.ts';

@@ -3,7 +3,7 @@ import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { ConfigHistory } from '../../orderer/reconfiguration/config-history.ts';
+import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { PrunedGap, type PrunedSource } from '../../orderer/reconfiguration/pruned-gap.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';

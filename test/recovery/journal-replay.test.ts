@@ -1,8 +1,8 @@
 import t from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { ChannelState } from '../../orderer/blocks/channel-state.ts';
-import type { CoreRecord } from '../../orderer/consensus/effect.ts';
-import { restore } from '../../orderer/consensus/restore.ts';
+import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
+import { restore } from '../../orderer/consensus/pbft/restore.ts';
 import type { Proposal } from '../../orderer/consensus/types.ts';
 import { toHex } from '../../orderer/encoding/bytes.ts';
 import { proposalDigest, viewChangeDigest } from '../../orderer/encoding/codec.ts';

@@ -1,8 +1,8 @@
 import t from 'tap';
-import type { CoreRecord } from '../../orderer/consensus/effect.ts';
-import { restore } from '../../orderer/consensus/restore.ts';
+import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
+import { restore } from '../../orderer/consensus/pbft/restore.ts';
+import type { Epoch } from '../../orderer/epoch/epoch.ts';
 import type { Journal } from '../../orderer/journal/journal.ts';
-import type { Epoch } from '../../orderer/reconfiguration/epoch.ts';
 import { JournalCompactor } from '../../orderer/recovery/recovered-state.ts';
 import { configOf } from '../consensus/lockstep/lockstep.ts';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import t from 'tap';
-import { earliestExpiryMs, findCertificateFault } from '../../orderer/runtime/certificate-check.ts';
+import { earliestExpiryMs, findCertificateFault } from '../../orderer/files/certificate-check.ts';
 import { type CertificateOptions, extensions, issue } from '../ledger/msp/certificate-writer.ts';
 import { clientAuth, intermediate, pemOf, root, server, serverKey } from './certificate-chains.ts';
 

@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { diskFolder } from '../../ledger/io/disk.ts';
-import { HeightMark, isOverwrittenFolder } from '../../orderer/runtime/height-mark.ts';
+import { HeightMark, isOverwrittenFolder } from '../../orderer/recovery/height-mark.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 /** A folder at height 9, and a copy of it from height 5. */

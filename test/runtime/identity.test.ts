@@ -2,7 +2,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
-import { loadIdentity } from '../../orderer/runtime/identity.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
 
 t.test('identity: a key file is rejected if other users can read it', async (t) => {
   const file = join(t.testdir(), 'key.pem');

@@ -9,7 +9,7 @@ import {
   isSameMachineStart,
   nextIncarnation,
   readMachineStart,
-} from '../../orderer/runtime/incarnation.ts';
+} from '../../orderer/recovery/incarnation.ts';
 
 const startSecond = 1_700_000_000;
 

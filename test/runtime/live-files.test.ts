@@ -3,8 +3,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { LiveFiles, liveFilesAgeMaxMs } from '../../orderer/runtime/live-files.ts';
-import { readCertificates, readKeyPair, readToken } from '../../orderer/runtime/tls-files.ts';
+import { LiveFiles, liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
+import { readCertificates, readKeyPair, readToken } from '../../orderer/files/tls-files.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 

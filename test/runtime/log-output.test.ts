@@ -9,7 +9,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { LogOutput } from '../../orderer/runtime/log-output.ts';
+import { LogOutput } from '../../orderer/observability/log-output.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test('log: after rotations, one file is open, and a deleted one takes no space', async (t) => {

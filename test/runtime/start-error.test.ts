@@ -1,7 +1,7 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { explainStartError } from '../../orderer/runtime/start-error.ts';
+import { explainStartError } from '../../orderer/files/start-error.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test('start error: names the file, the cause and the remedy', async (t) => {

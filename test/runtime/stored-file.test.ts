@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { readStoredFile } from '../../orderer/runtime/stored-file.ts';
+import { readStoredFile } from '../../orderer/files/stored-file.ts';
 
 t.test('stored file: an error names the file, the cause and the remedy', async (t) => {
   const folder = t.testdir();

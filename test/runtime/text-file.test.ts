@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import t from 'tap';
 import { findNetwork } from '../../cli/network/home.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { loadIdentity } from '../../orderer/runtime/identity.ts';
-import { readTextFile } from '../../orderer/runtime/text-file.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
+import { readTextFile } from '../../orderer/files/text-file.ts';
 
 /** The same text as editors save it. */
 const encodings: Readonly<Record<string, (text: string) => Buffer>> = {

@@ -1,6 +1,6 @@
 /** Orderers that were disconnected or suspended while the others continued. */
 import t from 'tap';
-import type { Channel } from '../../orderer/channel.ts';
+import type { Channel } from '../../orderer/channel/channel.ts';
 import { frameKinds } from '../../orderer/encoding/codec.ts';
 import { floodWithFutureMessages } from './byzantine/floods.ts';
 import type { Attack } from './byzantine/interceptor.ts';

@@ -3,7 +3,7 @@
  * orderer IDs; the transports of an epoch use positions among its consenters.
  */
 import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
-import type { Epoch } from '../../orderer/reconfiguration/epoch.ts';
+import type { Epoch } from '../../orderer/epoch/epoch.ts';
 import { type NetworkOptions, SimulatedNetwork } from './simulated-network.ts';
 
 type EpochNetwork = { readonly network: SimulatedNetwork; readonly orderers: readonly number[] };

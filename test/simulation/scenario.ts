@@ -4,8 +4,8 @@
  * call throw.
  */
 import { setImmediate } from 'node:timers/promises';
-import type { Channel } from '../../orderer/channel.ts';
-import type { Replica } from '../../orderer/consensus/state.ts';
+import type { Channel } from '../../orderer/channel/channel.ts';
+import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { SimulatedClients } from './clients.ts';
 import type { ProfileOverrides } from './run-profile.ts';
 import { recover, type SimulationOptions } from './simulate.ts';

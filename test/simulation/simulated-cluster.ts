@@ -14,7 +14,7 @@ import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { type CodecContext, frameKinds } from '../../orderer/encoding/codec.ts';
-import { codecContext, type Epoch, epochFromBlock } from '../../orderer/reconfiguration/epoch.ts';
+import { codecContext, type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
 import { type Attack, Coalition } from './byzantine/interceptor.ts';
 import { EpochNetworks } from './epoch-networks.ts';
 import { EventQueue } from './event-queue.ts';

@@ -5,10 +5,10 @@
 
 import { allocateColumns } from '../../ledger/bulk/bulk.ts';
 import type { Store } from '../../ledger/store/store.ts';
-import type { Channel } from '../../orderer/channel.ts';
+import type { Channel } from '../../orderer/channel/channel.ts';
+import type { Epoch } from '../../orderer/epoch/epoch.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
-import type { Epoch } from '../../orderer/reconfiguration/epoch.ts';
 import { type Environment, EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';

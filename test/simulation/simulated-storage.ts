@@ -15,12 +15,12 @@ import {
   openJournal,
 } from '../../orderer/journal/disk-journal.ts';
 import type { Journal, JournalState } from '../../orderer/journal/journal.ts';
-import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
 import {
   createIncarnation,
   isCopiedFolder,
   nextIncarnation,
-} from '../../orderer/runtime/incarnation.ts';
+} from '../../orderer/recovery/incarnation.ts';
+import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
 import { SimulatedTable } from './simulated-table.ts';

@@ -12,8 +12,8 @@ import {
 } from '../../orderer/consenter/vote-board.ts';
 import { toHex } from '../../orderer/encoding/bytes.ts';
 import { type CodecContext, frameKinds } from '../../orderer/encoding/codec.ts';
+import { codecContext } from '../../orderer/epoch/epoch.ts';
 import { type BatchHeader, sealBatch } from '../../orderer/payload/batch.ts';
-import { codecContext } from '../../orderer/reconfiguration/epoch.ts';
 import type { PeerId, Receiver, Transport } from '../../orderer/transport/transport.ts';
 import type { Batch } from '../../orderer/types.ts';
 import { until } from './test-api.ts';

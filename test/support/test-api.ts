@@ -2,7 +2,7 @@
  * Creates a REST server with a fake orderer. Tests use `inject`, or let it listen on a free port.
  */
 
-import type { Limits } from '../../api/rest/limits.ts';
+import type { Limits } from '../../api/http/limits.ts';
 import { buildServer } from '../../api/rest/server.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FakeOptions, FakePort } from './fake-port.ts';

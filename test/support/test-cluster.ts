@@ -19,13 +19,13 @@ import {
   serializedIdentity,
 } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import type { Channel } from '../../orderer/channel.ts';
+import type { Channel } from '../../orderer/channel/channel.ts';
 import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
+import type { Epoch } from '../../orderer/epoch/epoch.ts';
 import type { Equivocation } from '../../orderer/evidence/equivocation.ts';
 import type { DebugLog, Log, LogEntry } from '../../orderer/observability/log.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
-import type { Epoch } from '../../orderer/reconfiguration/epoch.ts';
 import { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';

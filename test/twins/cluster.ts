@@ -4,14 +4,14 @@
  * Some replicas are doubled: two correct processes with one identity, which together behave like a
  * Byzantine replica.
  */
-import type { CoreConfig } from '../../orderer/consensus/config.ts';
-import type { Effect } from '../../orderer/consensus/effect.ts';
-import { initialState } from '../../orderer/consensus/initial-state.ts';
-import type { Input } from '../../orderer/consensus/input.ts';
-import type { Message, ViewChange } from '../../orderer/consensus/message.ts';
-import { nthHighest } from '../../orderer/consensus/quorum.ts';
-import type { Replica } from '../../orderer/consensus/state.ts';
-import { step } from '../../orderer/consensus/step.ts';
+import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
+import type { Effect } from '../../orderer/consensus/pbft/effect.ts';
+import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
+import type { Input } from '../../orderer/consensus/pbft/input.ts';
+import type { Message, ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import { nthHighest } from '../../orderer/consensus/pbft/quorum.ts';
+import type { Replica } from '../../orderer/consensus/pbft/state.ts';
+import { step } from '../../orderer/consensus/pbft/step.ts';
 import type { Digest, Proposal, Reference, ReplicaId } from '../../orderer/consensus/types.ts';
 import { type ChainPoint, SimulatedChain } from '../consensus/core-simulation/simulated-chain.ts';
 

@@ -2,7 +2,7 @@
  * Runs schedules of rounds: all of a given length, or random ones. Equal clusters have the same
  * future, so it is explored only once.
  */
-import { quorumSize } from '../../orderer/consensus/quorum.ts';
+import { quorumSize } from '../../orderer/consensus/pbft/quorum.ts';
 import { Random } from '../consensus/core-simulation/random.ts';
 import { type Cluster, createCluster, type Identities } from './cluster.ts';
 import { clusterHash, deepCopy } from './cluster-copy.ts';

@@ -3,7 +3,7 @@
  * are lost. In a `votes` round pending messages are delivered once; in a `change` round the view
  * timeouts expire, and views change.
  */
-import type { Message } from '../../orderer/consensus/message.ts';
+import type { Message } from '../../orderer/consensus/pbft/message.ts';
 import { applyInput, type Cluster, certify } from './cluster.ts';
 
 /** `groups`: a letter per process. Processes with the same letter are connected. */

@@ -2,7 +2,7 @@ import t from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
-import { ConfigHistory } from '../../orderer/reconfiguration/config-history.ts';
+import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { BlockVerifierPool } from '../../orderer/verification/block-verifier-pool.ts';
 import { appendRun } from '../../orderer/verification/received-blocks.ts';
 import { SignedChain } from '../support/signed-chain.ts';

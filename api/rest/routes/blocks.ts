@@ -1,8 +1,8 @@
 /** Routes that read blocks: one block, its header, or a range. */
 import type { BlockNumber } from '../../../ledger/types.ts';
-import type { Client } from '../access/roles.ts';
+import type { Client } from '../../access/roles.ts';
+import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import type { ParsedBlock, TransactionDetail } from '../block-cache.ts';
-import { isProblem, type Problem, problem, schemaProblem } from '../errors.ts';
 import { jsonType, octetStreamType } from '../media-types.ts';
 import {
   type BlockStart,

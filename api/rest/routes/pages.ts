@@ -5,7 +5,7 @@ import { type Assets, type Encoded, getAssets, selectEncoding } from '../../dash
 import { securityHeaders } from '../../dashboard/html.ts';
 import type { OpenApiDocument } from '../../dashboard/reference/document.ts';
 import { writeReference } from '../../dashboard/reference/page.ts';
-import { problem, problems } from '../errors.ts';
+import { problem, problems } from '../../http/errors.ts';
 import { htmlType } from '../media-types.ts';
 import {
   type HttpResponse,

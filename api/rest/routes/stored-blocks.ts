@@ -1,8 +1,8 @@
 /** Routes that return many blocks in stored form, for clients that copy and verify the chain. */
 import { encodeList } from '../../../ledger/envelope.ts';
 import type { BlockNumber } from '../../../ledger/types.ts';
+import { isProblem } from '../../http/errors.ts';
 import type { CancelSignal, ChannelPort } from '../../port.ts';
-import { isProblem } from '../errors.ts';
 import { blocksType } from '../media-types.ts';
 import { blockStartParameter, integerParameter } from '../parameters.ts';
 import { type ChannelContext, channelRoute, httpResponse, noStore } from '../route.ts';

@@ -1,7 +1,8 @@
 /** Route that submits one transaction or a list, and waits for the requested stage. */
+
+import { isProblem, type Problem, problem, problems, schemaProblem } from '../../http/errors.ts';
 import type { ItemJson, TransactionJson } from '../../json-types.ts';
 import type { ItemResult, ListResult, TransactionStage } from '../../port.ts';
-import { isProblem, type Problem, problem, problems, schemaProblem } from '../errors.ts';
 import { parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import { envelopesType, jsonType, octetStreamType, textType } from '../media-types.ts';
 import { enumParameter, integerParameter } from '../parameters.ts';

@@ -1,5 +1,5 @@
 /** Routes that list transactions in pages. */
-import { isProblem } from '../errors.ts';
+import { isProblem } from '../../http/errors.ts';
 import { jsonType } from '../media-types.ts';
 import { blockStartParameter, integerParameter } from '../parameters.ts';
 import { channelRoute, httpResponse, noStore } from '../route.ts';

@@ -1,6 +1,7 @@
 /** The schema of problem documents, with the extension members that problems have. */
+
+import { problems } from '../../http/errors.ts';
 import type { PlaceJson } from '../../json-types.ts';
-import { problems } from '../errors.ts';
 import { arrayOf, described, digest, enumOf, object, text, time, uint, uint64 } from './values.ts';
 
 export const place = object<PlaceJson>({ number: uint64, index: uint, hash: digest, time }, [

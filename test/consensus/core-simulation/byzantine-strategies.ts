@@ -2,7 +2,7 @@
  * Strategies of Byzantine replicas. Such a replica runs a real core, and its strategy rewrites the
  * messages that leave. It can sign any message as itself, and none as another replica.
  */
-import type { Message, NewView, ViewChange } from '../../../orderer/consensus/message.ts';
+import type { Message, NewView, ViewChange } from '../../../orderer/consensus/pbft/message.ts';
 import type { Proposal, ReplicaId } from '../../../orderer/consensus/types.ts';
 import type { SimulatedCoreCluster } from './core-cluster.ts';
 

@@ -3,10 +3,10 @@
  * network that delays and loses messages, crashes with a restart from durable records, and
  * submitted batches. `random-run.ts` uses it.
  */
-import type { CoreConfig } from '../../../orderer/consensus/config.ts';
-import type { Input } from '../../../orderer/consensus/input.ts';
-import type { CheckpointCertificate, Message } from '../../../orderer/consensus/message.ts';
-import { quorumSize } from '../../../orderer/consensus/quorum.ts';
+import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
+import type { Input } from '../../../orderer/consensus/pbft/input.ts';
+import type { CheckpointCertificate, Message } from '../../../orderer/consensus/pbft/message.ts';
+import { quorumSize } from '../../../orderer/consensus/pbft/quorum.ts';
 import type { Digest, Reference, ReplicaId, Sequence } from '../../../orderer/consensus/types.ts';
 import { type ByzantineStrategy, twin } from './byzantine-strategies.ts';
 import { CoreChecker } from './core-checker.ts';

@@ -3,7 +3,7 @@
  * is checked, then a fault-free phase, in which the correct replicas must order everything within a
  * time limit.
  */
-import { faultsTolerated } from '../../../orderer/consensus/quorum.ts';
+import { faultsTolerated } from '../../../orderer/consensus/pbft/quorum.ts';
 import type { ReplicaId } from '../../../orderer/consensus/types.ts';
 import {
   type ByzantineStrategy,

@@ -2,7 +2,7 @@
  * Replaces `blocks/` and the ledger in simulations of the core. The chain is a function of the
  * decided order, so all replicas share one object.
  */
-import type { CheckpointCertificate } from '../../../orderer/consensus/message.ts';
+import type { CheckpointCertificate } from '../../../orderer/consensus/pbft/message.ts';
 import type { Digest, Proposal, Reference, ReplicaId } from '../../../orderer/consensus/types.ts';
 
 export type ChainPoint = Omit<CheckpointCertificate, 'signatures'> & {

@@ -2,14 +2,14 @@
  * Cheap digests and signatures for simulations: short names for texts, and tokens that contain the
  * signer. Real cryptography would take most of the time of a run.
  */
-import type { Digests } from '../../../orderer/consensus/config.ts';
+import type { Digests } from '../../../orderer/consensus/pbft/config.ts';
 import type {
   Checkpoint,
   CheckpointCertificate,
   Message,
   NewView,
   ViewChange,
-} from '../../../orderer/consensus/message.ts';
+} from '../../../orderer/consensus/pbft/message.ts';
 import type { Digest, Proposal, ReplicaId } from '../../../orderer/consensus/types.ts';
 
 export type SignedMessage = Checkpoint | ViewChange | NewView;

@@ -3,13 +3,13 @@
  * payload that may be missing, and delayed assembly and certification. It executes effects as
  * `effect.ts` requires, and loses everything that is not durable in a crash.
  */
-import type { CoreConfig } from '../../../orderer/consensus/config.ts';
-import type { CoreRecord, Effect } from '../../../orderer/consensus/effect.ts';
-import type { Input } from '../../../orderer/consensus/input.ts';
-import type { CheckpointCertificate, Message } from '../../../orderer/consensus/message.ts';
-import { restore, retainedRecords } from '../../../orderer/consensus/restore.ts';
-import type { Replica } from '../../../orderer/consensus/state.ts';
-import { isIdle, step } from '../../../orderer/consensus/step.ts';
+import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
+import type { CoreRecord, Effect } from '../../../orderer/consensus/pbft/effect.ts';
+import type { Input } from '../../../orderer/consensus/pbft/input.ts';
+import type { CheckpointCertificate, Message } from '../../../orderer/consensus/pbft/message.ts';
+import { restore, retainedRecords } from '../../../orderer/consensus/pbft/restore.ts';
+import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
+import { isIdle, step } from '../../../orderer/consensus/pbft/step.ts';
 import type { Digest, Reference, ReplicaId, Sequence } from '../../../orderer/consensus/types.ts';
 import type { SimulatedCoreCluster } from './core-cluster.ts';
 import type { ChainPoint } from './simulated-chain.ts';

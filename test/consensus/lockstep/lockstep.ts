@@ -3,14 +3,14 @@
  * `phases.ts` defines what the network and Byzantine replicas may do. This file checks that there
  * is one decision, and that no correct replica is reported as faulty.
  */
-import type { CoreConfig } from '../../../orderer/consensus/config.ts';
-import type { Effect } from '../../../orderer/consensus/effect.ts';
-import { initialState } from '../../../orderer/consensus/initial-state.ts';
-import type { Input } from '../../../orderer/consensus/input.ts';
-import type { Message } from '../../../orderer/consensus/message.ts';
-import { findSlot } from '../../../orderer/consensus/slot.ts';
-import type { Replica } from '../../../orderer/consensus/state.ts';
-import { step } from '../../../orderer/consensus/step.ts';
+import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
+import type { Effect } from '../../../orderer/consensus/pbft/effect.ts';
+import { initialState } from '../../../orderer/consensus/pbft/initial-state.ts';
+import type { Input } from '../../../orderer/consensus/pbft/input.ts';
+import type { Message } from '../../../orderer/consensus/pbft/message.ts';
+import { findSlot } from '../../../orderer/consensus/pbft/slot.ts';
+import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
+import { step } from '../../../orderer/consensus/pbft/step.ts';
 import type { Digest, ReplicaId, View } from '../../../orderer/consensus/types.ts';
 import { deepCopy } from '../../twins/cluster-copy.ts';
 import { initialStatus } from '../fixtures.ts';

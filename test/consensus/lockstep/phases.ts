@@ -2,9 +2,9 @@
  * The phases of a lockstep run. Each phase calls `pick` wherever the network or a Byzantine replica
  * has a choice, so the same code serves enumeration and random runs.
  */
-import type { Entry, NewView, ViewChange } from '../../../orderer/consensus/message.ts';
-import { computeViewStart } from '../../../orderer/consensus/new-view.ts';
-import { quorumSize } from '../../../orderer/consensus/quorum.ts';
+import type { Entry, NewView, ViewChange } from '../../../orderer/consensus/pbft/message.ts';
+import { computeViewStart } from '../../../orderer/consensus/pbft/new-view.ts';
+import { quorumSize } from '../../../orderer/consensus/pbft/quorum.ts';
 import type { Digest, ReplicaId } from '../../../orderer/consensus/types.ts';
 import { digests } from '../readable-digests.ts';
 import { configOf, type Lockstep, proposalBy } from './lockstep.ts';

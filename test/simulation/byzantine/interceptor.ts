@@ -14,9 +14,9 @@ import type {
   PrePrepare,
   Prepare,
   ViewChange,
-} from '../../../orderer/consensus/message.ts';
-import { primaryOf, type Replica } from '../../../orderer/consensus/state.ts';
-import { timeoutTicks } from '../../../orderer/consensus/suspicion.ts';
+} from '../../../orderer/consensus/pbft/message.ts';
+import { primaryOf, type Replica } from '../../../orderer/consensus/pbft/state.ts';
+import { timeoutTicks } from '../../../orderer/consensus/pbft/suspicion.ts';
 import type { Digest, Proposal, View } from '../../../orderer/consensus/types.ts';
 import {
   decodeRegister,

@@ -1,6 +1,6 @@
 /** Attacks of a primary: what it proposes, when, and to whom. */
 import { quorumSize } from '../../../ledger/certificate.ts';
-import { nullProposal } from '../../../orderer/consensus/pre-prepare.ts';
+import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
 import type { Proposal, Reference } from '../../../orderer/consensus/types.ts';
 import { frameKinds, proposalDigest } from '../../../orderer/encoding/codec.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';

@@ -4,7 +4,7 @@ import {
   decodeBlocksResponse,
   encodeBlocksResponse,
 } from '../../../orderer/catch-up/peer-source.ts';
-import type { Checkpoint } from '../../../orderer/consensus/message.ts';
+import type { Checkpoint } from '../../../orderer/consensus/pbft/message.ts';
 import { frameKinds } from '../../../orderer/encoding/codec.ts';
 import {
   type AttackHooks,

@@ -3,8 +3,13 @@
  * starts.
  */
 
-import type { Entry, NewView, Status, ViewChange } from '../../../orderer/consensus/message.ts';
-import { nullProposal } from '../../../orderer/consensus/pre-prepare.ts';
+import type {
+  Entry,
+  NewView,
+  Status,
+  ViewChange,
+} from '../../../orderer/consensus/pbft/message.ts';
+import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
 import type { Digest } from '../../../orderer/consensus/types.ts';
 import { proposalDigest, viewChangeDigest } from '../../../orderer/encoding/codec.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';

@@ -1,8 +1,8 @@
 /** Attacks with votes and block signatures: for what, when, and to whom they are sent. */
 import { signedBytes } from '../../../ledger/certificate.ts';
 import { signatureFrame } from '../../../orderer/blocks/certifier.ts';
-import type { Commit, Prepare } from '../../../orderer/consensus/message.ts';
-import { nullProposal } from '../../../orderer/consensus/pre-prepare.ts';
+import type { Commit, Prepare } from '../../../orderer/consensus/pbft/message.ts';
+import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
 import type { Digest } from '../../../orderer/consensus/types.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds, proposalDigest } from '../../../orderer/encoding/codec.ts';

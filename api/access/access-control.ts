@@ -1,0 +1,163 @@
+/**
+ * Finds the client of a request, and applies its rate limit. The policy may change at any time, and
+ * applies from the next request on, also on open connections. `docs/access.md` gives the rules.
+ */
+import type { IncomingHttpHeaders } from 'node:http';
+import type { BlockList, Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { isProblem, type Problem, problem } from '../http/errors.ts';
+import { keepConnection } from '../limits/connection-limit.ts';
+import type { ClientList } from './client-list.ts';
+import { findClientAddress, RequestCounter, rateLimitHeaders } from './rate-limits.ts';
+import { type Client, unrestrictedClient } from './roles.ts';
+
+/** The setting `api.access`. */
+export type AccessRule =
+  | { readonly kind: 'anyone' }
+  | { readonly kind: 'owner'; readonly isOwner: (socket: Socket) => boolean }
+  | { readonly kind: 'clients'; readonly clients: ClientList };
+
+export type AccessPolicy = {
+  readonly rule: AccessRule;
+  /** For each client with credentials, and for each address of the others. 0: no limit. */
+  readonly requestsPerSecond: number;
+  readonly trustedProxies: BlockList;
+};
+
+export type AccessRequest = { readonly headers: IncomingHttpHeaders; readonly socket: Socket };
+
+/** The problems that `deniedCounts` has. */
+const deniedCodes = [
+  'no-credentials',
+  'not-a-reader',
+  'not-a-writer',
+  'not-an-operator',
+  'foreign-user',
+  'rate-limited',
+] as const;
+
+/** Headers that proxies add. */
+const proxyHeaders = ['forwarded', 'x-forwarded-for', 'x-real-ip'];
+
+/** `commonName` is undefined if the certificate is not valid, and `fault` says why. */
+type PeerCertificate = {
+  readonly commonName: string | undefined;
+  readonly fault: string;
+  readonly expiresAtMs: number;
+};
+
+export class AccessControl {
+  readonly #getPolicy: () => AccessPolicy | undefined;
+  readonly #counter = new RequestCounter();
+  readonly #isOwner = new WeakMap<Socket, boolean>();
+  readonly #certificates = new WeakMap<Socket, PeerCertificate | undefined>();
+  readonly #deniedCounts = new Map<string, number>(deniedCodes.map((code) => [code, 0]));
+
+  /** Without a policy, every client has all roles and no limit. */
+  constructor(getPolicy: () => AccessPolicy | undefined = () => undefined) {
+    this.#getPolicy = getPolicy;
+  }
+
+  /** Requests that were rejected for their client, by problem code. */
+  get deniedCounts(): ReadonlyMap<string, number> {
+    return this.#deniedCounts;
+  }
+
+  /** Counts the problem if it is one of `deniedCounts`. */
+  onProblem({ code }: Problem): void {
+    const count = this.#deniedCounts.get(code);
+    if (count !== undefined) this.#deniedCounts.set(code, count + 1);
+  }
+
+  /** A problem if the request has invalid credentials, or comes from another user. */
+  identify(request: AccessRequest): Client | Problem {
+    return this.#identify(request, this.#getPolicy()?.rule);
+  }
+
+  #identify(request: AccessRequest, rule: AccessRule | undefined): Client | Problem {
+    const client = this.#findClient(request, rule);
+    // Where clients need no credentials, each of them has roles.
+    if (!isProblem(client) && client.roles.size > 0) keepConnection(request.socket);
+    return client;
+  }
+
+  #findClient(request: AccessRequest, rule: AccessRule | undefined): Client | Problem {
+    if (rule === undefined || rule.kind === 'anyone') return unrestrictedClient;
+    return rule.kind === 'owner'
+      ? this.#identifyOwner(request, rule.isOwner)
+      : this.#identifyClient(request, rule.clients);
+  }
+
+  /**
+   * Like `identify`, and counts the request towards the limit of its client. Adds the headers of the
+   * limit to `responseHeaders`.
+   */
+  admit(request: AccessRequest, responseHeaders: Record<string, string>): Client | Problem {
+    const policy = this.#getPolicy();
+    const client = this.#identify(request, policy?.rule);
+    if (policy === undefined) return client;
+    const known = isProblem(client) ? undefined : client;
+    const limit = known?.requestsPerSecond ?? policy.requestsPerSecond;
+    if (limit === 0) return client;
+    const key =
+      known?.name === undefined
+        ? `Address ${findClientAddress(request.socket.remoteAddress ?? '', request.headers, policy.trustedProxies)}`
+        : `Client "${known.name}"`;
+    const count = this.#counter.add(key, performance.now());
+    Object.assign(responseHeaders, rateLimitHeaders(limit, count));
+    if (count <= limit) return client;
+    return problem('rate-limited', `${key} is above its limit of requests per second, ${limit}.`, {
+      limit,
+    });
+  }
+
+  #identifyOwner(
+    { headers, socket }: AccessRequest,
+    isOwner: (socket: Socket) => boolean,
+  ): Client | Problem {
+    if (!this.#isOwner.has(socket)) this.#isOwner.set(socket, isOwner(socket));
+    const isForwarded = proxyHeaders.some((name) => headers[name] !== undefined);
+    if (this.#isOwner.get(socket) === true && !isForwarded) return unrestrictedClient;
+    const source = isForwarded ? 'a proxy' : 'another user';
+    return problem(
+      'foreign-user',
+      `The request comes from ${source}, and \`api.access\` is owner. \`verbatim network access clients\` lets in clients with a token.`,
+    );
+  }
+
+  /** A token decides before a certificate: a proxy may have a certificate, and pass tokens on. */
+  #identifyClient({ headers, socket }: AccessRequest, clients: ClientList): Client | Problem {
+    // Other schemes are meant for a proxy.
+    const bearer = /^bearer(?: +(.*))?$/is.exec(headers.authorization ?? '');
+    if (bearer !== null) {
+      return (
+        clients.findByToken(bearer[1] ?? '') ??
+        problem('no-credentials', 'The token is unknown, or was removed.', {
+          error: 'invalid_token',
+        })
+      );
+    }
+    if (!this.#certificates.has(socket)) this.#certificates.set(socket, readCertificate(socket));
+    const certificate = this.#certificates.get(socket);
+    if (certificate === undefined) return clients.anonymous;
+    const { commonName, fault, expiresAtMs } = certificate;
+    if (commonName === undefined || Date.now() > expiresAtMs) {
+      return problem('no-credentials', `The client certificate ${fault}.`);
+    }
+    const detail = `No client has the common name ${JSON.stringify(commonName)} of this certificate.`;
+    return clients.findByCommonName(commonName) ?? problem('no-credentials', detail);
+  }
+}
+
+/** Undefined if the client has presented none. */
+function readCertificate(socket: Socket): PeerCertificate | undefined {
+  if (!(socket instanceof TLSSocket)) return undefined;
+  const { subject, raw, valid_to: validTo } = socket.getPeerCertificate() ?? {};
+  if (raw === undefined) return undefined;
+  const invalid = (fault: string) => ({ commonName: undefined, fault, expiresAtMs: 0 });
+  if (!socket.authorized) return invalid(`is not valid: ${socket.authorizationError}`);
+  // An array if the subject has several.
+  const commonName: unknown = subject?.CN;
+  if (typeof commonName !== 'string') return invalid('must have exactly one common name');
+  return { commonName, fault: 'has expired', expiresAtMs: Date.parse(validTo) };
+}

@@ -1,0 +1,63 @@
+/** Counts the requests of each client in windows of a second, and finds the address of a client. */
+import type { IncomingHttpHeaders } from 'node:http';
+import { BlockList, isIP } from 'node:net';
+import { networkOf, withoutMapping } from '../limits/network-of.ts';
+
+const windowMs = 1_000;
+
+/** Keeps only the clients of the last second, so its size is bounded by the requests in a second. */
+export class RequestCounter {
+  /** Oldest first. */
+  readonly #windows = new Map<string, { readonly startMs: number; count: number }>();
+
+  /** Returns the number of requests of this client in its window, including this one. */
+  add(key: string, nowMs: number): number {
+    for (const [oldest, { startMs }] of this.#windows) {
+      if (nowMs - startMs < windowMs) break;
+      this.#windows.delete(oldest);
+    }
+    const window = this.#windows.get(key);
+    if (window !== undefined) return ++window.count;
+    this.#windows.set(key, { startMs: nowMs, count: 1 });
+    return 1;
+  }
+}
+
+export function rateLimitHeaders(limit: number, count: number): Record<string, string> {
+  return {
+    'ratelimit-limit': String(limit),
+    'ratelimit-remaining': String(Math.max(0, limit - count)),
+    'ratelimit-reset': String(windowMs / 1000),
+  };
+}
+
+const familyOf = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
+
+/** `ranges`: IP addresses, each with or without the length of a prefix. */
+export function createAddressList(ranges: readonly string[]): BlockList {
+  const list = new BlockList();
+  for (const [address = '', prefix] of ranges.map((range) => range.split('/'))) {
+    if (prefix === undefined) list.addAddress(address, familyOf(address));
+    else list.addSubnet(address, Number(prefix), familyOf(address));
+  }
+  return list;
+}
+
+/**
+ * The address that a limit applies to: that of the connection, or the one that a trusted proxy has
+ * appended to `X-Forwarded-For`. Earlier entries come from the client.
+ */
+export function findClientAddress(
+  remoteAddress: string,
+  headers: IncomingHttpHeaders,
+  trustedProxies: BlockList,
+): string {
+  let address = withoutMapping(remoteAddress);
+  const forwarded = headers['x-forwarded-for'];
+  for (const entry of typeof forwarded === 'string' ? forwarded.split(',').reverse() : []) {
+    const previous = withoutMapping(entry.trim());
+    if (isIP(previous) === 0 || !trustedProxies.check(address, familyOf(address))) break;
+    address = previous;
+  }
+  return networkOf(address);
+}

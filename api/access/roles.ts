@@ -1,0 +1,36 @@
+/** The roles of clients, and the problem for a client that lacks one. `docs/access.md` explains them. */
+import { type Problem, problem } from '../http/errors.ts';
+
+/**
+ * `reader`: reads the chain and the state of the orderers. `writer`: also submits data that the
+ * orderer signs. `operator`: reads, and uses the operations port.
+ */
+export const roles = ['reader', 'writer', 'operator'] as const;
+export type Role = (typeof roles)[number];
+
+/** The sender of a request. */
+export type Client = {
+  /** Its name in `clients.json`; undefined for a client without credentials. */
+  readonly name: string | undefined;
+  readonly roles: ReadonlySet<Role>;
+  /** Overrides the setting `api.requestsPerSecond`. */
+  readonly requestsPerSecond?: number;
+};
+
+/** Every client of an orderer without access control. */
+export const unrestrictedClient: Client = { name: undefined, roles: new Set(roles) };
+
+const missingRoleCodes = {
+  reader: 'not-a-reader',
+  writer: 'not-a-writer',
+  operator: 'not-an-operator',
+} as const;
+
+/** Undefined if the client has the role. */
+export function checkRole(client: Client, role: Role): Problem | undefined {
+  if (client.roles.has(role)) return undefined;
+  const needed = `This request needs the role ${role}`;
+  return client.name === undefined
+    ? problem('no-credentials', `${needed}, and has no token or client certificate.`, { role })
+    : problem(missingRoleCodes[role], `${needed}, which client "${client.name}" lacks.`, { role });
+}

@@ -1,0 +1,65 @@
+/**
+ * State transfer of a lagging replica (protocol.md §9). It is requested when a stable checkpoint is
+ * W above the last decision, or above it at all and nothing was decided for T₀. The shell fetches
+ * ledger and state, and the core continues at the checkpoint with `onCaughtUp`.
+ */
+
+import type { Reference } from '../types.ts';
+import { dropBatches, freeUpTo } from './batch-pool.ts';
+import { persistStableCheckpoint } from './checkpoint.ts';
+import type { Effect } from './effect.ts';
+import { resetFairness } from './fairness.ts';
+import { assert } from './invariants.ts';
+import type { CheckpointCertificate } from './message.ts';
+import type { Replica } from './state.ts';
+
+/** If a transfer is running, a newer checkpoint becomes its target. */
+export function requestStateTransfer(state: Replica, out: Effect[]): void {
+  const { newestCheckpoint, decided, transferTarget, timers, config } = state;
+  if (newestCheckpoint.sequence <= decided || newestCheckpoint.sequence <= transferTarget) return;
+  const isWindowBehind = newestCheckpoint.sequence >= decided + config.window;
+  if (
+    !isWindowBehind &&
+    transferTarget === 0 &&
+    timers.behindCheckpoint < config.viewTimeoutTicks
+  ) {
+    const reason = 'the missing sequences may still be decided here';
+    config.trace?.('state transfer delayed', { reason, sequence: newestCheckpoint.sequence });
+    return;
+  }
+  assert(newestCheckpoint.sequence > state.certified, 'a transfer target is above `certified`');
+  state.transferTarget = newestCheckpoint.sequence;
+  const from = newestCheckpoint.signatures.flatMap(({ replica }) =>
+    replica === config.self ? [] : [replica],
+  );
+  out.push({ kind: 'catch-up', certificate: newestCheckpoint, from });
+}
+
+/** Call when ledger and channel state stand at this certificate. Decisions continue above it. */
+export function onCaughtUp(
+  state: Replica,
+  certificate: CheckpointCertificate,
+  obsolete: readonly Reference[],
+  isEpochOver: boolean,
+  out: Effect[],
+): void {
+  const { sequence } = certificate;
+  const { timers } = state;
+  // If the target has moved on, the transfer is still running, and no decision may be emitted.
+  if (sequence >= state.transferTarget) state.transferTarget = 0;
+  dropBatches(state, obsolete);
+  if (sequence <= state.decided) return;
+  freeUpTo(state, sequence);
+  state.isEpochOver = isEpochOver;
+  state.decided = sequence;
+  state.assembled = sequence;
+  state.certified = sequence;
+  state.accepted = Math.max(state.accepted, sequence);
+  state.uncertifiedBytes = 0;
+  if (sequence > state.newestCheckpoint.sequence) state.newestCheckpoint = certificate;
+  persistStableCheckpoint(state, certificate, out);
+  timers.noProgress = 0;
+  timers.behindCheckpoint = 0;
+  timers.uncertified = 0;
+  resetFairness(state);
+}

@@ -1,0 +1,121 @@
+/**
+ * Requests for missing proposals, payload and view-changes, and the answers to such requests.
+ * Missing data is requested in the next tick, because it is usually on its way already, and then
+ * once per status interval.
+ */
+
+import type { Digest, ReplicaId } from '../types.ts';
+import { advance } from './advance.ts';
+import type { Effect } from './effect.ts';
+import type { ProposalRequest, ProposalResponse, ViewChangeRequest } from './message.ts';
+import { findViewChange, missingViewChanges } from './new-view.ts';
+import { findProposal, settledDigest } from './pre-prepare.ts';
+import { preparedDigest } from './prepare.ts';
+import { findSlot, getOrCreateSlot } from './slot.ts';
+import type { Peer, Replica, Slot } from './state.ts';
+
+const tooManyRequests = 'too many requests in this status interval';
+
+/** Tries all blocked sequences again, and requests what they still lack. */
+export function requestMissing(state: Replica, out: Effect[]): void {
+  const sequences = [...state.blockedSequences];
+  state.blockedSequences.clear();
+  for (const sequence of sequences) {
+    advance(state, sequence, out);
+    const slot = getOrCreateSlot(state, sequence);
+    if (slot !== undefined && state.blockedSequences.has(sequence))
+      requestMissingFor(state, slot, out);
+  }
+  if (state.ticks % state.config.statusTicks !== 0) return;
+  for (const peer of state.peers) {
+    peer.viewChangesSent = 0;
+    peer.proposalsSent = 0;
+  }
+  for (const message of missingViewChanges(state)) out.push({ kind: 'multicast', message });
+}
+
+function requestMissingFor(state: Replica, slot: Slot, out: Effect[]): void {
+  const { sequence } = slot;
+  if (slot.requestedAt > 0 && state.ticks - slot.requestedAt < state.config.statusTicks) return;
+  const settled = slot.decided ?? settledDigest(state, slot);
+  const digest = settled ?? slot.accepted;
+  if (digest === undefined) return;
+  slot.requestedAt = state.ticks;
+  const from = findHolders(state, slot, digest);
+  if (findProposal(state, slot, digest) === undefined) {
+    const message = { kind: 'proposal-request', sequence, digest } as const;
+    for (const to of from) out.push({ kind: 'send', to, message });
+  } else if (slot.missing.size > 0) {
+    const areKnownValid = slot.missingFor === settled;
+    out.push({ kind: 'fetch', references: [...slot.missing.values()], from, areKnownValid });
+  }
+}
+
+/** The primary, and all replicas whose messages show that they hold this proposal. */
+function findHolders(state: Replica, { sequence }: Slot, digest: Digest): ReplicaId[] {
+  const { n, self } = state.config;
+  const holders: ReplicaId[] = [];
+  for (let replica = 0; replica < n; replica++) {
+    const hasProposal =
+      preparedDigest(state, sequence, replica) === digest ||
+      findSlot(state, sequence)?.reportedDecisions[replica] === digest ||
+      replica === state.view % n ||
+      state.evidence.some(
+        ({ from, prePrepared }) =>
+          from === replica && prePrepared.some((entry) => entry.digest === digest),
+      );
+    if (hasProposal && replica !== self) holders.push(replica);
+  }
+  return holders;
+}
+
+export function onProposalRequest(
+  state: Replica,
+  from: ReplicaId,
+  { sequence, digest }: ProposalRequest,
+  out: Effect[],
+): void {
+  const peer = state.peers[from] as Peer;
+  const slot = findSlot(state, sequence);
+  const proposal = slot && findProposal(state, slot, digest);
+  if (proposal === undefined || peer.proposalsSent >= state.config.checkpointInterval) {
+    const reason = proposal === undefined ? 'the proposal is not here' : tooManyRequests;
+    state.config.trace?.('proposal request ignored', { reason, replica: from, sequence });
+    return;
+  }
+  peer.proposalsSent++;
+  out.push({ kind: 'send', to: from, message: { kind: 'proposal-response', proposal, digest } });
+}
+
+/** Keeps the proposal only if its digest is decided or settled here. */
+export function onProposalResponse(state: Replica, { proposal, digest }: ProposalResponse): void {
+  const { sequence } = proposal;
+  const slot = getOrCreateSlot(state, sequence);
+  if (slot !== undefined && (digest === slot.decided || digest === settledDigest(state, slot))) {
+    slot.proposals.set(digest, proposal);
+    return;
+  }
+  const reason = slot === undefined ? 'its sequence is outside the window' : 'it is not settled';
+  state.config.trace?.('proposal response ignored', { reason, sequence });
+}
+
+/**
+ * A request is short and its answer long. So a replica gets at most n view-changes per status
+ * interval: as many as a new-view can refer to.
+ */
+export function onViewChangeRequest(
+  state: Replica,
+  from: ReplicaId,
+  { replica, digest }: ViewChangeRequest,
+  out: Effect[],
+): void {
+  const peer = state.peers[from] as Peer;
+  const message = findViewChange(state, replica, digest);
+  if (message === undefined || peer.viewChangesSent >= state.config.n) {
+    const reason = message === undefined ? 'the view-change is not here' : tooManyRequests;
+    state.config.trace?.('view-change request ignored', { reason, replica: from });
+    return;
+  }
+  peer.viewChangesSent++;
+  out.push({ kind: 'send', to: from, message });
+}

@@ -1,0 +1,97 @@
+/**
+ * Detects a primary that orders the batches of some origins and neglects those of others
+ * (protocol.md §8). Only batches that are in no proposal count: the others wait for votes, not for
+ * the primary. `suspicion.ts` asks for the cause in every tick.
+ */
+
+import type { Reference, Sequence } from '../types.ts';
+import { comesBefore } from './batch-pool.ts';
+import type { FairnessStats, PooledBatch, Replica, SuspicionCause } from './state.ts';
+
+/** Maximum lead, in ordered batches, of one origin over another that has a batch waiting. */
+const surplusBatchesMax = 16;
+
+/** Call once per tick. `isPaused`: nothing could be proposed in it. `timeout`: T. */
+export function countWaitingTicks(state: Replica, isPaused: boolean, timeout: number): void {
+  const { fairness, pool, ticks } = state;
+  fairness.forEach((stats, origin) => {
+    const free = (pool.waitingByOrigin[origin] as PooledBatch[]).filter(
+      ({ sequence }) => sequence === 0,
+    );
+    if (free.length === 0) stats.waitingTicks = 0;
+    else if (!isPaused) stats.waitingTicks++;
+    stats.overtakenTicks = 0;
+    for (const batch of free) {
+      if (stats.highestOrdered === undefined || !comesBefore(batch.reference, stats.highestOrdered))
+        break;
+      if (!isPaused) batch.overtakenTicks++;
+      stats.overtakenTicks = Math.max(stats.overtakenTicks, batch.overtakenTicks);
+    }
+    const isLate = free.some(({ readyAt }) => ticks - readyAt >= timeout);
+    if (isLate && stats.comparedAbove === 0)
+      stats.comparedAbove = state.accepted + state.config.depth;
+    if (!isLate) {
+      stats.comparedAbove = 0;
+      stats.surplus.fill(0);
+    }
+  });
+}
+
+/** Call when these batches took effect in a sequence. */
+export function countOrdered(
+  { fairness, pool }: Replica,
+  sequence: Sequence,
+  effective: readonly Reference[],
+): void {
+  for (const reference of effective) {
+    const { origin } = reference;
+    const ownStats = fairness[origin] as FairnessStats;
+    ownStats.waitingTicks = 0;
+    if (ownStats.highestOrdered === undefined || comesBefore(ownStats.highestOrdered, reference))
+      ownStats.highestOrdered = reference;
+    const next = (pool.waitingByOrigin[origin] as PooledBatch[]).find(
+      (batch) => batch.sequence === 0,
+    );
+    const isInTurn = next === undefined || comesBefore(reference, next.reference);
+    for (const stats of fairness) {
+      if (stats.comparedAbove === 0 || sequence <= stats.comparedAbove) continue;
+      if (stats === ownStats) decrementAll(stats.surplus);
+      // A later batch of the same origin can overtake one that waits, too.
+      if (stats !== ownStats || !isInTurn)
+        stats.surplus[origin] = (stats.surplus[origin] as number) + 1;
+    }
+  }
+}
+
+function decrementAll(surplus: number[]): void {
+  surplus.forEach((batches, origin) => {
+    surplus[origin] = Math.max(0, batches - 1);
+  });
+}
+
+/** The reason to suspect the primary of unfairness, if there is one. */
+export function unfairnessCause(
+  { fairness }: Replica,
+  timeout: number,
+): SuspicionCause | undefined {
+  for (const { waitingTicks, overtakenTicks, surplus } of fairness) {
+    if (waitingTicks >= timeout) return 'batches of an orderer are not proposed';
+    if (overtakenTicks >= timeout) return 'a later batch was ordered first';
+    if (surplus.some((batches) => batches > surplusBatchesMax))
+      return 'an orderer is served less than the others';
+  }
+  return undefined;
+}
+
+/** Call after a view change or a state transfer: both invalidate the measurements. */
+export function resetFairness({ fairness, pool, ticks }: Replica): void {
+  for (const stats of fairness) {
+    stats.waitingTicks = 0;
+    stats.comparedAbove = 0;
+    stats.surplus.fill(0);
+  }
+  for (const batch of pool.batches.values()) {
+    batch.readyAt = ticks;
+    batch.overtakenTicks = 0;
+  }
+}

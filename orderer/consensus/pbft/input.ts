@@ -1,0 +1,65 @@
+/** The inputs of `step`. The shell has checked that messages are authentic and well-formed. */
+
+import type { Digest, Reference, ReplicaId, Sequence } from '../types.ts';
+import type { CheckpointCertificate, Message } from './message.ts';
+
+export type Input =
+  /** A message from another replica, or our own one after signing (see effect `sign`). */
+  | { readonly kind: 'message'; readonly from: ReplicaId; readonly message: Message }
+  /**
+   * This batch is held and valid here: replicas may prepare it, and a primary may propose it.
+   * Repetitions are harmless. `isConfig`: it contains a config envelope only, and is ordered alone.
+   */
+  | { readonly kind: 'ready'; readonly reference: Reference; readonly isConfig?: boolean }
+  /** This batch cannot be forwarded to other replicas: do not propose it or wait for its order. */
+  | { readonly kind: 'withdrawn'; readonly reference: Reference }
+  /**
+   * Time passes. `clock`: wall clock in ms. `missedTicks`: ticks that were due before this one,
+   * while the process was busy. `connected`: by replica, true if there is a live connection.
+   * `diskTicks`: how long this replica's records wait for its disk.
+   */
+  | {
+      readonly kind: 'tick';
+      readonly clock: number;
+      readonly missedTicks: number;
+      readonly connected: readonly boolean[];
+      readonly diskTicks?: number;
+    }
+  /** The result of a `decide`: a block, or none. One for each, in sequence order. */
+  | {
+      readonly kind: 'assembled';
+      readonly sequence: Sequence;
+      /**
+       * Height, hash of the newest header, and digest of the channel state after this sequence. They
+       * are read only if it can become a checkpoint.
+       */
+      readonly height: number;
+      readonly tip: Digest;
+      readonly state: Digest;
+      /** References that took effect. The others of the proposal were duplicates or obsolete. */
+      readonly effective: readonly Reference[];
+      /** Batches that can no longer take effect. */
+      readonly obsolete: readonly Reference[];
+      /** True if another config is in force above this sequence: it is the last of the epoch. */
+      readonly isEpochEnd?: boolean;
+    }
+  /**
+   * The chains of the other replicas were read after a start. `isOldCopy`: one has a block that this
+   * replica signed, of a sequence above all in its journal.
+   */
+  | { readonly kind: 'chains-checked'; readonly isOldCopy: boolean }
+  /** The administrators are about to begin a new epoch: this replica votes no more in this one. */
+  | { readonly kind: 'abstain' }
+  /** All blocks up to this sequence are certified and durable here. Never goes back. */
+  | { readonly kind: 'certified'; readonly sequence: Sequence }
+  /** The state transfer is complete: ledger and channel state stand at this certificate. */
+  | {
+      readonly kind: 'caught-up';
+      readonly certificate: CheckpointCertificate;
+      /**
+       * Ready batches that can no longer take effect, because the transfer skipped their sequences.
+       */
+      readonly obsolete: readonly Reference[];
+      /** As for `assembled`. */
+      readonly isEpochEnd?: boolean;
+    };

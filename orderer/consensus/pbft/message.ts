@@ -1,0 +1,159 @@
+/**
+ * The messages that replicas exchange about the order (protocol.md §3–§9). The sender is part of
+ * the input, not of the message: the transport has authenticated it. Messages that must convince
+ * third parties carry a signature in `proof`, which the shell adds and verifies.
+ */
+import type { Digest, Proposal, ReplicaId, Sequence, View } from '../types.ts';
+
+/** A signature, opaque to the core. Empty until the message is signed. */
+export type Proof = string;
+
+/** The primary's proposal for one sequence. Not a vote. */
+export type PrePrepare = {
+  readonly kind: 'pre-prepare';
+  readonly view: View;
+  readonly proposal: Proposal;
+  /** Digest of the proposal, computed by the receiver's codec. */
+  readonly digest: Digest;
+};
+
+export type Prepare = {
+  readonly kind: 'prepare';
+  readonly view: View;
+  readonly sequence: Sequence;
+  readonly digest: Digest;
+};
+
+export type Commit = {
+  readonly kind: 'commit';
+  readonly view: View;
+  readonly sequence: Sequence;
+  readonly digest: Digest;
+};
+
+/** The sender decided this digest. f+1 equal messages decide the sequence, in any view. */
+export type Decided = {
+  readonly kind: 'decided';
+  readonly sequence: Sequence;
+  readonly digest: Digest;
+};
+
+/** The signed state of the chain after a sequence. */
+export type Checkpoint = {
+  readonly kind: 'checkpoint';
+  readonly sequence: Sequence;
+  readonly height: number;
+  /** Header hash of the newest block. */
+  readonly tip: Digest;
+  /** Digest of the channel state (`blocks/channel-state.ts`). */
+  readonly state: Digest;
+  readonly proof: Proof;
+};
+
+/**
+ * A quorum of equal checkpoints. The one at the start of an epoch has no signatures: all replicas
+ * derive it.
+ */
+export type CheckpointCertificate = {
+  readonly sequence: Sequence;
+  readonly height: number;
+  readonly tip: Digest;
+  readonly state: Digest;
+  readonly signatures: readonly { readonly replica: ReplicaId; readonly proof: Proof }[];
+};
+
+/** A digest, and the highest view in which the sender prepared (P) or pre-prepared (Q) it. */
+export type Entry = { readonly sequence: Sequence; readonly digest: Digest; readonly view: View };
+
+export type ViewChange = {
+  readonly kind: 'view-change';
+  /** The requested view. */
+  readonly view: View;
+  readonly from: ReplicaId;
+  readonly checkpoint: CheckpointCertificate;
+  /** P: at most one entry per sequence. Ascending by sequence. */
+  readonly prepared: readonly Entry[];
+  /** Q: possibly several digests per sequence. Ascending by sequence, then digest. */
+  readonly prePrepared: readonly Entry[];
+  readonly proof: Proof;
+};
+
+export type NewView = {
+  readonly kind: 'new-view';
+  readonly view: View;
+  /** At least a quorum of view-changes, ascending by sender. */
+  readonly viewChanges: readonly { readonly replica: ReplicaId; readonly digest: Digest }[];
+  /**
+   * One choice for every sequence from the highest checkpoint + 1 up to the highest in any P or Q.
+   */
+  readonly choices: readonly { readonly sequence: Sequence; readonly digest: Digest }[];
+  readonly proof: Proof;
+};
+
+/** The state of the sender. Sent every 100 ms, and at once after a change of view or suspicion. */
+export type Status = {
+  readonly kind: 'status';
+  readonly view: View;
+  /** The view that the sender asked for; equal to `view` unless it is changing views. */
+  readonly requestedView: View;
+  /** The view whose primary the sender suspects, or −1. */
+  readonly suspectedView: View;
+  readonly accepted: Sequence;
+  readonly decided: Sequence;
+  readonly certified: Sequence;
+  readonly stable: Sequence;
+  /** True if the sender may have forgotten votes and does not vote. */
+  readonly recovering: boolean;
+  /**
+   * True if the sender has just started and asks for `lastReceived`. It does not vote until then.
+   */
+  readonly isAwaitingPeerHistory: boolean;
+  /** Wall clock of the sender, ms. */
+  readonly clock: number;
+  /** By replica. A replica whose journal was rolled back detects it from these. */
+  readonly lastReceived: readonly LastReceived[];
+};
+
+/**
+ * The highest view and the highest sequence in the view-changes and votes received from a replica.
+ */
+export type LastReceived = { readonly view: View; readonly sequence: Sequence };
+
+/** Asks for the proposal with this digest. */
+export type ProposalRequest = {
+  readonly kind: 'proposal-request';
+  readonly sequence: Sequence;
+  readonly digest: Digest;
+};
+export type ProposalResponse = {
+  readonly kind: 'proposal-response';
+  readonly proposal: Proposal;
+  readonly digest: Digest;
+};
+
+/** Asks for a view-change that a new-view refers to. The answer is the `ViewChange` itself. */
+export type ViewChangeRequest = {
+  readonly kind: 'view-change-request';
+  readonly replica: ReplicaId;
+  readonly digest: Digest;
+};
+
+/** Sent to a replica whose low watermark is below this checkpoint. */
+export type StableCheckpoint = {
+  readonly kind: 'stable-checkpoint';
+  readonly certificate: CheckpointCertificate;
+};
+
+export type Message =
+  | PrePrepare
+  | Prepare
+  | Commit
+  | Decided
+  | Checkpoint
+  | ViewChange
+  | NewView
+  | Status
+  | ProposalRequest
+  | ProposalResponse
+  | ViewChangeRequest
+  | StableCheckpoint;

@@ -1,0 +1,283 @@
+/**
+ * Starts a view (protocol.md §8; conditions A1 and A2 of Castro and Liskov, TOCS 2002). The next
+ * primary computes the initial proposals from a quorum of view-changes and sends a new-view.
+ * Backups recompute them before they enter the view. A new-view contains only digests of the
+ * view-changes: a backup requests those that it lacks (`data-requests.ts`).
+ */
+
+import type { Digest, ReplicaId, Sequence } from '../types.ts';
+import { freeUndecided } from './batch-pool.ts';
+import { onCheckpointCertificate } from './checkpoint.ts';
+import type { CoreConfig } from './config.ts';
+import type { Effect } from './effect.ts';
+import { resetFairness } from './fairness.ts';
+import { assert } from './invariants.ts';
+import type {
+  CheckpointCertificate,
+  Entry,
+  NewView,
+  ViewChange,
+  ViewChangeRequest,
+} from './message.ts';
+import { nullProposal } from './pre-prepare.ts';
+import { quorumSize, weakQuorumSize } from './quorum.ts';
+import { nonVotingReason } from './rollback-check.ts';
+import { type Peer, primaryOf, type Replica } from './state.ts';
+
+export type ViewStart = {
+  /** The highest checkpoint in the view-changes: the view begins above it. */
+  readonly checkpoint: CheckpointCertificate;
+  readonly choices: NewView['choices'];
+};
+
+/**
+ * Chooses a digest for every sequence above the highest checkpoint in these view-changes, up to the
+ * highest sequence in any P or Q. Returns undefined if they do not suffice for some sequence.
+ * Depends on its arguments only, so all replicas compute the same.
+ */
+export function computeViewStart(
+  config: CoreConfig,
+  viewChanges: readonly ViewChange[],
+): ViewStart | undefined {
+  const [first, ...rest] = viewChanges.map(({ checkpoint }) => checkpoint);
+  if (first === undefined) return undefined;
+  const checkpoint = rest.reduce((a, b) => (b.sequence > a.sequence ? b : a), first);
+  const prepared = bySequence(viewChanges.flatMap((message) => message.prepared));
+  const prePrepared = bySequence(viewChanges.flatMap((message) => message.prePrepared));
+  const highestSequence = Math.max(checkpoint.sequence, ...prepared.keys(), ...prePrepared.keys());
+  const choices: { sequence: Sequence; digest: Digest }[] = [];
+  for (let sequence = checkpoint.sequence + 1; sequence <= highestSequence; sequence++) {
+    const digest = chooseDigest(
+      config,
+      viewChanges.length,
+      sequence,
+      prepared.get(sequence) ?? [],
+      prePrepared.get(sequence) ?? [],
+    );
+    if (digest === undefined) return undefined;
+    choices.push({ sequence, digest });
+  }
+  return { checkpoint, choices };
+}
+
+function bySequence(entries: readonly Entry[]): Map<Sequence, Entry[]> {
+  const groups = new Map<Sequence, Entry[]>();
+  for (const entry of entries) {
+    const group = groups.get(entry.sequence);
+    if (group === undefined) groups.set(entry.sequence, [entry]);
+    else group.push(entry);
+  }
+  return groups;
+}
+
+/**
+ * `prepared` has at most one entry of each of the `count` view-changes, `prePrepared` at most one
+ * per view-change and digest.
+ */
+function chooseDigest(
+  config: CoreConfig,
+  count: number,
+  sequence: Sequence,
+  prepared: readonly Entry[],
+  prePrepared: readonly Entry[],
+): Digest | undefined {
+  const quorum = quorumSize(config.n);
+  const candidates = [...prepared].sort(
+    (a, b) => b.view - a.view || (a.digest < b.digest ? -1 : 1),
+  );
+  for (const { digest, view } of candidates) {
+    const conflicting = prepared.filter(
+      (entry) => entry.view > view || (entry.view === view && entry.digest !== digest),
+    );
+    const supporting = prePrepared.filter((entry) => entry.digest === digest && entry.view >= view);
+    const a1 = count - conflicting.length >= quorum;
+    const a2 = supporting.length >= weakQuorumSize(config.n);
+    if (a1 && a2) return digest;
+  }
+  const isNothingPrepared = count - prepared.length >= quorum;
+  return isNothingPrepared ? config.digests.proposal(nullProposal(sequence)) : undefined;
+}
+
+/** As the primary of the requested view, drafts a new-view once the view-changes suffice. */
+export function draftNewView(state: Replica, out: Effect[]): void {
+  const { config, requestedView: view, quorum } = state;
+  if (view === state.view || primaryOf(state, view) !== config.self) return;
+  if (state.draftedView === view) return;
+  const nonVoting = nonVotingReason(state);
+  if (nonVoting !== undefined) {
+    config.trace?.('new-view not sent', { reason: nonVoting, view });
+    return;
+  }
+  const received = state.viewChanges.flatMap((latest) =>
+    latest?.message.view === view ? [latest] : [],
+  );
+  if (received.length < quorum) {
+    const reason = 'too few view-changes were received';
+    config.trace?.('new-view not sent', { reason, view, viewChanges: received.length });
+    return;
+  }
+  const start = computeViewStart(
+    config,
+    received.map(({ message }) => message),
+  );
+  if (start === undefined) {
+    const reason = 'the view-changes do not determine all proposals';
+    config.trace?.('new-view not sent', { reason, view, viewChanges: received.length });
+    return;
+  }
+  assert(view > state.draftedView, 'a primary signs one new-view per view');
+  state.draftedView = view;
+  const viewChanges = received.map(({ message, digest }) => ({ replica: message.from, digest }));
+  // Keep them: their senders may replace them in `viewChanges` before the signature is back.
+  for (const { message, digest } of received) state.referencedViewChanges.set(digest, message);
+  const message = {
+    kind: 'new-view',
+    view,
+    viewChanges,
+    choices: start.choices,
+    proof: '',
+  } as const;
+  out.push({ kind: 'sign', message });
+}
+
+/** Handles a new-view from any sender, or our own after signing. */
+export function onNewView(state: Replica, message: NewView): void {
+  const { view, viewChanges } = message;
+  const signer = primaryOf(state, view);
+  let reason: string | undefined;
+  if (view <= state.view || view < state.requestedView) reason = 'it is for an earlier view';
+  else if (viewChanges.length < state.quorum) reason = 'it refers to too few view-changes';
+  else if (view <= (state.newViews[signer]?.view ?? 0)) reason = 'this one or a later one is known';
+  if (reason !== undefined) {
+    state.config.trace?.('new-view ignored', { reason, replica: signer, view });
+    return;
+  }
+  state.newViews[signer] = message;
+  pruneReferenced(state);
+}
+
+function pruneReferenced({ newViews, referencedViewChanges }: Replica): void {
+  const referenced = new Set(
+    newViews.flatMap((newView) => newView?.viewChanges.map(({ digest }) => digest)),
+  );
+  for (const digest of referencedViewChanges.keys())
+    if (!referenced.has(digest)) referencedViewChanges.delete(digest);
+}
+
+/** Requests for the view-changes that a received new-view refers to and that are not here. */
+export function missingViewChanges(state: Replica): ViewChangeRequest[] {
+  return state.newViews.flatMap((newView) =>
+    (newView?.viewChanges ?? []).flatMap(({ replica, digest }) =>
+      findViewChange(state, replica, digest) === undefined
+        ? [{ kind: 'view-change-request', replica, digest } as const]
+        : [],
+    ),
+  );
+}
+
+/** The view-change with this digest, if it is here. */
+export function findViewChange(
+  state: Replica,
+  replica: ReplicaId,
+  digest: Digest,
+): ViewChange | undefined {
+  const latest = state.viewChanges[replica];
+  if (latest?.digest === digest) return latest.message;
+  const index =
+    state.newView?.viewChanges.findIndex((reference) => reference.digest === digest) ?? -1;
+  return state.evidence[index] ?? state.referencedViewChanges.get(digest);
+}
+
+/** Enters each view whose new-view is complete and valid. */
+export function processNewViews(state: Replica, out: Effect[]): void {
+  for (const message of state.newViews) {
+    if (message === undefined || message.view <= state.view || message.view < state.requestedView)
+      continue;
+    const { view, viewChanges } = message;
+    const evidence = viewChanges.flatMap(
+      ({ replica, digest }) => findViewChange(state, replica, digest) ?? [],
+    );
+    if (evidence.length < viewChanges.length) {
+      const missing = viewChanges.length - evidence.length;
+      const reason = 'it refers to view-changes that are not here';
+      state.config.trace?.('new-view delayed', { reason, view, missing });
+      continue;
+    }
+    const start = verifyNewView(state, message, evidence);
+    if (start !== undefined) {
+      enterView(state, message, evidence, start, out);
+      continue;
+    }
+    const signer = primaryOf(state, view);
+    state.newViews[signer] = undefined;
+    out.push({ kind: 'report', fault: { code: 'bad-new-view', replica: signer, view } });
+  }
+}
+
+/** Recomputes the choices. Returns undefined if the new-view differs. */
+function verifyNewView(
+  state: Replica,
+  { view, viewChanges, choices }: NewView,
+  evidence: readonly ViewChange[],
+): ViewStart | undefined {
+  const isWellFormed = evidence.every(
+    (message, i) => message.view === view && message.from === viewChanges[i]?.replica,
+  );
+  const start = isWellFormed ? computeViewStart(state.config, evidence) : undefined;
+  if (start?.choices.length !== choices.length) return undefined;
+  const isDifferent = start.choices.some(
+    ({ sequence, digest }, i) => choices[i]?.sequence !== sequence || choices[i]?.digest !== digest,
+  );
+  return isDifferent ? undefined : start;
+}
+
+function enterView(
+  state: Replica,
+  message: NewView,
+  evidence: readonly ViewChange[],
+  start: ViewStart,
+  out: Effect[],
+): void {
+  // A restart and lagging replicas need the view-changes, too. Our own is in the journal already,
+  // unless it was sent before this replica lost its journal.
+  const own = state.viewChanges[state.config.self]?.message;
+  for (const viewChange of evidence) {
+    if (viewChange !== own)
+      out.push({ kind: 'persist', record: { kind: 'view', message: viewChange } });
+  }
+  out.push({ kind: 'persist', record: { kind: 'view', message } });
+  if (primaryOf(state, message.view) === state.config.self)
+    out.push({ kind: 'multicast', message });
+  installView(state, message, evidence, start);
+  onCheckpointCertificate(state, start.checkpoint, out);
+}
+
+/** A restart applies its journal record with this, too. */
+export function installView(
+  state: Replica,
+  message: NewView,
+  evidence: readonly ViewChange[],
+  { checkpoint, choices }: ViewStart,
+): void {
+  const { timers } = state;
+  assert(message.view > state.view, 'the view only rises');
+  assert(message.view >= state.requestedView, 'a replica enters no view below its requested one');
+  state.view = message.view;
+  state.requestedView = message.view;
+  (state.peers[state.config.self] as Peer).requestedView = message.view;
+  state.newView = message;
+  state.evidence = evidence;
+  state.chosenAbove = checkpoint.sequence;
+  state.chosenTo = checkpoint.sequence + choices.length;
+  state.proposed = 0;
+  state.accepted = Math.max(state.decided, state.chosenTo);
+  state.newViews.forEach((newView, signer) => {
+    if ((newView?.view ?? 0) <= state.view) state.newViews[signer] = undefined;
+  });
+  pruneReferenced(state);
+  freeUndecided(state);
+  timers.noProgress = 0;
+  timers.missingPayload = 0;
+  timers.slowPrimary = 0;
+  resetFairness(state);
+}

@@ -1,0 +1,64 @@
+/** Access to the window: the messages (`Board`) and the state (`Slot`) of each sequence. */
+
+import type { Sequence, View } from '../types.ts';
+import type { Board, Replica, Slot } from './state.ts';
+
+/** True if the sequence is above the low watermark and at most W above it. */
+export function isInWindow(state: Replica, sequence: Sequence): boolean {
+  return sequence > state.lowWatermark && sequence <= state.lowWatermark + state.config.window;
+}
+
+/** For logs: why a message for this view and sequence has no effect now. */
+export function inactiveReason(state: Replica, view: View, sequence: Sequence): string | undefined {
+  if (sequence <= state.lowWatermark) return 'its sequence is below the window';
+  if (!isInWindow(state, sequence)) return 'its sequence is above the window';
+  if (view < state.requestedView) return 'this replica has left its view';
+  return view > state.view ? 'this replica has not entered its view' : undefined;
+}
+
+export function boardOf(state: Replica, sequence: Sequence): Board {
+  return state.boards[sequence % state.config.window] as Board;
+}
+
+/** The slot of a sequence in the window, or below it while the slot is not reused. */
+export function findSlot(state: Replica, sequence: Sequence): Slot | undefined {
+  const slot = state.slots[sequence % state.config.window];
+  return slot?.sequence === sequence ? slot : undefined;
+}
+
+/**
+ * True if there is a slot or a message for this very sequence, and not only for one a window below.
+ */
+export function isKnownSequence(state: Replica, sequence: Sequence): boolean {
+  const { prePrepares, prepares, commits } = boardOf(state, sequence);
+  return (
+    findSlot(state, sequence) !== undefined ||
+    prePrepares.some((prePrepare) => prePrepare?.proposal.sequence === sequence) ||
+    prepares.some((vote) => vote?.sequence === sequence) ||
+    commits.some((vote) => vote?.sequence === sequence)
+  );
+}
+
+/** Undefined if the sequence is outside the window. */
+export function getOrCreateSlot(state: Replica, sequence: Sequence): Slot | undefined {
+  if (!isInWindow(state, sequence)) return undefined;
+  const existing = findSlot(state, sequence);
+  if (existing !== undefined) return existing;
+  const slot: Slot = {
+    sequence,
+    proposals: new Map(),
+    accepted: undefined,
+    acceptedView: -1,
+    committedAt: 0,
+    prepared: undefined,
+    prePrepared: [],
+    reportedDecisions: Array.from({ length: state.config.n }, () => undefined),
+    decided: undefined,
+    missingFor: undefined,
+    missing: new Map(),
+    requestedAt: 0,
+    payloadBytes: 0,
+  };
+  state.slots[sequence % state.config.window] = slot;
+  return slot;
+}

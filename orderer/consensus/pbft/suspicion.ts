@@ -1,0 +1,244 @@
+/**
+ * Suspicion of the primary, and the timers of view changes (protocol.md §8). A replica that
+ * suspects the primary says so in its status and continues to vote; the view ends when a quorum
+ * suspects. Timeouts count only the ticks that this replica received, so a starved machine suspects
+ * nobody. Missed ticks do count for the withdrawal of a suspicion.
+ */
+
+import type { ReplicaId } from '../types.ts';
+import { hasWaitingBatches } from './batch-pool.ts';
+import type { Effect } from './effect.ts';
+import { countWaitingTicks, unfairnessCause } from './fairness.ts';
+import { areNullRequestsOverdue } from './null-requests.ts';
+import { isBlockedByConfig } from './pre-prepare.ts';
+import { countVotes } from './quorum.ts';
+import { findSlot } from './slot.ts';
+import { isViewActive, type Peer, primaryOf, type Replica, type SuspicionCause } from './state.ts';
+import {
+  countViewRequests,
+  joinViewChange,
+  startViewChange,
+  timeoutDoublingsMax,
+} from './view-change.ts';
+import { shouldJoinHigherView } from './view-sync.ts';
+
+/**
+ * A suspicion without new cause is withdrawn after this many view timeouts. Otherwise replicas that
+ * were busy at different times would add up to a quorum.
+ */
+const suspicionExpiryTimeouts = 8;
+/**
+ * Durable writes, one after the other, that a decision may have to wait for: payload, pre-prepared
+ * and prepared record, each behind a write that is under way; and the same again at its beginning.
+ */
+export const diskWritesPerDecision = 8;
+/** The primary is reported as slow when `timers.slowPrimary` reaches this. */
+export const slowTicksMax = 64;
+
+/**
+ * The view timeout T = T₀·2^k, but at least three times the recent duration of a decision:
+ * otherwise a slow network would change views forever. A decision takes two rounds of votes. Only
+ * the second is measured, because a primary can delay the first. Nor is it shorter than a decision
+ * takes if the disks of all replicas are as slow as the own one: another primary would change
+ * nothing.
+ */
+export function timeoutTicks({ config, timers }: Replica): number {
+  const limit = config.viewTimeoutTicks * 2 ** timeoutDoublingsMax;
+  const doubled = config.viewTimeoutTicks * 2 ** timers.doublings;
+  return Math.max(Math.min(limit, Math.max(doubled, 3 * 2 * timers.voteRound)), timers.diskTimeout);
+}
+
+/** True if there is something that the primary should order. */
+export function hasPendingWork(state: Replica): boolean {
+  const { accepted, decided, blockedSequences } = state;
+  if (state.isEpochOver) return false;
+  return (
+    accepted > decided ||
+    blockedSequences.size > 0 ||
+    hasWaitingBatches(state) ||
+    areNullRequestsOverdue(state)
+  );
+}
+
+/**
+ * True if the connection to this replica is lost. A replica that was never connected since our own
+ * start may still be starting: it counts as lost 2T₀ after a quorum is connected.
+ */
+function isUnreachable({ config, peers, timers }: Replica, replica: ReplicaId): boolean {
+  const { connected, wasConnected } = peers[replica] as Peer;
+  if (connected || replica === config.self) return false;
+  return wasConnected || timers.quorumConnected >= 2 * config.viewTimeoutTicks;
+}
+
+/** True while `timers.primaryLost` runs. Without a quorum, no other primary could take over. */
+function isPrimaryLost(state: Replica): boolean {
+  return (
+    state.config.idleTimeoutTicks !== undefined &&
+    state.timers.quorumConnected > 0 &&
+    isViewActive(state) &&
+    isUnreachable(state, primaryOf(state, state.view))
+  );
+}
+
+/** The reason to suspect the primary of the active view, from this replica's own observations. */
+function findSuspicionCause(state: Replica): SuspicionCause | undefined {
+  const { timers, config } = state;
+  const primary = primaryOf(state, state.view);
+  if (primary === config.self) {
+    // A primary that suspects itself ends the view for all, so it does that only after a restart.
+    return state.recovering || state.view === state.restoredView ? 'restarted' : undefined;
+  }
+  const timeout = timeoutTicks(state);
+  if (hasPendingWork(state) && isUnreachable(state, primary)) return 'disconnected';
+  if (timers.primaryLost > (config.idleTimeoutTicks ?? 0)) return 'disconnected';
+  if (timers.noProgress >= (hasProposedAll(state) ? 3 : 1) * timeout) return 'no progress';
+  if (timers.uncertified >= 4 * timeout) return 'no certificates';
+  return unfairnessCause(state, timeout);
+}
+
+/**
+ * True if the primary has proposed all that it can, so that only votes are missing. It can delay
+ * these only briefly, while a high load on any machine can delay them for longer.
+ */
+function hasProposedAll({ accepted, decided, fairness, config }: Replica): boolean {
+  const inFlight = accepted - decided;
+  return (
+    inFlight >= config.depth ||
+    (inFlight > 0 && fairness.every(({ comparedAbove }) => comparedAbove === 0))
+  );
+}
+
+/** Updates the timers from which causes are derived. Call once per tick. */
+function updateTimers(state: Replica): void {
+  const { timers, config } = state;
+  // A lagging replica cannot assess the primary.
+  if (timers.behindCheckpoint > 0 || state.transferTarget > 0) return;
+  // Nothing can be proposed until decided sequences are certified. Sequences that are accepted and
+  // undecided do not excuse the primary, even if they fill the window.
+  const isFull = state.decided >= state.lowWatermark + config.window;
+  const lacksRoom = state.uncertifiedBytes >= config.uncertifiedBytesMax;
+  const isPaused = state.accepted <= state.decided && (isFull || lacksRoom);
+  // A primary that filled the window with sequences without effect is not excused.
+  const isExcused = isPaused && (lacksRoom || state.lastEffective > state.lowWatermark);
+  if (!hasPendingWork(state)) timers.noProgress = 0;
+  else if (!isExcused && !isFetchingPayload(state)) timers.noProgress++;
+  // The primary can supply the batches it proposed: while payload is missing, the delay is not due
+  // to votes.
+  const lacksPayload = (findSlot(state, state.decided + 1)?.missing.size ?? 0) > 0;
+  const isPipelineFull = state.accepted - state.decided >= config.depth && !lacksPayload;
+  const isBlocked = isPaused || isPipelineFull || isBlockedByConfig(state, state.accepted + 1);
+  countWaitingTicks(state, isBlocked, timeoutTicks(state));
+  const isSlow = !isBlocked && isNeglectingBatches(state);
+  timers.slowPrimary = Math.max(0, Math.min(slowTicksMax, timers.slowPrimary + (isSlow ? 1 : -1)));
+  const isUncertified =
+    state.assembled > state.certified || state.pendingCheckpoints.some(({ signed }) => signed);
+  timers.uncertified = isUncertified ? timers.uncertified + 1 : 0;
+}
+
+/**
+ * True if a batch has waited for more than two pace intervals although the primary has few
+ * sequences in flight. This is reported as a slow primary, and not a cause for suspicion: a primary
+ * under high load looks the same, and the next one may be no faster.
+ */
+function isNeglectingBatches({ pool, accepted, decided, ticks, config }: Replica): boolean {
+  if (accepted - decided >= config.depth / 4) return false;
+  return pool.waitingByOrigin.some((waiting) =>
+    waiting.some(
+      ({ sequence, readyAt }) => sequence === 0 && ticks - readyAt > 2 * config.paceTicks + 1,
+    ),
+  );
+}
+
+/**
+ * True while the next sequence lacks payload here. The primary is not blamed for that for up to 2T
+ * per sequence.
+ */
+function isFetchingPayload(state: Replica): boolean {
+  const slot = findSlot(state, state.decided + 1);
+  if (slot === undefined || slot.missing.size === 0) {
+    state.timers.missingPayload = 0;
+    return false;
+  }
+  return state.timers.missingPayload++ < 2 * timeoutTicks(state);
+}
+
+/** Call once per tick. `ticksPassed`: 1 plus the missed ticks. */
+export function watchPrimary(state: Replica, ticksPassed: number): void {
+  const { timers, peers } = state;
+  const hasConnectedQuorum = peers.filter(({ connected }) => connected).length >= state.quorum;
+  timers.quorumConnected = hasConnectedQuorum ? timers.quorumConnected + 1 : 0;
+  timers.behindCheckpoint =
+    state.newestCheckpoint.sequence > state.decided ? timers.behindCheckpoint + 1 : 0;
+  timers.primaryLost = isPrimaryLost(state) ? timers.primaryLost + 1 : 0;
+  if (!isViewActive(state)) return;
+  updateTimers(state);
+  const shouldJoin = shouldJoinHigherView(state, ticksPassed);
+  const cause =
+    findSuspicionCause(state) ?? (shouldJoin ? 'an orderer requests a higher view' : undefined);
+  if (cause !== undefined) suspect(state, cause);
+  timers.unsuspected += ticksPassed;
+  if (timers.unsuspected >= suspicionExpiryTimeouts * timeoutTicks(state)) {
+    state.suspectedView = Math.min(state.suspectedView, state.view - 1);
+  }
+  if (timers.unsuspected >= 100 * timeoutTicks(state)) {
+    timers.unsuspected = 0;
+    timers.doublings = Math.max(0, timers.doublings - 1);
+  }
+}
+
+/**
+ * A suspicion lasts until the view ends, or until it is withdrawn. The replica continues to vote.
+ */
+function suspect(state: Replica, cause: SuspicionCause): void {
+  if (state.suspectedView < state.view) state.suspicionCause = cause;
+  state.suspectedView = state.view;
+  state.timers.unsuspected = 0;
+}
+
+/**
+ * Counts the suspicions of the active view: f+1 make this replica suspect too, and a quorum ends
+ * the view.
+ */
+export function countSuspicions(state: Replica, out: Effect[]): void {
+  joinViewChange(state, out);
+  if (!isViewActive(state)) return;
+  const { config, view } = state;
+  const isSuspecting = (replica: number): boolean => {
+    if (replica === config.self) return state.suspectedView >= view;
+    const peer = state.peers[replica] as Peer;
+    return peer.suspectedView >= view || peer.requestedView > view;
+  };
+  const others = countVotes(
+    config.n,
+    true,
+    (replica) => replica !== config.self && isSuspecting(replica),
+  );
+  // If the primary itself suspects, all others do.
+  const hasPrimaryGivenUp = isSuspecting(primaryOf(state, view));
+  if (hasPrimaryGivenUp || others >= state.weakQuorum) suspect(state, 'others suspect the primary');
+  if (countVotes(config.n, true, isSuspecting) >= state.quorum)
+    startViewChange(state, view + 1, out);
+}
+
+/**
+ * Requests the next view when the requested one does not begin within T. The timer runs while a
+ * quorum requests this view or a higher one, and stops when f+1 replicas have entered it: they will
+ * send the new-view, and a replica that went on would be alone. If the next primary is unreachable
+ * and a quorum is connected, the timeout is T/3, and not 0: others may still be connected to that
+ * primary and enter its view.
+ */
+export function watchViewChange(state: Replica, out: Effect[]): void {
+  if (isViewActive(state)) return;
+  const { timers, requestedView, peers, config } = state;
+  const isInView = (replica: number): boolean =>
+    (peers[replica]?.status?.view ?? 0) >= requestedView;
+  const hasBegun = countVotes(config.n, true, isInView) >= state.weakQuorum;
+  const isRequested = countViewRequests(state) >= state.quorum && !hasBegun;
+  timers.viewChange = isRequested ? timers.viewChange + 1 : 0;
+  const isPrimaryUnreachable =
+    3 * timers.viewChange >= timeoutTicks(state) &&
+    timers.quorumConnected > 0 &&
+    isUnreachable(state, primaryOf(state, requestedView));
+  if (isPrimaryUnreachable || timers.viewChange >= timeoutTicks(state))
+    startViewChange(state, requestedView + 1, out);
+}

@@ -1,0 +1,236 @@
+/**
+ * The composition root: opens the channel (`open-channel.ts`) with the connections that the settings
+ * name, and serves the REST API and the metrics (`api-servers.ts`).
+ */
+import { dirname, join } from 'node:path';
+import { RemoteChain } from '../../api/client/remote-chain.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
+import type { Signer } from '../../ledger/crypto/crypto.ts';
+import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
+import { makeDurable } from '../../ledger/io/durable-folder.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
+import { createAdministration } from '../api-adapter/administration.ts';
+import { createApiPort } from '../api-adapter/api-adapter.ts';
+import { ReadinessMonitor } from '../api-adapter/readiness-monitor.ts';
+import type { ReplicaId } from '../consensus/types.ts';
+import { boardRegisters } from '../consenter/vote-board.ts';
+import { versionOf } from '../encoding/protocol-versions.ts';
+import type { Epoch } from '../epoch/epoch.ts';
+import { loadOrdererKeys } from '../files/identity.ts';
+import type { LiveFiles } from '../files/live-files.ts';
+import { checkFoldersWritable, explainStartError } from '../files/start-error.ts';
+import { FileError, readStoredFile } from '../files/stored-file.ts';
+import type { Log } from '../observability/log.ts';
+import { hasForeignFiles } from '../recovery/incarnation.ts';
+import { randomNonce } from '../runtime/nonces.ts';
+import { version } from '../runtime/version.ts';
+import type { OrdererConfig } from '../settings/config.ts';
+import { FallbackTransport, type ShouldConnect } from '../transport/fallback-transport.ts';
+import { type RdmaOptions, rdmaTransport } from '../transport/rdma-transport.ts';
+import type { Transport } from '../transport/transport.ts';
+import { openApiServers } from './api-servers.ts';
+import { type ChannelConnections, openChannel } from './open-channel.ts';
+import { openOrdererFiles } from './orderer-files.ts';
+
+export type Orderer = {
+  /** Base URL of the REST API. */
+  readonly url: string;
+  /** Reports that it is not ready, and resolves after `drainSeconds`. */
+  drain(): Promise<void>;
+  /** Stops accepting transactions, closes all connections, and writes everything to disk. */
+  close(): Promise<void>;
+};
+
+const genesisRemedy = 'copy it again from another orderer';
+
+/**
+ * Creates and starts an orderer. After a call of `onFatal` the process must exit. `reloadConfig`
+ * reads the settings again: other orderers may have new addresses, and `api.access` may have changed.
+ */
+export function openOrderer(
+  config: OrdererConfig,
+  log: Log,
+  onFatal: (error: Error) => void,
+  reloadConfig = () => config,
+): Promise<Orderer> {
+  return startOrderer(config, log, onFatal, reloadConfig).catch((error) => {
+    throw explainStartError(error, config.home);
+  });
+}
+
+async function startOrderer(
+  config: OrdererConfig,
+  log: Log,
+  onFatal: (error: Error) => void,
+  reloadConfig: () => OrdererConfig,
+): Promise<Orderer> {
+  const genesisBlock = readStoredFile(config.genesis, genesisRemedy);
+  checkFoldersWritable(config.home);
+  if (await hasForeignFiles(diskFolder(config.home)))
+    await Promise.all([config.home, config.genesis].map(makeDurable));
+  const { config: channelConfig } = parseGenesis(config.genesis, genesisBlock);
+  // Before the channel opens: an invalid file must not cost a restart of the consenter.
+  const { settings, getPolicy, getTls, peerFetch, getStatus } = openOrdererFiles(
+    config,
+    reloadConfig,
+    log,
+  );
+  const connections: ChannelConnections = {
+    remoteChains: {
+      addresses: ({ consenters }) => remoteAddresses(settings.get(), consenters),
+      addressesOf: (consenter) => {
+        const address = apiAddress(config, consenter);
+        return [...new Set([settings.get().api.endpoints[consenter.id] ?? address, address])];
+      },
+      open: (address) => new RemoteChain(address, channelConfig.channel, peerFetch),
+    },
+    signer: (own) => findSigner(config.key, own),
+    transport: (epoch, self, signer) => openTransport(settings, log, epoch, self, signer),
+  };
+  const channel = await openChannel(config, genesisBlock, connections, log, onFatal);
+  const { epochs, store } = channel;
+  const localStatus = () => getStatus(epochs.channel.config.settings.pruning === 'allowed');
+  localStatus(); // logs the settings without effect
+
+  const readinessMonitor = new ReadinessMonitor();
+  const port = createApiPort({
+    readinessMonitor,
+    ...channel,
+    version,
+    crypto: fastestCrypto,
+    log,
+    durability: config.durability,
+    signForClients: config.api.signForClients,
+    random: randomNonce,
+    clock: Date.now,
+    localStatus,
+    endpoints: () => settings.get().api.endpoints,
+    administration: createAdministration(
+      epochs,
+      () => ({ ...config, api: settings.get().api, transport: settings.get().transport }),
+      () => loadOrdererKeys(config.key, config.id),
+    ),
+  });
+  const servers = await openApiServers(config, port, { getPolicy, getTls, log, onFatal });
+  const { url } = servers;
+  readinessMonitor.start(() => epochs.channel.replica, port.checks, log);
+  log({
+    level: 'info',
+    message: 'ready for clients',
+    url,
+    boot: channel.incarnation,
+    height: store.height,
+  });
+
+  return {
+    url,
+    drain: servers.drain,
+    async close() {
+      await servers.close();
+      readinessMonitor.stop();
+      await channel.close();
+    },
+  };
+}
+
+/** With TLS, an orderer expects it of the others, too: it must not send its token unencrypted. */
+function apiAddress({ tls }: OrdererConfig, { host, port }: Consenter): string {
+  const scheme = tls.certificateFile === undefined ? 'http' : 'https';
+  return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
+/** API addresses of the other orderers, from the settings and from the channel config. */
+function remoteAddresses(config: OrdererConfig, consenters: readonly Consenter[]): string[] {
+  const configured = Object.entries(config.api.endpoints).map(([id, url]) => ({
+    id: Number(id),
+    url,
+  }));
+  const fromChannel = consenters.map((member) => ({
+    id: member.id,
+    url: apiAddress(config, member),
+  }));
+  return [...configured, ...fromChannel].filter(({ id }) => id !== config.id).map(({ url }) => url);
+}
+
+/**
+ * The private key of this consenter: the current one, or its successor in `KEY.next`. Undefined if it
+ * has another one. Throws if it may be in a file that cannot be read.
+ */
+function findSigner(keyFile: string, { id, identity }: Consenter): Signer | undefined {
+  const keys = loadOrdererKeys(keyFile, id);
+  for (const key of keys) {
+    if (!(key instanceof Error) && key.publicKeyPem.trim() === identity.trim()) return key;
+  }
+  const error = keys.find((key) => key instanceof Error);
+  if (error !== undefined) throw error;
+  return undefined;
+}
+
+function openTransport(
+  liveSettings: LiveFiles<OrdererConfig>,
+  log: Log,
+  { id, config }: Epoch,
+  self: ReplicaId,
+  signer: Signer,
+): Transport {
+  const { consenters, settings } = config;
+  const { addresses, provider, fallback, listen } = liveSettings.get().transport;
+  // On shm, an orderer that is not in the settings has its socket in the same folder.
+  const folder = dirname(addresses[consenters[self]?.id ?? 0] ?? '');
+  const defaultAddress = (id: number): string => (provider === 'shm' ? join(folder, `${id}`) : '');
+  for (const { id } of consenters) {
+    if (addresses[id] !== undefined || provider === 'shm') continue;
+    const message = 'transport.addresses has no address for an orderer';
+    log({ level: 'warn', message, orderer: id });
+  }
+  const createTransport = (
+    provider: RdmaOptions['provider'],
+    addressOf: (id: number) => string,
+    shouldConnect?: ShouldConnect,
+  ): Transport =>
+    rdmaTransport({
+      provider,
+      self,
+      peers: consenters.map(({ id, key }) => ({
+        key,
+        get address() {
+          return addressOf(id);
+        },
+      })),
+      signer,
+      cluster: id,
+      registerCount: boardRegisters(consenters.length, settings.window),
+      version: versionOf(version),
+      ...(provider === 'tcp' && { listen }),
+      nic: liveSettings.get().transport,
+      log: (message, peer, details) =>
+        log({ level: 'info', message, orderer: consenters[peer ?? -1]?.id, provider, ...details }),
+      trace:
+        log.debug &&
+        ((message, peer, details) =>
+          log.debug?.(message, { orderer: consenters[peer ?? -1]?.id, provider, ...details })),
+      ...(shouldConnect && { shouldConnect }),
+    });
+  const preferred = createTransport(
+    provider,
+    (id) => liveSettings.get().transport.addresses[id] ?? defaultAddress(id),
+  );
+  if (Object.keys(fallback).length === 0) return preferred;
+  return new FallbackTransport(
+    preferred,
+    (isWanted) =>
+      createTransport('tcp', (id) => liveSettings.get().transport.fallback[id] ?? '', isWanted),
+    ({ message: why }) =>
+      log({ level: 'error', message: 'RDMA provider not available, using TCP', why }),
+  );
+}
+
+function parseGenesis(file: string, block: Uint8Array): ReturnType<typeof readGenesis> {
+  try {
+    return readGenesis(fastestCrypto, block);
+  } catch (cause) {
+    const { message } = cause as Error;
+    throw new FileError(`${file} cannot be used (${message}): ${genesisRemedy}, as a binary file`);
+  }
+}
