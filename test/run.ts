@@ -2,6 +2,7 @@
  * The test runner of `npm test`. Runs each test file in its own process, several at a time, and
  * then the cluster tests one by one. Arguments select files by parts of their path: `npm test --
  * consensus`. Without arguments, the longest files are left out; `--all` runs them, too.
+ * `--except cluster/` leaves out the files with that word in their path.
  *
  * Test files are run by `node`, which takes half the time of the `tap` command.
  */
@@ -9,7 +10,8 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { failuresOf, totalsOf } from './support/tap-output.ts';
+import { parseArgs } from 'node:util';
+import { failuresOf, skipReasonsOf, type Totals, totalsOf } from './support/tap-output.ts';
 
 /** In containers with a CPU quota, `availableParallelism` can be too high. */
 const jobsMax = 4;
@@ -70,8 +72,11 @@ const longTests = [
 ].map((name) => `${name}.test.js`);
 
 const here = import.meta.dirname;
-const filters = process.argv.slice(2).filter((word) => word !== '--all');
-const skipsLongTests = process.argv.length === 2;
+const { positionals: filters, values: flags } = parseArgs({
+  allowPositionals: true,
+  options: { all: { type: 'boolean' }, except: { type: 'string', multiple: true, default: [] } },
+});
+const skipsLongTests = !flags.all && filters.length === 0;
 const isPortable = process.env['VERBATIM_PORTABLE'] === '1';
 /** True in the virtual machine with an RDMA device: only the tests in `vm/` are run. */
 const isInVm = process.env['VERBATIM_GUEST'] === '1';
@@ -89,8 +94,7 @@ const running = new Set<number>();
 /** Temporary folder of all tests. It is removed at the end. */
 const tempFolder = mkdtempSync(join(tmpdir(), 'vt-'));
 
-type Outcome = { readonly passed: number; readonly failed: number };
-
+/** The long files come first, so that no core is idle while the last one runs. */
 function testFiles(): string[] {
   return readdirSync(here, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.test.js'))
@@ -98,7 +102,9 @@ function testFiles(): string[] {
     .filter((file) => !(skipsLongTests && longTests.includes(file)))
     .filter((file) => file.startsWith('vm/') === isInVm)
     .filter((file) => filters.length === 0 || filters.some((word) => file.includes(word)))
-    .sort();
+    .filter((file) => !flags.except.some((word) => file.includes(word)))
+    .sort()
+    .sort((a, b) => Number(longTests.includes(b)) - Number(longTests.includes(a)));
 }
 
 /** Kills a test file's process group, including processes that it left behind. */
@@ -110,7 +116,7 @@ function killProcessGroup(pid: number): void {
   }
 }
 
-function runFile(file: string): Promise<Outcome> {
+function runFile(file: string): Promise<Totals> {
   const startedAt = performance.now();
   const child = spawn(process.execPath, ['--enable-source-maps', join(here, file)], {
     detached: true,
@@ -142,6 +148,7 @@ function runFile(file: string): Promise<Outcome> {
       console.log(
         `${isOk ? 'ok    ' : 'FAILED'} ${file.replace(/\.test\.js$/, '')}  ${passed} passed, ${seconds} s`,
       );
+      for (const reason of skipReasonsOf(output)) console.log(`       skipped: ${reason}`);
       if (!isOk) {
         for (const failure of failuresOf(output)) console.log(`\n${failure}`);
         if (hasCrashed)
@@ -149,14 +156,14 @@ function runFile(file: string): Promise<Outcome> {
         if (errorOutput !== '') console.log(`\n${errorOutput.trimEnd()}`);
         console.log('');
       }
-      resolve({ passed, failed: hasCrashed ? 1 : failed });
+      resolve({ passed, failed: hasCrashed ? 1 : failed, skipped });
     });
   });
 }
 
 /** Runs the files, `jobs` at a time. */
-async function runAll(files: readonly string[], jobs: number): Promise<Map<string, Outcome>> {
-  const outcomes = new Map<string, Outcome>();
+async function runAll(files: readonly string[], jobs: number): Promise<Map<string, Totals>> {
+  const outcomes = new Map<string, Totals>();
   const queue = [...files];
   const worker = async (): Promise<void> => {
     for (let file = queue.shift(); file !== undefined; file = queue.shift()) {
@@ -184,12 +191,9 @@ const outcomes = new Map([
   ...(await runAll(files.filter(runsAlone), 1)),
 ]);
 
-let passed = 0;
-let failed = 0;
-for (const outcome of outcomes.values()) {
-  passed += outcome.passed;
-  failed += outcome.failed;
-}
+const sumOf = (kind: keyof Totals): number =>
+  [...outcomes.values()].reduce((sum, totals) => sum + totals[kind], 0);
+const [passed, failed] = [sumOf('passed'), sumOf('failed')];
 const failedFiles = [...outcomes].filter(([, outcome]) => outcome.failed > 0).map(([file]) => file);
 if (failedFiles.length > 0) console.log(`\nFailed: ${failedFiles.sort().join(', ')}`);
 if (files.length === 0) console.log(`No test file matches ${filters.join(' ')}.`);
@@ -197,5 +201,6 @@ if (skipsLongTests && !isInVm)
   console.log(
     `${longTests.length} long test files were left out: \`npm test -- --all\` runs them.`,
   );
+console.log(`${sumOf('skipped')} skipped`);
 console.log(`${passed} passed, ${failed} failed`);
 finish(failed > 0 || passed === 0 ? 1 : 0);

@@ -9,6 +9,11 @@ export function totalsOf(output: string): Totals {
   return { passed: count('pass'), failed: count('fail'), skipped: count('skip') + count('todo') };
 }
 
+/** The reasons that skipped tests give, each once. */
+export function skipReasonsOf(output: string): string[] {
+  return [...new Set(output.match(/(?<=^ *ok \d+ .* # SKIP ).+/gm))];
+}
+
 /**
  * One text for each failed assertion: the titles of the enclosing tests, and the details. Tests
  * that failed only because of an assertion inside are left out.
