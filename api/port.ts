@@ -179,8 +179,19 @@ export type Check = {
   readonly hint?: string;
 };
 
+/** The rejection of a call to a channel that has failed, or was closed or removed. */
+export class ChannelStoppedError extends Error {}
+
+/**
+ * A running channel. It may run in another thread: its synchronous members are then copies, which
+ * are at least as new as the last result of a call. A channel that is opened again is a new object.
+ */
 export interface ChannelPort {
   readonly channel: ChannelId;
+  /** Aborts when the channel stops. Its calls may then reject with `ChannelStoppedError`. */
+  readonly stopped: CancelSignal;
+  /** Undefined for the channels of Fabric. */
+  readonly administration?: Administration | undefined;
   /** Number of certified blocks at this orderer, numbered 0 … height−1. */
   readonly height: number;
   /** True while other orderers have certified blocks that this one is still fetching. */
@@ -226,14 +237,14 @@ export interface ChannelPort {
    */
   onHeight(callback: (height: number) => void): () => void;
   chain(): ChainStatus;
-  cluster(): ClusterStatus;
+  cluster(): Promise<ClusterStatus>;
   /** The last ten minutes at most, oldest first. */
-  statistics(): readonly Sample[];
+  statistics(): Promise<readonly Sample[]>;
   /**
    * Proof of orderers that signed contradictory messages; `members.blocks` is empty and filled in
    * by the API.
    */
-  evidence(): readonly Evidence[];
+  evidence(): Promise<readonly Evidence[]>;
 }
 
 /** A Prometheus metric; `name` is without the prefix `verbatim_`. */
@@ -267,7 +278,7 @@ export type Installation = {
 };
 
 export interface Administration {
-  installation(challenge: string): Installation;
+  installation(challenge: string): Promise<Installation>;
   /**
    * With an approval, announces a restart block of the administrators. Without one, appends it.
    * Returns why not, if it is rejected.
@@ -275,13 +286,53 @@ export interface Administration {
   restart(block: Uint8Array, approval: Uint8Array | undefined): Promise<string | undefined>;
 }
 
+/** `onboarding`: it copies the blocks before the one with which this orderer joined. */
+export type ChannelStatus = 'inactive' | 'onboarding' | 'active' | 'failed';
+
+/** A channel that this orderer has joined, whether it runs or not. */
+export type ChannelSummary = {
+  readonly name: ChannelId;
+  readonly status: ChannelStatus;
+  readonly height: number;
+  /** The channel is ready at this orderer if all pass. */
+  readonly checks: readonly Check[];
+};
+
+/** Why a channel was not joined or removed. The message is a phrase that names the cause. */
+export class ParticipationError extends Error {
+  readonly kind: 'exists' | 'missing' | 'pending-removal' | 'invalid' | 'too-many' | 'failed';
+
+  constructor(kind: ParticipationError['kind'], message: string) {
+    super(message);
+    this.kind = kind;
+  }
+}
+
+/** Changes the set of channels. Both functions may reject with `ParticipationError`. */
+export interface Participation {
+  /** Joins the channel that begins with this block 0. `isNew` is false if it was joined before. */
+  join(block: Uint8Array): Promise<{ readonly channel: ChannelSummary; readonly isNew: boolean }>;
+  /** Stops the channel, and deletes its folder. */
+  remove(name: ChannelId): Promise<void>;
+}
+
 export interface Port {
-  /** Undefined for the orderers of Fabric. */
-  readonly administration?: Administration;
   readonly version: string;
-  readonly defaultChannel: ChannelId;
+  /**
+   * The channel of the paths that name none. The orderers of Fabric have one only while they have
+   * joined exactly one channel.
+   */
+  readonly defaultChannel: ChannelId | undefined;
+  /** Undefined if the channel is not joined, or does not run now. */
   channel(name: ChannelId): ChannelPort | undefined;
-  /** Readiness checks, as in `/readyz`. The orderer is ready if all pass. */
-  checks(): readonly Check[];
+  /** All joined channels, in the order of their names. */
+  channels(): readonly ChannelSummary[];
+  /** Undefined for the orderers of Fabric, which have Fabric's participation API. */
+  readonly participation?: Participation | undefined;
+  /**
+   * Readiness checks, as in `/readyz`: of the orderer, or of one channel at this orderer. It is
+   * ready if all pass.
+   */
+  checks(channel?: ChannelId): readonly Check[];
   metrics(): readonly Metric[];
 }

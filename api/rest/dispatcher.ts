@@ -429,7 +429,7 @@ export class Dispatcher {
   }
 
   #findChannelPort(path: HttpExchange['path']): ChannelPort | undefined {
-    return this.#port.channel(path['channel'] ?? this.#port.defaultChannel);
+    return this.#port.channel(path['channel'] ?? this.#port.defaultChannel ?? '');
   }
 
   #getChannel(path: HttpExchange['path']): ChannelContext | Problem {

@@ -19,7 +19,7 @@ export function createAdministration(
   readKeys: () => readonly (Signer | Error)[],
 ): Administration {
   return {
-    installation(challenge) {
+    async installation(challenge) {
       const { id, home, api, transport } = getSettings();
       const message = keyProofMessage(toHex(epochs.channel.genesis), id, challenge);
       const keys = readKeys();

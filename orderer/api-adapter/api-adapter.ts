@@ -1,5 +1,6 @@
 /** Implements the API's view of an orderer (`api/port.ts`) with the running channel. */
 import type {
+  Administration,
   BlockResult,
   ChannelPort,
   ClusterStatus,
@@ -28,9 +29,12 @@ class ChannelApi implements ChannelPort {
   readonly #dependencies: ApiDependencies;
   readonly #clientSigner: ClientSigner;
   readonly channel: string;
+  readonly stopped = new AbortController().signal;
+  readonly administration: Administration | undefined;
 
   constructor(dependencies: ApiDependencies) {
     this.#dependencies = dependencies;
+    this.administration = dependencies.administration;
     this.#clientSigner = new ClientSigner(dependencies);
     this.channel = dependencies.epochs.channel.config.channel;
   }
@@ -155,25 +159,28 @@ class ChannelApi implements ChannelPort {
     };
   }
 
-  evidence(): readonly Evidence[] {
+  async evidence(): Promise<readonly Evidence[]> {
     return this.#dependencies.evidence.list;
   }
 
-  cluster(): ClusterStatus {
+  async cluster(): Promise<ClusterStatus> {
     return clusterStatus(this.#dependencies);
   }
 
-  statistics(): readonly Sample[] {
+  async statistics(): Promise<readonly Sample[]> {
     return this.#dependencies.metrics.statistics.samples;
   }
 }
 
-export function createApiPort(dependencies: ApiDependencies): Port {
+export function createApiPort(dependencies: ApiDependencies): Port & { defaultChannel: string } {
   const channelApi = new ChannelApi(dependencies);
   return {
     version: dependencies.version,
     defaultChannel: channelApi.channel,
-    ...(dependencies.administration && { administration: dependencies.administration }),
+    channels: () => {
+      const { channel: name, height } = channelApi;
+      return [{ name, status: 'active', height, checks: readinessChecks(dependencies) }];
+    },
     channel: (name) => (name === channelApi.channel ? channelApi : undefined),
     checks: () => readinessChecks(dependencies),
     metrics: () => collectMetrics({ ...dependencies, checks: readinessChecks(dependencies) }),

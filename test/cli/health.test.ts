@@ -10,7 +10,7 @@ t.test('status: queries every orderer of the channel, even if only one URL is gi
   const orderers = await Promise.all([1, 2, 3].map(() => startTestApi(t)));
   const urls = [...orderers.map(({ url }) => url), `http://127.0.0.1:${await findFreeBasePort(1)}`];
   for (const [index, { port }] of orderers.entries()) {
-    const { members } = port.main.cluster();
+    const { members } = await port.main.cluster();
     port.main.clusterOverrides = {
       self: index + 1,
       role: index === 0 ? 'primary' : 'backup',
@@ -41,7 +41,9 @@ t.test('status: queries every orderer of the channel, even if only one URL is gi
   );
   // An orderer of version 0.1 lists no versions.
   const [, { port: old }] = orderers as [unknown, (typeof orderers)[0]];
-  const members = old.main.cluster().members.map(({ version, protocol, ...others }) => others);
+  const members = (await old.main.cluster()).members.map(
+    ({ version, protocol, ...others }) => others,
+  );
   Object.assign(old.main, { clusterOverrides: { ...old.main.clusterOverrides, members } });
   old.version = '0.1.0';
   const versions = (await fetchOrdererStates(urls)).map((s) => 'version' in s && s.version);

@@ -6,7 +6,7 @@ import { createTabOpener, findBarriers, see, skipReason } from './browser.ts';
 
 const openTab = createTabOpener(t);
 const { url, port } = await startTestApi(t);
-const { members } = port.main.cluster();
+const { members } = await port.main.cluster();
 const working: readonly MemberRole[] = ['primary', 'backup', 'backup', 'backup'];
 
 /** The orderer that serves the page is the first one. */

@@ -131,7 +131,7 @@ t.test('pages: text of clients and peers stays text', { skip: skipReason() }, as
   await page.goto(pageOf(hostile));
   await see(page, `${markup} ⟨U+202E⟩gnp.exe⟨U+001B⟩ ${ordinary}`);
   await see(page, `${markup}⟨U+2066⟩`, 'dd');
-  const members = main.cluster().members.map((member) => ({
+  const members = (await main.cluster()).members.map((member) => ({
     ...member,
     version: `\u202e${markup}`,
     notReady: [markup],
@@ -140,7 +140,7 @@ t.test('pages: text of clients and peers stays text', { skip: skipReason() }, as
   }));
   main.clusterOverrides = { members };
   const statement = { signed: Uint8Array.of(1), signature: Uint8Array.of(2) };
-  main.evidence = () => [makeEvidence(3, 'block', [statement, statement], 0)];
+  main.evidence = async () => [makeEvidence(3, 'block', [statement, statement], 0)];
   t.teardown(() => Object.assign(main, { clusterOverrides: {} }));
   await page.getByRole('link', { name: 'Orderers' }).click();
   await see(page, `⟨U+202E⟩${markup}`);

@@ -5,9 +5,11 @@
  */
 import { randomBytes } from 'node:crypto';
 import type {
+  Administration,
   BlockResult,
   ChainStatus,
   ChannelPort,
+  ChannelSummary,
   Check,
   ClusterStatus,
   ItemResult,
@@ -92,6 +94,22 @@ const rejectionCodes: Record<Exclude<ValidationCode, 0>, RejectionCode> = {
 
 export class FakeChannel implements ChannelPort {
   readonly channel = channel;
+  /** `abort` stops the channel. */
+  readonly stopping = new AbortController();
+  readonly stopped = this.stopping.signal;
+  readonly administration: Administration = {
+    installation: async (challenge) => ({
+      id: 1,
+      folder: '/var/lib/verbatim/orderer1',
+      access: 'clients',
+      addresses: { 1: '10.0.0.1:7001' },
+      fallback: {},
+      keys: [{ publicKey: 'key', proof: Buffer.from(challenge, 'hex') }],
+      keyErrors: [],
+      restartChallenge: '00',
+    }),
+    restart: async (block) => (block.length > 1 ? undefined : 'it is not a block'),
+  };
   readonly envelopeBytesMax: number;
   isPoolFull = false;
   isCatchingUp = false;
@@ -312,15 +330,15 @@ export class FakeChannel implements ChannelPort {
     };
   }
 
-  evidence(): readonly Evidence[] {
+  async evidence(): Promise<readonly Evidence[]> {
     return [];
   }
 
-  statistics(): readonly Sample[] {
+  async statistics(): Promise<readonly Sample[]> {
     return this.samples;
   }
 
-  cluster(): ClusterStatus {
+  async cluster(): Promise<ClusterStatus> {
     const members = this.#consenters.map(({ publicKeyPem: publicKey }, index) => ({
       id: index + 1,
       mspId: 'Orderers',
@@ -357,19 +375,6 @@ export class FakePort implements Port {
   readonly defaultChannel = channel;
   readonly main: FakeChannel;
   failingChecks: Check[] = [];
-  readonly administration: NonNullable<Port['administration']> = {
-    installation: (challenge) => ({
-      id: 1,
-      folder: '/var/lib/verbatim/orderer1',
-      access: 'clients',
-      addresses: { 1: '10.0.0.1:7001' },
-      fallback: {},
-      keys: [{ publicKey: 'key', proof: Buffer.from(challenge, 'hex') }],
-      keyErrors: [],
-      restartChallenge: '00',
-    }),
-    restart: async (block) => (block.length > 1 ? undefined : 'it is not a block'),
-  };
 
   constructor(options: FakeOptions = {}) {
     this.main = new FakeChannel(options);
@@ -377,6 +382,10 @@ export class FakePort implements Port {
 
   channel(name: string): FakeChannel | undefined {
     return name === channel ? this.main : undefined;
+  }
+
+  channels(): readonly ChannelSummary[] {
+    return [{ name: channel, status: 'active', height: this.main.height, checks: this.checks() }];
   }
 
   checks(): readonly Check[] {

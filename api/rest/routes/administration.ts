@@ -38,9 +38,9 @@ export const installationRoute = channelRoute({
   isForOperators: true,
   parameters: { challenge },
   produces: { [jsonType]: schemaRef('Installation') },
-  handler({ port, query }) {
+  async handler({ channel: { port }, query }) {
     if (port.administration === undefined) return notAdministered;
-    const { keys, ...rest } = port.administration.installation(query.challenge);
+    const { keys, ...rest } = await port.administration.installation(query.challenge);
     const body: InstallationJson = {
       ...rest,
       keys: keys.map(({ publicKey, proof }) => ({ publicKey, proof: toBase64(proof) })),
@@ -58,11 +58,11 @@ export const restartRoute = channelRoute({
   parameters: { approval },
   consumes: { [octetStreamType]: binary },
   produces: { [jsonType]: schemaRef('Restart') },
-  async handler({ port, channel, body, query }) {
+  async handler({ channel: { port }, body, query }) {
     if (port.administration === undefined) return notAdministered;
     const why = await port.administration.restart(Uint8Array.from(body), query.approval);
     if (why !== undefined) return problem('config-invalid', `Restart block rejected: ${why}.`);
-    const result: RestartJson = { height: String(channel.port.height) };
+    const result: RestartJson = { height: String(port.height) };
     return httpResponse(jsonType, JSON.stringify(result), noStore);
   },
 });

@@ -35,9 +35,9 @@ export const clusterRoute = channelRoute({
   summary: 'The orderers of the channel, as seen by this one',
   parameters: {},
   produces: { [jsonType]: schemaRef('Cluster') },
-  handler({ channel }) {
+  async handler({ channel }) {
     const { view, members, disk, certificateExpiresAtMs, clientsDigest, ...rest } =
-      channel.port.cluster();
+      await channel.port.cluster();
     const body: ClusterJson = {
       ...rest,
       view: String(view),
@@ -66,8 +66,8 @@ export const statisticsRoute = channelRoute({
   summary: 'Height, view, transactions and latency at this orderer, for each of the last seconds',
   parameters: { seconds: integerParameter('Maximum number of samples', 1, 600, 600) },
   produces: { [jsonType]: schemaRef('Statistics') },
-  handler({ channel, query }) {
-    const samples = channel.port.statistics().slice(-query.seconds);
+  async handler({ channel, query }) {
+    const samples = (await channel.port.statistics()).slice(-query.seconds);
     const body: StatisticsJson = {
       samples: samples.map((sample) => ({
         time: new Date(sample.timeMs).toISOString(),

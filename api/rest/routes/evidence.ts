@@ -21,7 +21,7 @@ export const evidenceRoute = channelRoute({
   produces: { [jsonType]: arrayOf(schemaRef('Evidence')) },
   async handler({ channel }) {
     const list: Evidence[] = [];
-    for (const item of channel.port.evidence()) {
+    for (const item of await channel.port.evidence()) {
       const configBlocks = await readConfigBlocksBelow(
         channel,
         Number(item.members.configBlock) + 1,

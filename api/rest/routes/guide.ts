@@ -35,7 +35,7 @@ const indexRoute: OrdererRoute = {
     const body: IndexJson = {
       name: 'verbatim',
       version: port.version,
-      channel: port.defaultChannel,
+      channel: port.defaultChannel ?? '',
       links,
     };
     return httpResponse(jsonType, JSON.stringify(body), noCache);
