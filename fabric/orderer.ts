@@ -4,6 +4,7 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
 import type { Log } from '../orderer/observability/log.ts';
+import type { HostSettings } from '../orderer/settings/host-settings.ts';
 import type { LocalIdentity, Registrar } from './channels/channel.ts';
 import { submitConfigUpdate } from './channels/config-update.ts';
 import type { Credentials, RestOptions } from './channels/thread-messages.ts';
@@ -40,6 +41,7 @@ export interface OrdererChannels extends Registrar {
 
 export type OpenChannels = (
   options: Credentials<LocalIdentity> & {
+    readonly settings: HostSettings;
     /** Holds the ledgers. */
     readonly folder: string;
     /** A channel refuses envelopes when it could order none for this long. */
@@ -136,6 +138,7 @@ async function open(
     if (restServer !== undefined) await closeHttpServer(restServer);
   });
   const registrar = await openChannels({
+    settings: settings.host,
     folder: settings.ledgerFolder,
     standstillMs: settings.standstillMs,
     honoursBatchTimeout: settings.honoursBatchTimeout,
@@ -194,11 +197,11 @@ async function open(
 
   let restAddress: AddressInfo | undefined;
   if (settings.rest !== undefined) {
-    const { listen: address, hosts } = settings.rest;
+    const { listen: address } = settings.rest;
     restServer = createRestServer({
       registrar,
       version: version.version,
-      browsers: { names: [address.host, hostname()], hosts },
+      browsers: { names: [address.host, hostname()], hosts: settings.host.api.hosts },
       hasExpirationChecks,
       tls: tls.rest,
       log: logs('orderer.rest'),

@@ -10,7 +10,7 @@ import { jsonLog, type Log } from './observability/log.ts';
 import { describeError, LogOutput } from './observability/log-output.ts';
 import { prepareEarlyOptimisation } from './runtime/optimise-early.ts';
 import { formatFileName, loadConfig } from './settings/config.ts';
-import { ConfigError, settingsRemedy } from './settings/settings-reader.ts';
+import { SettingsError, settingsRemedy } from './settings/settings-reader.ts';
 
 /**
  * Runs a full garbage collection only when the heap has grown to three times the live size. By
@@ -107,6 +107,6 @@ async function main(): Promise<void> {
 
 main().catch((error) => {
   const isConfigError =
-    error instanceof ConfigError || error instanceof FileError || error?.code === 'ENOENT';
+    error instanceof SettingsError || error instanceof FileError || error?.code === 'ENOENT';
   fail(isConfigError ? exitCodes.configuration : exitCodes.failed, error);
 });

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
-import { SettingsError } from '../../fabric/settings/yaml-file.ts';
+import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { fabricHome, findFabricNetwork, ordererFolder } from '../fabric/home.ts';
 import { unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
 import { findNetwork, networkHome, ordererHome } from '../network/home.ts';

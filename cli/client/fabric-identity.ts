@@ -1,6 +1,6 @@
 /** Loads an identity of Hyperledger Fabric, with which commands sign transactions. */
 import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
-import { SettingsError } from '../../fabric/settings/yaml-file.ts';
+import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { FabricIdentity } from './envelopes.ts';
 

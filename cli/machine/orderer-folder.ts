@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { formatFileName, loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
-import { ConfigError } from '../../orderer/settings/settings-reader.ts';
+import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { Failure } from '../terminal/failure.ts';
 import { findInstalledFolders, readUnitVariables, unitOrdererOf } from './unit.ts';
 
@@ -25,7 +25,7 @@ export function readFolderConfig(
     const environment = environmentOf(folder);
     return loadConfig({ home: folder, file: text, environment, flags: {}, isEarlierFolder });
   } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
+    if (!(error instanceof SettingsError)) throw error;
     throw new Failure('configuration', `${folder}: ${error.message}.`);
   }
 }

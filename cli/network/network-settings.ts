@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { type KeyPair, readCertificates, readKeyPair } from '../../orderer/files/tls-files.ts';
 import { formatFileName, loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
-import { ConfigError } from '../../orderer/settings/settings-reader.ts';
+import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { findLedgerProcess } from '../machine/orderer-folder.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -52,7 +52,7 @@ export function loadSettings(
       isEarlierFolder,
     });
   } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
+    if (!(error instanceof SettingsError)) throw error;
     throw new Failure('configuration', `Orderer ${id}: ${error.message}. Nothing was changed.`);
   }
 }

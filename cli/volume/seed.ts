@@ -13,7 +13,7 @@ import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
-import { ConfigError } from '../../orderer/settings/settings-reader.ts';
+import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { readTrustedGenesis } from '../client/connection.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { createOrdererFolder, settingsFile } from '../network/network.ts';
@@ -64,7 +64,9 @@ export function readOrdererConfig(
   try {
     return loadConfig({ home, file: readTextFile(file), environment, flags: {} });
   } catch (error) {
-    throw error instanceof ConfigError ? new Failure('configuration', `${error.message}.`) : error;
+    throw error instanceof SettingsError
+      ? new Failure('configuration', `${error.message}.`)
+      : error;
   }
 }
 

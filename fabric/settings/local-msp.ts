@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { identitySignerFromKey, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readMsp } from '../../ledger/msp/msp.ts';
+import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import type { LocalIdentity } from '../channels/channel.ts';
 import { readMspFolder, readPemFiles } from './msp-folder.ts';
-import { SettingsError } from './yaml-file.ts';
 
 export type LocalMspSettings = {
   readonly id: string;

@@ -3,7 +3,8 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { bytesField, concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
 import { readPem } from '../../ledger/x509/pem.ts';
-import { isSection, readYaml, type Section, SettingsError } from './yaml-file.ts';
+import { SettingsError } from '../../orderer/settings/settings-reader.ts';
+import { isSection, readYaml, type Section } from './yaml-file.ts';
 
 /** Fields of msp.FabricMSPConfig, with their folders. */
 const folders = [

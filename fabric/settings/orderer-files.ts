@@ -6,6 +6,7 @@ import {
   type CertificateUse,
   findCertificateFault,
 } from '../../orderer/files/certificate-check.ts';
+import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import type { LocalIdentity } from '../channels/channel.ts';
 import { loadLocalMsp } from './local-msp.ts';
 import type { OrdererSettings } from './orderer-settings.ts';
@@ -18,7 +19,6 @@ import {
   type TlsFiles,
 } from './tls-files.ts';
 import type { TlsSettings } from './tls-settings.ts';
-import { SettingsError } from './yaml-file.ts';
 
 export type ServerName = 'general' | 'cluster' | 'admin' | 'operations' | 'rest';
 

@@ -1,14 +1,15 @@
 /** The settings of the executable `orderer`: `orderer.yaml` with the keys of Hyperledger Fabric. */
 import { join } from 'node:path';
+import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import { type Address, type Environment, findSettingsFile, SettingsFile } from './settings-file.ts';
 import { readStatsd, type StatsdSettings } from './statsd-settings.ts';
-import { type ClusterSettings, readCluster, readTls, type TlsSettings } from './tls-settings.ts';
-import { SettingsError } from './yaml-file.ts';
-
-export type ServerSettings = { readonly listen: Address; readonly tls: TlsSettings };
+import { type ClusterSettings, readCluster, readTls, type ServerSettings } from './tls-settings.ts';
+import { readHost, readRest } from './verbatim-settings.ts';
 
 export type OrdererSettings = {
   readonly file: string;
+  /** What an orderer of a REST network has, too. */
+  readonly host: HostSettings;
   /** Broadcast and Deliver. */
   readonly general: ServerSettings & {
     readonly receiveBytesMax: number;
@@ -39,12 +40,7 @@ export type OrdererSettings = {
   readonly statsd: StatsdSettings | undefined;
   readonly admin: ServerSettings;
   /** Verbatim's REST interface; undefined if it is off. */
-  readonly rest:
-    | (ServerSettings & {
-        /** Names of this orderer, and sites whose pages may use it. */
-        readonly hosts: readonly string[];
-      })
-    | undefined;
+  readonly rest: ServerSettings | undefined;
   readonly participation: { readonly enabled: boolean; readonly bodyBytesMax: number };
   /** Settings that have no effect, each with its key. */
   readonly warnings: readonly string[];
@@ -88,8 +84,10 @@ export function readOrdererSettings(path: string, environment: Environment): Ord
   refuseUnsupported(file);
   const mspFolder = file.path('General.LocalMSPDir', 'msp');
   const general = readGeneral(file);
+  const host = readHost(file);
   const settings = {
     file: path,
+    host,
     general,
     cluster: readCluster(file, general.tls),
     msp: {
@@ -146,24 +144,6 @@ function readGeneral(file: SettingsFile): OrdererSettings['general'] {
     timeWindowMs: file.milliseconds('General.Authentication.TimeWindow', 900_000),
     hasExpirationChecks: !file.flag('General.Authentication.NoExpirationChecks'),
   };
-}
-
-/** Reads are not authenticated, so an address without a host is a loopback address. */
-function readRest(file: SettingsFile): OrdererSettings['rest'] {
-  const { host, port } = file.address('Verbatim.ListenAddress', anyPort);
-  const tls = readTls(file, 'Verbatim.TLS');
-  const hosts = file.list('Verbatim.Hosts');
-  const access = file.text('Verbatim.Access');
-  if (file.text('Verbatim.ListenAddress') === '') return undefined;
-  const listen = { host: host || anyPort.host, port };
-  if (access !== '' && access !== 'anyone')
-    throw new SettingsError(`Verbatim.Access must be anyone or empty, not "${access}"`);
-  const isLoopback = /^(localhost|::1|127(\.\d+){3})$/i.test(listen.host);
-  if (isLoopback || access === 'anyone' || (tls.enabled && tls.clientAuthRequired))
-    return { listen, tls, hosts };
-  throw new SettingsError(
-    `Verbatim.ListenAddress is beyond loopback (${listen.host}), and there is no access control: require client certificates in Verbatim.TLS, or set Verbatim.Access to anyone if all hosts that reach the port may read all channels`,
-  );
 }
 
 /** Throws for settings without which the orderer would not do what its operator expects. */

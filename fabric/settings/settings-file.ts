@@ -5,7 +5,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseDuration } from '../../ledger/fabric/duration.ts';
-import { isSection, readYaml, type Section, SettingsError } from './yaml-file.ts';
+import type { Parser } from '../../orderer/settings/parsers.ts';
+import { parseSetting, SettingsError } from '../../orderer/settings/settings-reader.ts';
+import { isSection, readYaml, type Section } from './yaml-file.ts';
 
 const fileNames = ['orderer.yaml', 'orderer.yml'];
 
@@ -112,6 +114,13 @@ export class SettingsFile {
         /^(?:\[([\da-f:.%]+)\]|([^:\s]*)):(\d+)$/i.exec(String(value)) ?? [];
       return Number(port) <= 65_535 ? { host: ipv6 ?? name, port: Number(port) } : undefined;
     });
+  }
+
+  /** One of Verbatim's own settings, for which 0 is a value like any other. */
+  parsed<T>(key: string, parse: Parser<T>, fallback: unknown): T {
+    const { value = fallback, source = key } = this.#find(key) ?? {};
+    if (Array.isArray(fallback)) return parseSetting(source, parse, this.list(key));
+    return parseSetting(source, parse, value);
   }
 
   /** A YAML list, or a text such as `[a, b]`. */

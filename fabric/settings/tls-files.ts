@@ -2,9 +2,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
+import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import type { OrdererSettings } from './orderer-settings.ts';
 import type { TlsSettings } from './tls-settings.ts';
-import { SettingsError } from './yaml-file.ts';
 
 const certificatePattern = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 

@@ -12,6 +12,8 @@ export type TlsSettings = {
   readonly handshakeTimeShiftMs?: number;
 };
 
+export type ServerSettings = { readonly listen: Address; readonly tls: TlsSettings };
+
 /** Connections between orderers. Empty texts and port 0 if the file does not name them. */
 export type ClusterSettings = {
   readonly listen: Address;

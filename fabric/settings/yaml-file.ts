@@ -1,11 +1,9 @@
 /** Reads YAML files: settings of the orderer and of MSP folders. */
 import { readFileSync, statSync } from 'node:fs';
 import { parseAllDocuments } from 'yaml';
+import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 
 const fileBytesMax = 1_048_576;
-
-/** The message names the file, and the key or the environment variable. */
-export class SettingsError extends Error {}
 
 /** A mapping of YAML. */
 export type Section = Readonly<Record<string, unknown>>;

@@ -6,7 +6,8 @@ import type { Check, Metric, Port } from '../../api/port.ts';
 import { buildServer } from '../../api/rest/server.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../observability/log.ts';
-import { isLoopback, type OrdererConfig } from '../settings/config.ts';
+import type { OrdererConfig } from '../settings/config.ts';
+import { isLoopback } from '../settings/host-settings.ts';
 import type { ServerTls } from './api-access.ts';
 import { createOperationsServer } from './operations-server.ts';
 

@@ -1,16 +1,15 @@
 /**
- * The settings of one orderer. Settings that all orderers share are in the channel config
+ * The settings of an orderer of a REST network: those of every orderer (`host-settings.ts`), and its
+ * identity and addresses. What all orderers of a channel must agree on is in the channel config
  * (`ledger/config/config.ts`).
  *
  * A setting is read from the flags, the environment, `orderer.json` or its default; the first of
  * these that has it wins. Example: `--api.listen`, `VERBATIM_API_LISTEN`, `{"api": {"listen": …}}`.
  */
-import { isIP } from 'node:net';
 import { resolve } from 'node:path';
+import { isLoopback, readHostSettings } from './host-settings.ts';
 import {
-  addressRanges,
   decimal,
-  hostNames,
   integer,
   nonEmptyString,
   oneOf,
@@ -21,9 +20,9 @@ import {
   urlPerConsenter,
 } from './parsers.ts';
 import {
-  ConfigError,
   type ConfigSources,
   parseSetting,
+  SettingsError,
   SettingsReader,
 } from './settings-reader.ts';
 
@@ -32,46 +31,50 @@ export const formatFileName = 'format';
 
 export type OrdererConfig = ReturnType<typeof loadConfig>;
 
-/** Throws a ConfigError if a setting is unknown or invalid, or if two contradict each other. */
+/** Throws a SettingsError if a setting is unknown or invalid, or if two contradict each other. */
 export function loadConfig(sources: ConfigSources) {
   const { home } = sources;
   const settings = new SettingsReader(sources);
-  const path = (value: unknown) => resolve(home, nonEmptyString(value));
-  const optionalPath = (value: unknown) => (value === '' ? undefined : path(value));
+  const optionalPath = (value: unknown) =>
+    value === '' ? undefined : resolve(home, nonEmptyString(value));
   const certificateFile = settings.read('tls.certificateFile', optionalPath, '');
   const scheme = certificateFile === undefined ? 'http' : 'https';
+  const id = settings.read('id', integer(1, 2 ** 32 - 1));
+  const access = sources.isEarlierFolder ? 'anyone' : 'owner';
+  const defaults = { access, clientsFile: '../clients.json', provider: 'shm' } as const;
+  const host = readHostSettings(settings, defaults, {
+    /**
+     * Listen address of each orderer, including this one, by consenter id. On shm the path of a
+     * Unix socket, else `host:port`; on verbs the host is an address of the NIC.
+     */
+    addresses: settings.read('transport.addresses', perConsenter),
+    /**
+     * Where this orderer listens on `tcp`, if that differs from its address for the others, such
+     * as behind NAT. Default: at its address if that is an IP address, and at all addresses of the
+     * machine if it is a host name.
+     */
+    listen: settings.read('transport.listen', optionalAddress, ''),
+    /**
+     * Additional `tcp` addresses, by consenter id. Used for orderers that the provider does not
+     * reach, for example because a NIC failed. Empty: no fallback.
+     */
+    fallback: settings.read('transport.fallback', perConsenter, {}),
+  });
   const config = Object.freeze({
+    ...host,
     /** Consenter id of this orderer in the channel config. */
-    id: settings.read('id', integer(1, 2 ** 32 - 1)),
+    id,
     home,
     /** File with block 0 of the channel. */
-    genesis: settings.read('genesis', path, '../genesis.block'),
+    genesis: settings.path('genesis', '../genesis.block'),
     /** File with the private key, as PEM. Other users must not be able to read it. */
-    key: settings.read('key', path, 'key.pem'),
+    key: settings.path('key', 'key.pem'),
     api: Object.freeze({
+      ...host.api,
       /** Address of the REST API. Beyond loopback, `access` must be `clients` or `anyone`. */
       listen: settings.read('api.listen', parseAddress, '127.0.0.1:8001'),
-      /**
-       * The clients of the API and of the operations port (`docs/access.md`). `owner`: processes of
-       * the user that runs the orderer, and of root. `clients`: those in `clientsFile`. `anyone`: all
-       * that reach the port, with every role. Changes apply without a restart.
-       */
-      access: settings.read(
-        'api.access',
-        oneOf('owner', 'clients', 'anyone'),
-        sources.isEarlierFolder ? 'anyone' : 'owner',
-      ),
-      /** File with the credentials and roles of clients. It is read again when it changes. */
-      clientsFile: settings.read('api.clientsFile', path, '../clients.json'),
       /** File with the token that this orderer sends to the API of others. It need not exist. */
-      tokenFile: settings.read('api.tokenFile', path, '../orderers.token'),
-      /**
-       * Limit for each client with credentials, and for each address of other clients. 0: none.
-       * Changes apply without a restart.
-       */
-      requestsPerSecond: settings.read('api.requestsPerSecond', integer(0, 1e9), 0),
-      /** Addresses or ranges of proxies whose `X-Forwarded-For` names the address of a client. */
-      trustedProxies: settings.read('api.trustedProxies', addressRanges, []),
+      tokenFile: settings.path('api.tokenFile', '../orderers.token'),
       /** Signs data for clients without a key. Such transactions do not prove their author. */
       signForClients: settings.read('api.signForClients', parseBoolean, false),
       /**
@@ -79,12 +82,6 @@ export function loadConfig(sources: ConfigSources) {
        * chain without a connection to the other orderers.
        */
       endpoints: settings.read('api.endpoints', urlPerConsenter(scheme), {}),
-      /**
-       * Host names under which browsers may use the API, besides those of `endpoints` and of this
-       * machine: names of a proxy, and web sites whose pages use the API. `host` or `host:port`;
-       * `*` allows every web site to read and write.
-       */
-      hosts: settings.read('api.hosts', hostNames, []),
     }),
     operations: Object.freeze({
       /** Address of `/metrics`, for operators only. Empty: not served. */
@@ -105,78 +102,6 @@ export function loadConfig(sources: ConfigSources) {
       caFile: settings.read('tls.caFile', optionalPath, ''),
     }),
     /**
-     * After SIGTERM, `/readyz` fails and the orderer serves on for this time, so that a load balancer
-     * sends it no more requests when the port closes.
-     */
-    drainSeconds: settings.read('drainSeconds', integer(0, 600), 0),
-    transport: Object.freeze({
-      /**
-       * `shm`: shared memory of one machine. `tcp`: encrypted connections. `verbs`: RDMA NICs on a
-       * private network; data is authenticated and not encrypted.
-       */
-      provider: settings.read('transport.provider', oneOf('shm', 'tcp', 'verbs'), 'shm'),
-      /**
-       * Listen address of each orderer, including this one, by consenter id. On shm the path of a
-       * Unix socket, else `host:port`; on verbs the host is an address of the NIC.
-       */
-      addresses: settings.read('transport.addresses', perConsenter),
-      /**
-       * Where this orderer listens on `tcp`, if that differs from its address for the others, such
-       * as behind NAT. Default: at its address if that is an IP address, and at all addresses of the
-       * machine if it is a host name.
-       */
-      listen: settings.read('transport.listen', optionalAddress, ''),
-      /**
-       * Additional `tcp` addresses, by consenter id. Used for orderers that the provider does not
-       * reach, for example because a NIC failed. Empty: no fallback.
-       */
-      fallback: settings.read('transport.fallback', perConsenter, {}),
-      /**
-       * On `verbs`, the traffic class (type of service) of packets: four times the DSCP value, plus
-       * the ECN bits. Switches choose the lossless queue by it. 0: the default of the system.
-       */
-      trafficClass: settings.read('transport.trafficClass', integer(0, 255), 0),
-      /**
-       * On `verbs`, the time after which a NIC repeats a packet that was not acknowledged. It is
-       * rounded up to 4.096 µs times a power of two. After seven repetitions the connection ends.
-       */
-      ackTimeoutMs: settings.read('transport.ackTimeoutMs', integer(1, 10_000), 67),
-    }),
-    /**
-     * `sync`: a vote is sent when its record is on disk. `memory`: it is sent at once, and a crash
-     * loses the orderer's votes.
-     */
-    durability: settings.read('durability', oneOf('sync', 'memory'), 'sync'),
-    /**
-     * What an orderer does if its folder was copied, or restored from a copy, since the last start.
-     * `recover`: it does not vote until a new epoch begins, because later votes may be missing.
-     * `vote`: it trusts the folder. Only for the first start after a stopped orderer was moved; with
-     * an older copy, certified transactions can be lost.
-     */
-    copiedFolder: settings.read('copiedFolder', oneOf('recover', 'vote'), 'recover'),
-    /**
-     * Unit of all timeouts of the protocol. A shorter tick detects failures sooner and uses more
-     * CPU.
-     */
-    tickMs: settings.read('tickMs', integer(1, 1_000), 10),
-    /**
-     * The primary is suspected if batches wait and no sequence takes effect within this time.
-     * Assumes that a decision takes a few milliseconds. Doubled by each view change.
-     */
-    viewTimeoutMs: settings.read('viewTimeoutMs', integer(10, 600_000), 150),
-    /**
-     * Minimum interval between proposals that are not full, unless nothing is in flight and few
-     * envelopes wait. A longer interval uses less CPU.
-     */
-    paceMs: settings.read('paceMs', integer(0, 10_000), 30),
-    /**
-     * Age at which a batch is sealed. It is sealed earlier if it is full or no own batch is
-     * pending. One of 500 envelopes or more waits for `paceMs` instead, if that is longer.
-     */
-    sealMs: settings.read('sealMs', integer(0, 10_000), 5),
-    /** Memory for envelopes of own clients. When it is full, clients must try again later. */
-    poolBytes: settings.read('poolBytes', integer(4 << 20, 2 ** 32), 64 << 20),
-    /**
      * Pruning: old blocks beyond either limit are deleted, if the channel allows it. 0 is no limit.
      */
     ledger: Object.freeze({
@@ -187,24 +112,24 @@ export function loadConfig(sources: ConfigSources) {
     logLevel: settings.read('logLevel', oneOf('error', 'warn', 'info', 'debug'), 'info'),
   });
   settings.rejectUnknown();
-  checkConsistency(config);
+  checkAddresses(config);
   checkAccess(config);
   return config;
 }
 
-function checkConsistency({ id, transport, tickMs, viewTimeoutMs, paceMs, sealMs }: OrdererConfig) {
+function checkAddresses({ id, transport }: OrdererConfig): void {
   const own = transport.addresses[id];
   if (own === undefined)
-    throw new ConfigError(`transport.addresses has no address for this orderer, ${id}`);
+    throw new SettingsError(`transport.addresses has no address for this orderer, ${id}`);
   for (const [peer, address] of Object.entries(transport.addresses)) {
     if (transport.provider !== 'shm') {
       const { port } = parseSetting(`transport.addresses.${peer}`, parseAddress, address);
-      if (port === 0) throw new ConfigError(`transport.addresses.${peer} must have a port`);
+      if (port === 0) throw new SettingsError(`transport.addresses.${peer} must have a port`);
       continue;
     }
     // Limit of the kernel: the size of sun_path without the terminating zero.
     if (new TextEncoder().encode(address).length > 107) {
-      throw new ConfigError(
+      throw new SettingsError(
         `transport.addresses.${peer} is longer than 107 bytes, the limit for the path of a socket`,
       );
     }
@@ -213,30 +138,22 @@ function checkConsistency({ id, transport, tickMs, viewTimeoutMs, paceMs, sealMs
   for (const [peer, address] of fallback)
     parseSetting(`transport.fallback.${peer}`, parseAddress, address);
   if (fallback.length > 0 && transport.fallback[id] === undefined)
-    throw new ConfigError(`transport.fallback has no address for this orderer, ${id}`);
-  if (viewTimeoutMs < 3 * tickMs)
-    throw new ConfigError('viewTimeoutMs must be at least three times tickMs');
-  if (viewTimeoutMs < 2 * (paceMs + sealMs)) {
-    throw new ConfigError('viewTimeoutMs must be at least twice paceMs and sealMs together');
-  }
+    throw new SettingsError(`transport.fallback has no address for this orderer, ${id}`);
 }
-
-export const isLoopback = (host: string): boolean =>
-  /^(localhost|::1)$/i.test(host) || (isIP(host) === 4 && host.startsWith('127.'));
 
 function checkAccess({ api, operations, tls }: OrdererConfig): void {
   const addresses = { 'api.listen': api.listen, 'operations.listen': operations.listen };
   for (const [name, address] of Object.entries(addresses)) {
     if (api.access !== 'owner' || address === undefined || isLoopback(address.host)) continue;
-    throw new ConfigError(
+    throw new SettingsError(
       `${name} is beyond loopback (${address.host}), and there is no access control: set api.access to "clients" (\`verbatim network access clients\`), or to "anyone" if all hosts that reach the port may read and write`,
     );
   }
   if ((tls.certificateFile === undefined) !== (tls.keyFile === undefined))
-    throw new ConfigError('tls.certificateFile and tls.keyFile must be set together');
+    throw new SettingsError('tls.certificateFile and tls.keyFile must be set together');
   if (tls.clientCaFile === undefined) return;
   if (tls.certificateFile === undefined)
-    throw new ConfigError('tls.clientCaFile needs tls.certificateFile and tls.keyFile');
+    throw new SettingsError('tls.clientCaFile needs tls.certificateFile and tls.keyFile');
   if (api.access !== 'clients')
-    throw new ConfigError('tls.clientCaFile has no effect unless api.access is "clients"');
+    throw new SettingsError('tls.clientCaFile has no effect unless api.access is "clients"');
 }

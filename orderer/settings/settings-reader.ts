@@ -1,14 +1,15 @@
 /** Reads each setting from the flags, the environment or `orderer.json`, and rejects unknown ones. */
+import { resolve } from 'node:path';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
-import { isObject, type Parser } from './parsers.ts';
+import { isObject, nonEmptyString, type Parser } from './parsers.ts';
 
 /** What to do if `orderer.json` is lost or damaged. */
 export const settingsRemedy =
   'copy it from another orderer, and change id, api.listen and operations.listen';
 
-/** A missing, unknown or invalid setting. */
-export class ConfigError extends Error {
-  override readonly name = 'ConfigError';
+/** A missing, unknown or invalid setting. The message names the setting and its source. */
+export class SettingsError extends Error {
+  override readonly name = 'SettingsError';
 }
 
 export type ConfigSources = {
@@ -27,7 +28,7 @@ export function parseSetting<T>(source: string, parse: Parser<T>, value: unknown
   try {
     return parse(value);
   } catch (error) {
-    throw new ConfigError(`${source} ${(error as Error).message}, not ${JSON.stringify(value)}`);
+    throw new SettingsError(`${source} ${(error as Error).message}, not ${JSON.stringify(value)}`);
   }
 }
 
@@ -52,8 +53,16 @@ export class SettingsReader {
       [this.#file.get(name), `${name} in orderer.json`],
       [defaultValue, name],
     ].find(([found]) => found !== undefined) ?? [undefined, name];
-    if (value === undefined) throw new ConfigError(`${name} is missing in orderer.json`);
+    if (value === undefined) throw new SettingsError(`${name} is missing in orderer.json`);
     return parseSetting(String(source), read, value);
+  }
+
+  path(name: string, defaultValue: string): string {
+    return resolve(this.#sources.home, this.read(name, nonEmptyString, defaultValue));
+  }
+
+  spell(name: string): string {
+    return name;
   }
 
   /**
@@ -62,7 +71,7 @@ export class SettingsReader {
   rejectUnknown(): void {
     for (const name of [...Object.keys(this.#sources.flags), ...this.#file.keys()]) {
       if (this.#knownNames.has(name)) continue;
-      throw new ConfigError(
+      throw new SettingsError(
         `unknown setting "${name}"; did you mean "${closestName(name, this.#knownNames)}"?`,
       );
     }
@@ -80,9 +89,9 @@ function parseObject(json: string): object {
     value = JSON.parse(json);
   } catch {
     const fault = `orderer.json is not valid JSON at ${locateJsonFault(json)}`;
-    throw new ConfigError(`${fault}: correct it, or ${settingsRemedy}`);
+    throw new SettingsError(`${fault}: correct it, or ${settingsRemedy}`);
   }
-  if (!isObject(value)) throw new ConfigError('orderer.json must be an object');
+  if (!isObject(value)) throw new SettingsError('orderer.json must be an object');
   return value;
 }
 

@@ -1,6 +1,6 @@
 import t, { type Test } from 'tap';
 import { loadConfig } from '../../orderer/settings/config.ts';
-import { ConfigError, type ConfigSources } from '../../orderer/settings/settings-reader.ts';
+import { type ConfigSources, SettingsError } from '../../orderer/settings/settings-reader.ts';
 
 const minimal = { id: 2, transport: { addresses: { 1: '/run/v/1', 2: '/run/v/2' } } };
 const load = (file: object, overrides: Partial<ConfigSources> = {}) =>
@@ -17,7 +17,7 @@ const expectRejected = (
   file: object,
   overrides?: Partial<ConfigSources>,
 ) => {
-  t.throws(() => load(file, overrides), { name: ConfigError.name, message: pattern });
+  t.throws(() => load(file, overrides), { name: SettingsError.name, message: pattern });
 };
 
 t.test('settings: only id and addresses are required', async (t) => {

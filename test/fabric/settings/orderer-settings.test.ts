@@ -6,7 +6,7 @@ import {
   readOrdererSettings,
 } from '../../../fabric/settings/orderer-settings.ts';
 import { findSettingsFile } from '../../../fabric/settings/settings-file.ts';
-import { SettingsError } from '../../../fabric/settings/yaml-file.ts';
+import { SettingsError } from '../../../orderer/settings/settings-reader.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { sampleSettings } from './sample.ts';
 
@@ -60,9 +60,9 @@ t.test('settings: an empty file has Fabric’s defaults', async (t) => {
 t.test('settings: the REST interface is off by default, and then local', async (t) => {
   t.equal((await read(t, '')).rest, undefined);
   const address = { ORDERER_VERBATIM_LISTENADDRESS: ':9444' };
-  const { rest, warnings } = await read(t, 'Verbatim: { Hosts: [example.com] }', address);
+  const { rest, host, warnings } = await read(t, 'Verbatim: { Hosts: [example.com] }', address);
   t.match(rest, { listen: { host: '127.0.0.1', port: 9444 }, tls: { enabled: false } });
-  t.strictSame([rest?.hosts, warnings], [['example.com'], []]);
+  t.strictSame([host.api.hosts, warnings], [['example.com'], []]);
   const listed = await read(t, 'Verbatim: { ListenAddress: "0.0.0.0:9444", Access: anyone }');
   await t.rejects(read(t, 'Verbatim: { ListenAddress: "0.0.0.0:9444" }'), {
     message: /beyond loopback.*Verbatim.Access/,
@@ -71,6 +71,38 @@ t.test('settings: the REST interface is off by default, and then local', async (
   await t.rejects(read(t, 'Verbatim: { ListenAddress: 9444 }'), {
     message: /^Verbatim\.ListenAddress .* must be an address/,
   });
+});
+
+t.test('settings: those of every orderer stand under Verbatim, by one rule', async (t) => {
+  const { host, file } = await read(t, '');
+  t.match(host, {
+    api: { access: 'anyone', clientsFile: join(file, '../clients.json') },
+    transport: { provider: 'tcp' },
+    viewTimeoutMs: 150,
+  });
+  const yaml = 'Verbatim: { PaceMs: 0, Access: clients, Transport: { Provider: verbs } }';
+  const changed = await read(t, yaml, {
+    ORDERER_VERBATIM_VIEWTIMEOUTMS: '900',
+    ORDERER_VERBATIM_TRUSTEDPROXIES: '[10.0.0.1, 10.1.0.0/16]',
+    ORDERER_VERBATIM_TRANSPORT_NICADDRESS: '10.0.0.7',
+  });
+  t.hasStrict(changed.host, {
+    api: { access: 'clients', trustedProxies: ['10.0.0.1', '10.1.0.0/16'] },
+    transport: { provider: 'verbs', nicAddress: '10.0.0.7' },
+    viewTimeoutMs: 900,
+    paceMs: 0,
+  });
+  t.strictSame(changed.warnings, []);
+  const wrong: Readonly<Record<string, RegExp>> = {
+    'TickMs: 10ms': /^Verbatim\.TickMs in .* must be a whole number from 1 to 1000, not "10ms"$/,
+    'TickMs: 100': /^Verbatim\.ViewTimeoutMs must be at least three times Verbatim\.TickMs$/,
+    'Transport: { Provider: rdma }': /^Verbatim\.Transport\.Provider in .* shm or tcp or verbs/,
+    'Transport: { NicAddress: nic0 }': /^Verbatim\.Transport\.NicAddress in .* an IP address/,
+    [`Transport: { SocketFolder: /${'x'.repeat(90)} }`]: /SocketFolder .* longer than 90 bytes/,
+    'Access: owner, ListenAddress: "0.0.0.0:1"': /beyond loopback/,
+  };
+  for (const [keys, message] of Object.entries(wrong))
+    await t.rejects(read(t, `Verbatim: { ${keys} }`), { constructor: SettingsError, message });
 });
 
 t.test('settings: a statsd server gets metrics only if it is the provider', async (t) => {

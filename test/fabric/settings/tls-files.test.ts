@@ -8,7 +8,7 @@ import {
   readTlsFiles,
 } from '../../../fabric/settings/tls-files.ts';
 import type { TlsSettings } from '../../../fabric/settings/tls-settings.ts';
-import { SettingsError } from '../../../fabric/settings/yaml-file.ts';
+import { SettingsError } from '../../../orderer/settings/settings-reader.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { TestAuthority } from '../support/certificates.ts';
 
