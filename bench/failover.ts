@@ -2,6 +2,7 @@
  * Measures failover: kills or suspends the primary under load, repeatedly, and waits until the
  * other orderers certify a new transaction.
  */
+
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../api/client/client.ts';
@@ -9,9 +10,9 @@ import type { ClusterJson } from '../api/json-types.ts';
 import { signalOrderer, startStoppedOrderers, waitUntilReady } from '../cli/network/cluster.ts';
 import { apiPort, apiUrl, clientMsp, keyFile, type Network } from '../cli/network/home.ts';
 import { Failure } from '../cli/terminal/failure.ts';
-import { faultsTolerated } from '../ledger/certificate.ts';
 import { signerFromPem } from '../ledger/crypto/node.ts';
 import { serializedIdentity } from '../ledger/envelope.ts';
+import { byzantineFaultModel } from '../ledger/fault-model.ts';
 import { type CertifiedLists, EnvelopeGenerator } from './envelope-generator.ts';
 import { showProgress } from './progress.ts';
 import type { PreparedRequest } from './request-sender.ts';
@@ -75,7 +76,7 @@ export async function failPrimaries(
 function selectVictims({ orderers }: Network, primary: number): number[] {
   const first = orderers.indexOf(primary);
   return Array.from(
-    { length: faultsTolerated(orderers.length) },
+    { length: byzantineFaultModel(orderers.length).f },
     (_, i) => orderers[(first + i) % orderers.length]!,
   );
 }

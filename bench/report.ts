@@ -3,7 +3,7 @@
  */
 
 import { Failure } from '../cli/terminal/failure.ts';
-import { faultsTolerated } from '../ledger/certificate.ts';
+import { byzantineFaultModel } from '../ledger/fault-model.ts';
 import type { AuditResult } from './audit.ts';
 import type { HardwareBaseline } from './baseline.ts';
 import type { LoadOptions, RunConditions } from './conditions.ts';
@@ -207,7 +207,7 @@ export function verifiableTransactionsPerSecond(
   { cores, orderers }: RunConditions,
   verifyMicros: number,
 ): number {
-  return (1e6 * cores) / ((faultsTolerated(orderers) + 1) * verifyMicros);
+  return (1e6 * cores) / ((byzantineFaultModel(orderers).f + 1) * verifyMicros);
 }
 
 function modeOf({ rate, connections, perRequest }: LoadOptions): LoadReport['mode'] {

@@ -18,16 +18,6 @@ import {
 } from './protobuf.ts';
 import type { BlockNumber, BlockSignature } from './types.ts';
 
-/** Maximum number of faulty consenters: f = ⌊(n−1)/3⌋. */
-export function faultsTolerated(n: number): number {
-  return Math.floor((n - 1) / 3);
-}
-
-/** Number of consenters in a quorum: ⌈(n+f+1)/2⌉. */
-export function quorumSize(n: number): number {
-  return Math.ceil((n + faultsTolerated(n) + 1) / 2);
-}
-
 /**
  * The part of the signed value that Verbatim adds to Fabric's own field: the block's sequence in
  * the order, and its agreed time in ms since 1970.

@@ -3,7 +3,7 @@
  * response. Up to f orderers may be Byzantine: not respond, reject without a reason or return an
  * invalid response.
  */
-import { faultsTolerated } from '../../ledger/certificate.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { isRejection, isTemporary, type ProblemError, totalFailure } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
@@ -84,7 +84,7 @@ export async function hedgedRequest<T>(
       if (untried.length > 0) silentAt = 0;
       const count = 1 + (failures.get(orderer)?.count ?? 0);
       if (isRejection(error)) {
-        if (++rejectionCount > faultsTolerated(ranking.orderers.length)) rejection = error;
+        if (++rejectionCount > byzantineFaultModel(ranking.orderers.length).f) rejection = error;
         if (rejection !== undefined && ![404, 410].includes(error.problem.status)) throw rejection;
       } else ranking.onFailure(orderer);
       const failedAt = performance.now();

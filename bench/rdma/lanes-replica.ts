@@ -3,9 +3,11 @@
  * protocol: batches from each replica in turn, a proposal by the first one, and two rounds of
  * votes. Each `TransferMode` sends them in another way.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Provider } from '../../cli/network/home.ts';
 import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import type { Receiver, Transport } from '../../orderer/transport/transport.ts';
 import { Histogram } from '../histogram.ts';
@@ -62,7 +64,7 @@ class Replica implements Receiver {
   constructor(plan: Plan) {
     this.#plan = plan;
     this.#n = plan.addresses.length;
-    this.#quorum = Math.ceil((this.#n + Math.floor((this.#n - 1) / 3) + 1) / 2);
+    this.#quorum = byzantineFaultModel(this.#n).quorum;
     this.transport = rdmaTransport({
       provider: plan.provider,
       self: plan.self,

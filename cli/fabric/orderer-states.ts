@@ -1,6 +1,7 @@
 /** Whether the orderers of a network that was made here can order in its channel. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import { quorumSize } from '../../ledger/certificate.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { exitReasonIn } from '../machine/launch.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type FabricNetwork, ordererAddress, ordererFolder } from './home.ts';
@@ -80,7 +81,7 @@ export async function waitUntilOrdering(
   running: readonly number[],
 ): Promise<Failure | undefined> {
   const { channel, orderers } = network;
-  const quorum = quorumSize(orderers.length);
+  const { quorum } = byzantineFaultModel(orderers.length);
   const stopped = `Channel "${channel}" orders nothing`;
   if (running.length < quorum)
     return new Failure('failed', `${stopped}: it needs ${quorum} running orderers.`);

@@ -1,8 +1,9 @@
 /** Checks that a quorum votes on a change of the channel config, and that one will vote after it. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemberJson } from '../../api/json-types.ts';
-import { quorumSize } from '../../ledger/certificate.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import {
   describeMissingKey,
   fetchInstallations,
@@ -53,7 +54,7 @@ async function findQuorumProblem(
       .filter((member) => member.connected && !isVoting(member))
       .map(({ id, notReady = [] }) => [`Orderer ${id} does not vote.`, ...notReady].join(' ')),
   ];
-  const quorum = quorumSize(current.length);
+  const { quorum } = byzantineFaultModel(current.length);
   if (voters.length < quorum) {
     const restart =
       current.length - absent.length < quorum
@@ -73,7 +74,7 @@ async function findQuorumProblem(
     remedies.push(`Orderer ${member.id} lacks its key: ${describeMissingKey(installation)}.`);
     return false;
   });
-  const nextQuorum = quorumSize(next.length);
+  const nextQuorum = byzantineFaultModel(next.length).quorum;
   if (nextVoters.length < nextQuorum) {
     return `After the change ${nextVoters.length} of ${next.length} orderers would be sure to vote, and ${nextQuorum} are needed to order transactions. ${remedies.join(' ')}`;
   }

@@ -2,15 +2,16 @@
  * `verbatim network restart`: restarts ordering in a local network after orderers are lost, or have
  * lost their votes, and the others are not a quorum.
  */
+
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
 import type { ChainJson } from '../../api/json-types.ts';
-import { quorumSize } from '../../ledger/certificate.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { fetchJson } from '../client/installations.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import {
@@ -140,7 +141,7 @@ export async function waitForCommonHeight(
     // Orderers that still have their votes may have decided sequences that are in no ledger yet. A
     // quorum of them continues by itself, so a restart is allowed only without one.
     const recoveringCount = states.filter((state) => state?.isRecovering).length;
-    const isRestartNeeded = states.length - recoveringCount < quorumSize(total);
+    const isRestartNeeded = states.length - recoveringCount < byzantineFaultModel(total).quorum;
     const tips = new Set(states.map((state) => state?.tip));
     if (isRestartNeeded && tips.size === 1 && states[0] !== undefined) return states[0].height;
     const blocks = states.reduce((sum, state) => sum + (state?.height ?? 0), 0);

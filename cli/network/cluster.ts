@@ -1,8 +1,9 @@
 /** Starts, checks and stops the orderer processes of a local network. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { quorumSize } from '../../ledger/certificate.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import {
   exitReasonIn,
   launchFailure,
@@ -83,7 +84,7 @@ export async function startNetwork(network: Network, options: LaunchOptions): Pr
   const { started, failures: launchFailures } = await launchStoppedOrderers(network, options);
   const failures = new Map(launchFailures);
   const total = network.orderers.length;
-  const hasQuorum = () => total - failures.size >= quorumSize(total);
+  const hasQuorum = () => total - failures.size >= byzantineFaultModel(total).quorum;
   const remaining = network.orderers.filter((id) => !failures.has(id));
   const ready = new Set<number>();
   await new Promise<void>((resolve) => {
@@ -123,7 +124,8 @@ async function launchStoppedOrderers(
     const failures = new Map<number, Failure>();
     const stopped = orderers.filter((id) => !isRunning(network, id));
     const lost = stopped.filter((id) => !existsSync(ordererHome(home, id)));
-    const isQuorumLost = orderers.length - lost.length < quorumSize(orderers.length);
+    const isQuorumLost =
+      orderers.length - lost.length < byzantineFaultModel(orderers.length).quorum;
     for (const id of stopped) {
       const failure = !lost.includes(id)
         ? await findLaunchProblem(network, id)
@@ -133,7 +135,8 @@ async function launchStoppedOrderers(
       if (failure !== undefined) failures.set(id, failure);
     }
     // Other ports can be chosen only while no orderer is running.
-    const hasQuorum = orderers.length - failures.size >= quorumSize(orderers.length);
+    const hasQuorum =
+      orderers.length - failures.size >= byzantineFaultModel(orderers.length).quorum;
     const isStartable = hasQuorum || stopped.every((id) => !isPortConflict(failures.get(id)));
     const started: number[] = [];
     for (const id of isStartable ? stopped.filter((id) => !failures.has(id)) : []) {

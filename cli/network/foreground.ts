@@ -1,9 +1,10 @@
 /**
  * `npm start` and `verbatim network start`: runs a local network in the foreground until Ctrl-C.
  */
+
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { quorumSize } from '../../ledger/certificate.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { lockedMemoryWarning } from '../machine/locked-memory.ts';
 import { acquireLock } from '../machine/processes.ts';
 import { describeInstalled } from '../machine/unit.ts';
@@ -59,7 +60,7 @@ export async function runNetwork(
     const failures = (await Promise.race([starting, stopped]))?.failures ?? new Map();
     if (!stop.signal.aborted) {
       const running = network.orderers.length - failures.size;
-      if (running < quorumSize(network.orderers.length)) throwFailures(failures);
+      if (running < byzantineFaultModel(network.orderers.length).quorum) throwFailures(failures);
       for (const { message } of failures.values()) console.error(message);
       console.log(readyMessage(network, (performance.now() - begin) / 1000));
       await Promise.race([watchUntilStopped(network, stop.signal), stopped]);

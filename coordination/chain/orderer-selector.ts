@@ -2,7 +2,9 @@
  * Follows the chain at one orderer, and submits envelopes to it. No orderer is trusted: one that fails,
  * sends an invalid block, or lets an envelope wait is left for the next one.
  */
+
 import type { NodeConnection } from '../../api/client/node-connection.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { describeError, escapeControls, type Log } from './log.ts';
 
 export type OrdererConnection = Pick<
@@ -72,7 +74,7 @@ export class OrdererSelector {
     const { height, causes } = this.#left;
     if (height !== this.#port.height() || causes.size < length) return false;
     const prunedCount = [...causes.values()].filter((cause) => cause === 'pruned').length;
-    return prunedCount > Math.floor((length - 1) / 3);
+    return prunedCount > byzantineFaultModel(length).f;
   }
 
   start(): void {

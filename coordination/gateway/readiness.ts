@@ -94,10 +94,10 @@ export class Readiness {
   #judge(states: readonly OrdererState[]): void {
     const { replica, sequencer } = this.#follower;
     const { config, height } = replica.head;
-    const n = config.consenters.length;
+    const { n, f } = config.faultModel;
     // One more than may lie. A gateway that was given only some orderers cannot ask for as many.
     const unlisted = Math.max(0, n - this.ordererCount);
-    const witnesses = Math.max(1, Math.floor((n - 1) / 3) + 1 - unlisted);
+    const witnesses = Math.max(1, f + 1 - unlisted);
     const witnessed = (numbers: number[]) => numbers.sort((a, b) => b - a)[witnesses - 1];
     this.readyOrderers = states.filter(({ isReady }) => isReady).length;
     this.oldestBlock = witnessed(states.map(({ oldest }) => oldest)) ?? this.oldestBlock;

@@ -221,7 +221,7 @@ async function open(signal: AbortSignal): Promise<Opened | undefined> {
     const seconds = storageTimes.onDurable(height, performance.now());
     if (seconds.length > 0) send({ kind: 'stored', seconds });
   });
-  readinessMonitor.start(() => opened.epochs.channel.replica, api.checks, log);
+  readinessMonitor.start(() => opened.epochs.channel.consensus, api.checks, log);
   readiness = new ReadinessReporter(api.checks, (checks) =>
     send({ kind: 'checks', checks, isRebuilding: opened.epochs.backlog.isStarting }),
   );

@@ -69,11 +69,11 @@ export class ClusterWatch {
     if (isEvicted) this.#events.onEviction();
   }
 
-  onClusterReport({ view, primary, connected }: ClusterReport): void {
+  onClusterReport({ view, primaryOfView, primary, connected }: ClusterReport): void {
     if (this.self === 0) return;
     const before = { leader: this.leader, connected: String(this.#connected) };
     const leader = this.#ids[primary ?? -1] ?? 0;
-    const designated = this.#ids[view % this.#ids.length] ?? 0;
+    const designated = this.#ids[primaryOfView] ?? 0;
     this.#setConnected(this.#ids.filter((_, position) => connected[position]));
     // A leader that stays under a new config is not lost while the consenters connect again.
     this.#isConnecting &&= leader === 0 && designated === this.leader;

@@ -2,8 +2,8 @@
  * Refuses a change of the consenters after which too few of them run. Only the orderer that receives
  * the update checks that, because each one has other connections.
  */
+
 import { connect } from 'node:net';
-import { quorumSize } from '../../ledger/certificate.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import {
   type ConsenterChange,
@@ -13,6 +13,7 @@ import {
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { hasConsenterIdentities } from '../../ledger/fabric/raft.ts';
 import type { Consenter } from '../../ledger/fabric/values.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { type Channel, isRaft, type LocalIdentity } from './channel.ts';
 
 const connectTimeoutMs = 2_000;
@@ -29,7 +30,7 @@ export async function findQuorumLoss(
   const changes = compareConsenters(config, next);
   const activeCount = consenters.active.filter(Boolean).length;
   // Without a quorum now, this orderer has just started, or the update waits for the others.
-  const isKnown = activeCount >= quorumSize(config.consenters.length);
+  const isKnown = activeCount >= byzantineFaultModel(config.consenters.length).quorum;
   const available = new Set<ConsenterChange>(
     changes.filter(
       (change) => change.kind === 'kept' && (!isKnown || consenters.active[change.position]),
@@ -54,7 +55,7 @@ export async function findQuorumLoss(
   const missing = changes
     .filter((change) => !available.has(change))
     .map(({ consenter: { host, port } }) => `${host}:${port}`);
-  const needed = `${quorumSize(changes.length)} of the ${changes.length} consenters must vote`;
+  const needed = `${byzantineFaultModel(changes.length).quorum} of the ${changes.length} consenters must vote`;
   return `${fabricText}: ${needed}, and these are down, new or changed: ${missing.join(', ')}`;
 }
 

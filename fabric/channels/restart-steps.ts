@@ -2,7 +2,6 @@
  * The steps with which an operator continues a channel after too many consenters have lost their
  * votes (`orderer/reconfiguration/operator-restart.ts`). They run in the thread of the channel.
  */
-import { quorumSize } from '../../ledger/certificate.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { toHex } from '../../ledger/text.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
@@ -49,14 +48,14 @@ export async function takeRestartStep(
     if (why !== undefined) return { kind: 'refused', why };
   }
   const { channel, self, configs } = epochs;
-  const { consenters, block } = channel.config;
+  const { consenters, faultModel, block } = channel.config;
   const state = {
     height: store.height,
     tip: toHex(store.tip),
     consenter: consenters[self]?.id ?? 0,
     consenters: consenters.length,
-    quorum: quorumSize(consenters.length),
-    isRecovering: channel.replica.recovering,
+    quorum: faultModel.quorum,
+    isRecovering: channel.consensus.recovering,
     hasVotingQuorum: hasVotingQuorum(channel),
     isConfigInForce: configs.newest.block === block,
   };

@@ -12,6 +12,7 @@ import { readFabricConfig } from '../fabric/config.ts';
 import { parseConfigEnvelope } from '../fabric/envelopes.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
 import { isSignedRestart, readRestart } from '../fabric/restart.ts';
+import { byzantineFaultModel, type FaultModel } from '../fault-model.ts';
 import {
   empty,
   equalBytes,
@@ -39,6 +40,7 @@ export type ChannelConfig = {
   readonly block: BlockNumber;
   /** Empty if Fabric's Raft orderers have more consenters than Verbatim supports. */
   readonly consenters: readonly Consenter[];
+  readonly faultModel: FaultModel;
   /**
    * True at the beginning of a chain that Fabric's Raft orderers may have begun: only one of them signs
    * each block. Orderers set it for blocks whose hashes are proven, and nowhere else.
@@ -116,6 +118,7 @@ export function readConfig(
     channel: headers.channel,
     sequence: getUint(config, 1),
     consenters,
+    faultModel: byzantineFaultModel(consenters.length),
     settings,
     writers: writers === 'anyone' ? [] : writers,
     administrators: majoritySigners(policy('Admins')),
@@ -158,7 +161,16 @@ function readFabricChannel(
   if (hasKeys) checkWindow(settings, consenters);
   const { sequence } = fabric;
   const lists = { writers: [], administrators: [] };
-  return { channel, sequence, consenters, settings, ...lists, fabricConfig: fabric.bytes };
+  const faultModel = byzantineFaultModel(consenters.length);
+  return {
+    channel,
+    sequence,
+    consenters,
+    faultModel,
+    settings,
+    ...lists,
+    fabricConfig: fabric.bytes,
+  };
 }
 
 /**

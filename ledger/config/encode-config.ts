@@ -3,8 +3,9 @@
  * encoding is canonical: to check that a config contains nothing unknown, decode it, encode it
  * again and compare.
  */
-import { quorumSize } from '../certificate.ts';
+
 import { serializedIdentity } from '../envelope.ts';
+import { byzantineFaultModel } from '../fault-model.ts';
 import { bytesField, concat, empty, messageField, textField, uintField } from '../protobuf.ts';
 import type { ChannelConfig } from './config.ts';
 import { type ConsenterEntry, encodeConsenters } from './membership.ts';
@@ -59,7 +60,7 @@ function ordererGroup(
     policies: {
       ...policies,
       // Fabric's peers verify block signatures by this policy.
-      BlockValidation: signaturePolicy(quorumSize(consenters.length), identities),
+      BlockValidation: signaturePolicy(byzantineFaultModel(consenters.length).quorum, identities),
     },
   });
 }

@@ -3,7 +3,7 @@
  * peers. A hazard that the current config has, too, does not count, so that updates can remove hazards
  * one by one.
  */
-import { quorumSize } from '../certificate.ts';
+
 import type { Crypto } from '../crypto/crypto.ts';
 import { publicKeyId } from '../crypto/public-key.ts';
 import { serializedIdentity } from '../envelope.ts';
@@ -13,6 +13,7 @@ import { type FabricConfig, type LoadedConfig, loadedConfig } from '../fabric/co
 import { Signers } from '../fabric/policies.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
 import type { Consenter } from '../fabric/values.ts';
+import { byzantineFaultModel } from '../fault-model.ts';
 import type { Identity } from '../msp/msp.ts';
 import { fabricSettings } from './settings.ts';
 
@@ -130,7 +131,7 @@ function policyHazards(config: LoadedConfig, creator: Uint8Array): Hazard[] {
       `the policy ${writers} would not accept ${subject}, so no further config could be signed`,
     ]);
   const validation = '/Channel/Orderer/BlockValidation';
-  if (!accepts(validation, valid.slice(0, quorumSize(orderers.length))))
+  if (!accepts(validation, valid.slice(0, byzantineFaultModel(orderers.length).quorum)))
     hazards.push([
       'blocks',
       `the policy ${validation} would not accept ${subject}, so peers would reject all blocks`,
@@ -175,5 +176,5 @@ function findQuorumHazard(current: LoadedConfig, next: LoadedConfig): string | u
   if (!losesQuorum(changes, ({ kind }) => kind !== 'blocked')) return undefined;
   const blocked = changes.filter(({ kind }) => kind === 'blocked').length;
   const counts = `${blocked} of ${changes.length} consenters would have another key than the orderer at their address`;
-  return `${counts}, and ${quorumSize(changes.length)} must vote: change fewer at a time`;
+  return `${counts}, and ${byzantineFaultModel(changes.length).quorum} must vote: change fewer at a time`;
 }

@@ -5,7 +5,7 @@
  * because no correct orderer admits or attests it.
  */
 import { parseBlock } from '../block.ts';
-import { isOwnCertificate, parseCertificate, quorumSize } from '../certificate.ts';
+import { isOwnCertificate, parseCertificate } from '../certificate.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { parseHeaders } from '../envelope.ts';
 import { fabricConfigInUse } from '../fabric/config.ts';
@@ -84,7 +84,7 @@ export function findJoinHazard(crypto: Crypto, configBlock: Uint8Array): string 
   if (fabricConfig === undefined) return 'the Orderer group has no organisation';
   const certificate = parseCertificate(parseBlock(configBlock)?.metadata ?? []);
   // An earlier version may have ordered a config with hazards, under which the others continue.
-  const hasQuorum = consenters.filter(canVote).length >= quorumSize(consenters.length);
+  const hasQuorum = consenters.filter(canVote).length >= config.faultModel.quorum;
   if (certificate !== undefined && isOwnCertificate(certificate) && hasQuorum) return undefined;
   const [hazard] = consenterHazards(crypto, fabricConfigInUse(crypto, channel, fabricConfig));
   if (hazard === undefined && consenters.length === 0) return 'the channel has no consenters';

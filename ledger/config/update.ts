@@ -4,7 +4,6 @@
  * result.
  */
 import { headerHash, parseBlock } from '../block.ts';
-import { quorumSize } from '../certificate.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { publicKeyId } from '../crypto/public-key.ts';
 import { serializedIdentity } from '../envelope.ts';
@@ -193,7 +192,7 @@ function checkConfig(
   const staying = consenters.filter((consenter) =>
     includesConsenter(currentConfig.consenters, consenter),
   ).length;
-  const quorum = quorumSize(consenters.length);
+  const { quorum } = config.faultModel;
   if (staying >= quorum) return undefined;
   const why = `only ${staying} of the new consenters are consenters now, ${quorum} are required`;
   return rejection('config-invalid', `${why}: change fewer at a time`);

@@ -2,8 +2,9 @@
  * Which consenters of the next config can vote as soon as it is in force. Unless they are a quorum,
  * the channel orders nothing more, not even the update that undoes the change.
  */
-import { quorumSize } from '../certificate.ts';
+
 import { publicKeyId } from '../crypto/public-key.ts';
+import { byzantineFaultModel } from '../fault-model.ts';
 import type { FabricConfig } from './config.ts';
 import { hasConsenterIdentities } from './raft.ts';
 import type { Consenter } from './values.ts';
@@ -50,5 +51,5 @@ export function losesQuorum(
   // One or two consenters are all needed, so such a channel cannot change one without a pause.
   const changedCount = changes.filter(({ kind }) => kind !== 'kept').length;
   if (changes.length <= 2 && changedCount === 1) return false;
-  return changes.filter(isAvailable).length < quorumSize(changes.length);
+  return changes.filter(isAvailable).length < byzantineFaultModel(changes.length).quorum;
 }

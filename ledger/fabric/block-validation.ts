@@ -2,8 +2,9 @@
  * The policy `/Channel/Orderer/BlockValidation` of BFT channels: a quorum of the consenters, each
  * named by its certificate.
  */
-import { quorumSize } from '../certificate.ts';
+
 import { serializedIdentity } from '../envelope.ts';
+import { byzantineFaultModel } from '../fault-model.ts';
 import { bytesField, concat, messageField, uintField, varint } from '../protobuf.ts';
 import { type Policy, policyTypes } from './config-tree.ts';
 import { Message } from './message.ts';
@@ -18,7 +19,7 @@ export function blockValidationPolicy(
 ): Policy {
   // The field `signed_by` is part of a oneof, which is encoded even if it is 0.
   const rules = consenters.map((_, index) => messageField(2, Uint8Array.of(8), varint(index)));
-  const quorum = uintField(1, Math.max(1, quorumSize(consenters.length)));
+  const quorum = uintField(1, Math.max(1, byzantineFaultModel(consenters.length).quorum));
   const rule = messageField(2, concat([quorum, ...rules]));
   const principals = consenters.map(({ mspId, identity }) => {
     const principal = bytesField(2, serializedIdentity(mspId, identity));

@@ -22,7 +22,6 @@ import {
   isSignerHeader,
   metadataValue,
   parseCertificate,
-  quorumSize,
   signedBytes,
 } from '../certificate.ts';
 import { type ChannelConfig, channelConfig } from '../config/config.ts';
@@ -192,8 +191,8 @@ export function auditBlock(
   };
 }
 
-function consenterSignerSet({ consenters }: ChannelConfig): SignerSet {
-  return { members: consenters, quorum: Math.max(1, quorumSize(consenters.length)) };
+function consenterSignerSet({ consenters, faultModel }: ChannelConfig): SignerSet {
+  return { members: consenters, quorum: Math.max(1, faultModel.quorum) };
 }
 
 /** Returns an error unless a quorum of different signers signed, and every signature is valid. */

@@ -5,7 +5,7 @@
  */
 
 import { encodeBlock, parseBlock, parseRawDataBlock } from '../block.ts';
-import { certificateMetadata, parseCertificate, quorumSize } from '../certificate.ts';
+import { certificateMetadata, parseCertificate } from '../certificate.ts';
 import type { ChannelConfig } from '../config/config.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { computeEnvelopeId } from '../envelope.ts';
@@ -145,14 +145,14 @@ export function verifyReceipt(
     if (expected === undefined) throw new Error('the block has no envelope at this index');
     const mismatch = findDifference(expected, receipt, 'receipt');
     if (mismatch !== undefined) throw new Error(`${mismatch} does not match the block`);
-    const n = config.consenters.length;
+    const { n, quorum } = config.faultModel;
     const signatures = expected.signatures.length;
     const block = Number(expected.header.number);
     const { writers } = config.settings;
     return {
       ok: true,
       signatures,
-      quorum: quorumSize(n),
+      quorum,
       n,
       block,
       index: expected.index,

@@ -1,12 +1,9 @@
 /** The orderers of the channel, as this one sees them. The status of a peer is not verified. */
-import type { Check, ClusterStatus, Member, MemberRole } from '../../api/port.ts';
-import { faultsTolerated, quorumSize } from '../../ledger/certificate.ts';
-import type { Status } from '../consensus/pbft/message.ts';
+import type { Check, ClusterStatus, Member } from '../../api/port.ts';
+import { roleOf } from '../consensus/status.ts';
 import { newestProtocol } from '../encoding/protocol-versions.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { readinessChecks } from './readiness-checks.ts';
-
-type VoterState = Pick<Status, 'view' | 'requestedView' | 'recovering'>;
 
 /** A peer lags if it lacks blocks that this orderer had so long ago. */
 const lagSeconds = 5;
@@ -14,18 +11,15 @@ const lagSeconds = 5;
 export function clusterStatus(dependencies: ApiDependencies): ClusterStatus {
   const { epochs, durability, metrics } = dependencies;
   const { channel, self, transport } = epochs;
-  const { replica, config } = channel;
-  const n = config.consenters.length;
+  const { consensus, config } = channel;
   const checks = readinessChecks(dependencies);
   const { liveFiles: _, ...local } = dependencies.localStatus?.() ?? {};
   return {
     self: config.consenters[self]?.id ?? 0,
-    n,
-    f: faultsTolerated(n),
-    quorum: quorumSize(n),
-    view: replica.view,
-    primary: config.consenters[replica.view % n]?.id ?? 0,
-    role: self < 0 ? 'following' : roleOf(replica, self, n),
+    ...config.faultModel,
+    view: consensus.view,
+    primary: config.consenters[consensus.primary]?.id ?? 0,
+    role: self < 0 ? 'following' : roleOf(consensus, self),
     transactionsPerSecond: Math.round(metrics.perSecond('envelopes') * 10) / 10,
     provider: transport.name,
     durability,
@@ -34,23 +28,15 @@ export function clusterStatus(dependencies: ApiDependencies): ClusterStatus {
   };
 }
 
-function roleOf(state: VoterState, peer: number, n: number): Exclude<MemberRole, 'unreachable'> {
-  if (state.recovering) return 'recovering';
-  if (state.requestedView > state.view) return 'changing';
-  return state.view % n === peer ? 'primary' : 'backup';
-}
-
 function members(dependencies: ApiDependencies, checks: readonly Check[]): Member[] {
   const { epochs, endpoints, store, metrics, version } = dependencies;
   const { channel, self, transport } = epochs;
-  const { replica, config } = channel;
-  const n = config.consenters.length;
+  const { consensus, config } = channel;
   const suspicions = metrics.withPrefix('suspicions.');
   const failed = checks.filter(({ pass }) => !pass);
-  const withoutStatus = { view: replica.view, requestedView: replica.view, recovering: false };
   return config.consenters.map(({ id, mspId, identity }, peer) => {
     const isSelf = peer === self;
-    const status = isSelf ? replica : replica.peers[peer]?.status;
+    const status = isSelf ? consensus : consensus.peers[peer]?.status;
     const info = isSelf ? undefined : transport.peerInfo(peer);
     const connected = isSelf || transport.isConnected(peer);
     const height = isSelf ? store.height : channel.heightAt(status?.certified ?? 0);
@@ -65,12 +51,12 @@ function members(dependencies: ApiDependencies, checks: readonly Check[]): Membe
       height,
       lag: Math.max(0, store.height - height),
       view: status?.view ?? 0,
-      role: connected ? roleOf(status ?? withoutStatus, peer, n) : 'unreachable',
+      role: connected ? roleOf(consensus, peer) : 'unreachable',
       provider: info?.provider ?? transport.name,
       suspicions: suspicions
         .filter(([[, orderer]]) => orderer === String(id))
         .map(([[reason = ''], count]) => ({ reason, count })),
-      isSuspected: replica.view % n === peer && replica.suspectedView >= replica.view,
+      isSuspected: consensus.primary === peer && consensus.suspectedView >= consensus.view,
       notReady: isSelf ? failed.map(describeCheck) : peerProblems(dependencies, peer, failed),
     };
   });
@@ -93,7 +79,7 @@ function peerProblems(
     const { problem } = transport.peerInfo(peer);
     return [`This orderer has no connection to it${problem === undefined ? '' : `: ${problem}`}.`];
   }
-  const status = channel.replica.peers[peer]?.status;
+  const status = channel.consensus.peers[peer]?.status;
   if (status === undefined) return ['It has not reported its status yet.'];
   const height = channel.heightAt(status.certified);
   const earlierHeight = metrics.statistics.samples.at(-lagSeconds)?.height ?? 0;

@@ -74,9 +74,9 @@ function consensusMetrics({
   checks,
 }: MetricsSources): Metric[] {
   const { channel, self } = epochs;
-  const { replica, config, pool } = channel;
-  const { view, accepted, decided } = replica;
-  const isPrimary = view % config.consenters.length === self;
+  const { consensus, pool } = channel;
+  const { view, accepted, decided } = consensus;
+  const isPrimary = consensus.primary === self;
   const total = (name: string, counterName: string, about: string): Metric =>
     counter(name, about, [{ value: metrics.get(counterName) }]);
   return [
@@ -87,12 +87,12 @@ function consensusMetrics({
     gauge(
       'is_changing_view',
       '1 while this orderer has left its view and not entered the next.',
-      replica.requestedView > view,
+      consensus.requestedView > view,
     ),
     gauge(
       'is_recovering',
       '1 if votes may have been lost: the orderer does not vote.',
-      replica.recovering,
+      consensus.recovering,
     ),
     gauge(
       'is_catching_up',
@@ -140,7 +140,7 @@ function consensusMetrics({
 function peerMetrics({ epochs, store, metrics }: MetricsSources): Metric[] {
   const { channel, self, transport } = epochs;
   const peers = channel.config.consenters
-    .map(({ id }, peer) => ({ id, peer, status: channel.replica.peers[peer]?.status }))
+    .map(({ id }, peer) => ({ id, peer, status: channel.consensus.peers[peer]?.status }))
     .filter(({ peer }) => peer !== self);
   const perPeer = (numberOf: (peer: (typeof peers)[number]) => number): Metric['values'] =>
     peers.map((peer) => ({ labels: { peer: peer.id }, value: numberOf(peer) }));

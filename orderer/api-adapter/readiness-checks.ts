@@ -1,6 +1,5 @@
 /** The checks of `/readyz`. */
 import type { Check } from '../../api/port.ts';
-import { quorumSize } from '../../ledger/certificate.ts';
 import type { ApiDependencies } from './dependencies.ts';
 
 /** An orderer is not ready while a write to its journal takes this long. */
@@ -13,28 +12,28 @@ const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 /** The readiness checks, each with the observed value and, if there is one, the required one. */
 export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDependencies): Check[] {
   const { channel, self, transport, backlog } = epochs;
-  const { replica, config } = channel;
+  const { consensus, config } = channel;
   if (self < 0) {
     const hint =
       'the channel config does not list this orderer with its key: it copies blocks and does not vote';
     return [{ name: 'consenter', pass: false, observed: 'no', hint }];
   }
-  const lag = readinessMonitor.lagOf(replica);
-  const n = config.consenters.length;
+  const lag = readinessMonitor.lagOf(consensus);
+  const { n, quorum } = config.faultModel;
   const notVoting = config.consenters.flatMap(({ id }, peer) => {
     const isConnected = peer === self || transport.isConnected(peer);
     if (!isConnected) {
       const { problem } = transport.peerInfo(peer);
       return [`no connection to ${id}${problem === undefined ? '' : ` (${problem})`}`];
     }
-    const state = peer === self ? replica : replica.peers[peer]?.status;
+    const state = peer === self ? consensus : consensus.peers[peer]?.status;
     if (state === undefined) return [`no status from ${id} yet`];
     if (backlog.isSilent(peer)) return [`${id} is connected, but has stopped reporting its status`];
     return state.recovering ? [`${id} may have lost votes`] : [];
   });
-  const [voters, quorum] = [n - notVoting.length, quorumSize(n)];
+  const voters = n - notVoting.length;
   const recoveringCount = config.consenters.filter((_, peer) =>
-    peer === self ? replica.recovering : replica.peers[peer]?.status?.recovering,
+    peer === self ? consensus.recovering : consensus.peers[peer]?.status?.recovering,
   ).length;
   // Only a quorum of the others can begin the epoch in which they vote again.
   const isRestartNeeded = n - recoveringCount < quorum;
@@ -51,11 +50,11 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
     hint: `the others have certified another block ${conflict}, because old copies of folders were started: see docs/operations.md`,
   };
   // Otherwise a rolling restart would stop the next orderer before this one can take its place.
-  const isStarting = (replica.isAwaitingPeerHistory || backlog.isStarting) && voters >= quorum;
+  const isStarting = (consensus.isAwaitingPeerHistory || backlog.isStarting) && voters >= quorum;
   const start = {
     name: 'start',
     pass: false,
-    ...(replica.isAwaitingPeerHistory
+    ...(consensus.isAwaitingPeerHistory
       ? {
           observed: 'not voting yet',
           hint: 'it votes when the others have confirmed that its folder is not an old copy',
@@ -65,7 +64,7 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
           hint: 'it is rebuilding the newest blocks from its journal, or fetching them from the others',
         }),
   };
-  const isStalled = backlog.stalledMs >= stalledMsMax && voters >= quorum && !replica.recovering;
+  const isStalled = backlog.stalledMs >= stalledMsMax && voters >= quorum && !consensus.recovering;
   const progress = {
     name: 'progress',
     pass: false,
@@ -85,15 +84,17 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
       hint: [
         notVoting.join(', '),
         ...(hasNoSpare ? ['if one more is lost, nothing is ordered'] : []),
-        ...(isRestartNeeded && !replica.recovering ? [`\`${command}\` continues`] : []),
+        ...(isRestartNeeded && !consensus.recovering ? [`\`${command}\` continues`] : []),
       ].join('; '),
     },
     {
       name: 'agreement',
-      pass: replica.view === replica.requestedView,
-      observed: `view ${replica.view}`,
+      pass: consensus.view === consensus.requestedView,
+      observed: `view ${consensus.view}`,
       hint:
-        replica.view === replica.requestedView ? '' : `changing to view ${replica.requestedView}`,
+        consensus.view === consensus.requestedView
+          ? ''
+          : `changing to view ${consensus.requestedView}`,
     },
     {
       name: 'lag',
@@ -113,9 +114,9 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
     },
     {
       name: 'recovering',
-      pass: !replica.recovering,
-      observed: String(replica.recovering),
-      hint: replica.recovering ? recoveryHint : '',
+      pass: !consensus.recovering,
+      observed: String(consensus.recovering),
+      hint: consensus.recovering ? recoveryHint : '',
     },
   ];
 }

@@ -3,8 +3,7 @@
  * and logs when it becomes ready or ceases to be.
  */
 import type { Check } from '../../api/port.ts';
-import { faultsTolerated } from '../../ledger/certificate.ts';
-import type { Replica } from '../consensus/pbft/state.ts';
+import type { ConsensusStatus } from '../consensus/status.ts';
 import type { Log } from '../observability/log.ts';
 
 const intervalMs = 1_000;
@@ -22,9 +21,9 @@ export class ReadinessMonitor {
   #secondsChanged = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  start(replica: () => Readonly<Replica>, checks: () => readonly Check[], log: Log): void {
+  start(consensus: () => ConsensusStatus, checks: () => readonly Check[], log: Log): void {
     this.#timer = setInterval(() => {
-      this.observe(replica());
+      this.observe(consensus());
       this.#logChange(checks(), log);
     }, intervalMs);
   }
@@ -34,12 +33,12 @@ export class ReadinessMonitor {
   }
 
   /** To be called once a second. */
-  observe(replica: Readonly<Replica>): void {
-    if (replica.certified < this.#target && certifiedByOthers(replica) >= this.#target) {
+  observe(consensus: ConsensusStatus): void {
+    if (consensus.certified < this.#target && certifiedByOthers(consensus) >= this.#target) {
       this.#secondsBehind++;
       return;
     }
-    this.#target = certifiedByOthers(replica);
+    this.#target = certifiedByOthers(consensus);
     this.#secondsBehind = 0;
   }
 
@@ -47,9 +46,9 @@ export class ReadinessMonitor {
    * Sequences that the others have certified and this orderer has not, if it has not advanced for a
    * while; otherwise 0. Each is one block at most.
    */
-  lagOf(replica: Readonly<Replica>): number {
+  lagOf(consensus: ConsensusStatus): number {
     if (this.#secondsBehind < behindSeconds) return 0;
-    return Math.max(0, certifiedByOthers(replica) - replica.certified);
+    return Math.max(0, certifiedByOthers(consensus) - consensus.certified);
   }
 
   #logChange(checks: readonly Check[], log: Log): void {
@@ -67,10 +66,10 @@ export class ReadinessMonitor {
 }
 
 /** The highest sequence that at least one correct other orderer has certified. */
-function certifiedByOthers({ peers, config }: Readonly<Replica>): number {
+function certifiedByOthers({ peers, self, faultModel }: ConsensusStatus): number {
   const certified = peers
-    .filter((_, peer) => peer !== config.self)
+    .filter((_, peer) => peer !== self)
     .map(({ status }) => status?.certified ?? 0)
     .sort((a, b) => b - a);
-  return certified[faultsTolerated(peers.length)] ?? 0;
+  return certified[faultModel.f] ?? 0;
 }

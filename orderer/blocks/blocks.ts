@@ -26,6 +26,7 @@ import { DuplicateWindow, readNewestEnvelopeIds } from './duplicate-window.ts';
 export type BlocksOptions = {
   readonly self: ReplicaId;
   readonly n: number;
+  readonly quorum: number;
   readonly window: number;
   readonly checkpointInterval: number;
   readonly duplicateWindow: number;
@@ -136,6 +137,7 @@ export class BlocksStage {
     const { window } = options;
     this.#certifier = new Certifier(options.self, signer, signatories, {
       random,
+      quorum: options.quorum,
       window,
       height: store.height,
       equivocationDetector: dependencies.equivocationDetector,

@@ -4,10 +4,10 @@
  * while its block lacks a quorum. A replica signs a block only after the decision, so signatures
  * made in different views can be combined.
  */
+
 import { headerDer, parseBlock } from '../../ledger/block.ts';
 import {
   parseCertificate,
-  quorumSize,
   type SignerName,
   signBlock,
   signedBytes,
@@ -89,6 +89,7 @@ export class Certifier {
   readonly #prefixes: readonly Uint8Array[];
   readonly #headerBytesMax: number;
   readonly #random: (bytes: number) => Uint8Array;
+  readonly #quorum: number;
   readonly #window: number;
   readonly #equivocationDetector: EquivocationDetector;
   readonly #trace: Trace | undefined;
@@ -109,6 +110,7 @@ export class Certifier {
     signatories: readonly Signatory[],
     options: {
       readonly random: (bytes: number) => Uint8Array;
+      readonly quorum: number;
       readonly window: number;
       readonly height: number;
       readonly equivocationDetector: EquivocationDetector;
@@ -123,6 +125,7 @@ export class Certifier {
     );
     this.#headerBytesMax = nonceBytes + Math.max(0, ...this.#prefixes.map(({ length }) => length));
     this.#random = options.random;
+    this.#quorum = options.quorum;
     this.#window = options.window;
     this.#equivocationDetector = options.equivocationDetector;
     this.#trace = options.trace;
@@ -251,7 +254,7 @@ export class Certifier {
   }
 
   #isComplete(uncertified: UncertifiedBlock): boolean {
-    return uncertified.signatures.length >= quorumSize(this.#signatories.length);
+    return uncertified.signatures.length >= this.#quorum;
   }
 
   /**

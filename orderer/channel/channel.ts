@@ -28,7 +28,6 @@
  * client's list. Each turn ends in `turn`, which does all work that has become possible.
  */
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
-import { faultsTolerated } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import {
   checkProposedUpdate,
@@ -47,8 +46,10 @@ import { CatchUp } from '../catch-up/catch-up.ts';
 import { isVotedFor } from '../consensus/pbft/batch-pool.ts';
 import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
 import type { Replica } from '../consensus/pbft/state.ts';
+import { statusView } from '../consensus/pbft/status-view.ts';
 import { isIdle } from '../consensus/pbft/step.ts';
 import type { Trace } from '../consensus/pbft/trace.ts';
+import type { ConsensusStatus } from '../consensus/status.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { Consenter } from '../consenter/consenter.ts';
 import { MessageAuthenticator } from '../consenter/message-authenticator.ts';
@@ -80,6 +81,7 @@ const tickMsDefault = 10;
 export class Channel implements Receiver {
   readonly epoch: Epoch;
   readonly config: ChannelConfig;
+  readonly consensus: ConsensusStatus;
   readonly #options: NodeOptions;
   readonly #dependencies: ChannelDependencies;
   readonly #otherPeers: readonly ReplicaId[];
@@ -137,6 +139,7 @@ export class Channel implements Receiver {
 
     // A batch may be proposed before the first tick.
     replica.clock = dependencies.clock();
+    this.consensus = statusView(replica);
 
     this.#equivocationDetector = new EquivocationDetector(
       consenters.map(({ key }) => key),
@@ -150,7 +153,7 @@ export class Channel implements Receiver {
       beforeTrim: (sequence) => this.#payload.rewriteLiveBatches(sequence),
       afterTrim: (sequence) => this.#blocks.forgetStatesBelow(sequence + 1),
     });
-    this.#reporter = new ConsensusReporter(consenters, replica, dependencies);
+    this.#reporter = new ConsensusReporter(consenters, this.consensus, dependencies);
     this.#heightAtStart = dependencies.store.height;
     this.#batchTimer = new BatchTimer(options.self, dependencies.metrics);
     this.#pool = new EnvelopePool(
@@ -186,8 +189,7 @@ export class Channel implements Receiver {
       {
         epoch: epoch.id,
         self,
-        n: consenters.length,
-        f: faultsTolerated(consenters.length),
+        ...epoch.config.faultModel,
         window: settings.window,
         configSequence: sequence,
         batchEnvelopesMax: settings.batchEnvelopesMax,
@@ -246,7 +248,7 @@ export class Channel implements Receiver {
       transport,
       journal,
       authenticator: new MessageAuthenticator(
-        this.#codecContext,
+        { ...this.#codecContext, ...this.config.faultModel },
         signer,
         keys,
         initialCheckpoint,
@@ -273,7 +275,7 @@ export class Channel implements Receiver {
     const { bulk, bufferPool, store, signer, random, transport } = this.#dependencies;
     const { settings, consenters } = this.config;
     return new BlocksStage(
-      { self: this.#options.self, n: consenters.length, ...settings },
+      { self: this.#options.self, ...this.config.faultModel, ...settings },
       {
         bulk,
         bufferPool,
@@ -522,7 +524,7 @@ export class Channel implements Receiver {
     this.#blocks.advance();
     this.#journalCompactor.trim();
     this.#consenter.turn();
-    this.#reporter.reportViewChanges(this.replica);
+    this.#reporter.reportViewChanges();
     this.#dependencies.transport.flush();
     this.#dependencies.onTurnEnd();
   }
@@ -559,7 +561,7 @@ export class Channel implements Receiver {
     // sequences cannot be fetched: their holders may be gone.
     const { newest } = configs;
     if (newest.block > this.config.block) this.#epochHandover.schedule(newest.block);
-    const nextConfigBlock = this.#epochHandover.tick(this.replica, store.durableHeight);
+    const nextConfigBlock = this.#epochHandover.tick(this.consensus, store.durableHeight);
     if (nextConfigBlock !== undefined && !this.#isClosed)
       this.#dependencies.onEpochEnd(nextConfigBlock);
   }

@@ -7,7 +7,7 @@ import { strict as assert } from 'node:assert';
 import type { CoreRecord, Effect, FaultReport } from '../consensus/pbft/effect.ts';
 import type { Input } from '../consensus/pbft/input.ts';
 import type { CheckpointCertificate, Message } from '../consensus/pbft/message.ts';
-import type { Replica } from '../consensus/pbft/state.ts';
+import { primaryOf, type Replica } from '../consensus/pbft/state.ts';
 import { step } from '../consensus/pbft/step.ts';
 import type { Trace } from '../consensus/pbft/trace.ts';
 import type { Reference, ReplicaId } from '../consensus/types.ts';
@@ -196,7 +196,7 @@ export class Consenter {
       case 'checkpoint':
         return this.#authenticator.verify(from, message);
       case 'new-view':
-        return this.#authenticator.verify(message.view % this.#context.n, message);
+        return this.#authenticator.verify(primaryOf(this.#replica, message.view), message);
       case 'view-change':
         return this.#authenticator.verify(message.from, message);
       case 'stable-checkpoint':

@@ -3,7 +3,6 @@
  * new-views (protocol.md §1). All other messages are authenticated by the transport only.
  */
 
-import { quorumSize } from '../../ledger/certificate.ts';
 import type { PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
 import type {
   Checkpoint,
@@ -22,7 +21,7 @@ export type SignedMessage = Checkpoint | ViewChange | NewView;
 const verifiedCertificatesMax = 64;
 
 export class MessageAuthenticator {
-  readonly #context: CodecContext;
+  readonly #context: CodecContext & { readonly quorum: number };
   readonly #signer: Signer;
   readonly #keys: readonly PublicKey[];
   /** The checkpoint at the start of the epoch, valid without signatures: all replicas derive it. */
@@ -31,7 +30,7 @@ export class MessageAuthenticator {
   readonly #verifiedCertificates = new Set<string>();
 
   constructor(
-    context: CodecContext,
+    context: CodecContext & { readonly quorum: number },
     signer: Signer,
     keys: readonly PublicKey[],
     epochStart: CheckpointCertificate,
@@ -76,7 +75,7 @@ export class MessageAuthenticator {
       lastReplica = replica;
       if (this.#isValidSignature(replica, body, proof)) validCount++;
     }
-    if (validCount < quorumSize(this.#keys.length)) return false;
+    if (validCount < this.#context.quorum) return false;
     if (this.#verifiedCertificates.size >= verifiedCertificatesMax)
       this.#verifiedCertificates.clear();
     this.#verifiedCertificates.add(key);

@@ -4,8 +4,8 @@
  * (protocol.md §11).
  */
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { Replica } from '../consensus/pbft/state.ts';
 import type { Trace } from '../consensus/pbft/trace.ts';
+import type { ConsensusStatus } from '../consensus/status.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 
 const handoverTimeoutTicks = 20;
@@ -35,7 +35,7 @@ export class EpochHandover {
 
   /** Returns the config block once, when the epoch is to be left. */
   tick(
-    { peers, certified, config }: Readonly<Replica>,
+    { peers, certified, self }: ConsensusStatus,
     durableHeight: number,
   ): BlockNumber | undefined {
     const configBlock = this.#nextConfigBlock;
@@ -46,7 +46,7 @@ export class EpochHandover {
     }
     const behind = peers.findIndex(
       ({ connected, status }, peer) =>
-        peer !== config.self && connected && (status?.certified ?? 0) < certified,
+        peer !== self && connected && (status?.certified ?? 0) < certified,
     );
     if (behind >= 0 && ++this.#ticks < handoverTimeoutTicks) {
       this.#explain('an orderer has not certified the last blocks', configBlock, behind);

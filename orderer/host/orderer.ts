@@ -114,7 +114,7 @@ async function startOrderer(
   });
   const servers = await openApiServers(config, port, { getPolicy, getTls, log, onFatal });
   const { url } = servers;
-  readinessMonitor.start(() => epochs.channel.replica, port.checks, log);
+  readinessMonitor.start(() => epochs.channel.consensus, port.checks, log);
   log({
     level: 'info',
     message: 'ready for clients',

@@ -4,23 +4,16 @@
  */
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { FaultReport } from '../consensus/pbft/effect.ts';
-import type { Peer, Replica, Timers } from '../consensus/pbft/state.ts';
-import { slowTicksMax } from '../consensus/pbft/suspicion.ts';
+import type { ConsensusStatus } from '../consensus/status.ts';
 import type { ReplicaId, View } from '../consensus/types.ts';
 import type { Log, LogLevel } from './log.ts';
 import type { Metrics } from './metrics.ts';
 
-type ViewState = Pick<
-  Replica,
-  'view' | 'requestedView' | 'suspectedView' | 'suspicionCause' | 'isAwaitingPeerHistory'
-> & {
-  readonly timers: Pick<Timers, 'slowPrimary' | 'quorumConnected'>;
-  readonly peers: readonly Pick<Peer, 'connected'>[];
-};
-
 /** The consenters as this replica sees them, by their position in the config. */
 export type ClusterReport = {
   readonly view: View;
+  /** The primary of that view, whether or not it can be reached. */
+  readonly primaryOfView: ReplicaId;
   /** Undefined: there is none, because it or a quorum is not connected, or the view is changing. */
   readonly primary: ReplicaId | undefined;
   /** This replica included. */
@@ -36,6 +29,7 @@ export type ReporterDependencies = {
 
 export class ConsensusReporter {
   readonly #ids: readonly number[];
+  readonly #status: ConsensusStatus;
   readonly #log: Log;
   readonly #metrics: Metrics;
   readonly #onClusterReport: ReporterDependencies['onClusterReport'];
@@ -49,16 +43,17 @@ export class ConsensusReporter {
 
   constructor(
     consenters: readonly Pick<Consenter, 'id'>[],
-    { view, requestedView, suspectedView }: ViewState,
+    status: ConsensusStatus,
     { log, metrics, onClusterReport }: ReporterDependencies,
   ) {
     this.#ids = consenters.map(({ id }) => id);
     this.#log = log;
     this.#metrics = metrics;
     this.#onClusterReport = onClusterReport;
-    this.#view = view;
-    this.#requestedView = requestedView;
-    this.#suspectedView = suspectedView;
+    this.#status = status;
+    this.#view = status.view;
+    this.#requestedView = status.requestedView;
+    this.#suspectedView = status.suspectedView;
   }
 
   /**
@@ -76,8 +71,8 @@ export class ConsensusReporter {
   }
 
   /** Call after each turn. */
-  reportViewChanges(state: ViewState): void {
-    const { view, requestedView, suspectedView, suspicionCause, timers } = state;
+  reportViewChanges(): void {
+    const { view, requestedView, suspectedView, suspicionCause, isPrimarySlow } = this.#status;
     if (suspectedView > this.#suspectedView) {
       this.#logView('warn', 'view suspected', suspectedView, { why: suspicionCause });
     }
@@ -85,7 +80,7 @@ export class ConsensusReporter {
       this.#logView('warn', 'view left', this.#requestedView);
     }
     if (view > this.#view) this.#logView('info', 'view entered', view);
-    if (timers.slowPrimary >= slowTicksMax && view > this.#slowPrimaryView) {
+    if (isPrimarySlow && view > this.#slowPrimaryView) {
       this.#metrics.count('slowPrimaries');
       this.#logView('warn', 'primary is slow', view);
       this.#slowPrimaryView = view;
@@ -93,26 +88,32 @@ export class ConsensusReporter {
     this.#view = view;
     this.#requestedView = requestedView;
     this.#suspectedView = suspectedView;
-    if (this.#onClusterReport !== undefined) this.#reportCluster(state);
+    if (this.#onClusterReport !== undefined) this.#reportCluster();
   }
 
-  #reportCluster(state: ViewState): void {
-    const { view, requestedView, isAwaitingPeerHistory, timers, peers } = state;
-    const position = view % this.#ids.length;
+  #reportCluster(): void {
+    const { view, requestedView, isAwaitingPeerHistory, isQuorumConnected, peers } = this.#status;
+    const primaryOfView = this.#status.primary;
     const isActive = view === requestedView && !isAwaitingPeerHistory;
-    const isConnected = timers.quorumConnected > 0 && peers[position]?.connected === true;
-    const primary = isActive && isConnected ? position : undefined;
+    const isConnected = isQuorumConnected && peers[primaryOfView]?.connected === true;
+    const primary = isActive && isConnected ? primaryOfView : undefined;
     const last = this.#cluster;
     const isSame =
       last?.view === view &&
       last.primary === primary &&
       peers.every(({ connected }, replica) => connected === last.connected[replica]);
     if (isSame) return;
-    this.#cluster = { view, primary, connected: peers.map(({ connected }) => connected) };
+    this.#cluster = {
+      view,
+      primaryOfView,
+      primary,
+      connected: peers.map(({ connected }) => connected),
+    };
     this.#onClusterReport?.(this.#cluster);
   }
 
   #logView(level: LogLevel, message: string, view: View, details?: object): void {
-    this.#log({ level, message, view, primary: this.#ids[view % this.#ids.length], ...details });
+    const primary = this.#ids[this.#status.primaryOf(view)];
+    this.#log({ level, message, view, primary, ...details });
   }
 }

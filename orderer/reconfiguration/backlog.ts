@@ -3,11 +3,9 @@
  * here before the start, and work that does not advance. Readers and readiness checks ask it, so that
  * an orderer does not deny a certified block, and is not ready while nothing is ordered.
  */
-import { faultsTolerated } from '../../ledger/certificate.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { Channel } from '../channel/channel.ts';
-import type { Status } from '../consensus/pbft/message.ts';
-import type { Replica } from '../consensus/pbft/state.ts';
+import type { ConsensusStatus, PeerStatus } from '../consensus/status.ts';
 import type { ReplicaId, Sequence } from '../consensus/types.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
 
@@ -32,7 +30,7 @@ export class Backlog {
   #height = 0;
   #stalledMs = 0;
   /** By peer: its newest status, and the time since that arrived. */
-  #statuses: { readonly status: Status | undefined; silentMs: number }[] = [];
+  #statuses: { readonly status: PeerStatus | undefined; silentMs: number }[] = [];
 
   constructor(dependencies: BacklogDependencies) {
     this.#dependencies = dependencies;
@@ -66,10 +64,10 @@ export class Backlog {
   #watchAccepted(): () => boolean {
     const { store } = this.#dependencies;
     let channel = this.#dependencies.channel();
-    let target = highestAccepted(channel.replica);
+    let target = highestAccepted(channel.consensus);
     return () => {
       const current = this.#dependencies.channel();
-      const accepted = highestAccepted(current.replica);
+      const accepted = highestAccepted(current.consensus);
       // A view change drops accepted sequences that cannot have been decided.
       target = current === channel ? Math.min(target, accepted) : accepted;
       channel = current;
@@ -90,18 +88,18 @@ export class Backlog {
   tick(): void {
     const { store, clock } = this.#dependencies;
     const channel = this.#dependencies.channel();
-    const { replica, pool, state } = channel;
+    const { consensus, pool, state } = channel;
     const nowMs = clock();
     const elapsedMs = Math.min(Math.max(0, nowMs - (this.#lastTickMs ?? nowMs)), tickGapMsMax);
     this.#lastTickMs = nowMs;
     // The open batch may be held on purpose.
     const hasWork =
       pool.envelopes > pool.openBatch.count ||
-      replica.accepted > state.sequence ||
+      consensus.accepted > state.sequence ||
       state.chain.height > store.height;
     this.#stalledMs = hasWork && store.height === this.#height ? this.#stalledMs + elapsedMs : 0;
     this.#height = store.height;
-    for (const [peer, { status }] of replica.peers.entries()) {
+    for (const [peer, { status }] of consensus.peers.entries()) {
       const known = this.#statuses[peer];
       if (status !== undefined && known?.status === status) known.silentMs += elapsedMs;
       else this.#statuses[peer] = { status, silentMs: 0 };
@@ -112,18 +110,18 @@ export class Backlog {
 }
 
 function hasHeardQuorum(channel: Channel): boolean {
-  const { peers, quorum, isAwaitingPeerHistory } = channel.replica;
+  const { peers, faultModel, isAwaitingPeerHistory } = channel.consensus;
   const heard = peers.filter(({ status }) => status !== undefined).length;
-  return !isAwaitingPeerHistory && heard + 1 >= quorum && hasVotingQuorum(channel);
+  return !isAwaitingPeerHistory && heard + 1 >= faultModel.quorum && hasVotingQuorum(channel);
 }
 
 /**
  * The highest sequence that this replica or a correct other one has accepted. A quorum accepts each
  * sequence before its block is certified.
  */
-function highestAccepted({ accepted, peers }: Readonly<Replica>): Sequence {
+function highestAccepted({ accepted, peers, faultModel }: ConsensusStatus): Sequence {
   const others = peers
     .map(({ connected, status }) => (connected ? (status?.accepted ?? 0) : 0))
     .sort((a, b) => b - a);
-  return Math.max(accepted, others[faultsTolerated(peers.length)] ?? 0);
+  return Math.max(accepted, others[faultModel.f] ?? 0);
 }

@@ -5,7 +5,6 @@
  */
 import { strict as assert } from 'node:assert';
 import type { EnvelopeRule } from '../../ledger/bulk/bulk.ts';
-import { faultsTolerated, quorumSize } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
@@ -186,19 +185,19 @@ export class EpochManager {
     const { self, channel } = this.#current;
     const { consenters } = channel.config;
     const ownConsenter = consenters[self];
-    if (ownConsenter === undefined || !channel.replica.isCheckingChains) return;
+    if (ownConsenter === undefined || !channel.consensus.isCheckingChains) return;
     const { remoteChains, store, log, mayBeSnapshot = true } = this.#environment;
-    const n = consenters.length;
+    const { n, f, quorum } = channel.config.faultModel;
     this.#historyCheck = new HistoryCheck({
       self: ownConsenter,
-      // If this orderer has forgotten votes, at most f − 1 others are faulty. Then a correct one of
-      // so many has signed each block that this orderer has signed.
-      responsesMin: mayBeSnapshot ? n : n + faultsTolerated(n) - quorumSize(n),
+      // If this orderer has forgotten votes, at most f − 1 others are faulty. So among
+      // `responsesMin` orderers, a correct one has co-signed each block that this orderer signed.
+      responsesMin: mayBeSnapshot ? n : n + f - quorum,
       others: consenters.filter((consenter) => consenter !== ownConsenter),
       addressesOf: (consenter) => remoteChains.addressesOf(consenter),
       open: (address) => remoteChains.open(address),
       height: store.height,
-      lastSequence: Math.max(channel.replica.lastVoted, channel.replica.lastLearned),
+      lastSequence: channel.consensus.lastJournalled,
       signedHeight: () => this.channel.signedHeight,
       log,
       onDone: (isOldCopy) => {
@@ -359,7 +358,7 @@ export class EpochManager {
     channel.tick(missedTicks);
     if (channel.conflict === undefined) this.#observerMode.tick(channel);
     if (self >= 0) this.backlog.tick();
-    if (self < 0 || !channel.replica.recovering) return;
+    if (self < 0 || !channel.consensus.recovering) return;
     this.#amnesiaCause ??= 'other orderers received votes that it has lost';
     this.#amnesiaRecovery.requestRestart(channel, signer);
   }

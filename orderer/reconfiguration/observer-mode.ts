@@ -3,7 +3,6 @@
  * may have changed without it (protocol.md §11). An orderer that is not a consenter is always in
  * this mode.
  */
-import { quorumSize } from '../../ledger/certificate.ts';
 import type { Channel } from '../channel/channel.ts';
 import { ChainFollower, type ChainFollowerDependencies } from './chain-follower.ts';
 
@@ -14,12 +13,12 @@ import { ChainFollower, type ChainFollowerDependencies } from './chain-follower.
 const stallTimeoutTicks = { isolated: 100, stalled: 1000 };
 
 /** True if a quorum of the consenters is connected, and none of that quorum is known to be recovering. */
-export function hasVotingQuorum({ replica, config }: Channel): boolean {
-  const voters = replica.peers.filter(({ connected, status }, peer) =>
-    peer === replica.config.self ? !replica.recovering : connected && !status?.recovering,
+export function hasVotingQuorum({ consensus, config }: Channel): boolean {
+  const voters = consensus.peers.filter(({ connected, status }, peer) =>
+    peer === consensus.self ? !consensus.recovering : connected && !status?.recovering,
   ).length;
   // Without consenters, only orderers of Fabric extend the chain.
-  return voters >= Math.max(1, quorumSize(config.consenters.length));
+  return voters >= Math.max(1, config.faultModel.quorum);
 }
 
 export class ObserverMode {

@@ -2,7 +2,7 @@
  * Continues the ledger at the oldest block of other orderers, if they have pruned the next one that
  * this orderer needs (protocol.md §9). The chain follower then fetches all blocks from there on.
  */
-import { faultsTolerated } from '../../ledger/certificate.ts';
+
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { Store } from '../../ledger/store/store.ts';
@@ -87,7 +87,7 @@ export class PrunedGap {
    */
   #selectSource(sources: readonly PrunedSource[]): PrunedSource | undefined {
     const { store, configs, log, mayPrune, port } = this.#dependencies;
-    const { consenters } = configs.at(store.height);
+    const { consenters, faultModel } = configs.at(store.height);
     const pruned = sources
       .filter(({ oldest = 0 }) => oldest > store.height)
       .sort((a, b) => a.oldest! - b.oldest!);
@@ -95,7 +95,7 @@ export class PrunedGap {
     const ordererAt = (address: string) =>
       consenters.find((consenter) => port.addressesOf(consenter).includes(address)) ?? address;
     const claims = new Map(pruned.map(({ name, oldest }) => [ordererAt(name), oldest!]));
-    const limit = [...claims.values()].sort((a, b) => b - a)[faultsTolerated(consenters.length)];
+    const limit = [...claims.values()].sort((a, b) => b - a)[faultModel.f];
     if (limit === undefined) return undefined;
     const candidates = pruned.filter(({ oldest }) => oldest! <= limit);
     if (mayPrune) return candidates[this.#attempts++ % candidates.length];

@@ -47,7 +47,7 @@ export function createInitialCheckpoint(
  */
 export function restoreReplica(
   context: CodecContext,
-  { config: { settings, consenters } }: Epoch,
+  { config: { settings, faultModel } }: Epoch,
   options: NodeOptions,
   { amnesiaCause, core, isCheckingChains = false }: RecoveredState,
   initialCheckpoint: CheckpointCertificate,
@@ -56,7 +56,7 @@ export function restoreReplica(
   const config: CoreConfig = {
     ...settings,
     ...options,
-    n: consenters.length,
+    ...faultModel,
     blockBytesMax: settings.blockBytesPreferred,
     digests: {
       proposal: (proposal) => proposalDigest(context, proposal),

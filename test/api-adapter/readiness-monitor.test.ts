@@ -1,13 +1,13 @@
 import t from 'tap';
 import { ReadinessMonitor } from '../../orderer/api-adapter/readiness-monitor.ts';
-import type { Replica } from '../../orderer/consensus/pbft/state.ts';
+import type { ConsensusStatus } from '../../orderer/consensus/status.ts';
 
 /** Replica 0 of four; `others`: what the other three report as certified. */
-function replica(certified: number, ...others: (number | undefined)[]): Replica {
+function replica(certified: number, ...others: (number | undefined)[]): ConsensusStatus {
   const peers = [undefined, ...others].map((sequence) => ({
     status: sequence === undefined ? undefined : { certified: sequence },
   }));
-  return { certified, peers, config: { self: 0 } } as unknown as Replica;
+  return { certified, peers, self: 0, faultModel: { f: 1 } } as unknown as ConsensusStatus;
 }
 
 t.test('readiness: an orderer that the others leave behind has a lag', async (t) => {

@@ -2,6 +2,7 @@ import t from 'tap';
 import { encodeBlock } from '../../ledger/block.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { BlockReadResult, Store } from '../../ledger/store/store.ts';
 import { type BlocksPort, BlocksStage } from '../../orderer/blocks/blocks.ts';
 import { ChannelState } from '../../orderer/blocks/channel-state.ts';
@@ -59,7 +60,8 @@ function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage
   return new BlocksStage(
     {
       self: 0,
-      n,
+
+      ...byzantineFaultModel(n),
       window,
       checkpointInterval: 4,
       duplicateWindow: 10,

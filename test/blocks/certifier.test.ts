@@ -33,6 +33,7 @@ t.test(
     );
     const options = {
       random: randomBytes,
+      quorum: 3,
       window: 8,
       height: 1,
       equivocationDetector: noopEquivocationDetector(),
@@ -49,6 +50,7 @@ t.test('certifier: the debug log says why a signature is not counted', async (t)
   const log: (string | number | undefined)[][] = [];
   const certifier = new Certifier(3, signers[3]!, config.consenters, {
     random: randomBytes,
+    quorum: 3,
     window: 8,
     height: 1,
     equivocationDetector: noopEquivocationDetector(),

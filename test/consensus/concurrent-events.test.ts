@@ -2,7 +2,9 @@
  * A decision, a state transfer and a view change that complete at the same time, in every order:
  * each decision is emitted once, and the replica continues.
  */
+
 import t from 'tap';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Input } from '../../orderer/consensus/pbft/input.ts';
 import type { CheckpointCertificate, Message } from '../../orderer/consensus/pbft/message.ts';
@@ -13,7 +15,7 @@ import { digests, newViewOf, proposalOf, reference } from './readable-digests.ts
 
 const self = 3;
 const config = {
-  n: 4,
+  ...byzantineFaultModel(4),
   self,
   window: 4,
   checkpointInterval: 2,

@@ -1,11 +1,12 @@
 /** Configuration and messages for unit tests of one replica among four. */
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
 import type { Effect, FaultReport } from '../../orderer/consensus/pbft/effect.ts';
 import type { CheckpointCertificate, Status } from '../../orderer/consensus/pbft/message.ts';
 import type { Reference } from '../../orderer/consensus/types.ts';
 
 export const config: CoreConfig = {
-  n: 4,
+  ...byzantineFaultModel(4),
   self: 1,
   window: 8,
   checkpointInterval: 4,

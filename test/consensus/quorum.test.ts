@@ -1,11 +1,8 @@
 /** Quorum sizes for any number of replicas, also other than 3f+1 (M5). */
+
 import t from 'tap';
-import {
-  agreedValue,
-  faultsTolerated,
-  quorumSize,
-  weakQuorumSize,
-} from '../../orderer/consensus/pbft/quorum.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { agreedValue } from '../../orderer/consensus/pbft/quorum.ts';
 
 const sizes = Array.from({ length: 31 }, (_, i) => i + 1);
 
@@ -13,13 +10,9 @@ t.test(
   'quorum: two quorums share a correct replica, and all correct ones make a quorum',
   async (t) => {
     for (const n of sizes) {
-      const f = faultsTolerated(n);
-      t.ok(2 * quorumSize(n) - n > f, `${n} replicas`);
-      t.ok(quorumSize(n) <= n - f, `${n} replicas without f faulty ones`);
-      t.ok(
-        weakQuorumSize(n) > f && weakQuorumSize(n) <= quorumSize(n),
-        `one of f+1 of ${n} is correct`,
-      );
+      const { f, quorum } = byzantineFaultModel(n);
+      t.ok(2 * quorum - n > f, `${n} replicas`);
+      t.ok(quorum <= n - f, `${n} replicas without f faulty ones`);
     }
   },
 );

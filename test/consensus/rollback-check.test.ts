@@ -1,5 +1,7 @@
 /** A restarted replica compares its journal with the votes that the others received from it. */
+
 import t from 'tap';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { LastReceived, Status } from '../../orderer/consensus/pbft/message.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
@@ -12,7 +14,7 @@ const nothing = { view: 0, sequence: 0 };
 
 /** Replica 6 of 7 after a start without records; f = 2. */
 function restartedReplica(): Replica {
-  return restore({ ...config, n: 7, self: 6 }, [], { certificate: genesis });
+  return restore({ ...config, ...byzantineFaultModel(7), self: 6 }, [], { certificate: genesis });
 }
 
 function receiveStatus(state: Replica, from: number, lastReceived: LastReceived): void {
@@ -77,7 +79,7 @@ t.test(
 t.test('rollback check: no votes until the chains of the others were read', async (t) => {
   for (const isOldCopy of [false, true]) {
     const start = { certificate: genesis, isCheckingChains: true };
-    const state = restore({ ...config, n: 7, self: 6 }, [], start);
+    const state = restore({ ...config, ...byzantineFaultModel(7), self: 6 }, [], start);
     for (let from = 0; from < 6; from++) receiveStatus(state, from, nothing);
     t.ok(isNonVoting(state), 'all others have answered, and may be old copies, too');
     const effects = step(state, { kind: 'chains-checked', isOldCopy });
@@ -89,7 +91,10 @@ t.test('rollback check: no votes until the chains of the others were read', asyn
 });
 
 t.test('rollback check: a decision without an own vote is journalled first', async (t) => {
-  const state = initialState({ ...config, n: 7, self: 6 }, { certificate: genesis });
+  const state = initialState(
+    { ...config, ...byzantineFaultModel(7), self: 6 },
+    { certificate: genesis },
+  );
   const proposal = { sequence: 1, time: 0, content: 'batches', references: [] } as const;
   const digest = config.digests.proposal(proposal);
   const effects = [0, 1, 2].flatMap((from) =>

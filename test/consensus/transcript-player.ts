@@ -20,6 +20,7 @@
  *   choose 1 null              replica 1 forges the choices of its next new-views
  *   show decide by             from now on, shows only lines with one of these words; `show all`
  */
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { CoreRecord, Effect } from '../../orderer/consensus/pbft/effect.ts';
 import type { Input } from '../../orderer/consensus/pbft/input.ts';
 import type { Message, NewView, ViewChange } from '../../orderer/consensus/pbft/message.ts';
@@ -221,6 +222,7 @@ export class TranscriptPlayer {
     const replica = this.#replica(self);
     const config = {
       ...this.#settings,
+      ...byzantineFaultModel(this.#settings.n),
       self,
       blockEnvelopesMax: 100,
       blockBytesMax: 100,

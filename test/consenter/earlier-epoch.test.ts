@@ -3,8 +3,10 @@
  * messages that it signed in the earlier epoch. They are invalid, because signatures cover the
  * epoch. The test also shows the fork that would happen if they did not.
  */
+
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { Effect } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Message, ViewChange } from '../../orderer/consensus/pbft/message.ts';
@@ -51,7 +53,13 @@ function authenticatorsOf(
   const certificate = { ...pointOf(from.sequence), signatures: [] };
   return signers.map(
     (signer) =>
-      new MessageAuthenticator(context, signer, keys, certificate, noopEquivocationDetector()),
+      new MessageAuthenticator(
+        { ...context, ...byzantineFaultModel(n) },
+        signer,
+        keys,
+        certificate,
+        noopEquivocationDetector(),
+      ),
   );
 }
 
@@ -100,7 +108,7 @@ class Cluster {
     this.#context = contextOf(epoch);
     this.authenticators = authenticatorsOf(epoch, start);
     const config = {
-      n,
+      ...byzantineFaultModel(n),
       window: 8,
       checkpointInterval: 4,
       depth: 2,

@@ -3,14 +3,14 @@ import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { CheckpointCertificate } from '../../orderer/consensus/pbft/message.ts';
 import { MessageAuthenticator } from '../../orderer/consenter/message-authenticator.ts';
-import type { CodecContext } from '../../orderer/encoding/codec.ts';
 import { noopEquivocationDetector } from '../support/noop-equivocation.ts';
 
 const signers = Array.from({ length: 4 }, () => generateSigner('ed25519').signer);
 const keys = signers.map(({ publicKeyPem }) => nodeCrypto.publicKey(publicKeyPem)!);
-const context: CodecContext = {
+const context = {
   epoch: new Uint8Array(32),
   n: 4,
+  quorum: 3,
   window: 16,
   referencesMax: 4,
   sha256: referenceBulk.sha256,

@@ -11,14 +11,13 @@ import {
 import {
   certificateMetadata,
   consenterMetadata,
-  faultsTolerated,
   identifierHeader,
   metadataValue,
   parseCertificate,
   parseConsenterMetadata,
-  quorumSize,
 } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { concat, messageField } from '../../ledger/protobuf.ts';
 import { toHex } from '../../ledger/text.ts';
 import {
@@ -130,8 +129,14 @@ t.test(
   'certificate: quorum size and tolerated faults for every number of consenters',
   async (t) => {
     const sizes = [1, 2, 3, 4, 5, 6, 7, 10, 13, 16];
-    t.strictSame(sizes.map(quorumSize), [1, 2, 2, 3, 4, 4, 5, 7, 9, 11]);
-    t.strictSame(sizes.map(faultsTolerated), [0, 0, 0, 1, 1, 1, 2, 3, 4, 5]);
+    t.strictSame(
+      sizes.map((n) => byzantineFaultModel(n).quorum),
+      [1, 2, 2, 3, 4, 4, 5, 7, 9, 11],
+    );
+    t.strictSame(
+      sizes.map((n) => byzantineFaultModel(n).f),
+      [0, 0, 0, 1, 1, 1, 2, 3, 4, 5],
+    );
   },
 );
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { slowTicksMax } from '../../orderer/consensus/pbft/suspicion.ts';
+import type { ConsensusStatus } from '../../orderer/consensus/status.ts';
 import {
   type ClusterReport,
   ConsensusReporter,
@@ -7,7 +7,6 @@ import {
 import type { LogEntry } from '../../orderer/observability/log.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';
 
-const timers = { slowPrimary: 0, quorumConnected: 1 };
 const normal = {
   view: 0,
   requestedView: 0,
@@ -15,7 +14,8 @@ const normal = {
   suspicionCause: undefined,
   isAwaitingPeerHistory: false,
   peers: Array(4).fill({ connected: true }),
-  timers,
+  isPrimarySlow: false,
+  isQuorumConnected: true,
 };
 
 function createReports() {
@@ -25,17 +25,26 @@ function createReports() {
   const log = (line: LogEntry): number => lines.push(line);
   const clusters: ClusterReport[] = [];
   const onClusterReport = (cluster: ClusterReport): number => clusters.push(cluster);
-  const reports = new ConsensusReporter(consenters, normal, { log, metrics, onClusterReport });
-  return { lines, metrics, clusters, reports };
+  const status = { ...normal, primary: 0, primaryOf: (view: number) => view % 4 };
+  const dependencies = { log, metrics, onClusterReport };
+  const reports = new ConsensusReporter(
+    consenters,
+    status as unknown as ConsensusStatus,
+    dependencies,
+  );
+  const report = (next: Partial<ConsensusStatus> & { view: number }): void => {
+    Object.assign(status, next, { primary: status.primaryOf(next.view) });
+    reports.reportViewChanges();
+  };
+  return { lines, metrics, clusters, reports, report };
 }
 
 t.test('reporter: a view change logs three lines with consenter ids', async (t) => {
-  const { lines, reports } = createReports();
+  const { lines, report } = createReports();
   const suspected = { ...normal, suspectedView: 0, suspicionCause: 'disconnected' } as const;
   const left = { ...suspected, requestedView: 1 };
   const entered = { ...left, view: 1 };
-  for (const views of [normal, suspected, suspected, left, left, entered, entered])
-    reports.reportViewChanges(views);
+  for (const views of [normal, suspected, suspected, left, left, entered, entered]) report(views);
   t.strictSame(lines, [
     { level: 'warn', message: 'view suspected', view: 0, primary: 1, why: 'disconnected' },
     { level: 'warn', message: 'view left', view: 0, primary: 1 },
@@ -44,44 +53,44 @@ t.test('reporter: a view change logs three lines with consenter ids', async (t) 
 });
 
 t.test('reporter: a view that other replicas began is logged as entered', async (t) => {
-  const { lines, reports } = createReports();
-  reports.reportViewChanges({ ...normal, view: 6, requestedView: 6 });
+  const { lines, report } = createReports();
+  report({ ...normal, view: 6, requestedView: 6 });
   t.strictSame(lines, [{ level: 'info', message: 'view entered', view: 6, primary: 3 }]);
 });
 
 t.test('reporter: the primary is known in a view that a quorum takes part in', async (t) => {
-  const { clusters, reports } = createReports();
+  const { clusters, report } = createReports();
   const primaries = () => clusters.splice(0).map(({ view, primary }) => [view, primary]);
-  const alone = { ...normal, timers: { ...timers, quorumConnected: 0 } };
+  const alone = { ...normal, isQuorumConnected: false };
   const starting = { ...normal, isAwaitingPeerHistory: true };
-  for (const state of [alone, starting]) reports.reportViewChanges(state);
+  for (const state of [alone, starting]) report(state);
   t.strictSame(primaries(), [[0, undefined]]);
   const left = { ...normal, requestedView: 1 };
   const entered = { ...left, view: 1 };
-  for (const state of [normal, normal, left, entered, { ...entered, timers: alone.timers }])
-    reports.reportViewChanges(state);
+  for (const state of [normal, normal, left, entered, { ...entered, isQuorumConnected: false }])
+    report(state);
   t.strictSame(primaries(), [
     [0, 0],
     [0, undefined],
     [1, 1],
     [1, undefined],
   ]);
-  reports.reportViewChanges(entered);
+  report(entered);
   for (const connected of [
     [true, true, true, false],
     [true, false, true, true],
   ])
-    reports.reportViewChanges({ ...entered, peers: connected.map((connected) => ({ connected })) });
+    report({ ...entered, peers: connected.map((connected) => ({ connected, status: undefined })) });
   t.strictSame(clusters.slice(1), [
-    { view: 1, primary: 1, connected: [true, true, true, false] },
-    { view: 1, primary: undefined, connected: [true, false, true, true] },
+    { view: 1, primaryOfView: 1, primary: 1, connected: [true, true, true, false] },
+    { view: 1, primaryOfView: 1, primary: undefined, connected: [true, false, true, true] },
   ]);
 });
 
 t.test('reporter: a slow primary is logged once per view, and counted', async (t) => {
-  const { lines, metrics, reports } = createReports();
-  const slow = { ...normal, timers: { ...timers, slowPrimary: slowTicksMax } };
-  for (const views of [slow, normal, slow]) reports.reportViewChanges(views);
+  const { lines, metrics, report } = createReports();
+  const slow = { ...normal, isPrimarySlow: true };
+  for (const views of [slow, normal, slow]) report(views);
   t.strictSame(lines, [{ level: 'warn', message: 'primary is slow', view: 0, primary: 1 }]);
   t.equal(metrics.get('slowPrimaries'), 1);
 });

@@ -98,7 +98,7 @@ for (const self of [0, 3]) {
     const keys = cluster.signers.map(({ publicKeyPem }) => nodeCrypto.publicKey(publicKeyPem)!);
     const genesis = { sequence: 0, height: 1, tip: '', state: '', signatures: [] };
     const authenticator = new MessageAuthenticator(
-      context,
+      { ...context, quorum: 3 },
       cluster.signers[self]!,
       keys,
       genesis,

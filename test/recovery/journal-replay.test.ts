@@ -1,5 +1,6 @@
 import t from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { ChannelState } from '../../orderer/blocks/channel-state.ts';
 import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
@@ -46,7 +47,7 @@ t.test(
     for (const record of journaled) replay.visit(encodeRecord(record));
     const replica = restore(
       {
-        n: 4,
+        ...byzantineFaultModel(4),
         self: 0,
         window,
         checkpointInterval: 4,

@@ -2,8 +2,9 @@
  * Kinds of simulation runs: the named profiles that `npm run sim -- --help` lists, and runs that
  * are about certain Byzantine strategies.
  */
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { isPlacement, type Placement, profileFor } from './byzantine/placement.ts';
-import { drawAttacks, faultsTolerated, type ProfileOverrides } from './run-profile.ts';
+import { drawAttacks, type ProfileOverrides } from './run-profile.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 type FaultProfile = {
@@ -82,7 +83,7 @@ export const faultProfiles = {
       const n = random.pick([4, 4, 7, 10]);
       return {
         n,
-        byzantine: drawAttacks(random, n, faultsTolerated(n)),
+        byzantine: drawAttacks(random, n, byzantineFaultModel(n).f),
         faultRates: { cut: 0.05 },
       };
     },

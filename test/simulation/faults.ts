@@ -2,7 +2,7 @@
  * The faults of a simulation run. Incidents are drawn before the run begins and are plain data, so
  * that a run can be repeated without some of them.
  */
-import { faultsTolerated } from '../../ledger/certificate.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { reconfigure } from './reconfigure.ts';
 import type { SeededRandom } from './seeded-random.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
@@ -233,7 +233,7 @@ function canLoseBlocks(
       if (!orderer.storage.blockTable.isIntact(number)) return false;
     return true;
   });
-  return from < to && holders.length > faultsTolerated(orderers.length);
+  return from < to && holders.length > byzantineFaultModel(orderers.length).f;
 }
 
 /**

@@ -1,9 +1,10 @@
 /** Changes the channel config during a simulation run, as an administrator does. */
-import { faultsTolerated } from '../../ledger/certificate.ts';
+
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { computeEnvelopeId, encodeList, serializedIdentity } from '../../ledger/envelope.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { consenterOf } from './keys.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 
@@ -38,7 +39,8 @@ const configChangers: readonly ConfigChanger[] = [
   },
   function remove({ profile }, { consenters }) {
     const remaining = consenters.slice(0, -1);
-    const toleratesEnoughFaults = faultsTolerated(remaining.length) >= faultsTolerated(profile.n);
+    const toleratesEnoughFaults =
+      byzantineFaultModel(remaining.length).f >= byzantineFaultModel(profile.n).f;
     return toleratesEnoughFaults ? { consenters: remaining } : undefined;
   },
   function add(cluster, { consenters }) {

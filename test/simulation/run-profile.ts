@@ -3,7 +3,9 @@
  * faults. Each seed draws its own combination and leaves most faults out, so that some runs are
  * hard in one respect only.
  */
+
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { type AttackName, attacks } from './byzantine/attacks.ts';
 import { drawIncidents, type FaultRates, type Incident } from './faults.ts';
 import type { SeededRandom } from './seeded-random.ts';
@@ -65,11 +67,10 @@ export function drawProfile(random: SeededRandom, overrides: ProfileOverrides = 
   const incidents = overrides.incidents ?? drawIncidents(random, { ...profile, faultRates });
   // Only a change of the consenters can use a spare orderer.
   const spares = incidents.some(({ fault }) => fault === 'reconfigure') ? 1 : 0;
-  const amnesiaMax = overrides.amnesiaMax ?? faultsTolerated(profile.n) - profile.byzantine.size;
+  const amnesiaMax =
+    overrides.amnesiaMax ?? byzantineFaultModel(profile.n).f - profile.byzantine.size;
   return { spares, ...profile, incidents, amnesiaMax };
 }
-
-export const faultsTolerated = (n: number): number => Math.floor((n - 1) / 3);
 
 export function drawAttacks(
   random: SeededRandom,
@@ -101,7 +102,7 @@ function drawDefaults(random: SeededRandom, n: number): DrawnProfile {
   return {
     n,
     mode,
-    byzantine: drawAttacks(random, n, random.below(faultsTolerated(n) + 1)),
+    byzantine: drawAttacks(random, n, random.below(byzantineFaultModel(n).f + 1)),
     writers: random.pick(['anyone', 'listed']),
     settings: {
       checkpointInterval,

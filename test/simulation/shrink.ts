@@ -2,8 +2,9 @@
  * Shrinks a failing run: removes everything without which the run still fails in the same way.
  * Large parts come first, such as half of the incidents; single incidents and delays come last.
  */
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { failureKindOf, type SimulationCase } from './regression-case.ts';
-import { drawProfile, faultsTolerated, type RunProfile } from './run-profile.ts';
+import { drawProfile, type RunProfile } from './run-profile.ts';
 import { SeededRandom } from './seeded-random.ts';
 import type { RunResult } from './simulate.ts';
 
@@ -92,12 +93,12 @@ function sublistsOf<T>(list: readonly T[]): T[][] {
 /** A smaller cluster. Faults and attacks of the removed orderers move to the remaining ones. */
 function withClusterSize(n: number, profile: RunProfile): RunProfile {
   const placements = [...profile.byzantine].map(([id, name]) => [id % n, name] as const);
-  const byzantine = new Map(placements.slice(0, faultsTolerated(n)));
+  const byzantine = new Map(placements.slice(0, byzantineFaultModel(n).f));
   return {
     ...profile,
     n,
     byzantine,
-    amnesiaMax: Math.min(profile.amnesiaMax, faultsTolerated(n) - byzantine.size),
+    amnesiaMax: Math.min(profile.amnesiaMax, byzantineFaultModel(n).f - byzantine.size),
     incidents: profile.incidents.map((incident) => ({
       ...incident,
       ordererId: incident.ordererId % n,

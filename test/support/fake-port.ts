@@ -3,6 +3,7 @@
  * channel, and its blocks are linked and signed by a quorum. A block is made after each submission,
  * or by hand: `decide` assigns the positions, `seal` certifies the block.
  */
+
 import { randomBytes } from 'node:crypto';
 import type {
   Administration,
@@ -25,7 +26,6 @@ import type {
 } from '../../api/port.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { type ValidationCode, validationCodes } from '../../ledger/bulk/bulk.ts';
-import { quorumSize } from '../../ledger/certificate.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
@@ -41,6 +41,7 @@ import {
   splitList,
   validateEnvelope,
 } from '../../ledger/envelope.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { toHex } from '../../ledger/text.ts';
 import type { Place } from '../../ledger/types.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
@@ -251,7 +252,9 @@ export class FakeChannel implements ChannelPort {
     const signers = this.#consenters.map((signer, index) => ({ id: index + 1, signer }));
     const agreed = { sequence: 2 * this.height, timeMs: startMs + 1000 * this.height };
     const { bytes } = this.#blocks.at(-1)!;
-    this.#append(certifiedBlock(bytes, data, signers.slice(0, quorumSize(n)), agreed));
+    this.#append(
+      certifiedBlock(bytes, data, signers.slice(0, byzantineFaultModel(n).quorum), agreed),
+    );
   }
 
   #append(bytes: Uint8Array): void {
@@ -357,7 +360,7 @@ export class FakeChannel implements ChannelPort {
       notReady: [],
     }));
     const [self, view, primary, role] = [1, 0, 1, 'primary' as const];
-    const agreement = { n, f: 1, quorum: quorumSize(n), view, primary, role };
+    const agreement = { n, f: 1, quorum: byzantineFaultModel(n).quorum, view, primary, role };
     const settings = { provider: 'shm', durability: 'sync' } as const;
     return {
       self,

@@ -2,14 +2,15 @@
  * Creates a chain of blocks with valid certificates, including config blocks that replace the
  * consenters.
  */
+
 import { randomBytes } from 'node:crypto';
 import { parseBlock } from '../../ledger/block.ts';
-import { quorumSize } from '../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeEnvelope, encodePayload, headerTypes, parseHeaders } from '../../ledger/envelope.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { bytesField, concat, getBytes, messageField, uintField } from '../../ledger/protobuf.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { certifiedBlock } from './certified-block.ts';
@@ -54,7 +55,7 @@ export class SignedChain {
   }
 
   #append(data: readonly Uint8Array[], lastConfig: number): void {
-    const signers = this.signers.slice(0, quorumSize(this.signers.length));
+    const signers = this.signers.slice(0, byzantineFaultModel(this.signers.length).quorum);
     const consenting = signers.map((signer, i) => ({ id: i + 1, signer }));
     const options = { lastConfig, timeMs: this.height };
     this.blocks.push(certifiedBlock(this.blocks.at(-1)!, data, consenting, options));

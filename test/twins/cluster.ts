@@ -4,6 +4,7 @@
  * Some replicas are doubled: two correct processes with one identity, which together behave like a
  * Byzantine replica.
  */
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
 import type { Effect } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
@@ -44,7 +45,7 @@ const digests = {
   },
 };
 
-const common: Omit<CoreConfig, 'self' | 'n'> = {
+const common: Omit<CoreConfig, 'self' | 'n' | 'f' | 'quorum'> = {
   window: 4,
   checkpointInterval: 2,
   depth: 2,
@@ -71,7 +72,9 @@ export function createCluster(n: number, twins: readonly ReplicaId[]): Cluster {
   const certificate = { ...chain.genesis, signatures: [] };
   const cluster: Cluster = {
     identities,
-    cores: identities.map((self) => initialState({ ...common, n, self }, { certificate })),
+    cores: identities.map((self) =>
+      initialState({ ...common, ...byzantineFaultModel(n), self }, { certificate }),
+    ),
     points: identities.map(() => chain.genesis),
     pending: [],
     decided: new Map(),

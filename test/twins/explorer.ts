@@ -2,7 +2,7 @@
  * Runs schedules of rounds: all of a given length, or random ones. Equal clusters have the same
  * future, so it is explored only once.
  */
-import { quorumSize } from '../../orderer/consensus/pbft/quorum.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { Random } from '../consensus/core-simulation/random.ts';
 import { type Cluster, createCluster, type Identities } from './cluster.ts';
 import { clusterHash, deepCopy } from './cluster-copy.ts';
@@ -31,7 +31,7 @@ export class Explorer {
     this.#unpartitioned = 'a'.repeat(identities.length);
     this.#choices = partitions(identities).flatMap((groups): Round[] => [
       { kind: 'votes', groups },
-      ...(canChangeView(identities, groups, quorumSize(n))
+      ...(canChangeView(identities, groups, byzantineFaultModel(n).quorum)
         ? [{ kind: 'change', groups } as const]
         : []),
     ]);

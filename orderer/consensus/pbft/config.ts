@@ -1,12 +1,12 @@
 /** Configuration of the core: limits of the channel, local timing, and digest functions. */
 
+import type { FaultModel } from '../../../ledger/fault-model.ts';
 import type { Digest, Proposal, ReplicaId } from '../types.ts';
 import type { ViewChange } from './message.ts';
 import type { Trace } from './trace.ts';
 
 /** All replicas of a channel must have the same values, except `self` and those marked as local. */
-export type CoreConfig = {
-  readonly n: number;
+export type CoreConfig = FaultModel & {
   readonly self: ReplicaId;
   /** W: sequences between the low and the high watermark; a power of two, at least 2·K. */
   readonly window: number;

@@ -2,7 +2,6 @@
 
 import type { CoreConfig } from './config.ts';
 import type { CheckpointCertificate } from './message.ts';
-import { quorumSize, weakQuorumSize } from './quorum.ts';
 import type { Replica } from './state.ts';
 
 /** `certificate`: the checkpoint of ledger and channel state; sequence 0 for a new channel. */
@@ -15,8 +14,8 @@ export function initialState(
   const none = (): undefined => undefined;
   return {
     config,
-    quorum: quorumSize(n),
-    weakQuorum: weakQuorumSize(n),
+    quorum: config.quorum,
+    weakQuorum: config.f + 1,
     epochStart: sequence,
     isEpochOver: false,
     recovering: false,

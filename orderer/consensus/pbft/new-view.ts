@@ -20,7 +20,6 @@ import type {
   ViewChangeRequest,
 } from './message.ts';
 import { nullProposal } from './pre-prepare.ts';
-import { quorumSize, weakQuorumSize } from './quorum.ts';
 import { nonVotingReason } from './rollback-check.ts';
 import { type Peer, primaryOf, type Replica } from './state.ts';
 
@@ -81,7 +80,7 @@ function chooseDigest(
   prepared: readonly Entry[],
   prePrepared: readonly Entry[],
 ): Digest | undefined {
-  const quorum = quorumSize(config.n);
+  const { quorum } = config;
   const candidates = [...prepared].sort(
     (a, b) => b.view - a.view || (a.digest < b.digest ? -1 : 1),
   );
@@ -91,7 +90,7 @@ function chooseDigest(
     );
     const supporting = prePrepared.filter((entry) => entry.digest === digest && entry.view >= view);
     const a1 = count - conflicting.length >= quorum;
-    const a2 = supporting.length >= weakQuorumSize(config.n);
+    const a2 = supporting.length >= config.f + 1;
     if (a1 && a2) return digest;
   }
   const isNothingPrepared = count - prepared.length >= quorum;

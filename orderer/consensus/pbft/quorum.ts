@@ -1,19 +1,4 @@
-/** Quorum sizes and vote counting for any number of replicas n (protocol.md §1). */
-
-/** f: the maximum number of faulty replicas. */
-export function faultsTolerated(n: number): number {
-  return Math.floor((n - 1) / 3);
-}
-
-/** ⌈(n+f+1)/2⌉, which is 2f+1 for n = 3f+1: any two quorums share a correct replica. */
-export function quorumSize(n: number): number {
-  return Math.ceil((n + faultsTolerated(n) + 1) / 2);
-}
-
-/** f+1: at least one of them is correct. */
-export function weakQuorumSize(n: number): number {
-  return faultsTolerated(n) + 1;
-}
+/** Counts votes. The thresholds come from the fault model of the channel (protocol.md §1). */
 
 /** The number of replicas that vote for this value. */
 export function countVotes<T>(

@@ -3,10 +3,10 @@
  * network that delays and loses messages, crashes with a restart from durable records, and
  * submitted batches. `random-run.ts` uses it.
  */
+import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
 import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
 import type { Input } from '../../../orderer/consensus/pbft/input.ts';
 import type { CheckpointCertificate, Message } from '../../../orderer/consensus/pbft/message.ts';
-import { quorumSize } from '../../../orderer/consensus/pbft/quorum.ts';
 import type { Digest, Reference, ReplicaId, Sequence } from '../../../orderer/consensus/types.ts';
 import { type ByzantineStrategy, twin } from './byzantine-strategies.ts';
 import { CoreChecker } from './core-checker.ts';
@@ -54,10 +54,10 @@ export class SimulatedCoreCluster {
     const { n, seed, window, checkpointInterval, depth, viewTimeoutTicks, byzantine } = settings;
     this.random = new Random(seed);
     this.byzantine = byzantine;
-    this.crypto = new SimulatedCrypto(n, quorumSize(n));
+    this.crypto = new SimulatedCrypto(n, byzantineFaultModel(n).quorum);
     this.checker = new CoreChecker(new Set(byzantine.keys()));
     const common: Omit<CoreConfig, 'self'> = {
-      n,
+      ...byzantineFaultModel(n),
       window,
       checkpointInterval,
       depth,
@@ -214,7 +214,7 @@ export class SimulatedCoreCluster {
       .filter(({ id }) => id === replica || (this.isLinked(replica, id) && !this.byzantine.has(id)))
       .map(({ core }) => core?.assembled ?? 0)
       .sort((a, b) => b - a);
-    const quorum = quorumSize(this.replicas.length);
+    const { quorum } = byzantineFaultModel(this.replicas.length);
     return Math.min(this.replicas[replica]?.core?.assembled ?? 0, built[quorum - 1] ?? 0);
   }
 

@@ -3,7 +3,7 @@
  * is checked, then a fault-free phase, in which the correct replicas must order everything within a
  * time limit.
  */
-import { faultsTolerated } from '../../../orderer/consensus/pbft/quorum.ts';
+import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
 import type { ReplicaId } from '../../../orderer/consensus/types.ts';
 import {
   type ByzantineStrategy,
@@ -31,9 +31,9 @@ type FaultScenario = (cluster: SimulatedCoreCluster, random: Random) => void;
 export function playRandomRun(seed: number): Outcome {
   const random = new Random(seed ^ 0x5eed);
   const n = random.pick([4, 4, 5, 6, 7]);
-  const byzantineCount = random.below(faultsTolerated(n) + 1);
+  const byzantineCount = random.below(byzantineFaultModel(n).f + 1);
   // A replica that forgot its votes counts as one of the f faulty ones.
-  const hasAmnesia = random.chance(0.3) && byzantineCount < faultsTolerated(n);
+  const hasAmnesia = random.chance(0.3) && byzantineCount < byzantineFaultModel(n).f;
   return run(seed, random, n, byzantineCount, strategies, (cluster) =>
     injectFaults(cluster, random, hasAmnesia),
   );

@@ -3,6 +3,7 @@
  * `phases.ts` defines what the network and Byzantine replicas may do. This file checks that there
  * is one decision, and that no correct replica is reported as faulty.
  */
+import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
 import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
 import type { Effect } from '../../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../../orderer/consensus/pbft/initial-state.ts';
@@ -22,7 +23,7 @@ const genesis = { sequence: 0, height: 1, tip: 'genesis', state: 'genesis', sign
 /** `uncertifiedBytesMax` is 1, so that no second sequence is proposed. */
 export function configOf(n: number, self: ReplicaId): CoreConfig {
   return {
-    n,
+    ...byzantineFaultModel(n),
     self,
     window: 2,
     checkpointInterval: 1,

@@ -2,9 +2,9 @@
  * The phases of a lockstep run. Each phase calls `pick` wherever the network or a Byzantine replica
  * has a choice, so the same code serves enumeration and random runs.
  */
+import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
 import type { Entry, NewView, ViewChange } from '../../../orderer/consensus/pbft/message.ts';
 import { computeViewStart } from '../../../orderer/consensus/pbft/new-view.ts';
-import { quorumSize } from '../../../orderer/consensus/pbft/quorum.ts';
 import type { Digest, ReplicaId } from '../../../orderer/consensus/types.ts';
 import { digests } from '../readable-digests.ts';
 import { configOf, type Lockstep, proposalBy } from './lockstep.ts';
@@ -93,7 +93,10 @@ function viewChangeSets(cluster: Lockstep): ViewChange[][] {
   const correctViewChanges = cluster.messagesOf('view-change');
   const sets = new Map<string, ViewChange[]>();
   for (const forged of forgedViewChanges(cluster)) {
-    for (const first of combinations([...correctViewChanges, ...forged], quorumSize(n))) {
+    for (const first of combinations(
+      [...correctViewChanges, ...forged],
+      byzantineFaultModel(n).quorum,
+    )) {
       // A correct primary includes its own view-change, and waits for more if these do not suffice.
       if (correct.includes(primary) && !first.some(({ from }) => from === primary)) continue;
       const others = correctViewChanges.filter((message) => !first.includes(message));

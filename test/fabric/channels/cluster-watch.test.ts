@@ -27,13 +27,18 @@ const all = [true, true, true];
 t.test('cluster watch: a Raft leader without a quorum steps down after 5 s', async (t) => {
   const { watch, changes, take } = createWatch(t, 'etcdraft');
   watch.onConfig([2, 3, 4], 2);
-  watch.onClusterReport({ view: 0, primary: 0, connected: all });
+  watch.onClusterReport({ view: 0, primaryOfView: 0, primary: 0, connected: all });
   t.strictSame(take(), [
     'Raft leader changed: 0 -> 2',
     'Start accepting requests as Raft leader at block [4]',
     'Store ActiveNodes [2 3 4]',
   ]);
-  watch.onClusterReport({ view: 0, primary: undefined, connected: [true, false, false] });
+  watch.onClusterReport({
+    view: 0,
+    primaryOfView: 0,
+    primary: undefined,
+    connected: [true, false, false],
+  });
   mock.timers.tick(4_999);
   t.match(watch, { leader: 0, hasLostLeader: false });
   mock.timers.tick(1);
@@ -43,16 +48,21 @@ t.test('cluster watch: a Raft leader without a quorum steps down after 5 s', asy
     '2 stepped down to follower since quorum is not active',
     'No leader is present, cluster size is 3',
   ]);
-  watch.onClusterReport({ view: 1, primary: 1, connected: all });
+  watch.onClusterReport({ view: 1, primaryOfView: 1, primary: 1, connected: all });
   t.match([watch.leader, watch.hasLostLeader, changes.count], [3, false, 2]);
 });
 
 t.test('cluster watch: consenters stay active while a new config connects them', async (t) => {
   const { watch } = createWatch(t, 'etcdraft');
   watch.onConfig([1, 2, 3], 1);
-  watch.onClusterReport({ view: 0, primary: 0, connected: all });
+  watch.onClusterReport({ view: 0, primaryOfView: 0, primary: 0, connected: all });
   watch.onConfig([1, 2, 3, 4], 1);
-  watch.onClusterReport({ view: 0, primary: undefined, connected: [true, true, false, false] });
+  watch.onClusterReport({
+    view: 0,
+    primaryOfView: 0,
+    primary: undefined,
+    connected: [true, true, false, false],
+  });
   t.strictSame(watch.active, [true, true, true, false]);
   mock.timers.tick(2_000);
   t.strictSame(watch.active, [true, true, false, false]);
@@ -61,11 +71,16 @@ t.test('cluster watch: consenters stay active while a new config connects them',
 t.test('cluster watch: a new config alone is no change of the leader', async (t) => {
   const { watch, take } = createWatch(t, 'etcdraft');
   const changes = () => take().filter((line) => line.startsWith('Raft leader changed'));
-  const connecting = { view: 0, primary: undefined, connected: [false, true, false] };
+  const connecting = {
+    view: 0,
+    primaryOfView: 0,
+    primary: undefined,
+    connected: [false, true, false],
+  };
   for (let configs = 0; configs < 2; configs++) {
     watch.onConfig([1, 2, 3], 2);
     watch.onClusterReport(connecting);
-    watch.onClusterReport({ view: 0, primary: 0, connected: all });
+    watch.onClusterReport({ view: 0, primaryOfView: 0, primary: 0, connected: all });
     mock.timers.tick(10_000);
   }
   t.strictSame(changes(), ['Raft leader changed: 0 -> 1']);
@@ -78,10 +93,15 @@ t.test('cluster watch: a new config alone is no change of the leader', async (t)
 t.test('cluster watch: a removed consenter has no leader, and misses none', async (t) => {
   const { watch, take } = createWatch(t, 'etcdraft', true);
   watch.onConfig([1, 2, 3], 3);
-  watch.onClusterReport({ view: 0, primary: 0, connected: all });
+  watch.onClusterReport({ view: 0, primaryOfView: 0, primary: 0, connected: all });
   take();
   watch.onConfig([1, 2], 0);
-  watch.onClusterReport({ view: 0, primary: undefined, connected: [false, false] });
+  watch.onClusterReport({
+    view: 0,
+    primaryOfView: 0,
+    primary: undefined,
+    connected: [false, false],
+  });
   mock.timers.tick(10_000);
   t.match(watch, { self: 0, leader: 0, hasLostLeader: false });
   t.strictSame(take(), [
@@ -96,8 +116,18 @@ t.test(
   async (t) => {
     const { watch, clusterLog, take } = createWatch(t, 'BFT', true);
     watch.onConfig([1, 2, 3, 4], 2);
-    watch.onClusterReport({ view: 0, primary: undefined, connected: [false, true, true, true] });
-    watch.onClusterReport({ view: 1, primary: 1, connected: [false, true, true, true] });
+    watch.onClusterReport({
+      view: 0,
+      primaryOfView: 0,
+      primary: undefined,
+      connected: [false, true, true, true],
+    });
+    watch.onClusterReport({
+      view: 1,
+      primaryOfView: 1,
+      primary: 1,
+      connected: [false, true, true, true],
+    });
     mock.timers.tick(1_000);
     clusterLog.onBlock(5);
     t.strictSame(take(), [

@@ -2,8 +2,9 @@
  * No accepted update ends a channel under Fabric's rules. `UPDATE_SEEDS=1000` tries more channels, and
  * `UPDATE_FIRST_SEED` repeats one.
  */
+
 import t from 'tap';
-import { quorumSize } from '../../../ledger/certificate.ts';
+import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { changes } from './fabric-changes.ts';
 import { FabricCluster } from './fabric-cluster.ts';
@@ -60,7 +61,8 @@ async function checkChannel(
 ): Promise<Plan> {
   const { voters } = network;
   const { consenters, consensus } = network.configAt(receiver);
-  if (voters.length < quorumSize(consenters.length)) throw new Error(`only ${voters} can vote`);
+  if (voters.length < byzantineFaultModel(consenters.length).quorum)
+    throw new Error(`only ${voters} can vote`);
   const first = network.orderer(receiver).store.height;
   const self = voters.includes(receiver) ? receiver : (voters[0] as number);
   // Peers may use the receiver: it is the one orderer whose identity a Raft channel is known to accept.

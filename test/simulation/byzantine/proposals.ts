@@ -1,5 +1,5 @@
 /** Attacks of a primary: what it proposes, when, and to whom. */
-import { quorumSize } from '../../../ledger/certificate.ts';
+import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
 import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
 import type { Proposal, Reference } from '../../../orderer/consensus/types.ts';
 import { frameKinds, proposalDigest } from '../../../orderer/encoding/codec.ts';
@@ -191,6 +191,6 @@ export function proposeWrongSequences(setup: AttackSetup): AttackHooks {
 /** Communicates with a quorum only. All other peers receive nothing. */
 export function isolateMinority(setup: AttackSetup): AttackHooks {
   const { n } = setup.context;
-  const isolated = correctPeers(setup).slice(0, n - quorumSize(n));
+  const isolated = correctPeers(setup).slice(0, n - byzantineFaultModel(n).quorum);
   return { transformSent: (to, message) => (isolated.includes(to) ? [] : [message]) };
 }

@@ -3,7 +3,7 @@
  * it contains. Nothing is verified here; `verify.ts` derives the same from verified blocks.
  */
 import { parseBlock } from '../../../../ledger/block.ts';
-import { isSignerHeader, quorumSize } from '../../../../ledger/certificate.ts';
+import { isSignerHeader } from '../../../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../../../ledger/config/config.ts';
 import { isOperatorRestart, restartSignerSet } from '../../../../ledger/config/operator-restart.ts';
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
@@ -78,7 +78,7 @@ export function describeBlock(
   const isRestart = block !== undefined && isOperatorRestart(portableCrypto, before, block);
   const { members, quorum } = isRestart
     ? restartSignerSet(portableCrypto, before)
-    : { members: before.consenters, quorum: quorumSize(before.consenters.length) };
+    : { members: before.consenters, quorum: before.faultModel.quorum };
   const headers = header.certificate.signatures.map(
     ({ identifierHeader }) => fromBase64(identifierHeader) ?? empty,
   );

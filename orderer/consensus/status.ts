@@ -1,0 +1,61 @@
+/**
+ * What the rest of the orderer may know about the agreement: logs, metrics, readiness and
+ * reconfiguration read this, and never the state of a protocol.
+ */
+import type { FaultModel } from '../../ledger/fault-model.ts';
+import type { ReplicaId, Sequence, View } from './types.ts';
+
+/** What a replica reports about itself. The report of a peer is not verified. */
+export type PeerStatus = {
+  /** The view that it entered last. */
+  readonly view: View;
+  /** The view that it asked for last: equal to `view` unless it is changing views. */
+  readonly requestedView: View;
+  /** The highest view whose primary it suspects, or −1. */
+  readonly suspectedView: View;
+  /** The highest sequence for which it has accepted a proposal. */
+  readonly accepted: Sequence;
+  /** All sequences up to these are decided; are certified and on its disk. */
+  readonly decided: Sequence;
+  readonly certified: Sequence;
+  /** True if it may have forgotten votes. It follows the others then, and does not vote. */
+  readonly recovering: boolean;
+  /** True from a start until a quorum has confirmed that its journal is not an old copy. */
+  readonly isAwaitingPeerHistory: boolean;
+};
+
+/** A live view of one replica: reading it allocates nothing, and gives the present values. */
+export type ConsensusStatus = PeerStatus & {
+  /** −1 if this orderer is not a consenter. */
+  readonly self: ReplicaId;
+  readonly faultModel: FaultModel;
+  /** The primary of `view`. */
+  readonly primary: ReplicaId;
+  primaryOf(view: View): ReplicaId;
+  /** Why the primary of `suspectedView` is suspected, for the log. */
+  readonly suspicionCause: string | undefined;
+  /** True if the primary delays batches, but not for long enough to be suspected. */
+  readonly isPrimarySlow: boolean;
+  readonly isQuorumConnected: boolean;
+  /** True while the replica waits for the input `chains-checked`. */
+  readonly isCheckingChains: boolean;
+  /** The highest sequence whose block this replica can have signed, according to its journal. */
+  readonly lastJournalled: Sequence;
+  /** The sequence of the highest stable checkpoint that this replica has reached. */
+  readonly lowWatermark: Sequence;
+  /** By replica. A status is replaced, not changed, when the next one arrives. */
+  readonly peers: readonly {
+    readonly connected: boolean;
+    readonly status: PeerStatus | undefined;
+  }[];
+};
+
+export type Role = 'primary' | 'backup' | 'changing' | 'recovering';
+
+/** A peer that has not reported yet is taken to be in the view of this replica. */
+export function roleOf(consensus: ConsensusStatus, replica: ReplicaId): Role {
+  const status = replica === consensus.self ? consensus : consensus.peers[replica]?.status;
+  if (status?.recovering) return 'recovering';
+  if (status !== undefined && status.requestedView > status.view) return 'changing';
+  return consensus.primaryOf((status ?? consensus).view) === replica ? 'primary' : 'backup';
+}
