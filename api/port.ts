@@ -4,6 +4,7 @@
  * JSON exists only in `api/`.
  */
 
+import type { BlockRecord, CreatorName } from '../ledger/block-record.ts';
 import type { BlockNumber, ChannelId, Digest, Place } from '../ledger/types.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
 
@@ -89,6 +90,7 @@ export type StoredBlock = {
   readonly bytes: Uint8Array;
 };
 export type BlockResult = StoredBlock | { readonly missing: true } | { readonly damaged: string };
+export type RecordResult = BlockRecord | { readonly missing: true } | { readonly damaged: string };
 
 export type Member = {
   readonly id: number;
@@ -231,7 +233,22 @@ export interface ChannelPort {
    * signatures of transactions.
    */
   writersAt(number: BlockNumber): 'listed' | 'anyone';
+  /** The record of a block, from the ledger's database. The block itself is not read. */
+  record(number: BlockNumber): Promise<RecordResult>;
+  /** Consecutive records: at most `countMax`, ending before one that is missing or damaged. */
+  records(from: BlockNumber, countMax: number): Promise<readonly BlockRecord[]>;
   findBlockNumber(hash: Digest): Promise<BlockNumber | undefined>;
+  /** The first stored block whose ledger time is `timeMs` or later; undefined if there is none yet. */
+  findBlockByTime(timeMs: number): Promise<BlockNumber | undefined>;
+  /**
+   * The first `countMax` blocks from `from` on that may hold a transaction of this creator, ascending.
+   * No such block is left out. A block with very many creators is returned for every name.
+   */
+  findBlocksByCreator(
+    name: CreatorName,
+    from: BlockNumber,
+    countMax: number,
+  ): Promise<readonly BlockNumber[]>;
   /**
    * Calls back with the new height after each certified block. Returns the unsubscribe function.
    */

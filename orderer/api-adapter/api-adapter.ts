@@ -6,12 +6,14 @@ import type {
   ClusterStatus,
   ListResult,
   Port,
+  RecordResult,
   Sample,
   SignedForClient,
   SubmitOptions,
   TransactionStatus,
 } from '../../api/port.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
+import { agreedTimeMs, type BlockRecord, type CreatorName } from '../../ledger/block-record.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { Channel } from '../channel/channel.ts';
 import { parseDigest, toHex } from '../encoding/bytes.ts';
@@ -139,6 +141,35 @@ class ChannelApi implements ChannelPort {
 
   findBlockNumber(hash: string): Promise<number | undefined> {
     return this.#dependencies.store.numberOf(hash);
+  }
+
+  async record(number: number): Promise<RecordResult> {
+    const found = await this.block(number);
+    if (!('bytes' in found)) return found;
+    const { header, metadata, data } = parseBlock(found.bytes)!;
+    const [timeMs, size] = [agreedTimeMs(metadata), found.bytes.length];
+    return { number, hash: found.hash, header, metadata, timeMs, count: data.length, size };
+  }
+
+  async records(from: number, countMax: number): Promise<readonly BlockRecord[]> {
+    const records: BlockRecord[] = [];
+    while (records.length < countMax) {
+      const record = await this.record(from + records.length);
+      if (!('hash' in record)) break;
+      records.push(record);
+    }
+    return records;
+  }
+
+  async findBlockByTime(timeMs: number): Promise<number | undefined> {
+    const { oldest, height } = this.#dependencies.store;
+    return (await this.records(oldest, height)).find((record) => record.timeMs >= timeMs)?.number;
+  }
+
+  async findBlocksByCreator(_name: CreatorName, from: number, countMax: number): Promise<number[]> {
+    const { oldest, height } = this.#dependencies.store;
+    const first = Math.max(from, oldest);
+    return Array.from({ length: Math.min(countMax, height - first) }, (_, i) => first + i);
   }
 
   onHeight(callback: (height: number) => void): () => void {

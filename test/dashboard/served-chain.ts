@@ -4,6 +4,7 @@ import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { toHex } from '../../ledger/text.ts';
 import { FakePort, transactionIdOf } from '../support/fake-port.ts';
+import { scannedRecords } from '../support/scanned-records.ts';
 
 export type ServedChain = {
   readonly port: FakePort;
@@ -23,6 +24,10 @@ export function serveChain(
   const port = new FakePort();
   const { main } = port;
   const empty = main.chain();
+  const scanned = scannedRecords(
+    () => blocks,
+    () => main.oldest,
+  );
   const overrides: Partial<ChannelPort> = {
     chain: () => ({
       ...empty,
@@ -33,6 +38,11 @@ export function serveChain(
     }),
     block: async (number) =>
       main.blockOverrides.get(number) ?? { number, hash: hashes[number]!, bytes: blocks[number]! },
+    ...scanned,
+    async record(number) {
+      const override = main.blockOverrides.get(number);
+      return override === undefined || 'bytes' in override ? scanned.record(number) : override;
+    },
     writersAt: () => writers,
     findBlockNumber: async (hash) => (hashes.includes(hash) ? hashes.indexOf(hash) : undefined),
     async transaction(id) {

@@ -46,6 +46,7 @@ import { toHex } from '../../ledger/text.ts';
 import type { Place } from '../../ledger/types.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import { certifiedBlock } from './certified-block.ts';
+import { scannedRecords } from './scanned-records.ts';
 
 const channel = 'main';
 const n = 4;
@@ -307,6 +308,19 @@ export class FakeChannel implements ChannelPort {
 
   writersAt(): 'listed' | 'anyone' {
     return this.#options.writers === undefined ? 'anyone' : 'listed';
+  }
+
+  readonly #scanned = scannedRecords(
+    () => this.#blocks.map(({ bytes }) => bytes),
+    () => this.oldest,
+  );
+  records = this.#scanned.records;
+  findBlockByTime = this.#scanned.findBlockByTime;
+  findBlocksByCreator = this.#scanned.findBlocksByCreator;
+
+  async record(number: number): ReturnType<ChannelPort['record']> {
+    const override = this.blockOverrides.get(number);
+    return override === undefined || 'bytes' in override ? this.#scanned.record(number) : override;
   }
 
   async findBlockNumber(hash: string): Promise<number | undefined> {

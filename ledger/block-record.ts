@@ -1,0 +1,31 @@
+/** What a ledger knows about a block without reading its envelopes. */
+import { isOwnCertificate, parseCertificate, parseConsenterMetadata } from './certificate.ts';
+import type { BlockHeader, BlockNumber, Digest } from './types.ts';
+
+export type BlockRecord = {
+  readonly number: BlockNumber;
+  /** The header hash. */
+  readonly hash: Digest;
+  readonly header: BlockHeader;
+  /** The metadata slots of the block. The first one holds its certificate. */
+  readonly metadata: readonly Uint8Array[];
+  /**
+   * Ledger time, in ms since 1970. It never falls: a block without an agreed time has the time of the
+   * block before it, or 0.
+   */
+  readonly timeMs: number;
+  /** Number of envelopes. */
+  readonly count: number;
+  /** Length of the encoded common.Block. */
+  readonly size: number;
+};
+
+/** A creator by the fingerprint of its key, or all creators of an organisation (`creator.ts`). */
+export type CreatorName = { readonly fingerprint: Digest } | { readonly mspId: string };
+
+/** The agreed time in a block's metadata; 0 for block 0 and the blocks of Fabric's own orderers. */
+export function agreedTimeMs(metadata: readonly Uint8Array[]): number {
+  const certificate = parseCertificate(metadata);
+  if (certificate === undefined || !isOwnCertificate(certificate)) return 0;
+  return parseConsenterMetadata(certificate.consenterMetadata)?.timeMs ?? 0;
+}
