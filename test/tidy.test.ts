@@ -5,7 +5,18 @@ import t from 'tap';
 import { problems } from '../api/http/errors.ts';
 import { codeOf, root, type Source, sources } from './support/sources.ts';
 
-const folders = ['orderer', 'ledger', 'rdma-binding', 'api', 'coordination', 'deploy', 'fabric', 'cli', 'bench', 'package'];
+const folders = [
+  'orderer',
+  'ledger',
+  'rdma-binding',
+  'api',
+  'coordination',
+  'deploy',
+  'fabric',
+  'cli',
+  'bench',
+  'package',
+];
 
 /** Path prefixes. One with `!` excludes files that an earlier one includes. */
 type Paths = readonly string[];
@@ -674,16 +685,16 @@ t.test('manuals: named files and cited sections exist', async (t) => {
   );
 });
 
-/** Rows of the ID tables in test/README.md. The first cell is the ID, the last names its tests. */
-const idRows = [
-  ...readFileSync(join(root, 'test/README.md'), 'utf8').matchAll(
-    /^\| ([A-Z]\d+) \|.*\| ([^|]*) \|$/gm,
-  ),
-];
+/** The rows of `ids.tsv`: ID, description, and the tests that carry the ID. */
+const idRows = readFileSync(join(root, 'test/ids.tsv'), 'utf8')
+  .trimEnd()
+  .split('\n')
+  .slice(1)
+  .map((row) => row.split('\t'));
 
-t.test('manuals: test IDs stand in the files that test/README.md names', async (t) => {
+t.test('manuals: test IDs stand in the files that ids.tsv names', async (t) => {
   t.ok(idRows.length > 0);
-  const missing = idRows.flatMap(([, id = '', places = '']) =>
+  const missing = idRows.flatMap(([id = '', , places = '']) =>
     [...places.matchAll(/`(\w[\w-]*\/[\w/-]+)`/g)]
       .filter(([, place = '']) => !new RegExp(`\\b${id}\\b`).test(testText(place)))
       .map(([, place]) => `${id}: ${place}`),
@@ -691,8 +702,8 @@ t.test('manuals: test IDs stand in the files that test/README.md names', async (
   t.strictSame(missing, []);
 });
 
-t.test('manuals: test/README.md defines the IDs in test titles', async (t) => {
-  const defined = new Set(idRows.map(([, id]) => id));
+t.test('manuals: ids.tsv defines the IDs in test titles', async (t) => {
+  const defined = new Set(idRows.map(([id]) => id));
   const titles = sources(['test']).flatMap(({ path, text }) =>
     [...text.matchAll(/\.test\(\s*(['"`])(.*?)\1/g)].map(([, , title]) => `${path}: ${title}`),
   );

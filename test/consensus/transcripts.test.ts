@@ -29,7 +29,7 @@ function play(text: string): string {
 }
 
 /**
- * The ids at the end of the first paragraph, such as `(S18 R20)`: `test/README.md` defines them.
+ * The ids at the end of the first paragraph, such as `(S18 R20)`: `test/ids.tsv` defines them.
  */
 function idsOf(text: string): string {
   const [first = ''] = text.split('\n\n');

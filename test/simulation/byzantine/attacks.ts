@@ -1,6 +1,6 @@
 /**
  * All Byzantine strategies that orderers must withstand, by permanent ID: B for what one replica
- * does, S for what a primary and an origin do together. `test/README.md` lists them. `roles`: the
+ * does, S for what a primary and an origin do together. `test/ids.tsv` lists them. `roles`: the
  * roles at the start of a run in which the strategy makes a difference.
  */
 
