@@ -32,6 +32,7 @@ const deniedCodes = [
   'not-a-reader',
   'not-a-writer',
   'not-an-operator',
+  'not-an-administrator',
   'foreign-user',
   'rate-limited',
 ] as const;

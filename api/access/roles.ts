@@ -3,9 +3,10 @@ import { type Problem, problem } from '../http/errors.ts';
 
 /**
  * `reader`: reads the chain and the state of the orderers. `writer`: also submits data that the
- * orderer signs. `operator`: reads, and uses the operations port.
+ * orderer signs. `operator`: reads, and uses the operations port. `administrator`: reads, and adds and
+ * removes channels.
  */
-export const roles = ['reader', 'writer', 'operator'] as const;
+export const roles = ['reader', 'writer', 'operator', 'administrator'] as const;
 export type Role = (typeof roles)[number];
 
 /** The sender of a request. */
@@ -24,6 +25,7 @@ const missingRoleCodes = {
   reader: 'not-a-reader',
   writer: 'not-a-writer',
   operator: 'not-an-operator',
+  administrator: 'not-an-administrator',
 } as const;
 
 /** Undefined if the client has the role. */

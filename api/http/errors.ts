@@ -72,6 +72,11 @@ const entries = {
     title: 'The client may not use the operations port',
     remedy: 'Give it the role `operator` in `clients.json`.',
   },
+  'not-an-administrator': {
+    status: 403,
+    title: 'The client may not add or remove channels',
+    remedy: 'Give it the role `administrator` in `clients.json`.',
+  },
   'foreign-user': {
     status: 403,
     title: 'This orderer serves only the user that runs it',

@@ -124,6 +124,8 @@ export function readHostSettings(
     sealMs: source.read('sealMs', integer(0, 10_000), 5),
     /** Memory of each channel for envelopes of own clients. When it is full, they must try later. */
     poolBytes: source.read('poolBytes', integer(4 << 20, 2 ** 32), 64 << 20),
+    /** Threads that the channels share. 0: by the number of cores. */
+    channelThreads: source.read('channelThreads', integer(0, 64), 0),
   });
   checkTimeouts(settings, source);
   return settings;
