@@ -1,15 +1,16 @@
 /** The orderer process: reads the settings, starts the orderer, and handles signals. */
-import { closeSync, existsSync, openSync } from 'node:fs';
+import { closeSync, openSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { FileError } from './files/stored-file.ts';
+import { readStoredFormat } from './files/stored-format.ts';
 import { readTextFile } from './files/text-file.ts';
 import { type Orderer, openOrderer } from './host/orderer.ts';
 import { jsonLog, type Log } from './observability/log.ts';
 import { describeError, LogOutput } from './observability/log-output.ts';
 import { prepareEarlyOptimisation } from './runtime/optimise-early.ts';
-import { formatFileName, loadConfig } from './settings/config.ts';
+import { loadConfig } from './settings/config.ts';
 import { SettingsError, settingsRemedy } from './settings/settings-reader.ts';
 
 /**
@@ -38,9 +39,9 @@ function readConfig() {
   const flags = Object.entries(values).filter(([name]) => name !== 'home');
   return loadConfig({
     home,
+    isEarlierFolder: readStoredFormat(home) === undefined,
     file: readTextFile(join(home, 'orderer.json'), settingsRemedy),
     environment: process.env,
-    isEarlierFolder: !existsSync(join(home, formatFileName)),
     flags: Object.fromEntries(flags.map(([name, value]) => [name, String(value)])),
   });
 }

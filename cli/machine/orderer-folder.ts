@@ -1,8 +1,9 @@
 /** The folder of one orderer on this machine, whichever program runs it: settings, owner and process. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { formatFileName } from '../../orderer/files/stored-format.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
-import { formatFileName, loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
+import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { Failure } from '../terminal/failure.ts';
 import { findInstalledFolders, readUnitVariables, unitOrdererOf } from './unit.ts';

@@ -26,9 +26,6 @@ import {
   SettingsReader,
 } from './settings-reader.ts';
 
-/** A file in the folder of each orderer with the number of its stored format, from format 6 on. */
-export const formatFileName = 'format';
-
 export type OrdererConfig = ReturnType<typeof loadConfig>;
 
 /** Throws a SettingsError if a setting is unknown or invalid, or if two contradict each other. */
