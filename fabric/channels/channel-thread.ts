@@ -15,6 +15,7 @@ import { type ApiDependencies, createApiPort } from '../../orderer/api-adapter/a
 import { ReadinessMonitor } from '../../orderer/api-adapter/readiness-monitor.ts';
 import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
 import { versionOf } from '../../orderer/encoding/protocol-versions.ts';
+import { ReadinessReporter } from '../../orderer/host/channels/readiness-reporter.ts';
 import { type ChannelConnections, openChannel } from '../../orderer/host/open-channel.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { Log, LogEntry } from '../../orderer/observability/log.ts';
@@ -33,7 +34,6 @@ import { addressOf, OtherOrderers } from './other-orderers.ts';
 import { OwnCredentials } from './own-credentials.ts';
 import { copyForPeers } from './peer-signature.ts';
 import { raftIds } from './raft-ids.ts';
-import { ReadinessReporter } from './readiness-reporter.ts';
 import { takeRestartStep } from './restart-steps.ts';
 import { StorageTimes } from './storage-times.ts';
 import { findStandbyCause } from './takeover.ts';

@@ -2,8 +2,8 @@
  * Keeps the readiness checks that the thread of a channel reports, and measures for how long the
  * channel has stood still.
  */
-import type { Check } from '../../api/port.ts';
-import type { ChannelHealth } from './channel.ts';
+import type { Check } from '../../../api/port.ts';
+import type { ChannelHealth } from '../../../fabric/channels/channel.ts';
 
 /** A thread reports each second. After this time without a report, its last one no longer counts. */
 const silenceMsMax = 10_000;

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { HealthWatch } from '../../../fabric/channels/channel-health.ts';
+import { HealthWatch } from '../../orderer/host/channels/channel-health.ts';
 
 const check = (name: string, pass: boolean) => ({ name, pass, observed: '' });
 

@@ -1,5 +1,5 @@
 /** Sends the readiness checks of a channel from its thread to the main thread. */
-import type { Check } from '../../api/port.ts';
+import type { Check } from '../../../api/port.ts';
 
 const readyIntervalMs = 1_000;
 /** Shorter, so that the end of a start or of a view change shows soon. */
