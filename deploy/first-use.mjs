@@ -1,7 +1,8 @@
 /**
  * Completes an installed package when it is first used. A package file has compiled JavaScript, and
  * addons for common machines. A package that was installed from git without install scripts has
- * neither, and other machines need addons of their own.
+ * neither, and other machines need addons of their own. npm installs no compiler then, and Node 20
+ * cannot remove types, so `@swc/wasm-typescript` does that.
  */
 import {
   existsSync,

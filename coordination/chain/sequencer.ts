@@ -1,7 +1,7 @@
 /**
- * Collects the operations of a gateway in bundles, and hands each its result. One bundle is under way
- * at a time: so operations take effect in their order, whichever orderers get the envelopes, and all
- * that arrive meanwhile share the next signature and the next block.
+ * Collects the operations of a gateway in bundles, and hands each its result. The next bundle is
+ * submitted when the last one is certified, because two in flight could be reordered. All operations that
+ * arrive meanwhile share the next signature and block, and one that just misses a bundle waits for two.
  */
 import { randomInt } from 'node:crypto';
 import type { BundleVerdict } from '../state/apply.ts';

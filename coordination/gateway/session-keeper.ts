@@ -1,7 +1,8 @@
 /**
  * Ends the sessions of silent clients and of silent gateways, and shows the other gateways that this
- * one is alive. All times are of this machine's monotonic clock, and fractions of a session's
- * timeout T:
+ * one is alive. Sessions expire by the monotonic clocks of gateways, and not by the agreed time of the
+ * chain: a faulty primary could hold that time back, and keep the locks of dead clients. The cost is that
+ * a faulty gateway can end the sessions of others. The times are fractions of a session's timeout T:
  *
  * - Each bundle is a heartbeat for all sessions of its gateway. A gateway without sessions sends none.
  * - A gateway sends nothing to a client later than T/4 after it sent its last confirmed bundle (the
