@@ -129,7 +129,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'orderer/reconfiguration/',
       'orderer/transport/null-transport.ts',
     ],
-    types: [...services, 'orderer/dependencies.ts', 'orderer/recovery/'],
+    types: [...services, 'orderer/channel/dependencies.ts', 'orderer/recovery/'],
   },
 
   // Interfaces
@@ -382,7 +382,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'orderer/recovery/': {
     imports: [...base, 'orderer/consensus/'],
-    types: [...services, 'orderer/blocks/channel-state.ts', 'orderer/dependencies.ts'],
+    types: [...services, 'orderer/blocks/channel-state.ts', 'orderer/channel/dependencies.ts'],
   },
   'orderer/evidence/': {
     imports: [...base, 'ledger/io/disk.ts'],
@@ -452,7 +452,7 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: ['ledger/json-fault.ts', 'node:net'],
     types: ['orderer/settings/config.ts'],
   },
-  'orderer/dependencies.ts': { imports: [], types: [...pureLedger, ...services] },
+  'orderer/channel/dependencies.ts': { imports: [], types: [...pureLedger, ...services] },
   'orderer/types.ts': { imports: [], types: ['orderer/consensus/types.ts'] },
   'orderer/encoding/': { imports: [], types: ['orderer/consensus/'] },
   'orderer/consensus/': { imports: [], types: ['ledger/types.ts'] },
@@ -605,7 +605,11 @@ t.test('consensus: the core is deterministic, and knows nothing outside of it', 
 
 t.test('determinism: blocks and encodings depend on no clock, locale or randomness', async (t) => {
   const shared = all.filter(({ path }) =>
-    fits(path, [...pureLedger, 'orderer/blocks/assembler.ts', 'orderer/encoding/codec.ts']),
+    fits(path, [
+      ...pureLedger,
+      'orderer/blocks/assembler.ts',
+      'orderer/consensus/pbft/wire/codec.ts',
+    ]),
   );
   t.strictSame(
     shared.flatMap((source) => matchingLines(source, nondeterministic)),

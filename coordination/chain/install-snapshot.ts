@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { auditNextBlock } from '../../ledger/verify/audit.ts';
+import type { Replica } from './applied-chain.ts';
 import type { FollowerOptions } from './follower.ts';
 import { describeError, escapeControls } from './log.ts';
 import { OperatorError } from './operator-link.ts';
 import { isPruned, type OrdererConnection } from './orderer-selector.ts';
-import type { Replica } from './replica.ts';
 import { type Credentials, readSnapshot, replaceFile } from './snapshot-file.ts';
 import { snapshotName } from './snapshots.ts';
 

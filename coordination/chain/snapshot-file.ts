@@ -24,7 +24,7 @@ import { areDefaultLimits } from '../state/limits.ts';
 import { addNodes, decodeState, encodeState } from '../state/snapshot.ts';
 import type { State } from '../state/state.ts';
 import { JuteReader, JuteWriter } from '../wire/jute.ts';
-import { Replica } from './replica.ts';
+import { Replica } from './applied-chain.ts';
 
 /** What a gateway trusts, and how it signs. */
 export type Credentials = {

@@ -5,8 +5,8 @@
  */
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { Replica } from './applied-chain.ts';
 import { describeError, type Log } from './log.ts';
-import { Replica } from './replica.ts';
 import { type Credentials, readSnapshot, writeSnapshot } from './snapshot-file.ts';
 
 export type SnapshotOptions = {

@@ -3,9 +3,9 @@
  * replica applies the chain again, from the last snapshot before them.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Replica } from '../chain/applied-chain.ts';
 import type { Follower } from '../chain/follower.ts';
 import { isPruned, type OrdererConnection } from '../chain/orderer-selector.ts';
-import type { Replica } from '../chain/replica.ts';
 import type { Change } from '../state/transaction.ts';
 import { JuteWriter } from '../wire/jute.ts';
 import { type Code, codes } from '../wire/protocol.ts';

@@ -3,7 +3,7 @@
  * the preferred size. Without this, an envelope is ordered as soon as possible.
  */
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
-import type { OpenBatch } from '../../orderer/dependencies.ts';
+import type { OpenBatch } from '../../orderer/channel/dependencies.ts';
 
 export class BatchHold {
   readonly #config: () => Pick<FabricConfig, 'batchSize' | 'batchTimeoutMs'>;

@@ -19,7 +19,7 @@ import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { computeEnvelopeId, countItems, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Place } from '../../ledger/types.ts';
-import type { Trace } from '../consensus/pbft/trace.ts';
+import type { Trace } from '../consensus/trace.ts';
 import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
 import { type ChainLookup, findConflicts, findPlace } from './chain-lookup.ts';
 import type { EnvelopePool } from './envelope-pool.ts';

@@ -12,7 +12,7 @@ import type { Signer } from '../../ledger/crypto/crypto.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
-import type { Trace } from '../consensus/pbft/trace.ts';
+import type { Trace } from '../consensus/trace.ts';
 import type { Digest, Reference, ReplicaId, Sequence } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';

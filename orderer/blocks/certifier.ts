@@ -17,7 +17,7 @@ import type { PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
 import { equalBytes, FieldReader } from '../../ledger/protobuf.ts';
 import type { BlockReadResult } from '../../ledger/store/store.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
-import type { Trace } from '../consensus/pbft/trace.ts';
+import type { Trace } from '../consensus/trace.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter, concatPooled } from '../encoding/bytes.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';

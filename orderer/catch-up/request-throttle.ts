@@ -3,7 +3,7 @@
  * large or read from disk. Each peer gets at most one response per tick. One further request waits
  * for the next tick; others are dropped, and the peer must repeat them.
  */
-import type { Trace } from '../consensus/pbft/trace.ts';
+import type { Trace } from '../consensus/trace.ts';
 import type { Log } from '../observability/log.ts';
 import type { PeerId, Transport } from '../transport/transport.ts';
 

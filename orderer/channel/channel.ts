@@ -48,14 +48,12 @@ import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
 import type { Replica } from '../consensus/pbft/state.ts';
 import { statusView } from '../consensus/pbft/status-view.ts';
 import { isIdle } from '../consensus/pbft/step.ts';
-import type { Trace } from '../consensus/pbft/trace.ts';
+import { type CodecContext, frameKinds } from '../consensus/pbft/wire/codec.ts';
+import { MessageAuthenticator } from '../consensus/pbft/wire/message-authenticator.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
+import type { Trace } from '../consensus/trace.ts';
 import type { ReplicaId } from '../consensus/types.ts';
-import { Consenter } from '../consenter/consenter.ts';
-import { MessageAuthenticator } from '../consenter/message-authenticator.ts';
 import { DeliverService } from '../deliver/deliver.ts';
-import type { ChannelDependencies, NodeOptions } from '../dependencies.ts';
-import { type CodecContext, frameKinds } from '../encoding/codec.ts';
 import { codecContext, type Epoch } from '../epoch/epoch.ts';
 import { EpochHandover } from '../epoch/epoch-handover.ts';
 import { type Equivocation, EquivocationDetector } from '../evidence/equivocation.ts';
@@ -70,9 +68,11 @@ import {
   type RecoveredState,
   restoreReplica,
 } from '../recovery/recovered-state.ts';
+import { Consenter } from '../replica/replica-runner.ts';
 import { LedgerClock } from '../runtime/ledger-clock.ts';
 import type { PayloadRecord, PeerId, Receiver } from '../transport/transport.ts';
 import type { Batch, UnsealedBatch } from '../types.ts';
+import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
 
 /** How far the clocks of other orderers may be ahead of the local one, ms. */
 const clockAheadMsMax = 2000;

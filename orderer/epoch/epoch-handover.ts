@@ -4,8 +4,8 @@
  * (protocol.md §11).
  */
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { Trace } from '../consensus/pbft/trace.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
+import type { Trace } from '../consensus/trace.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 
 const handoverTimeoutTicks = 20;

@@ -7,7 +7,7 @@ import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
-import type { CodecContext } from '../encoding/codec.ts';
+import type { CodecContext } from '../consensus/pbft/wire/codec.ts';
 
 export type Epoch = {
   /** Header hash of the config block. */

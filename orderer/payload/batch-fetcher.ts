@@ -3,7 +3,7 @@
  * payload stage checks a response by its digest, so any holder will do. Requests are limited in
  * number and time: a Byzantine replica may attest or propose batches that do not exist.
  */
-import type { Trace } from '../consensus/pbft/trace.ts';
+import type { Trace } from '../consensus/trace.ts';
 import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
 
 export type BatchId = Omit<Reference, 'count' | 'bytes'>;

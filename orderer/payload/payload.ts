@@ -6,10 +6,10 @@
  */
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { frameKinds } from '../consensus/pbft/wire/codec.ts';
+import { recordKinds } from '../consensus/pbft/wire/records.ts';
 import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
-import { frameKinds } from '../encoding/codec.ts';
-import { recordKinds } from '../encoding/journal-records.ts';
 import type { PayloadRecord, PeerId } from '../transport/transport.ts';
 import type { Attestation, Batch } from '../types.ts';
 import {

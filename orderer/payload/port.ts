@@ -2,7 +2,7 @@
 import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
 import type { ConfigRejection } from '../../ledger/config/update.ts';
 import type { PublicKey } from '../../ledger/crypto/crypto.ts';
-import type { Trace } from '../consensus/pbft/trace.ts';
+import type { Trace } from '../consensus/trace.ts';
 import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Journal } from '../journal/journal.ts';

@@ -7,8 +7,8 @@
 
 import type { CoreRecord } from '../consensus/pbft/effect.ts';
 import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
-import { type CodecContext, decodeCertificate } from '../encoding/codec.ts';
-import { decodeRecord, recordKinds } from '../encoding/journal-records.ts';
+import { type CodecContext, decodeCertificate } from '../consensus/pbft/wire/codec.ts';
+import { decodeRecord, recordKinds } from '../consensus/pbft/wire/records.ts';
 import type { JournalRecord } from '../journal/journal.ts';
 
 export type ReplayedState = {

@@ -5,17 +5,21 @@
 import { strict as assert } from 'node:assert';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
+import type { NodeOptions } from '../channel/dependencies.ts';
 import type { CoreConfig } from '../consensus/pbft/config.ts';
 import type { CoreRecord } from '../consensus/pbft/effect.ts';
 import { initialState } from '../consensus/pbft/initial-state.ts';
 import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
 import { restore, retainedRecords } from '../consensus/pbft/restore.ts';
 import type { Replica } from '../consensus/pbft/state.ts';
-import type { Trace } from '../consensus/pbft/trace.ts';
-import type { NodeOptions } from '../dependencies.ts';
+import {
+  type CodecContext,
+  proposalDigest,
+  viewChangeDigest,
+} from '../consensus/pbft/wire/codec.ts';
+import { encodeRecord, recordKinds } from '../consensus/pbft/wire/records.ts';
+import type { Trace } from '../consensus/trace.ts';
 import { toHex } from '../encoding/bytes.ts';
-import { type CodecContext, proposalDigest, viewChangeDigest } from '../encoding/codec.ts';
-import { encodeRecord, recordKinds } from '../encoding/journal-records.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { ReplayedState } from './journal-replay.ts';

@@ -5,8 +5,8 @@
 
 import t from 'tap';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import type { Input } from '../../orderer/consensus/input.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import type { Input } from '../../orderer/consensus/pbft/input.ts';
 import type { CheckpointCertificate, Message } from '../../orderer/consensus/pbft/message.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';

@@ -1,7 +1,7 @@
 /** The time of a proposal when one clock is wrong or Byzantine. */
 import t from 'tap';
+import type { Input } from '../../orderer/consensus/input.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import type { Input } from '../../orderer/consensus/pbft/input.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { batch, config, genesis, initialStatus } from './fixtures.ts';
 

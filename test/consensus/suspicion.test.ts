@@ -1,7 +1,7 @@
 /** View timeouts, suspicions and their withdrawal. */
 import t from 'tap';
+import type { Input } from '../../orderer/consensus/input.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import type { Input } from '../../orderer/consensus/pbft/input.ts';
 import type { Message } from '../../orderer/consensus/pbft/message.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { isIdle, step } from '../../orderer/consensus/pbft/step.ts';

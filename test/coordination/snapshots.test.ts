@@ -2,7 +2,7 @@ import { copyFile, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import t, { type Test } from 'tap';
-import { Replica } from '../../coordination/chain/replica.ts';
+import { Replica } from '../../coordination/chain/applied-chain.ts';
 import { readSnapshot, writeSnapshot } from '../../coordination/chain/snapshot-file.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';

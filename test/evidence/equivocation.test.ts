@@ -4,8 +4,8 @@
  */
 import t from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { ByteReader, ByteWriter } from '../../orderer/encoding/bytes.ts';
-import { frameKinds } from '../../orderer/encoding/codec.ts';
 import { type Equivocation, EquivocationDetector } from '../../orderer/evidence/equivocation.ts';
 import { TestCluster } from '../support/test-cluster.ts';
 

@@ -28,7 +28,7 @@ function sign(bytes: Uint8Array, by = 2): SignedStatement {
 }
 
 /**
- * In the layout of `orderer/encoding/codec.ts` and `payload/batch.ts`: first the subject, then the
+ * In the layout of `orderer/consensus/pbft/wire/codec.ts` and `payload/batch.ts`: first the subject, then the
  * content.
  */
 function encodeStatement(

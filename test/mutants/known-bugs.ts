@@ -210,7 +210,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M31',
     bug: 'sends a vote before its record is durable',
-    file: 'orderer/consenter/consenter',
+    file: 'orderer/replica/replica-runner',
     was: 'const group = this.#currentGroup ?? this.#pendingGroups.at(-1);',
     becomes: 'const group = undefined;',
   },

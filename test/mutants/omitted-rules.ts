@@ -198,7 +198,7 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M78',
     bug: 'signs messages without the epoch',
-    file: 'orderer/encoding/codec',
+    file: 'orderer/consensus/pbft/wire/codec',
     was: '/1`).raw(context.epoch);',
     becomes: '/1`);',
   },

@@ -8,15 +8,15 @@ import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { restartRequest } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import type { Digest, Proposal } from '../../orderer/consensus/types.ts';
-import { ByteWriter, toHex } from '../../orderer/encoding/bytes.ts';
 import {
   encodeFrame,
   encodePrePrepare,
   frameKinds,
   proposalDigest,
   signedBody,
-} from '../../orderer/encoding/codec.ts';
+} from '../../orderer/consensus/pbft/wire/codec.ts';
+import type { Digest, Proposal } from '../../orderer/consensus/types.ts';
+import { ByteWriter, toHex } from '../../orderer/encoding/bytes.ts';
 import { readBatch } from '../../orderer/payload/batch.ts';
 import type { Batch } from '../../orderer/types.ts';
 import { ByzantinePeer } from '../support/byzantine-peer.ts';

@@ -4,7 +4,7 @@ import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { Auditor } from '../../ledger/verify/audit.ts';
 import { Channel } from '../../orderer/channel/channel.ts';
-import { frameKinds } from '../../orderer/encoding/codec.ts';
+import { frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { memoryStore } from '../support/memory-store.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';

@@ -6,9 +6,9 @@ import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { MessageAuthenticator } from '../../orderer/consenter/message-authenticator.ts';
+import { decodeFrame, encodeFrame, frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { MessageAuthenticator } from '../../orderer/consensus/pbft/wire/message-authenticator.ts';
 import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
-import { decodeFrame, encodeFrame, frameKinds } from '../../orderer/encoding/codec.ts';
 import { ByzantinePeer, type LaneMessage } from '../support/byzantine-peer.ts';
 import { noopEquivocationDetector } from '../support/noop-equivocation.ts';
 

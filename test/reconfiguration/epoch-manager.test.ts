@@ -5,7 +5,7 @@ import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { Auditor } from '../../ledger/verify/audit.ts';
-import { recordKinds } from '../../orderer/encoding/journal-records.ts';
+import { recordKinds } from '../../orderer/consensus/pbft/wire/records.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
 

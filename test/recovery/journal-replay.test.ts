@@ -4,10 +4,10 @@ import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { ChannelState } from '../../orderer/blocks/channel-state.ts';
 import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
+import { proposalDigest, viewChangeDigest } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { encodeRecord, recordKinds } from '../../orderer/consensus/pbft/wire/records.ts';
 import type { Proposal } from '../../orderer/consensus/types.ts';
 import { toHex } from '../../orderer/encoding/bytes.ts';
-import { proposalDigest, viewChangeDigest } from '../../orderer/encoding/codec.ts';
-import { encodeRecord, recordKinds } from '../../orderer/encoding/journal-records.ts';
 import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
 
 const window = 8;

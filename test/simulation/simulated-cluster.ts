@@ -13,7 +13,7 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { type CodecContext, frameKinds } from '../../orderer/encoding/codec.ts';
+import { type CodecContext, frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { codecContext, type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
 import { type Attack, Coalition } from './byzantine/interceptor.ts';
 import { EpochNetworks } from './epoch-networks.ts';

@@ -5,13 +5,13 @@
 import { allocateColumns } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import { type CodecContext, frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
 import {
   encodeRegister,
   type Register,
   registerIndex,
 } from '../../orderer/consenter/vote-board.ts';
 import { toHex } from '../../orderer/encoding/bytes.ts';
-import { type CodecContext, frameKinds } from '../../orderer/encoding/codec.ts';
 import { codecContext } from '../../orderer/epoch/epoch.ts';
 import { type BatchHeader, sealBatch } from '../../orderer/payload/batch.ts';
 import type { PeerId, Receiver, Transport } from '../../orderer/transport/transport.ts';

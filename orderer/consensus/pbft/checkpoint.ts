@@ -5,11 +5,11 @@
  * advances too.
  */
 
+import type { Input } from '../input.ts';
 import type { ReplicaId, Sequence } from '../types.ts';
 import { assignSequence, dropBatches, forgetOrdered, markOrdered } from './batch-pool.ts';
 import type { Effect } from './effect.ts';
 import { countOrdered } from './fairness.ts';
-import type { Input } from './input.ts';
 import { assert } from './invariants.ts';
 import type { Checkpoint, CheckpointCertificate } from './message.ts';
 import { agreedValue } from './quorum.ts';

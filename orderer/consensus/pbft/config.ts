@@ -1,9 +1,9 @@
 /** Configuration of the core: limits of the channel, local timing, and digest functions. */
 
 import type { FaultModel } from '../../../ledger/fault-model.ts';
+import type { Trace } from '../trace.ts';
 import type { Digest, Proposal, ReplicaId } from '../types.ts';
 import type { ViewChange } from './message.ts';
-import type { Trace } from './trace.ts';
 
 /** All replicas of a channel must have the same values, except `self` and those marked as local. */
 export type CoreConfig = FaultModel & {

@@ -5,6 +5,7 @@
  * executes the effects.
  */
 
+import type { Input } from '../input.ts';
 import type { ReplicaId } from '../types.ts';
 import { advance, advanceFrom } from './advance.ts';
 import { dropBatches, onReady } from './batch-pool.ts';
@@ -19,7 +20,6 @@ import {
 } from './data-requests.ts';
 import type { Effect } from './effect.ts';
 import { explainStandstill } from './explain.ts';
-import type { Input } from './input.ts';
 import { checkInvariants } from './invariants.ts';
 import type { Message } from './message.ts';
 import { draftNewView, onNewView, processNewViews } from './new-view.ts';

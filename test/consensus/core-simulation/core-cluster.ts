@@ -4,8 +4,8 @@
  * submitted batches. `random-run.ts` uses it.
  */
 import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
+import type { Input } from '../../../orderer/consensus/input.ts';
 import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
-import type { Input } from '../../../orderer/consensus/pbft/input.ts';
 import type { CheckpointCertificate, Message } from '../../../orderer/consensus/pbft/message.ts';
 import type { Digest, Reference, ReplicaId, Sequence } from '../../../orderer/consensus/types.ts';
 import { type ByzantineStrategy, twin } from './byzantine-strategies.ts';

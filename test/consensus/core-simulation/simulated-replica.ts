@@ -3,9 +3,10 @@
  * payload that may be missing, and delayed assembly and certification. It executes effects as
  * `effect.ts` requires, and loses everything that is not durable in a crash.
  */
+
+import type { Input } from '../../../orderer/consensus/input.ts';
 import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
 import type { CoreRecord, Effect } from '../../../orderer/consensus/pbft/effect.ts';
-import type { Input } from '../../../orderer/consensus/pbft/input.ts';
 import type { CheckpointCertificate, Message } from '../../../orderer/consensus/pbft/message.ts';
 import { restore, retainedRecords } from '../../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../../orderer/consensus/pbft/state.ts';

@@ -1,8 +1,8 @@
 /** Attacks with batches: invalid signatures, late payload, reused batch IDs. */
 
+import { frameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import type { Proposal, Reference, Sequence } from '../../../orderer/consensus/types.ts';
 import { toHex } from '../../../orderer/encoding/bytes.ts';
-import { frameKinds } from '../../../orderer/encoding/codec.ts';
 import { envelopesOffset, signatureOf } from '../../../orderer/payload/batch.ts';
 import { type PayloadMessage, resealBatch } from './forged-ids.ts';
 import {

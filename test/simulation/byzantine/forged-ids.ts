@@ -4,8 +4,8 @@
  */
 import { identifierHeader } from '../../../ledger/certificate.ts';
 import { signatureFrame } from '../../../orderer/blocks/certifier.ts';
+import { frameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
-import { frameKinds } from '../../../orderer/encoding/codec.ts';
 import { type BatchHeader, sealBatch } from '../../../orderer/payload/batch.ts';
 import type { Batch } from '../../../orderer/types.ts';
 import {

@@ -17,14 +17,6 @@ import type {
 } from '../../../orderer/consensus/pbft/message.ts';
 import { primaryOf, type Replica } from '../../../orderer/consensus/pbft/state.ts';
 import { timeoutTicks } from '../../../orderer/consensus/pbft/suspicion.ts';
-import type { Digest, Proposal, View } from '../../../orderer/consensus/types.ts';
-import {
-  decodeRegister,
-  encodeRegister,
-  type Register,
-  registerIndex,
-} from '../../../orderer/consenter/vote-board.ts';
-import { toHex } from '../../../orderer/encoding/bytes.ts';
 import {
   type CodecContext,
   decodeFrame,
@@ -33,7 +25,15 @@ import {
   encodePrePrepare,
   type FrameMessage,
   signedBody,
-} from '../../../orderer/encoding/codec.ts';
+} from '../../../orderer/consensus/pbft/wire/codec.ts';
+import type { Digest, Proposal, View } from '../../../orderer/consensus/types.ts';
+import {
+  decodeRegister,
+  encodeRegister,
+  type Register,
+  registerIndex,
+} from '../../../orderer/consenter/vote-board.ts';
+import { toHex } from '../../../orderer/encoding/bytes.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 

@@ -1,6 +1,7 @@
 /** Attacks with malformed messages: corrupt bytes, replays, wrong numbers, invalid signatures. */
+
+import { frameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import { ByteWriter } from '../../../orderer/encoding/bytes.ts';
-import { frameKinds } from '../../../orderer/encoding/codec.ts';
 import { signatureOf } from '../../../orderer/payload/batch.ts';
 import {
   type AttackHooks,

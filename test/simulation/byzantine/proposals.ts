@@ -1,8 +1,8 @@
 /** Attacks of a primary: what it proposes, when, and to whom. */
 import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
 import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
+import { frameKinds, proposalDigest } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import type { Proposal, Reference } from '../../../orderer/consensus/types.ts';
-import { frameKinds, proposalDigest } from '../../../orderer/encoding/codec.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
 import {
   type AttackHooks,

@@ -1,5 +1,5 @@
 /** Attacks by omission: valid messages that only some peers receive. */
-import { frameKinds } from '../../../orderer/encoding/codec.ts';
+import { frameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import {
   type AttackHooks,
   type AttackSetup,

@@ -10,8 +10,8 @@ import type {
   ViewChange,
 } from '../../../orderer/consensus/pbft/message.ts';
 import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
+import { proposalDigest, viewChangeDigest } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import type { Digest } from '../../../orderer/consensus/types.ts';
-import { proposalDigest, viewChangeDigest } from '../../../orderer/encoding/codec.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
 import {
   type AttackHooks,

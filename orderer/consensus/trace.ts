@@ -3,7 +3,7 @@
  * cannot influence the state. It is undefined unless the log level is debug: with `trace?.(…)` the
  * arguments are not even evaluated then.
  */
-import type { ReplicaId } from '../types.ts';
+import type { ReplicaId } from './types.ts';
 
 export type Trace = (message: string, details: TraceDetails) => void;
 

@@ -1,7 +1,7 @@
 /** The inputs of `step`. The shell has checked that messages are authentic and well-formed. */
 
-import type { Digest, Reference, ReplicaId, Sequence } from '../types.ts';
-import type { CheckpointCertificate, Message } from './message.ts';
+import type { CheckpointCertificate, Message } from './pbft/message.ts';
+import type { Digest, Reference, ReplicaId, Sequence } from './types.ts';
 
 export type Input =
   /** A message from another replica, or our own one after signing (see effect `sign`). */

@@ -3,8 +3,8 @@
  * `consensus/effect.ts`). The other kinds are written and read by the stages.
  */
 
-import type { CoreRecord } from '../consensus/pbft/effect.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
+import type { CoreRecord } from '../effect.ts';
 import {
   type CodecContext,
   decodeCertificate,

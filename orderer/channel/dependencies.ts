@@ -1,18 +1,18 @@
 /** Options and dependencies of a channel. */
-import type { BulkOperations, Columns, Scanner } from '../ledger/bulk/bulk.ts';
-import type { Crypto, Signer } from '../ledger/crypto/crypto.ts';
-import type { Store } from '../ledger/store/store.ts';
-import type { BlockNumber } from '../ledger/types.ts';
-import type { ReplicaId } from './consensus/types.ts';
-import type { ConfigHistory } from './epoch/config-history.ts';
-import type { Epoch } from './epoch/epoch.ts';
-import type { Equivocation } from './evidence/equivocation.ts';
-import type { Journal } from './journal/journal.ts';
-import type { ReporterDependencies } from './observability/consensus-reporter.ts';
-import type { BufferPool } from './runtime/buffer-pool.ts';
-import type { Transport } from './transport/transport.ts';
-import type { BlockVerifier } from './verification/block-verifier-pool.ts';
-import type { SignatureVerifier } from './verification/signature-verifier-pool.ts';
+import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
+import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import type { BlockNumber } from '../../ledger/types.ts';
+import type { ReplicaId } from '../consensus/types.ts';
+import type { ConfigHistory } from '../epoch/config-history.ts';
+import type { Epoch } from '../epoch/epoch.ts';
+import type { Equivocation } from '../evidence/equivocation.ts';
+import type { Journal } from '../journal/journal.ts';
+import type { ReporterDependencies } from '../observability/consensus-reporter.ts';
+import type { BufferPool } from '../runtime/buffer-pool.ts';
+import type { Transport } from '../transport/transport.ts';
+import type { BlockVerifier } from '../verification/block-verifier-pool.ts';
+import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
 
 /** The settings of this orderer that a channel needs. */
 /** The batch to which an orderer adds the envelopes of its clients. */

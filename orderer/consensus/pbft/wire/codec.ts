@@ -4,6 +4,8 @@
  * *body*, which is signed and hashed, and a proof.
  */
 
+import { ByteReader, ByteWriter, fromHex, toHex } from '../../../encoding/bytes.ts';
+import type { Digest, Proposal, Reference } from '../../types.ts';
 import type {
   Checkpoint,
   CheckpointCertificate,
@@ -13,9 +15,7 @@ import type {
   PrePrepare,
   Status,
   ViewChange,
-} from '../consensus/pbft/message.ts';
-import type { Digest, Proposal, Reference } from '../consensus/types.ts';
-import { ByteReader, ByteWriter, fromHex, toHex } from './bytes.ts';
+} from '../message.ts';
 
 /**
  * Kinds of frames in the control lane. 1–5 belong to the transport's handshake; 20, 23 and 24 are

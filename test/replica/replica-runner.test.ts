@@ -1,9 +1,9 @@
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import { Consenter } from '../../orderer/consenter/consenter.ts';
+import { type CodecContext, encodeFrame } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { encodeRegister, registerIndex } from '../../orderer/consenter/vote-board.ts';
-import { type CodecContext, encodeFrame } from '../../orderer/encoding/codec.ts';
+import { Consenter } from '../../orderer/replica/replica-runner.ts';
 import { config, genesis } from '../consensus/fixtures.ts';
 
 const digest = 'ab'.repeat(32);

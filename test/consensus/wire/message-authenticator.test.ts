@@ -1,9 +1,9 @@
 import t from 'tap';
-import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
-import type { CheckpointCertificate } from '../../orderer/consensus/pbft/message.ts';
-import { MessageAuthenticator } from '../../orderer/consenter/message-authenticator.ts';
-import { noopEquivocationDetector } from '../support/noop-equivocation.ts';
+import { referenceBulk } from '../../../ledger/bulk/reference.ts';
+import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
+import type { CheckpointCertificate } from '../../../orderer/consensus/pbft/message.ts';
+import { MessageAuthenticator } from '../../../orderer/consensus/pbft/wire/message-authenticator.ts';
+import { noopEquivocationDetector } from '../../support/noop-equivocation.ts';
 
 const signers = Array.from({ length: 4 }, () => generateSigner('ed25519').signer);
 const keys = signers.map(({ publicKeyPem }) => nodeCrypto.publicKey(publicKeyPem)!);

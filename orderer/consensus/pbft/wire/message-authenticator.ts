@@ -3,17 +3,12 @@
  * new-views (protocol.md §1). All other messages are authenticated by the transport only.
  */
 
-import type { PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
-import type {
-  Checkpoint,
-  CheckpointCertificate,
-  NewView,
-  ViewChange,
-} from '../consensus/pbft/message.ts';
-import type { ReplicaId } from '../consensus/types.ts';
-import { fromHex, toHex } from '../encoding/bytes.ts';
-import { type CodecContext, encodeCertificate, signedBody } from '../encoding/codec.ts';
-import type { EquivocationDetector } from '../evidence/equivocation.ts';
+import type { PublicKey, Signer } from '../../../../ledger/crypto/crypto.ts';
+import { fromHex, toHex } from '../../../encoding/bytes.ts';
+import type { EquivocationDetector } from '../../../evidence/equivocation.ts';
+import type { ReplicaId } from '../../types.ts';
+import type { Checkpoint, CheckpointCertificate, NewView, ViewChange } from '../message.ts';
+import { type CodecContext, encodeCertificate, signedBody } from './codec.ts';
 
 export type SignedMessage = Checkpoint | ViewChange | NewView;
 

@@ -5,25 +5,25 @@
  */
 
 import t from 'tap';
-import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import type { Effect } from '../../orderer/consensus/pbft/effect.ts';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import type { Message, ViewChange } from '../../orderer/consensus/pbft/message.ts';
-import type { Replica } from '../../orderer/consensus/pbft/state.ts';
-import { step } from '../../orderer/consensus/pbft/step.ts';
-import type { Digest, Proposal, Reference } from '../../orderer/consensus/types.ts';
-import {
-  MessageAuthenticator,
-  type SignedMessage,
-} from '../../orderer/consenter/message-authenticator.ts';
+import { referenceBulk } from '../../../ledger/bulk/reference.ts';
+import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
+import type { Effect } from '../../../orderer/consensus/pbft/effect.ts';
+import { initialState } from '../../../orderer/consensus/pbft/initial-state.ts';
+import type { Message, ViewChange } from '../../../orderer/consensus/pbft/message.ts';
+import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
+import { step } from '../../../orderer/consensus/pbft/step.ts';
 import {
   type CodecContext,
   proposalDigest,
   viewChangeDigest,
-} from '../../orderer/encoding/codec.ts';
-import { Keyring } from '../simulation/keys.ts';
-import { noopEquivocationDetector } from '../support/noop-equivocation.ts';
+} from '../../../orderer/consensus/pbft/wire/codec.ts';
+import {
+  MessageAuthenticator,
+  type SignedMessage,
+} from '../../../orderer/consensus/pbft/wire/message-authenticator.ts';
+import type { Digest, Proposal, Reference } from '../../../orderer/consensus/types.ts';
+import { Keyring } from '../../simulation/keys.ts';
+import { noopEquivocationDetector } from '../../support/noop-equivocation.ts';
 
 const n = 4;
 const replicas = [0, 1, 2, 3];

@@ -6,7 +6,7 @@ import {
   type Register,
   RegisterVersions,
   registerIndex,
-} from '../../orderer/consenter/vote-board.ts';
+} from '../../../orderer/consenter/vote-board.ts';
 
 const digest = 'ab'.repeat(32);
 const window = 256;

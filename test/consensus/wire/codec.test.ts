@@ -1,6 +1,5 @@
 import t from 'tap';
-import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import type { Proposal } from '../../orderer/consensus/types.ts';
+import { referenceBulk } from '../../../ledger/bulk/reference.ts';
 import {
   type CodecContext,
   decodeFrame,
@@ -10,8 +9,9 @@ import {
   type FrameMessage,
   proposalDigest,
   signedBody,
-} from '../../orderer/encoding/codec.ts';
-import { decodeRecord, encodeRecord } from '../../orderer/encoding/journal-records.ts';
+} from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { decodeRecord, encodeRecord } from '../../../orderer/consensus/pbft/wire/records.ts';
+import type { Proposal } from '../../../orderer/consensus/types.ts';
 
 const context: CodecContext = {
   epoch: new Uint8Array(32).fill(3),

@@ -4,25 +4,22 @@
  * a `persist` wait here until the record is durable, while the core processes further inputs.
  */
 import { strict as assert } from 'node:assert';
+import type { Input } from '../consensus/input.ts';
 import type { CoreRecord, Effect, FaultReport } from '../consensus/pbft/effect.ts';
-import type { Input } from '../consensus/pbft/input.ts';
 import type { CheckpointCertificate, Message } from '../consensus/pbft/message.ts';
 import { primaryOf, type Replica } from '../consensus/pbft/state.ts';
 import { step } from '../consensus/pbft/step.ts';
-import type { Trace } from '../consensus/pbft/trace.ts';
-import type { Reference, ReplicaId } from '../consensus/types.ts';
 import {
   type CodecContext,
   decodeFrame,
   decodePrePrepare,
   encodeFrame,
   encodePrePrepare,
-} from '../encoding/codec.ts';
-import { encodeRecord } from '../encoding/journal-records.ts';
-import type { Journal } from '../journal/journal.ts';
-import type { Transport } from '../transport/transport.ts';
-import type { Attestation, Decision } from '../types.ts';
-import type { MessageAuthenticator } from './message-authenticator.ts';
+} from '../consensus/pbft/wire/codec.ts';
+import type { MessageAuthenticator } from '../consensus/pbft/wire/message-authenticator.ts';
+import { encodeRecord } from '../consensus/pbft/wire/records.ts';
+import type { Trace } from '../consensus/trace.ts';
+import type { Reference, ReplicaId } from '../consensus/types.ts';
 import {
   boardRegisters,
   decodeRegister,
@@ -30,7 +27,10 @@ import {
   type Register,
   RegisterVersions,
   registerIndex,
-} from './vote-board.ts';
+} from '../consenter/vote-board.ts';
+import type { Journal } from '../journal/journal.ts';
+import type { Transport } from '../transport/transport.ts';
+import type { Attestation, Decision } from '../types.ts';
 
 /** Callbacks to the other stages, for effects of the core and for received attestations. */
 export interface ConsenterPort {
