@@ -1,10 +1,11 @@
 /** The format of log lines: `json`, `logfmt`, or a text with the verbs of `FABRIC_LOGGING_FORMAT`. */
+import type { LogLevel } from '../../orderer/observability/log.ts';
 
 export type LogRecord = {
   readonly time: Date;
   /** Sequence number. */
   readonly id: number;
-  readonly level: 'debug' | 'info' | 'warn' | 'error';
+  readonly level: LogLevel;
   readonly component: string;
   readonly message: string;
   readonly details: Readonly<Record<string, unknown>>;
@@ -105,7 +106,8 @@ function formatJson({ details, ...record }: LogRecord): string {
 }
 
 function formatPairs(fields: Readonly<Record<string, unknown>>): string {
-  const pairs = Object.entries(fields).map(([name, value]) => {
+  const defined = Object.entries(fields).filter(([, value]) => value !== undefined);
+  const pairs = defined.map(([name, value]) => {
     const text = typeof value === 'string' ? value : JSON.stringify(value);
     return `${name}=${/^[^\s"=]+$/.test(text) ? text : JSON.stringify(text)}`;
   });

@@ -1,6 +1,6 @@
 /**
- * The log: one JSON object per line, with stable member names. It contains no secrets and no
- * payload.
+ * The log: entries with stable member names, limited in their rate. It contains no secrets and no
+ * payload. The default format is one JSON object per line; `fabric/operations/log.ts` has Fabric's.
  */
 
 export type LogLevel = 'error' | 'warn' | 'info' | 'debug';
@@ -26,12 +26,32 @@ const linesPerSecond = 10;
 /** Messages and reasons that are counted separately. All further ones share one limit. */
 const ratesMax = 1000;
 
-/** Writes entries of this level and more severe ones. The rate limit protects the disk. */
+export type LogOptions = {
+  /** The filter. Its answers may change while the log is in use. */
+  readonly isEnabled: (level: LogLevel) => boolean;
+  /** Called for each entry before it is filtered. */
+  readonly onEntry?: (level: LogLevel) => void;
+  /** The formatter. */
+  readonly write: (entry: LogEntry, time: Date) => void;
+  readonly clock?: (() => number) | undefined;
+};
+
+/** Writes entries of this level and more severe ones. */
 export function jsonLog(level: LogLevel, write: (line: string) => void, clock = Date.now): Log {
   const enabledLevels = levels.slice(0, levels.indexOf(level) + 1);
+  return createLog({
+    isEnabled: (each) => enabledLevels.includes(each),
+    write: (entry, time) => write(`${JSON.stringify({ time, ...entry })}\n`),
+    clock,
+  });
+}
+
+/** The rate limit protects the disk. */
+export function createLog({ isEnabled, onEntry, write, clock = Date.now }: LogOptions): Log {
   const rates = new Map<string, { second: number; lines: number; suppressed: number }>();
   const log = (entry: LogEntry): void => {
-    if (!enabledLevels.includes(entry.level)) return;
+    onEntry?.(entry.level);
+    if (!isEnabled(entry.level)) return;
     const time = clock();
     const second = Math.floor(time / 1000);
     const messageKey = `${entry.level} ${entry.message} ${entry['what'] ?? entry['reason'] ?? ''}`;
@@ -43,10 +63,12 @@ export function jsonLog(level: LogLevel, write: (line: string) => void, clock = 
       state.suppressed++;
       return;
     }
-    const leftOut = state.suppressed > 0 ? { leftOut: state.suppressed } : {};
+    const leftOut = state.suppressed;
     state.suppressed = 0;
-    write(`${JSON.stringify({ time: new Date(time).toISOString(), ...entry, ...leftOut })}\n`);
+    write(leftOut > 0 ? { ...entry, leftOut } : entry, new Date(time));
   };
   const debug: DebugLog = (message, details) => log({ level: 'debug', message, ...details });
-  return Object.assign(log, { debug: level === 'debug' ? debug : undefined });
+  return Object.defineProperty(log, 'debug', {
+    get: () => (isEnabled('debug') ? debug : undefined),
+  });
 }

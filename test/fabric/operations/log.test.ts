@@ -70,7 +70,7 @@ t.test('log: lines have the format of FABRIC_LOGGING_FORMAT', async (t) => {
   };
   for (const [format, line] of Object.entries(formats)) {
     const { lines, log } = logWith(format);
-    log({ level: 'warn', message: 'disk slow', seconds: 1.5, path: 'a b' });
+    log({ level: 'warn', message: 'disk slow', seconds: 1.5, path: 'a b', why: undefined });
     t.strictSame(lines, [`${line}\n`], format);
   }
   t.throws(() => createLogFormat('%{color:pink}'), { message: 'invalid color option: pink' });
