@@ -44,8 +44,9 @@
  * **Envelope ID** (32 bytes): SHA-256(nonce ‖ creator) if neither is empty, else SHA-256 of the
  * whole envelope. The ID of bytes with code 1 or 2 is their SHA-256.
  */
-import { type EnvelopeRule, type ValidationCode, validationCodes } from './bulk/bulk.ts';
+
 import type { Crypto } from './crypto/crypto.ts';
+import { type EnvelopeRule, type ValidationCode, validationCodes } from './envelope-rule.ts';
 import {
   bytesField,
   concat,

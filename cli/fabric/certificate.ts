@@ -3,9 +3,9 @@ import { createHash, randomBytes, X509Certificate } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { generateSigner, nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
+import { constructedTag, contextTag, encodeElement } from '../../ledger/der.ts';
 import { readCertificate } from '../../ledger/fabric/certificates.ts';
 import { equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
-import { constructedTag, contextTag, encodeElement } from '../../ledger/x509/der.ts';
 import {
   bitString,
   derTrue,

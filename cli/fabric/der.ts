@@ -1,7 +1,7 @@
 /** Writes the elements of certificates in DER (ITU-T X.690). */
 
+import { encodeElement, tags } from '../../ledger/der.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
-import { encodeElement, tags } from '../../ledger/x509/der.ts';
 
 export const sequence = (...elements: readonly Uint8Array[]): Uint8Array =>
   encodeElement(tags.sequence, ...elements);

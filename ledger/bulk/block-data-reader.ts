@@ -3,10 +3,9 @@
  * functions for single envelopes.
  */
 import { splitBlockData } from '../block.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { BlockDataReader, Crypto } from '../crypto/crypto.ts';
 import { computeEnvelopeId, parseEnvelope } from '../envelope.ts';
 import { concat } from '../protobuf.ts';
-import type { BlockDataReader } from './bulk.ts';
 
 export function createBlockDataReader(sha256: Crypto['sha256']): BlockDataReader {
   return {

@@ -3,8 +3,8 @@
  * envelope is unsigned.
  */
 import { parseRawDataBlock } from '../block.ts';
+import type { BlockDataReader } from '../crypto/crypto.ts';
 import { empty } from '../protobuf.ts';
-import type { BlockDataReader } from './bulk.ts';
 
 export function readEnvelopeIds(reader: BlockDataReader, block: Uint8Array): Uint8Array {
   const parsed = parseRawDataBlock(block);

@@ -4,43 +4,13 @@
  * functions for single envelopes. Their results are equal, byte for byte. Neither creates an object
  * per envelope: results are columns (`Columns`), with one row per envelope.
  */
-import type { ChannelId } from '../types.ts';
 
-/**
- * The result of validating an envelope, in the order of the checks. `envelope.ts` specifies them.
- */
-export const validationCodes = {
-  valid: 0,
-  /**
-   * Not a canonical common.Envelope: unknown field, non-minimal varint, trailing bytes, empty
-   * payload or signature.
-   */
-  badEnvelope: 1,
-  /** Malformed payload, header, channel header or signature header. */
-  badPayload: 2,
-  /** The envelope is for another channel. */
-  wrongChannel: 3,
-  /** Larger than the channel's `envelopeBytesMax`. */
-  tooLarge: 4,
-  /** A type that clients may not submit (CONFIG, CONFIG_UPDATE, DELIVER_SEEK_INFO …). */
-  wrongType: 5,
-  /** The creator is not among the writers. */
-  notAWriter: 6,
-} as const;
-export type ValidationCode = (typeof validationCodes)[keyof typeof validationCodes];
+import type { BlockDataReader } from '../crypto/crypto.ts';
+import type { EnvelopeRule } from '../envelope-rule.ts';
+import { type ValidationCode, validationCodes } from '../envelope-rule.ts';
 
-/** The channel's parameters for validating envelopes. Signatures are verified separately. */
-export type EnvelopeRule = {
-  readonly channel: ChannelId;
-  readonly envelopeBytesMax: number;
-  /** msp.SerializedIdentity of each writer; `'anyone'` if creators are not checked. */
-  readonly writers: 'anyone' | readonly Uint8Array[];
-  /**
-   * common.Config of a channel under Fabric's rules. Its policies decide which creators may write;
-   * they are evaluated with the signatures, and `writers` is `anyone`.
-   */
-  readonly fabricConfig?: Uint8Array | undefined;
-};
+export type { EnvelopeRule, ValidationCode };
+export { validationCodes };
 
 /**
  * The results of a scan, reused for many scans. Row i describes envelope i. Offsets count from the
@@ -167,20 +137,6 @@ export type AssembledBlock = {
   /** The envelope IDs in the block, 32 bytes each. */
   readonly envelopeIds: Uint8Array;
 };
-
-/**
- * Reads a block's data (common.BlockData: `0a length envelope` for each envelope) without copying
- * it.
- */
-export interface BlockDataReader {
-  /** SHA-256 of the concatenated envelopes; undefined if the data is malformed. */
-  dataHash(data: Uint8Array): Uint8Array | undefined;
-  /**
-   * The envelope IDs, 32 bytes each; undefined if the data is malformed or an envelope is not
-   * canonical.
-   */
-  envelopeIds(data: Uint8Array): Uint8Array | undefined;
-}
 
 /**
  * Multiples of P-256 keys in numbered slots, with which signatures are verified in a quarter of the

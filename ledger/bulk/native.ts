@@ -3,13 +3,13 @@
  * compiled from `native/`; the addon validates all arguments itself.
  */
 import { createRequire } from 'node:module';
+import type { EnvelopeRule } from '../envelope-rule.ts';
 import {
   type BulkOperations,
   blockDataBytesMax,
   type Columns,
   type Ed25519Tables,
   type EnvelopeIdTable,
-  type EnvelopeRule,
   type P256Tables,
   type Scanner,
 } from './bulk.ts';

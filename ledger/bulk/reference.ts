@@ -2,8 +2,8 @@
  * The reference implementation of `BulkOperations`, based on the functions for single envelopes. It
  * favours simplicity over speed, and is used where the native addon is not available.
  */
+
 import type { Crypto } from '../crypto/crypto.ts';
-import { portableCrypto } from '../crypto/portable.ts';
 import {
   computeEnvelopeId,
   parseEnvelope,
@@ -11,6 +11,8 @@ import {
   splitList,
   validateEnvelope,
 } from '../envelope.ts';
+import { type EnvelopeRule, validationCodes } from '../envelope-rule.ts';
+import { portableSha256 } from '../portable-hashes.ts';
 import { concat, equalBytes, writeVarint } from '../protobuf.ts';
 import { createBlockDataReader } from './block-data-reader.ts';
 import {
@@ -18,9 +20,7 @@ import {
   blockDataBytesMax,
   type Columns,
   type EncodedBatch,
-  type EnvelopeRule,
   type Scanner,
-  validationCodes,
 } from './bulk.ts';
 import { ReferenceEnvelopeIdTable } from './reference-envelope-id-table.ts';
 
@@ -42,7 +42,7 @@ export function makeReferenceBulk(sha256: Sha256): BulkOperations {
   };
 }
 
-export const referenceBulk = makeReferenceBulk(portableCrypto.sha256);
+export const referenceBulk = makeReferenceBulk(portableSha256);
 
 function gather(...[bytes, offsets, lengths, into]: Parameters<BulkOperations['gather']>): number {
   if (offsets.length !== lengths.length)

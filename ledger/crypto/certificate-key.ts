@@ -1,6 +1,6 @@
 /** Keys of certificates, from the one operation in which the implementations of `Crypto` differ. */
-import type { CertificateKey, HashAlgorithm, PublicKey } from './crypto.ts';
-import { type Curve, parseLowSignature, parseSignature } from './strict-ecdsa.ts';
+import type { CertificateKey, Curve, HashAlgorithm, PublicKey } from './crypto.ts';
+import { parseLowSignature, parseSignature } from './strict-ecdsa.ts';
 
 /** Verifies r ‖ s over the hash of a message. */
 type VerifyCompact = (hash: HashAlgorithm, message: Uint8Array, compact: Uint8Array) => boolean;

@@ -1,10 +1,10 @@
 /**
- * The interface for hashes and signatures. It has three implementations: `node.ts`; `sodium.ts`,
- * the fastest, which orderers use; and `portable.ts`, the reference, which runs in browsers. All
- * accept exactly the same signatures.
+ * The interface for hashes and signatures. `crypto/` has three implementations: `node.ts`;
+ * `sodium.ts`, the fastest, which orderers use; and `portable.ts`, the reference, which runs in
+ * browsers. All accept exactly the same signatures.
  */
-import type { BlockDataReader } from '../bulk/bulk.ts';
-import type { Curve } from './strict-ecdsa.ts';
+
+export type Curve = 'p224' | 'p256' | 'p384' | 'p521';
 
 export type KeyAlgorithm = 'ed25519' | Curve;
 
@@ -44,6 +44,20 @@ export interface Signer {
   /** PEM of the public key (`PUBLIC KEY`). */
   readonly publicKeyPem: string;
   sign(message: Uint8Array): Uint8Array;
+}
+
+/**
+ * Reads a block's data (common.BlockData: `0a length envelope` for each envelope) without copying
+ * it.
+ */
+export interface BlockDataReader {
+  /** SHA-256 of the concatenated envelopes; undefined if the data is malformed. */
+  dataHash(data: Uint8Array): Uint8Array | undefined;
+  /**
+   * The envelope IDs, 32 bytes each; undefined if the data is malformed or an envelope is not
+   * canonical.
+   */
+  envelopeIds(data: Uint8Array): Uint8Array | undefined;
 }
 
 export interface Crypto extends BlockDataReader {

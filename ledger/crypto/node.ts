@@ -14,12 +14,13 @@ import type {
   CertificateCrypto,
   CertificateKey,
   Crypto,
+  Curve,
   KeyAlgorithm,
   PublicKey,
   Signer,
 } from './crypto.ts';
 import { parsePublicKey, type RawPublicKey } from './public-key.ts';
-import { type Curve, toLowSignature } from './strict-ecdsa.ts';
+import { toLowSignature } from './strict-ecdsa.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
 import { toCompactSignature, toDerSignature } from './strict-p256.ts';
 

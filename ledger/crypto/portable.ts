@@ -2,40 +2,21 @@
  * Hashes and signatures without node:crypto: the reference implementation, which also runs in
  * browsers.
  */
+
 import { type ECDSA, ecdsa, weierstrass } from '@noble/curves/abstract/weierstrass.js';
 import { p256, p384, p521 } from '@noble/curves/nist.js';
 import { Point } from '@noble/ed25519';
-import { sha1 } from '@noble/hashes/legacy.js';
-import { sha224, sha256, sha384, sha512 } from '@noble/hashes/sha2.js';
-import { sha3_256, sha3_384 } from '@noble/hashes/sha3.js';
 import { createBlockDataReader } from '../bulk/block-data-reader.ts';
+import { hashWith, portableSha256, sha224 } from '../portable-hashes.ts';
 import { ecdsaKey, ed25519Key } from './certificate-key.ts';
-import type { CertificateKey, Crypto, HashAlgorithm, KeyAlgorithm, PublicKey } from './crypto.ts';
+import type { CertificateKey, Crypto, Curve, KeyAlgorithm, PublicKey } from './crypto.ts';
 import { parsePublicKey } from './public-key.ts';
-import type { Curve } from './strict-ecdsa.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
 import { toCompactSignature } from './strict-p256.ts';
 
-const hashes = {
-  sha1,
-  sha256,
-  sha384,
-  sha512,
-  'sha3-256': sha3_256,
-  'sha3-384': sha3_384,
-} as const;
-
-function hashWith(algorithm: HashAlgorithm, ...parts: readonly Uint8Array[]): Uint8Array {
-  const hash = hashes[algorithm].create();
-  for (const part of parts) hash.update(part);
-  return hash.digest();
-}
-
-const hashParts: Crypto['sha256'] = (...parts) => hashWith('sha256', ...parts);
-
 export const portableCrypto: Crypto = {
-  sha256: hashParts,
-  ...createBlockDataReader(hashParts),
+  sha256: portableSha256,
+  ...createBlockDataReader(portableSha256),
   publicKey(pem) {
     const rawKey = parsePublicKey(pem);
     if (rawKey === undefined) return undefined;
@@ -101,7 +82,7 @@ function verifyEquation(key: Uint8Array, message: Uint8Array, signature: Uint8Ar
     return false; // not on the curve
   }
   const r = signature.subarray(0, 32);
-  const k = littleEndian(sha512.create().update(r).update(key).update(message).digest()) % order;
+  const k = littleEndian(hashWith('sha512', r, key, message)) % order;
   const s = littleEndian(signature.subarray(32));
   const computedR = multiply(Point.BASE, s).subtract(multiply(a, k)).toBytes();
   return computedR.every((byte, index) => byte === r[index]);

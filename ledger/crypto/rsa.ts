@@ -2,6 +2,7 @@
  * Verifies RSA signatures of certificates (RFC 8017). Only authorities may have RSA keys, so this
  * is rare, and one implementation serves all.
  */
+
 import { concat, equalBytes } from '../protobuf.ts';
 import { fromHex, toHex } from '../text.ts';
 import type { CertificateCrypto, HashAlgorithm } from './crypto.ts';

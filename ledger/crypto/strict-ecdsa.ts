@@ -4,9 +4,9 @@
  * otherwise anyone could turn a valid signature into another valid one. Certificates may have a
  * high s, because X.509 does not forbid it.
  */
-import { fromHex } from '../text.ts';
 
-export type Curve = 'p224' | 'p256' | 'p384' | 'p521';
+import { fromHex } from '../text.ts';
+import type { Curve } from './crypto.ts';
 
 /** n, the order of the base point, and ⌊n/2⌋; both big-endian, as long as r and s. */
 type Order = { readonly n: Uint8Array; readonly half: Uint8Array };

@@ -2,6 +2,7 @@
  * One organisation, as Fabric's membership service provider (MSP) defines it: which certificates are
  * its members, and in which roles. Errors have Fabric's words.
  */
+
 import type {
   CertificateCrypto,
   CertificateKey,

@@ -1,5 +1,5 @@
 /** The alternative names of a certificate's subject: of these, name constraints allow or forbid. */
-import { contextTag, DerReader } from './der.ts';
+import { contextTag, DerReader } from '../der.ts';
 import { isDomainName } from './host-name.ts';
 import { decodeLatin1, isAscii } from './text.ts';
 import { uriHost } from './uri.ts';

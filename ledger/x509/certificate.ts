@@ -3,9 +3,9 @@
  * peers use it. An error has the words of that parser.
  */
 import type { CertificateCrypto } from '../crypto/crypto.ts';
+import { constructedTag, contextTag, DerReader, tags } from '../der.ts';
 import { equalBytes } from '../protobuf.ts';
 import { toHex } from '../text.ts';
-import { constructedTag, contextTag, DerReader, tags } from './der.ts';
 import { type NameAttribute, readName } from './distinguished-name.ts';
 import { type Extensions, noExtensions, readExtensions } from './extensions.ts';
 import { importKey, readPublicKeyInfo, type SubjectKey } from './public-key-info.ts';

@@ -1,7 +1,8 @@
 /** What a log line says about a certificate that was refused. */
+
+import { DerReader } from '../der.ts';
 import type { X509Certificate } from './certificate.ts';
 import { keyPurposes } from './chain.ts';
-import { DerReader } from './der.ts';
 import { formatName, readName } from './distinguished-name.ts';
 
 /** Of each part: a client without credentials chooses the certificate. */

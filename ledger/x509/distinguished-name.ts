@@ -1,5 +1,5 @@
 /** Distinguished names: of the subject and of the issuer of a certificate. */
-import { type DerReader, tags } from './der.ts';
+import { type DerReader, tags } from '../der.ts';
 import { decodeLatin1, decodeUtf8, isAscii } from './text.ts';
 
 export type NameAttribute = { readonly type: string; readonly value: string };

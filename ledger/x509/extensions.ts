@@ -2,10 +2,11 @@
  * The extensions of a certificate that decide whether it may sign others, and for which names. An
  * extension that is malformed, critical by mistake, or there twice makes the certificate invalid.
  */
+
+import { constructedTag, contextTag, DerReader, tags } from '../der.ts';
 import { empty } from '../protobuf.ts';
 import { toHex } from '../text.ts';
 import { type AlternativeNames, readAlternativeNames } from './alternative-names.ts';
-import { constructedTag, contextTag, DerReader, tags } from './der.ts';
 import { type NameConstraints, readNameConstraints } from './name-constraints.ts';
 
 export type PolicyMapping = { readonly issuer: string; readonly subject: string };

@@ -2,11 +2,12 @@
  * Fabric compares certificates byte by byte. Anyone could change one without invalidating it, by
  * replacing s in its ECDSA signature by n − s. So the certificate with the lower s stands for both.
  */
+
 import type { CertificateCrypto } from '../crypto/crypto.ts';
 import { parseSignature, toLowSignature } from '../crypto/strict-ecdsa.ts';
+import { DerReader, encodeElement, tags } from '../der.ts';
 import { equalBytes } from '../protobuf.ts';
 import { parseDeferringKey, type X509Certificate } from './certificate.ts';
-import { DerReader, encodeElement, tags } from './der.ts';
 
 /** The certificate with a low s, given the one that signed it. */
 export function withLowS(

@@ -3,9 +3,9 @@
  * (RFC 5280, 4.2.1.10).
  */
 
+import { constructedTag, contextTag, DerReader } from '../der.ts';
 import { empty } from '../protobuf.ts';
 import type { AlternativeNames } from './alternative-names.ts';
-import { constructedTag, contextTag, DerReader } from './der.ts';
 import { isDomainConstraint, isDomainName } from './host-name.ts';
 import { parseMailAddress } from './mail-address.ts';
 import { decodeLatin1, isAscii } from './text.ts';

@@ -1,9 +1,9 @@
 /** Reads the key of a certificate (SubjectPublicKeyInfo). */
-import type { CertificateCrypto, CertificateKey, KeyAlgorithm } from '../crypto/crypto.ts';
+
+import type { CertificateCrypto, CertificateKey, Curve, KeyAlgorithm } from '../crypto/crypto.ts';
 import type { RsaKey } from '../crypto/rsa.ts';
-import type { Curve } from '../crypto/strict-ecdsa.ts';
+import { DerReader } from '../der.ts';
 import { empty, equalBytes } from '../protobuf.ts';
-import { DerReader } from './der.ts';
 
 const derNull = Uint8Array.of(5, 0);
 

@@ -1,9 +1,9 @@
 /** Certificate revocation lists (RFC 5280, 5), in PEM or DER. Their times are ignored, as in Fabric. */
 import type { CertificateCrypto } from '../crypto/crypto.ts';
+import { constructedTag, contextTag, DerReader, encodeElement, tags } from '../der.ts';
 import { empty } from '../protobuf.ts';
 import { toHex } from '../text.ts';
 import type { X509Certificate } from './certificate.ts';
-import { constructedTag, contextTag, DerReader, encodeElement, tags } from './der.ts';
 import { readName } from './distinguished-name.ts';
 import { readPem } from './pem.ts';
 import { readSignatureAlgorithm, type SignatureAlgorithm, signatureError } from './signature.ts';

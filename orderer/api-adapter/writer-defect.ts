@@ -2,6 +2,7 @@
  * Explains why a creator is not a writer. Orderers compare it with the channel config byte by byte, so
  * a listed key is rejected if its PEM is written differently, or if it has another MSP ID.
  */
+
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes, fromUtf8 } from '../../ledger/protobuf.ts';

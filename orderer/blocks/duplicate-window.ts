@@ -5,7 +5,8 @@
  * function of the chain, and is rebuilt from the ledger after a start.
  */
 import { readEnvelopeIds } from '../../ledger/bulk/block-envelope-ids.ts';
-import type { BlockDataReader, BulkOperations, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
+import type { BulkOperations, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
+import type { BlockDataReader } from '../../ledger/crypto/crypto.ts';
 import type { Store } from '../../ledger/store/store.ts';
 
 /** The IDs of a block's envelopes, 32 bytes each. */

@@ -1,17 +1,12 @@
 /** Verifies client signatures under the envelope rule of a channel, in any thread. */
 import { strict as assert } from 'node:assert';
-import {
-  allocateColumns,
-  type Columns,
-  type EnvelopeRule,
-  type Scanner,
-  validationCodes,
-} from '../../ledger/bulk/bulk.ts';
+import { allocateColumns, type Columns, type Scanner } from '../../ledger/bulk/bulk.ts';
 import { nativeBulk } from '../../ledger/bulk/native.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import type { VerificationKey } from '../../ledger/crypto/crypto.ts';
 import { fastestCrypto, verifySignatures } from '../../ledger/crypto/sodium.ts';
 import { creatorOf, parseSerializedIdentity } from '../../ledger/envelope.ts';
+import { type EnvelopeRule, validationCodes } from '../../ledger/envelope-rule.ts';
 import { type LoadedConfig, loadedConfig, readFabricConfig } from '../../ledger/fabric/config.ts';
 import type { Identity } from '../../ledger/msp/msp.ts';
 import { VerifiedEnvelopes } from './verified-envelopes.ts';

@@ -7,7 +7,7 @@
  * takes longer than a signature. A quiet channel starts no worker, which would use 30 MiB.
  */
 import { Worker } from 'node:worker_threads';
-import type { EnvelopeRule } from '../../ledger/bulk/bulk.ts';
+import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import { SignatureCheck, type VerifierSetup } from './signature-check.ts';
 
 /** Either a client's list, or the lengths and envelopes of a batch. */

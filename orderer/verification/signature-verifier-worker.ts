@@ -3,7 +3,7 @@
  */
 import { strict as assert } from 'node:assert';
 import { parentPort, workerData } from 'node:worker_threads';
-import type { EnvelopeRule } from '../../ledger/bulk/bulk.ts';
+import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import { SignatureCheck, type VerifierSetup } from './signature-check.ts';
 import type { VerificationRequest, VerificationResult } from './signature-verifier-pool.ts';
 

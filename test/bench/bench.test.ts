@@ -9,7 +9,6 @@ import {
   createLoadReport,
   createOverloadReport,
 } from '../../bench/report.ts';
-import { validationCodes } from '../../ledger/bulk/bulk.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
   computeEnvelopeId,
@@ -18,6 +17,7 @@ import {
   splitList,
   validateEnvelope,
 } from '../../ledger/envelope.ts';
+import { validationCodes } from '../../ledger/envelope-rule.ts';
 
 /** Accepts a deviation of 1 %, the width of a bucket. */
 const assertClose = (t: Test, found: number, expected: number, what: string): void => {

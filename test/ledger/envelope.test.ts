@@ -1,6 +1,5 @@
 import t from 'tap';
 import { parseBlock } from '../../ledger/block.ts';
-import { type EnvelopeRule, type ValidationCode, validationCodes } from '../../ledger/bulk/bulk.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
   computeEnvelopeId,
@@ -15,6 +14,11 @@ import {
   splitList,
   validateEnvelope,
 } from '../../ledger/envelope.ts';
+import {
+  type EnvelopeRule,
+  type ValidationCode,
+  validationCodes,
+} from '../../ledger/envelope-rule.ts';
 import { bytesField, concat, messageField, toUtf8, uintField } from '../../ledger/protobuf.ts';
 import { toHex } from '../../ledger/text.ts';
 import { fabricChain, fromHex } from './vectors.ts';

@@ -25,7 +25,6 @@ import type {
   TransactionStatus,
 } from '../../api/port.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
-import { type ValidationCode, validationCodes } from '../../ledger/bulk/bulk.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
@@ -41,6 +40,7 @@ import {
   splitList,
   validateEnvelope,
 } from '../../ledger/envelope.ts';
+import { type ValidationCode, validationCodes } from '../../ledger/envelope-rule.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { toHex } from '../../ledger/text.ts';
 import type { Place } from '../../ledger/types.ts';

@@ -3,7 +3,7 @@
  * store in memory. Starts in milliseconds.
  */
 import { randomBytes } from 'node:crypto';
-import type { BulkOperations, EnvelopeRule } from '../../ledger/bulk/bulk.ts';
+import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { allocateColumns } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
@@ -18,6 +18,7 @@ import {
   encodePayload,
   serializedIdentity,
 } from '../../ledger/envelope.ts';
+import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import type { Channel } from '../../orderer/channel/channel.ts';
 import { boardRegisters } from '../../orderer/consenter/vote-board.ts';

@@ -2,9 +2,9 @@
 import { strict as assert } from 'node:assert';
 import { signerDetails } from '../../../fabric/grpc/signer-details.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { DerReader, encodeElement } from '../../../ledger/der.ts';
 import { MspManager, readMsp } from '../../../ledger/msp/msp.ts';
 import { bytesField, concat, equalBytes, textField } from '../../../ledger/protobuf.ts';
-import { DerReader, encodeElement } from '../../../ledger/x509/der.ts';
 import { parseRevocationList } from '../../../ledger/x509/revocation-list.ts';
 import { issue, toPem } from '../../ledger/msp/certificate-writer.ts';
 import { mspConfig, usualNodeOus } from '../../ledger/msp/msp-config.ts';

@@ -7,7 +7,6 @@ import {
   allocateColumns,
   type BulkOperations,
   type Columns,
-  type EnvelopeRule,
   type Scanner,
 } from '../../../ledger/bulk/bulk.ts';
 import { nativeBulk } from '../../../ledger/bulk/native.ts';
@@ -18,6 +17,7 @@ import {
   headerTypes,
   serializedIdentity,
 } from '../../../ledger/envelope.ts';
+import type { EnvelopeRule } from '../../../ledger/envelope-rule.ts';
 
 export const reference = referenceBulk;
 export const native = assertLoaded(nativeBulk());

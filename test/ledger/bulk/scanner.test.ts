@@ -4,8 +4,8 @@
  */
 import t from 'tap';
 import { parseBlock } from '../../../ledger/block.ts';
-import { type EnvelopeRule, validationCodes } from '../../../ledger/bulk/bulk.ts';
 import { encodeEnvelope, encodeList, headerTypes } from '../../../ledger/envelope.ts';
+import { type EnvelopeRule, validationCodes } from '../../../ledger/envelope-rule.ts';
 import { fabricChain, fabricConfigBlocks, fabricGenesis } from '../vectors.ts';
 import {
   alice,

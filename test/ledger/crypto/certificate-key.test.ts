@@ -3,6 +3,7 @@ import t from 'tap';
 import type {
   CertificateCrypto,
   CertificateKey,
+  Curve,
   HashAlgorithm,
   KeyAlgorithm,
 } from '../../../ledger/crypto/crypto.ts';
@@ -10,7 +11,7 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
 import { type RsaKey, verifyRsa, verifyRsaPss } from '../../../ledger/crypto/rsa.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
-import { type Curve, isHighS, toLowSignature } from '../../../ledger/crypto/strict-ecdsa.ts';
+import { isHighS, toLowSignature } from '../../../ledger/crypto/strict-ecdsa.ts';
 import { concat } from '../../../ledger/protobuf.ts';
 import { generateKey } from '../msp/certificate-writer.ts';
 import { flipped } from '../vectors.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { DerReader, encodeElement, tags } from '../../../ledger/x509/der.ts';
+import { DerReader, encodeElement, tags } from '../../../ledger/der.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { fromHex } from '../vectors.ts';
 

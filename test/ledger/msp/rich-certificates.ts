@@ -1,7 +1,7 @@
 /** Certificates with every extension that is read, as starting points for random changes. */
 
+import { encodeElement, tags } from '../../../ledger/der.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
-import { encodeElement, tags } from '../../../ledger/x509/der.ts';
 import {
   extension,
   extensions,

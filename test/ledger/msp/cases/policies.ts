@@ -1,5 +1,5 @@
 /** Authorities that require certificate policies. */
-import { encodeElement, tags } from '../../../../ledger/x509/der.ts';
+import { encodeElement, tags } from '../../../../ledger/der.ts';
 import { extension, issue, objectIdentifier } from '../certificate-writer.ts';
 import { type MspCase, root, usual } from './case.ts';
 

@@ -3,7 +3,7 @@
  * those of Go's cryptobyte, with which Fabric reads certificates. A method that returns undefined
  * has met malformed input, and the reader must not be used any more.
  */
-import { concat } from '../protobuf.ts';
+import { concat } from './protobuf.ts';
 
 export const tags = {
   boolean: 0x01,
