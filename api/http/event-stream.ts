@@ -1,5 +1,5 @@
 /** Text and headers of server-sent events (WHATWG HTML §9.2). */
-import { eventsType } from '../rest/media-types.ts';
+import { eventsType } from './media-types.ts';
 
 /**
  * How long an EventSource waits before it reconnects: longer than an orderer takes to restart. Until

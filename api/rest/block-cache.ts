@@ -14,7 +14,7 @@ import type { BlockNumber } from '../../ledger/types.ts';
 import { type Problem, problem } from '../http/errors.ts';
 import type { BlockJson, CertificateJson, HeaderJson, PlaceJson } from '../json-types.ts';
 import type { ChannelPort } from '../port.ts';
-import { formatNumber } from './parameters.ts';
+import { formatNumber } from './schemas/parameters.ts';
 import { base64, formatTime, hex } from './text.ts';
 
 /** How much of its transactions the JSON of a block contains. */

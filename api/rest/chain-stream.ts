@@ -7,11 +7,10 @@ import type { BlockNumber } from '../../ledger/types.ts';
 import { isProblem, schemaProblem } from '../http/errors.ts';
 import { formatEvent, formatPosition, parseCursor, retryText } from '../http/event-stream.ts';
 import type { Limits } from '../http/limits.ts';
+import { textType } from '../http/media-types.ts';
 import type { CancelSignal } from '../port.ts';
 import type { ParsedBlock } from './block-cache.ts';
 import { pollUntil } from './height-waiters.ts';
-import { textType } from './media-types.ts';
-import type { BlockStart, QueryParameters } from './parameters.ts';
 import {
   type ChannelContext,
   type ChannelRequest,
@@ -20,6 +19,7 @@ import {
   noStore,
 } from './route.ts';
 import { resolveBlockNumber } from './routes/blocks.ts';
+import type { BlockStart, QueryParameters } from './schemas/parameters.ts';
 
 /** `index`: of the first transaction in block `from`. `until`: the last block. */
 export type StreamRange = {

@@ -13,6 +13,7 @@ import { BrowserAccess, type BrowserAccessOptions } from '../http/browser-access
 import { ClientSignal } from '../http/client-signal.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { Limits } from '../http/limits.ts';
+import { bodyEncodingOf, mediaTypeOf, negotiateMediaType } from '../http/media-types.ts';
 import {
   type CommonHeaders,
   formatProblem,
@@ -30,8 +31,6 @@ import type { ChannelPort, Port } from '../port.ts';
 import { BlockCache } from './block-cache.ts';
 import { BodyReader } from './body-reader.ts';
 import { HeightWaiters } from './height-waiters.ts';
-import { bodyEncodingOf, mediaTypeOf, negotiateMediaType } from './media-types.ts';
-import { type QueryParameters, readQuery } from './parameters.ts';
 import { readWithoutFalseDenial, waitBeforeRead } from './read-waits.ts';
 import { authorise, checkRequest } from './request-checks.ts';
 import { RetryAfterScheduler } from './retry-after.ts';
@@ -47,6 +46,7 @@ import {
   type StreamResponse,
 } from './route.ts';
 import { allowedMethods } from './routes.ts';
+import { type QueryParameters, readQuery } from './schemas/parameters.ts';
 import { hex } from './text.ts';
 
 export type Logger = { error(fields: object, message: string): void };

@@ -8,8 +8,8 @@ import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
 import type { ItemResult, ListResult, SignedForClient, SubmitOptions } from '../port.ts';
 import { ParsedBlock } from './block-cache.ts';
-import type { QueryParameters } from './parameters.ts';
 import type { ChannelRequest } from './route.ts';
+import type { QueryParameters } from './schemas/parameters.ts';
 import { type Submission, signForClient } from './submission.ts';
 import { createTurnQueue } from './turn-queue.ts';
 

@@ -1,8 +1,8 @@
 /** What a read waits for: a height, the newest block of the channel, or blocks that it would deny. */
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import { pollUntil } from './height-waiters.ts';
-import { formatNumber, type ParameterValues, type QueryParameters } from './parameters.ts';
 import type { ChannelRequest, ChannelRoute, readParameters } from './route.ts';
+import { formatNumber, type ParameterValues, type QueryParameters } from './schemas/parameters.ts';
 
 type Request = ChannelRequest<QueryParameters>;
 

@@ -11,13 +11,13 @@ import type { Limits } from '../http/limits.ts';
 import type { CancelSignal, ChannelPort, Port } from '../port.ts';
 import type { BlockCache } from './block-cache.ts';
 import type { HeightWaiters } from './height-waiters.ts';
+import type { requestHeaders, responseHeaders } from './schemas/headers.ts';
 import {
   integerParameter,
   type ParameterValues,
   type QueryParameters,
   uint64Parameter,
-} from './parameters.ts';
-import type { requestHeaders, responseHeaders } from './schemas/headers.ts';
+} from './schemas/parameters.ts';
 import type { Schema } from './schemas.ts';
 
 /** A channel, and the state that its requests share. */

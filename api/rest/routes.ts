@@ -1,5 +1,5 @@
 /** The table of all routes. `server.ts` registers them, and `openapi.ts` documents them. */
-import { jsonType } from './media-types.ts';
+import { jsonType } from '../http/media-types.ts';
 import { createOpenApi, openApiSchema } from './openapi.ts';
 import { httpResponse, methodsOf, noCache, pathsOf, type Route } from './route.ts';
 import { installationRoute, restartRoute } from './routes/administration.ts';

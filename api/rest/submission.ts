@@ -7,8 +7,8 @@ import { isUtf8 } from 'node:buffer';
 import { countItems, encodeList } from '../../ledger/envelope.ts';
 import { type Client, checkRole } from '../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
+import { envelopesType, jsonType } from '../http/media-types.ts';
 import type { ChannelPort } from '../port.ts';
-import { envelopesType, jsonType } from './media-types.ts';
 import { fromBase64 } from './text.ts';
 import { createTurnQueue } from './turn-queue.ts';
 

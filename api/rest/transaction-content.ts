@@ -6,7 +6,7 @@ import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
 import { empty, getBytes } from '../../ledger/protobuf.ts';
 import type { ContentJson, CreatorJson, ListedTransactionJson } from '../json-types.ts';
 import type { ParsedBlock } from './block-cache.ts';
-import { enumParameter } from './parameters.ts';
+import { enumParameter } from './schemas/parameters.ts';
 import { base64, formatTime, hex } from './text.ts';
 
 export type Decoding = 'base64' | 'text' | 'json';

@@ -6,7 +6,7 @@ import { headerTypeNames } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { ContentJson } from '../json-types.ts';
 import type { ParsedBlock } from './block-cache.ts';
-import { enumParameter, type QueryParameter } from './parameters.ts';
+import { enumParameter, type QueryParameter } from './schemas/parameters.ts';
 import { contentAt, type Decoding, listedTransactionText } from './transaction-content.ts';
 import { createTurnQueue } from './turn-queue.ts';
 

@@ -1,10 +1,10 @@
 /** Routes for the administrator's commands, which run on another machine than the orderer. */
 import { toBase64 } from '../../../ledger/text.ts';
 import { problem } from '../../http/errors.ts';
+import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import type { InstallationJson, RestartJson } from '../../json-types.ts';
-import { jsonType, octetStreamType } from '../media-types.ts';
-import type { QueryParameter } from '../parameters.ts';
 import { channelRoute, httpResponse, noStore } from '../route.ts';
+import type { QueryParameter } from '../schemas/parameters.ts';
 import { binary } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 

@@ -2,15 +2,8 @@
 import type { BlockNumber } from '../../../ledger/types.ts';
 import type { Client } from '../../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
+import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import type { ParsedBlock, TransactionDetail } from '../block-cache.ts';
-import { jsonType, octetStreamType } from '../media-types.ts';
-import {
-  type BlockStart,
-  blockStartParameter,
-  enumParameter,
-  integerParameter,
-  parseUint64,
-} from '../parameters.ts';
 import {
   type ChannelContext,
   channelRoute,
@@ -19,6 +12,13 @@ import {
   immutable,
   noCache,
 } from '../route.ts';
+import {
+  type BlockStart,
+  blockStartParameter,
+  enumParameter,
+  integerParameter,
+  parseUint64,
+} from '../schemas/parameters.ts';
 import { arrayOf, binary } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 import { hex } from '../text.ts';

@@ -1,8 +1,9 @@
 /** Routes that describe a channel: the state of its chain, its orderers, and its last minutes. */
+
+import { jsonType } from '../../http/media-types.ts';
 import type { ChainJson, ClusterJson, StatisticsJson } from '../../json-types.ts';
-import { jsonType } from '../media-types.ts';
-import { integerParameter } from '../parameters.ts';
 import { channelRoute, httpResponse, noCache, noStore } from '../route.ts';
+import { integerParameter } from '../schemas/parameters.ts';
 import { schemaRef } from '../schemas.ts';
 import { formatTime } from '../text.ts';
 

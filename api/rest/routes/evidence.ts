@@ -5,8 +5,8 @@
 import { toBase64 } from '../../../ledger/text.ts';
 import type { Evidence } from '../../../ledger/verify/evidence.ts';
 import { isProblem } from '../../http/errors.ts';
+import { jsonType } from '../../http/media-types.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
-import { jsonType } from '../media-types.ts';
 import { channelRoute, httpResponse, noCache } from '../route.ts';
 import { arrayOf } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';

@@ -5,8 +5,8 @@
 import { writeDashboard } from '../../dashboard/html.ts';
 import { writeProblem } from '../../dashboard/reference/page.ts';
 import { problem, problems } from '../../http/errors.ts';
+import { htmlType, jsonType, textType } from '../../http/media-types.ts';
 import type { IndexJson } from '../../json-types.ts';
-import { htmlType, jsonType, textType } from '../media-types.ts';
 import { httpResponse, noCache, type OrdererRoute } from '../route.ts';
 import { plainText } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';

@@ -1,6 +1,7 @@
 /** Liveness and readiness routes, in the style of Kubernetes. */
+
+import { jsonType } from '../../http/media-types.ts';
 import type { CheckJson, HealthJson } from '../../json-types.ts';
-import { jsonType } from '../media-types.ts';
 import { httpResponse, noStore, type OrdererRoute } from '../route.ts';
 import { schemaRef } from '../schemas.ts';
 

@@ -6,7 +6,7 @@ import { securityHeaders } from '../../dashboard/html.ts';
 import type { OpenApiDocument } from '../../dashboard/reference/document.ts';
 import { writeReference } from '../../dashboard/reference/page.ts';
 import { problem, problems } from '../../http/errors.ts';
-import { htmlType } from '../media-types.ts';
+import { htmlType } from '../../http/media-types.ts';
 import {
   type HttpResponse,
   httpResponse,

@@ -2,10 +2,10 @@
 import { encodeList } from '../../../ledger/envelope.ts';
 import type { BlockNumber } from '../../../ledger/types.ts';
 import { isProblem } from '../../http/errors.ts';
+import { blocksType } from '../../http/media-types.ts';
 import type { CancelSignal, ChannelPort } from '../../port.ts';
-import { blocksType } from '../media-types.ts';
-import { blockStartParameter, integerParameter } from '../parameters.ts';
 import { type ChannelContext, channelRoute, httpResponse, noStore } from '../route.ts';
+import { blockStartParameter, integerParameter } from '../schemas/parameters.ts';
 import { binary } from '../schemas/values.ts';
 import { resolveBlockNumber } from './blocks.ts';
 

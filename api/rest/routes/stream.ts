@@ -1,13 +1,13 @@
 /** Routes that stream blocks, headers or transactions as server-sent events (`chain-stream.ts`). */
 
 import { formatPosition } from '../../http/event-stream.ts';
+import { eventsType } from '../../http/media-types.ts';
 import { compactText } from '../../http/respond.ts';
 import type { HeaderEventJson } from '../../json-types.ts';
 import type { ParsedBlock, TransactionDetail } from '../block-cache.ts';
 import { type EventFormat, openStream } from '../chain-stream.ts';
-import { eventsType } from '../media-types.ts';
-import { blockStartParameter, uint64Parameter } from '../parameters.ts';
 import { channelRoute } from '../route.ts';
+import { blockStartParameter, uint64Parameter } from '../schemas/parameters.ts';
 import { plainText } from '../schemas/values.ts';
 import type { schemas } from '../schemas.ts';
 import { base64 } from '../text.ts';

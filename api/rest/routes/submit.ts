@@ -1,11 +1,10 @@
 /** Route that submits one transaction or a list, and waits for the requested stage. */
 
 import { isProblem, type Problem, problem, problems, schemaProblem } from '../../http/errors.ts';
+import { envelopesType, jsonType, octetStreamType, textType } from '../../http/media-types.ts';
 import type { ItemJson, TransactionJson } from '../../json-types.ts';
 import type { ItemResult, ListResult, TransactionStage } from '../../port.ts';
 import { parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
-import { envelopesType, jsonType, octetStreamType, textType } from '../media-types.ts';
-import { enumParameter, integerParameter } from '../parameters.ts';
 import {
   type ChannelContext,
   channelRoute,
@@ -13,6 +12,7 @@ import {
   httpResponse,
   noStore,
 } from '../route.ts';
+import { enumParameter, integerParameter } from '../schemas/parameters.ts';
 import { arrayOf, binary, plainText } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 import { readSubmission } from '../submission.ts';

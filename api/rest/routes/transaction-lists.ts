@@ -1,8 +1,8 @@
 /** Routes that list transactions in pages. */
 import { isProblem } from '../../http/errors.ts';
-import { jsonType } from '../media-types.ts';
-import { blockStartParameter, integerParameter } from '../parameters.ts';
+import { jsonType } from '../../http/media-types.ts';
 import { channelRoute, httpResponse, noStore } from '../route.ts';
+import { blockStartParameter, integerParameter } from '../schemas/parameters.ts';
 import { arrayOf } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 import { decodeParameter } from '../transaction-content.ts';

@@ -4,11 +4,11 @@ import type { Crypto } from '../../../ledger/crypto/crypto.ts';
 import type { Place } from '../../../ledger/types.ts';
 import { makeReceipt } from '../../../ledger/verify/receipt.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
+import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import type { PlaceJson, TransactionJson } from '../../json-types.ts';
 import type { TransactionStage } from '../../port.ts';
 import { ParsedBlock } from '../block-cache.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
-import { jsonType, octetStreamType } from '../media-types.ts';
 import {
   type ChannelContext,
   channelRoute,

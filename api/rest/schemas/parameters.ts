@@ -3,9 +3,9 @@
  * Unknown, repeated and invalid parameters are rejected, so that a typo is never ignored.
  */
 import { parse } from 'node:querystring';
-import type { BlockNumber } from '../../ledger/types.ts';
-import { type Problem, schemaProblem } from '../http/errors.ts';
-import type { Schema } from './schemas.ts';
+import type { BlockNumber } from '../../../ledger/types.ts';
+import { type Problem, schemaProblem } from '../../http/errors.ts';
+import type { Schema } from '../schemas.ts';
 
 export type QueryParameter<T> = {
   readonly description: string;
