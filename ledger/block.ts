@@ -3,6 +3,7 @@
  * canonical protobuf. The hash chain covers headers only. Metadata is not hashed, so orderers may
  * store different, equally valid certificates for the same block.
  */
+
 import type { Crypto } from './crypto/crypto.ts';
 import {
   bytesField,
@@ -14,6 +15,7 @@ import {
   varint,
   wireTypes,
 } from './protobuf.ts';
+import { proto } from './protobuf-fields.ts';
 import type { BlockHeader } from './types.ts';
 
 /** Maximum number of envelopes in a block. Bounds the cost of parsing one. */
@@ -75,7 +77,7 @@ export function parseBlock(bytes: Uint8Array): Block | undefined {
 /** Splits common.BlockData into views of its envelopes; undefined if it is malformed. */
 export function splitBlockData(data: Uint8Array): Uint8Array[] | undefined {
   const reader = new FieldReader(data);
-  const envelopes = reader.items(1, blockEnvelopesLimit);
+  const envelopes = reader.items(proto.BlockData.data, blockEnvelopesLimit);
   return reader.isFinished ? envelopes : undefined;
 }
 
@@ -85,17 +87,21 @@ export function splitBlockData(data: Uint8Array): Uint8Array[] | undefined {
  */
 export function parseRawDataBlock(bytes: Uint8Array): RawDataBlock | undefined {
   const block = new FieldReader(bytes);
-  const [header, data, metadata] = [block.message(1), block.message(2), block.message(3)];
+  const [header, data, metadata] = [
+    block.message(proto.Block.header),
+    block.message(proto.Block.data),
+    block.message(proto.Block.metadata),
+  ];
   if (!block.isFinished || !header || !data || !metadata) return undefined;
   const headerFields = new FieldReader(header);
-  const number = headerFields.uint(1);
-  const previousHash = headerFields.bytes(2);
-  const dataHash = headerFields.bytes(3);
+  const number = headerFields.uint(proto.BlockHeader.number);
+  const previousHash = headerFields.bytes(proto.BlockHeader.previousHash);
+  const dataHash = headerFields.bytes(proto.BlockHeader.dataHash);
   const slots = new FieldReader(metadata);
   const parsed = {
     header: { number, previousHash, dataHash },
     data,
-    metadata: slots.items(1, metadataSlotCount),
+    metadata: slots.items(proto.BlockMetadata.metadata, metadataSlotCount),
   };
   const isWellFormed =
     headerFields.isFinished &&
@@ -112,12 +118,12 @@ export function parseRawDataBlock(bytes: Uint8Array): RawDataBlock | undefined {
  */
 export function encodeBlockPrefix(header: BlockHeader, dataBytes: number): Uint8Array {
   return concat([
-    ...fieldParts(1, [
-      uintField(1, header.number),
-      bytesField(2, header.previousHash),
-      bytesField(3, header.dataHash),
+    ...fieldParts(proto.Block.header, [
+      uintField(proto.BlockHeader.number, header.number),
+      bytesField(proto.BlockHeader.previousHash, header.previousHash),
+      bytesField(proto.BlockHeader.dataHash, header.dataHash),
     ]),
-    varint(2 * 8 + wireTypes.bytes),
+    varint(proto.Block.data * 8 + wireTypes.bytes),
     varint(dataBytes),
   ]);
 }
@@ -125,8 +131,8 @@ export function encodeBlockPrefix(header: BlockHeader, dataBytes: number): Uint8
 /** The bytes of a block after its envelopes: the metadata slots. */
 export function encodeBlockSuffix(metadata: readonly Uint8Array[]): Uint8Array {
   const slots: Uint8Array[] = [];
-  for (const slot of metadata) slots.push(...fieldParts(1, [slot]));
-  return messageField(3, ...slots);
+  for (const slot of metadata) slots.push(...fieldParts(proto.BlockMetadata.metadata, [slot]));
+  return messageField(proto.Block.metadata, ...slots);
 }
 
 /**
@@ -134,7 +140,7 @@ export function encodeBlockSuffix(metadata: readonly Uint8Array[]): Uint8Array {
  * themselves.
  */
 export function encodeBlock(block: Block): Uint8Array {
-  const data = concat(block.data.map((envelope) => messageField(1, envelope)));
+  const data = concat(block.data.map((envelope) => messageField(proto.BlockData.data, envelope)));
   return concat([
     encodeBlockPrefix(block.header, data.length),
     data,

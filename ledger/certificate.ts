@@ -4,6 +4,7 @@
  * with the channel config can verify one. Two valid certificates for one block number always
  * certify the same header, because a correct orderer signs only decided blocks.
  */
+
 import type { Signer } from './crypto/crypto.ts';
 import {
   bytesField,
@@ -16,6 +17,7 @@ import {
   uintField,
   wireTypes,
 } from './protobuf.ts';
+import { proto } from './protobuf-fields.ts';
 import type { BlockNumber, BlockSignature } from './types.ts';
 
 /**
@@ -28,18 +30,18 @@ const consenterMetadataVersion = 1;
 /** Encodes { 1 version, 2 sequence, 3 time_ms }, which is opaque to Fabric peers. */
 export function consenterMetadata({ sequence, timeMs }: ConsenterMetadata): Uint8Array {
   return concat([
-    uintField(1, consenterMetadataVersion),
-    uintField(2, sequence),
-    uintField(3, timeMs),
+    uintField(proto.ConsenterMetadata.version, consenterMetadataVersion),
+    uintField(proto.ConsenterMetadata.sequence, sequence),
+    uintField(proto.ConsenterMetadata.timeMs, timeMs),
   ]);
 }
 
 /** Returns undefined for the metadata of other orderers, such as Fabric's own. */
 export function parseConsenterMetadata(bytes: Uint8Array): ConsenterMetadata | undefined {
   const reader = new FieldReader(bytes);
-  const version = reader.uint(1);
-  const sequence = reader.uint(2);
-  const timeMs = reader.uint(3);
+  const version = reader.uint(proto.ConsenterMetadata.version);
+  const sequence = reader.uint(proto.ConsenterMetadata.sequence);
+  const timeMs = reader.uint(proto.ConsenterMetadata.timeMs);
   return reader.isFinished && version === consenterMetadataVersion
     ? { sequence, timeMs }
     : undefined;
@@ -64,12 +66,21 @@ export function isOwnCertificate({ consenterMetadata, signatures }: Certificate)
 
 /** common.OrdererBlockMetadata: the signed part of the metadata, the same for all signers. */
 export function metadataValue(lastConfig: BlockNumber, consenterMetadata: Uint8Array): Uint8Array {
-  return concat([messageField(1, uintField(1, lastConfig)), bytesField(2, consenterMetadata)]);
+  return concat([
+    messageField(
+      proto.OrdererBlockMetadata.lastConfig,
+      uintField(proto.LastConfig.index, lastConfig),
+    ),
+    bytesField(proto.OrdererBlockMetadata.consenterMetadata, consenterMetadata),
+  ]);
 }
 
 /** common.IdentifierHeader. `nonce24` is 24 random bytes, by Fabric's convention. */
 export function identifierHeader(consenterId: number, nonce24: Uint8Array): Uint8Array {
-  return concat([uintField(1, consenterId), bytesField(2, nonce24)]);
+  return concat([
+    uintField(proto.IdentifierHeader.identifier, consenterId),
+    bytesField(proto.IdentifierHeader.nonce, nonce24),
+  ]);
 }
 
 /** How block signatures name a consenter. */
@@ -82,7 +93,10 @@ export type SignerName = {
 /** common.IdentifierHeader, or common.SignatureHeader if the signer is named by its identity. */
 export function signerHeader({ id, creator }: SignerName, nonce24: Uint8Array): Uint8Array {
   if (creator === undefined) return identifierHeader(id, nonce24);
-  return concat([bytesField(1, creator), bytesField(2, nonce24)]);
+  return concat([
+    bytesField(proto.SignatureHeader.creator, creator),
+    bytesField(proto.SignatureHeader.nonce, nonce24),
+  ]);
 }
 
 /** The first field of a SignatureHeader has another wire type than that of an IdentifierHeader. */
@@ -94,7 +108,9 @@ function namesIdentity(header: Uint8Array): boolean {
 export function isSignerHeader({ id, creator }: SignerName, header: Uint8Array): boolean {
   const reader = new FieldReader(header);
   if (namesIdentity(header) !== (creator !== undefined)) return false;
-  return creator === undefined ? reader.uint(1) === id : equalBytes(reader.bytes(1), creator);
+  return creator === undefined
+    ? reader.uint(proto.IdentifierHeader.identifier) === id
+    : equalBytes(reader.bytes(proto.SignatureHeader.creator), creator);
 }
 
 /** The bytes that a consenter signs for a block. `join` allocates the result. */
@@ -129,19 +145,25 @@ export function certificateMetadata(
   signatures: readonly BlockSignature[],
   lastConfig: BlockNumber,
 ): Uint8Array[] {
-  const parts = [bytesField(1, value)];
+  const parts = [bytesField(proto.Metadata.value, value)];
   for (const { signature, identifierHeader: header } of signatures) {
-    const signatureField = signature.length === 0 ? [] : fieldParts(2, [signature]);
+    const signatureField =
+      signature.length === 0 ? [] : fieldParts(proto.MetadataSignature.signature, [signature]);
     const fields = namesIdentity(header)
-      ? [bytesField(1, header), ...signatureField]
-      : [...signatureField, bytesField(3, header)];
-    parts.push(...fieldParts(2, fields));
+      ? [bytesField(proto.MetadataSignature.signatureHeader, header), ...signatureField]
+      : [...signatureField, bytesField(proto.MetadataSignature.identifierHeader, header)];
+    parts.push(...fieldParts(proto.Metadata.signatures, fields));
   }
   return [concat(parts), ...unsignedSlots(lastConfig)];
 }
 
 function unsignedSlots(lastConfig: BlockNumber): Uint8Array[] {
-  return [bytesField(1, uintField(1, lastConfig)), empty, empty, empty];
+  return [
+    bytesField(proto.Metadata.value, uintField(proto.LastConfig.index, lastConfig)),
+    empty,
+    empty,
+    empty,
+  ];
 }
 
 export type Certificate = {
@@ -161,15 +183,15 @@ const signaturesMax = 1_000;
  */
 export function parseCertificate(metadata: readonly Uint8Array[]): Certificate | undefined {
   const slot = new FieldReader(metadata[0] ?? empty);
-  const value = slot.bytes(1);
-  const signatures = slot.items(2, signaturesMax).map(parseSignature);
+  const value = slot.bytes(proto.Metadata.value);
+  const signatures = slot.items(proto.Metadata.signatures, signaturesMax).map(parseSignature);
   const valueFields = new FieldReader(value);
-  const lastConfigMessage = valueFields.message(1);
-  const consenterMetadata = valueFields.bytes(2);
+  const lastConfigMessage = valueFields.message(proto.OrdererBlockMetadata.lastConfig);
+  const consenterMetadata = valueFields.bytes(proto.OrdererBlockMetadata.consenterMetadata);
   if (!slot.isFinished || !valueFields.isFinished || lastConfigMessage === undefined)
     return undefined;
   const lastConfigFields = new FieldReader(lastConfigMessage);
-  const lastConfig = lastConfigFields.uint(1);
+  const lastConfig = lastConfigFields.uint(proto.LastConfig.index);
   if (!lastConfigFields.isFinished || !signatures.every((signature) => signature !== undefined)) {
     return undefined;
   }
@@ -185,14 +207,17 @@ export function parseCertificate(metadata: readonly Uint8Array[]): Certificate |
 
 function parseSignature(bytes: Uint8Array): BlockSignature | undefined {
   const reader = new FieldReader(bytes);
-  const signatureHeader = reader.bytes(1);
-  const signature = reader.bytes(2);
-  const identifierHeader = signatureHeader.length > 0 ? signatureHeader : reader.bytes(3);
+  const signatureHeader = reader.bytes(proto.MetadataSignature.signatureHeader);
+  const signature = reader.bytes(proto.MetadataSignature.signature);
+  const identifierHeader =
+    signatureHeader.length > 0
+      ? signatureHeader
+      : reader.bytes(proto.MetadataSignature.identifierHeader);
   const identifier = new FieldReader(identifierHeader);
   const isIdentity = namesIdentity(identifierHeader);
-  const consenter = isIdentity ? 0 : identifier.uint(1);
-  if (isIdentity) identifier.bytes(1);
-  identifier.bytes(2);
+  const consenter = isIdentity ? 0 : identifier.uint(proto.IdentifierHeader.identifier);
+  if (isIdentity) identifier.bytes(proto.SignatureHeader.creator);
+  identifier.bytes(proto.SignatureHeader.nonce);
   const isWellFormed =
     reader.isFinished && identifier.isFinished && isIdentity === signatureHeader.length > 0;
   return isWellFormed ? { consenter, identifierHeader, signature } : undefined;

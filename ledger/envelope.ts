@@ -62,6 +62,7 @@ import {
   varint,
   wireTypes,
 } from './protobuf.ts';
+import { proto } from './protobuf-fields.ts';
 
 /** common.HeaderType */
 export const headerTypes = {
@@ -80,14 +81,17 @@ export type Envelope = { readonly payload: Uint8Array; readonly signature: Uint8
 /** Parses an envelope; undefined unless it is canonical. */
 export function parseEnvelope(bytes: Uint8Array): Envelope | undefined {
   const reader = new FieldReader(bytes);
-  const payload = reader.bytes(1);
-  const signature = reader.bytes(2);
+  const payload = reader.bytes(proto.Envelope.payload);
+  const signature = reader.bytes(proto.Envelope.signature);
   if (!reader.isFinished || payload.length === 0 || signature.length === 0) return undefined;
   return { payload, signature };
 }
 
 export function encodeEnvelope(payload: Uint8Array, signature: Uint8Array): Uint8Array {
-  return concat([bytesField(1, payload), bytesField(2, signature)]);
+  return concat([
+    bytesField(proto.Envelope.payload, payload),
+    bytesField(proto.Envelope.signature, signature),
+  ]);
 }
 
 /** The headers and data of an envelope. The byte arrays are views of the payload. */
@@ -133,15 +137,24 @@ export function encodePayload(
   headers: Omit<Headers, 'txId'> & { readonly txId?: string; readonly version?: number },
 ): Uint8Array {
   const channelHeader = concat([
-    uintField(1, headers.type),
-    uintField(2, headers.version ?? 0),
-    bytesField(3, timestamp(headers.timestampMs)),
-    textField(4, headers.channel),
-    textField(5, headers.txId ?? ''),
+    uintField(proto.ChannelHeader.type, headers.type),
+    uintField(proto.ChannelHeader.version, headers.version ?? 0),
+    bytesField(proto.ChannelHeader.timestamp, timestamp(headers.timestampMs)),
+    textField(proto.ChannelHeader.channelId, headers.channel),
+    textField(proto.ChannelHeader.txId, headers.txId ?? ''),
   ]);
-  const signatureHeader = concat([bytesField(1, headers.creator), bytesField(2, headers.nonce)]);
-  const header = concat([bytesField(1, channelHeader), bytesField(2, signatureHeader)]);
-  return concat([messageField(1, header), bytesField(2, headers.data)]);
+  const signatureHeader = concat([
+    bytesField(proto.SignatureHeader.creator, headers.creator),
+    bytesField(proto.SignatureHeader.nonce, headers.nonce),
+  ]);
+  const header = concat([
+    bytesField(proto.Header.channelHeader, channelHeader),
+    bytesField(proto.Header.signatureHeader, signatureHeader),
+  ]);
+  return concat([
+    messageField(proto.Payload.header, header),
+    bytesField(proto.Payload.data, headers.data),
+  ]);
 }
 
 /**
@@ -242,15 +255,18 @@ export function splitList(
  * (Verbatim).
  */
 export function serializedIdentity(mspId: string, pem: string): Uint8Array {
-  return concat([textField(1, mspId), textField(2, pem)]);
+  return concat([
+    textField(proto.SerializedIdentity.mspid, mspId),
+    textField(proto.SerializedIdentity.idBytes, pem),
+  ]);
 }
 
 export function parseSerializedIdentity(
   bytes: Uint8Array,
 ): { readonly mspId: string; readonly idBytes: Uint8Array } | undefined {
   const reader = new FieldReader(bytes);
-  const mspId = fromUtf8(reader.bytes(1));
-  const idBytes = reader.bytes(2);
+  const mspId = fromUtf8(reader.bytes(proto.SerializedIdentity.mspid));
+  const idBytes = reader.bytes(proto.SerializedIdentity.idBytes);
   return reader.isFinished ? { mspId, idBytes } : undefined;
 }
 
@@ -307,11 +323,16 @@ function readFields(
 
 /** google.protobuf.Timestamp */
 function timestamp(ms: number): Uint8Array {
-  return concat([uintField(1, Math.floor(ms / 1000)), uintField(2, (ms % 1000) * 1_000_000)]);
+  return concat([
+    uintField(proto.Timestamp.seconds, Math.floor(ms / 1000)),
+    uintField(proto.Timestamp.nanos, (ms % 1000) * 1_000_000),
+  ]);
 }
 
 function timestampMs(bytes: Uint8Array): number {
   const reader = new FieldReader(bytes);
-  const ms = reader.uint(1) * 1000 + Math.floor(reader.uint(2) / 1_000_000);
+  const ms =
+    reader.uint(proto.Timestamp.seconds) * 1000 +
+    Math.floor(reader.uint(proto.Timestamp.nanos) / 1_000_000);
   return reader.isFinished && Number.isSafeInteger(ms) ? ms : 0;
 }

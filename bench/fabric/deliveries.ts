@@ -1,4 +1,5 @@
 /** Counts the transactions that an orderer delivers. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { headerTypes } from '../../ledger/envelope.ts';
 import {
@@ -9,13 +10,20 @@ import {
   messageField,
   uintField,
 } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Envelopes } from './envelopes.ts';
 import { encodeMessage, type GrpcConnection } from './grpc-connection.ts';
 
 /** orderer.SeekInfo: from the newest block until the client cancels. */
 const seekInfo = concat([
-  messageField(1, messageField(1)),
-  messageField(2, messageField(3, uintField(1, Number.MAX_SAFE_INTEGER))),
+  messageField(proto.SeekInfo.start, messageField(proto.SeekPosition.newest)),
+  messageField(
+    proto.SeekInfo.stop,
+    messageField(
+      proto.SeekPosition.specified,
+      uintField(proto.SeekSpecified.number, Number.MAX_SAFE_INTEGER),
+    ),
+  ),
 ]);
 
 export class Deliveries {
@@ -34,8 +42,11 @@ export class Deliveries {
       let isNewest = true;
       const call = connection.call('Deliver', {
         onMessage(response) {
-          const block = getBytes(response, 2);
-          if (block.length === 0) onFailure(`Deliver ended with status ${getUint(response, 1)}`);
+          const block = getBytes(response, proto.DeliverResponse.block);
+          if (block.length === 0)
+            onFailure(
+              `Deliver ended with status ${getUint(response, proto.DeliverResponse.status)}`,
+            );
           else if (isNewest) resolve();
           else deliveries.#add(block);
           isNewest = false;
@@ -60,7 +71,7 @@ export class Deliveries {
   }
 
   #add(block: Uint8Array): void {
-    this.count += getRepeatedBytes(getBytes(block, 2), 1).length;
+    this.count += getRepeatedBytes(getBytes(block, proto.Block.data), proto.BlockData.data).length;
     this.onBlock();
   }
 }

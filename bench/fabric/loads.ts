@@ -2,7 +2,9 @@
  * The ways in which clients submit transactions. Each load runs until it is stopped, and waits for
  * responses before it sends more.
  */
+
 import { fromUtf8, getBytes, getUint } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Histogram } from '../histogram.ts';
 import type { Deliveries } from './deliveries.ts';
 import type { Envelopes } from './envelopes.ts';
@@ -41,9 +43,9 @@ const duplicateAnswers = [
 
 /** Undefined if the transaction was accepted. `response`: orderer.BroadcastResponse */
 function refusalIn(response: Uint8Array): string | undefined {
-  const status = getUint(response, 1);
+  const status = getUint(response, proto.BroadcastResponse.status);
   if (status === 200) return undefined;
-  const info = fromUtf8(getBytes(response, 2));
+  const info = fromUtf8(getBytes(response, proto.BroadcastResponse.info));
   return duplicateAnswers.includes(info) ? undefined : `Broadcast answered ${status} ${info}`;
 }
 

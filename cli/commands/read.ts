@@ -2,12 +2,14 @@
  * `verbatim get | tail | status`: read blocks, transactions, receipts, and the status of the
  * orderers.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import type { BlockJson } from '../../api/json-types.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { createClient, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
@@ -50,7 +52,7 @@ const getTransaction = new Command('tx')
   );
 
 function dataOf(id: string, envelope: Uint8Array): Uint8Array {
-  const headers = parseHeaders(getBytes(envelope, 1));
+  const headers = parseHeaders(getBytes(envelope, proto.Envelope.payload));
   if (headers !== undefined && toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)) === id) {
     return headers.data;
   }

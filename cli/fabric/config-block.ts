@@ -2,6 +2,7 @@
  * Creates the config block with which orderers and peers join a new channel, with the content that
  * Fabric's `configtxgen` writes and its default settings.
  */
+
 import { encodeBlock } from '../../ledger/block.ts';
 import { certificateMetadata, metadataValue } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -17,6 +18,7 @@ import {
   textField,
   uintField,
 } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import { toHex } from '../../ledger/text.ts';
 import { capability, metaPolicy, newGroup, rolePolicy } from './config-group.ts';
 import { encodeConsenter, encodeItems, encodeRaftConsenter, formatAddress } from './consenters.ts';
@@ -67,9 +69,9 @@ export function createConfigBlock(options: ChannelOptions): Uint8Array {
     timestampMs,
     creator: empty,
     nonce,
-    data: messageField(1, config),
+    data: messageField(proto.ConfigEnvelope.config, config),
   });
-  const envelope = bytesField(1, payload); // unsigned: block 0 is trusted by its hash
+  const envelope = bytesField(proto.Envelope.payload, payload); // unsigned: block 0 is trusted by its hash
   const header = { number: 0, previousHash: empty, dataHash: nodeCrypto.sha256(envelope) };
   const metadata = certificateMetadata(metadataValue(0, empty), [], 0);
   return encodeBlock({ header, data: [envelope], metadata });
@@ -79,9 +81,9 @@ function channelGroup(options: ChannelOptions): ConfigGroup {
   return newGroup({
     groups: { Application: applicationGroup(options), Orderer: ordererGroup(options) },
     values: {
-      BlockDataHashingStructure: uintField(1, 2 ** 32 - 1),
+      BlockDataHashingStructure: uintField(proto.BlockDataHashingStructure.width, 2 ** 32 - 1),
       Capabilities: capability(options.peers === '3' ? 'V3_0' : 'V2_0'),
-      HashingAlgorithm: textField(1, 'SHA256'),
+      HashingAlgorithm: textField(proto.HashingAlgorithm.name, 'SHA256'),
     },
     policies: metaPolicies,
   });
@@ -90,7 +92,11 @@ function channelGroup(options: ChannelOptions): ConfigGroup {
 function applicationGroup({ peerOrganisations }: ChannelOptions): ConfigGroup {
   const groups = peerOrganisations.map(({ name, mspId, msp, anchorPeers }) => {
     const peers = anchorPeers.map(({ host, port }) =>
-      messageField(1, textField(1, host), uintField(2, port)),
+      messageField(
+        proto.AnchorPeers.anchorPeers,
+        textField(proto.AnchorPeer.host, host),
+        uintField(proto.AnchorPeer.port, port),
+      ),
     );
     const group = newGroup({
       values: { MSP: msp, ...(peers.length > 0 && { AnchorPeers: concat(peers) }) },
@@ -116,7 +122,9 @@ function applicationGroup({ peerOrganisations }: ChannelOptions): ConfigGroup {
 
 function ordererGroup({ peers, ordererOrganisation, consenters }: ChannelOptions): ConfigGroup {
   const { name, mspId, msp } = ordererOrganisation;
-  const endpoints = consenters.map(({ host, port }) => textField(1, formatAddress(host, port)));
+  const endpoints = consenters.map(({ host, port }) =>
+    textField(proto.OrdererAddresses.addresses, formatAddress(host, port)),
+  );
   const organisation = newGroup({
     values: { MSP: msp, Endpoints: concat(endpoints) },
     policies: {
@@ -128,8 +136,12 @@ function ordererGroup({ peers, ordererOrganisation, consenters }: ChannelOptions
   return newGroup({
     groups: { [name]: organisation },
     values: {
-      BatchSize: concat([uintField(1, 500), uintField(2, 10 << 20), uintField(3, 2 << 20)]),
-      BatchTimeout: textField(1, '2s'),
+      BatchSize: concat([
+        uintField(proto.BatchSize.maxMessageCount, 500),
+        uintField(proto.BatchSize.absoluteMaxBytes, 10 << 20),
+        uintField(proto.BatchSize.preferredMaxBytes, 2 << 20),
+      ]),
+      BatchTimeout: textField(proto.BatchTimeout.timeout, '2s'),
       Capabilities: capability('V2_0'),
       ChannelRestrictions: empty,
       ...(peers === '3'
@@ -146,36 +158,42 @@ function ordererGroup({ peers, ordererOrganisation, consenters }: ChannelOptions
 }
 
 function consensusType(type: string, metadata: Uint8Array): Uint8Array {
-  return concat([textField(1, type), bytesField(2, metadata)]);
+  return concat([
+    textField(proto.ConsensusType.type, type),
+    bytesField(proto.ConsensusType.metadata, metadata),
+  ]);
 }
 
 /** smartbft.Options with the defaults of Fabric's tools. */
 const bftOptions = concat([
-  uintField(1, 100), // request_batch_max_count
-  uintField(2, 10 << 20), // request_batch_max_bytes
-  textField(3, '50ms'), // request_batch_max_interval
-  uintField(4, 200), // incoming_message_buffer_size
-  uintField(5, 400), // request_pool_size
-  textField(6, '2s'), // request_forward_timeout
-  textField(7, '20s'), // request_complain_timeout
-  textField(8, '3m0s'), // request_auto_remove_timeout
-  textField(10, '5s'), // view_change_resend_interval
-  textField(11, '20s'), // view_change_timeout
-  textField(12, '1m0s'), // leader_heartbeat_timeout
-  uintField(13, 10), // leader_heartbeat_count
-  textField(14, '1s'), // collect_timeout
+  uintField(proto.BftOptions.requestBatchMaxCount, 100),
+  uintField(proto.BftOptions.requestBatchMaxBytes, 10 << 20),
+  textField(proto.BftOptions.requestBatchMaxInterval, '50ms'),
+  uintField(proto.BftOptions.incomingMessageBufferSize, 200),
+  uintField(proto.BftOptions.requestPoolSize, 400),
+  textField(proto.BftOptions.requestForwardTimeout, '2s'),
+  textField(proto.BftOptions.requestComplainTimeout, '20s'),
+  textField(proto.BftOptions.requestAutoRemoveTimeout, '3m0s'),
+  textField(proto.BftOptions.viewChangeResendInterval, '5s'),
+  textField(proto.BftOptions.viewChangeTimeout, '20s'),
+  textField(proto.BftOptions.leaderHeartbeatTimeout, '1m0s'),
+  uintField(proto.BftOptions.leaderHeartbeatCount, 10),
+  textField(proto.BftOptions.collectTimeout, '1s'),
 ]);
 
 /** etcdraft.ConfigMetadata */
 function raftMetadata(consenters: readonly Consenter[]): Uint8Array {
-  return concat([encodeItems(consenters.map(encodeRaftConsenter)), messageField(2, raftOptions)]);
+  return concat([
+    encodeItems(consenters.map(encodeRaftConsenter)),
+    messageField(proto.RaftMetadata.options, raftOptions),
+  ]);
 }
 
 /** etcdraft.Options with the defaults of Fabric's tools. */
 const raftOptions = concat([
-  textField(1, '500ms'), // tick_interval
-  uintField(2, 10), // election_tick
-  uintField(3, 1), // heartbeat_tick
-  uintField(4, 5), // max_inflight_blocks
-  uintField(5, 16 << 20), // snapshot_interval_size
+  textField(proto.RaftOptions.tickInterval, '500ms'),
+  uintField(proto.RaftOptions.electionTick, 10),
+  uintField(proto.RaftOptions.heartbeatTick, 1),
+  uintField(proto.RaftOptions.maxInflightBlocks, 5),
+  uintField(proto.RaftOptions.snapshotIntervalSize, 16 << 20),
 ]);

@@ -1,19 +1,14 @@
 /** Builds groups of a first channel config, and the policies that Fabric's tools give them. */
+
 import {
   type ConfigGroup,
   emptyGroup,
   type Policy,
   policyTypes,
 } from '../../ledger/fabric/config-tree.ts';
-import {
-  bytesField,
-  concat,
-  empty,
-  messageField,
-  textField,
-  uintField,
-  varint,
-} from '../../ledger/protobuf.ts';
+import { encodeThreshold } from '../../ledger/fabric/encode-policy.ts';
+import { concat, empty, messageField, textField, uintField } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 
 /** The policy that changes an element. */
 const modPolicy = 'Admins';
@@ -47,14 +42,21 @@ function sortedMap<Content, Element>(
 
 /** common.Capabilities with one entry. */
 export function capability(name: string): Uint8Array {
-  return messageField(1, textField(1, name), messageField(2, empty));
+  return messageField(
+    proto.Capabilities.capabilities,
+    textField(proto.MapEntry.key, name),
+    messageField(proto.MapEntry.value, empty),
+  );
 }
 
 const metaRules = { ANY: 0, ALL: 1, MAJORITY: 2 } as const;
 
 /** Combines the policies with the name `subPolicy` of all groups below. */
 export function metaPolicy(rule: keyof typeof metaRules, subPolicy: string): Policy {
-  const value = concat([textField(1, subPolicy), uintField(2, metaRules[rule])]);
+  const value = concat([
+    textField(proto.ImplicitMetaPolicy.subPolicy, subPolicy),
+    uintField(proto.ImplicitMetaPolicy.rule, metaRules[rule]),
+  ]);
   return { type: policyTypes.implicitMeta, value };
 }
 
@@ -62,11 +64,9 @@ const mspRoles = { member: 0, admin: 1, client: 2, peer: 3, orderer: 4 } as cons
 
 /** Requires one signature by an identity of the organisation with one of these roles. */
 export function rolePolicy(mspId: string, ...roles: readonly (keyof typeof mspRoles)[]): Policy {
-  // `signed_by` is part of a oneof, which is encoded even if it is 0.
-  const signedBy = roles.map((_, index) => messageField(2, varint(8), varint(index)));
+  const organisation = textField(proto.MSPRole.mspIdentifier, mspId);
   const principals = roles.map((role) =>
-    messageField(3, bytesField(2, concat([textField(1, mspId), uintField(2, mspRoles[role])]))),
+    concat([organisation, uintField(proto.MSPRole.role, mspRoles[role])]),
   );
-  const rule = messageField(2, messageField(2, uintField(1, 1), ...signedBy));
-  return { type: policyTypes.signature, value: concat([rule, ...principals]) };
+  return { type: policyTypes.signature, value: encodeThreshold(1, 'role', principals) };
 }

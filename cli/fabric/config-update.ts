@@ -2,6 +2,7 @@
  * Creates config updates that change the consenters of a channel: the list of consenters, the policy
  * BlockValidation, which must name the same ones, and the endpoints of their organisations.
  */
+
 import { randomBytes } from 'node:crypto';
 import type { LocalIdentity } from '../../fabric/channels/channel.ts';
 import {
@@ -32,6 +33,7 @@ import {
   messageField,
   textField,
 } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import { Failure } from '../terminal/failure.ts';
 import { encodeConsenter, encodeItems, encodeRaftConsenter } from './consenters.ts';
 
@@ -65,9 +67,9 @@ export function createConsenterUpdate(
     encodeGroup({ ...stub(channel), groups: new Map([['Orderer', orderer]]) }),
   );
   return concat([
-    textField(1, config.channel),
-    messageField(2, readSet),
-    messageField(3, writeSet),
+    textField(proto.ConfigUpdate.channelId, config.channel),
+    messageField(proto.ConfigUpdate.readSet, readSet),
+    messageField(proto.ConfigUpdate.writeSet, writeSet),
   ]);
 }
 
@@ -119,14 +121,22 @@ function consentersValue(
   const { type, metadata } = config.consensus;
   const isRaft = type === 'etcdraft';
   const list = isRaft ? metadata : (orderer.values.get('Orderers')?.value ?? empty);
-  const present = getRepeatedBytes(list, 1);
+  const present = getRepeatedBytes(list, proto.Orderers.consenterMapping);
   const encode = isRaft ? encodeRaftConsenter : encodeConsenter;
   const items = encodeItems(
     consenters.map((each) => present[config.consenters.indexOf(each)] ?? encode(each)),
   );
   if (!isRaft) return { Orderers: items };
-  const nextMetadata = concat([items, messageField(2, getBytes(metadata, 2))]);
-  return { ConsensusType: concat([textField(1, type), bytesField(2, nextMetadata)]) };
+  const nextMetadata = concat([
+    items,
+    messageField(proto.RaftMetadata.options, getBytes(metadata, proto.RaftMetadata.options)),
+  ]);
+  return {
+    ConsensusType: concat([
+      textField(proto.ConsensusType.type, type),
+      bytesField(proto.ConsensusType.metadata, nextMetadata),
+    ]),
+  };
 }
 
 /** The organisations whose endpoints differ, by the names of their groups. */
@@ -135,10 +145,14 @@ function changedOrganisations(
   endpoints: FabricConfig['ordererEndpoints'],
 ): ReadonlyMap<string, ConfigGroup> {
   const changed = [...orderer.groups].flatMap(([name, group]) => {
-    const msp = getBytes(group.values.get('MSP')?.value ?? empty, 2);
-    const addresses = endpoints.find(({ mspId }) => mspId === fromUtf8(getBytes(msp, 1)));
+    const msp = getBytes(group.values.get('MSP')?.value ?? empty, proto.MSPConfig.config);
+    const addresses = endpoints.find(
+      ({ mspId }) => mspId === fromUtf8(getBytes(msp, proto.FabricMSPConfig.name)),
+    );
     if (addresses === undefined) return [];
-    const value = concat(addresses.endpoints.map((address) => textField(1, address)));
+    const value = concat(
+      addresses.endpoints.map((address) => textField(proto.OrdererAddresses.addresses, address)),
+    );
     const values = changedValues(group, { Endpoints: value });
     return values.size === 0 ? [] : [[name, { ...stub(group), values }] as const];
   });
@@ -156,11 +170,15 @@ export function signConfigUpdate(
 ): Uint8Array {
   const signatures = administrators.map((administrator) => {
     const header = concat([
-      bytesField(1, identityOf(administrator)),
-      bytesField(2, randomBytes(24)),
+      bytesField(proto.SignatureHeader.creator, identityOf(administrator)),
+      bytesField(proto.SignatureHeader.nonce, randomBytes(24)),
     ]);
     const signature = administrator.signer.sign(concat([header, update]));
-    return messageField(2, bytesField(1, header), bytesField(2, signature));
+    return messageField(
+      proto.ConfigUpdateEnvelope.signatures,
+      bytesField(proto.ConfigSignature.signatureHeader, header),
+      bytesField(proto.ConfigSignature.signature, signature),
+    );
   });
   const [sender] = administrators;
   const payload = encodePayload({
@@ -169,7 +187,7 @@ export function signConfigUpdate(
     timestampMs: Date.now(),
     creator: identityOf(sender),
     nonce: randomBytes(24),
-    data: concat([bytesField(1, update), ...signatures]),
+    data: concat([bytesField(proto.ConfigUpdateEnvelope.configUpdate, update), ...signatures]),
   });
   return encodeEnvelope(payload, sender.signer.sign(payload));
 }

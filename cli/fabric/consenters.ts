@@ -1,33 +1,35 @@
 /** Encodes the consenters of a channel config in the two forms that it can have. */
+
 import type { Consenter } from '../../ledger/fabric/values.ts';
 import { concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 
 /** common.Consenter, an item of common.Orderers in BFT channels. */
 export function encodeConsenter(consenter: Consenter): Uint8Array {
   return concat([
-    uintField(1, consenter.id),
-    textField(2, consenter.host),
-    uintField(3, consenter.port),
-    textField(4, consenter.mspId),
-    textField(5, consenter.identity),
-    textField(6, consenter.clientTlsCertificate),
-    textField(7, consenter.serverTlsCertificate),
+    uintField(proto.Consenter.id, consenter.id),
+    textField(proto.Consenter.host, consenter.host),
+    uintField(proto.Consenter.port, consenter.port),
+    textField(proto.Consenter.mspId, consenter.mspId),
+    textField(proto.Consenter.identity, consenter.identity),
+    textField(proto.Consenter.clientTlsCert, consenter.clientTlsCertificate),
+    textField(proto.Consenter.serverTlsCert, consenter.serverTlsCertificate),
   ]);
 }
 
 /** etcdraft.Consenter, an item of etcdraft.ConfigMetadata in Raft channels. */
 export function encodeRaftConsenter(consenter: Consenter): Uint8Array {
   return concat([
-    textField(1, consenter.host),
-    uintField(2, consenter.port),
-    textField(3, consenter.clientTlsCertificate),
-    textField(4, consenter.serverTlsCertificate),
+    textField(proto.RaftConsenter.host, consenter.host),
+    uintField(proto.RaftConsenter.port, consenter.port),
+    textField(proto.RaftConsenter.clientTlsCert, consenter.clientTlsCertificate),
+    textField(proto.RaftConsenter.serverTlsCert, consenter.serverTlsCertificate),
   ]);
 }
 
 /** common.Orderers, and the first field of etcdraft.ConfigMetadata */
 export function encodeItems(items: readonly Uint8Array[]): Uint8Array {
-  return concat(items.map((item) => messageField(1, item)));
+  return concat(items.map((item) => messageField(proto.Orderers.consenterMapping, item)));
 }
 
 /** `host:port`, with an IPv6 address in brackets. */

@@ -22,6 +22,7 @@ import {
   messageField,
   uintField,
 } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import { Failure } from '../terminal/failure.ts';
 
 const requestTimeoutMs = 30_000;
@@ -37,11 +38,17 @@ export type OrdererAccess = {
 
 /** The config of the channel in force after its newest block. */
 export async function fetchConfig(access: OrdererAccess, channel: string): Promise<FabricConfig> {
-  const newest = await fetchBlock(access, channel, messageField(1));
-  const value = getBytes(parseBlock(newest)?.metadata[0] ?? empty, 1);
+  const newest = await fetchBlock(access, channel, messageField(proto.SeekPosition.newest));
+  const value = getBytes(parseBlock(newest)?.metadata[0] ?? empty, proto.Metadata.value);
   // common.OrdererBlockMetadata.last_config.index
-  const index = getUint(getBytes(value, 1), 1);
-  const position = messageField(3, uintField(1, index));
+  const index = getUint(
+    getBytes(value, proto.OrdererBlockMetadata.lastConfig),
+    proto.LastConfig.index,
+  );
+  const position = messageField(
+    proto.SeekPosition.specified,
+    uintField(proto.SeekSpecified.number, index),
+  );
   return fabricConfigOfBlock(nodeCrypto, await fetchBlock(access, channel, position));
 }
 
@@ -58,16 +65,19 @@ async function fetchBlock(
     timestampMs: Date.now(),
     creator: serializedIdentity(mspId, certificate),
     nonce: randomBytes(24),
-    data: concat([messageField(1, position), messageField(2, position)]),
+    data: concat([
+      messageField(proto.SeekInfo.start, position),
+      messageField(proto.SeekInfo.stop, position),
+    ]),
   });
   const response = await call(access, 'Deliver', encodeEnvelope(payload, signer.sign(payload)));
-  const block = getBytes(response, 2);
+  const block = getBytes(response, proto.DeliverResponse.block);
   if (block.length > 0) return block;
   const reasons: Record<number, string> = {
     403: 'this identity may not read it',
     404: 'it does not take part in it',
   };
-  const status = getUint(response, 1);
+  const status = getUint(response, proto.BroadcastResponse.status);
   const reason = reasons[status] ?? `status ${status}`;
   throw new Failure(
     'rejected',
@@ -78,9 +88,9 @@ async function fetchBlock(
 /** Submits an envelope. Throws a Failure with the orderer's reason if it is rejected. */
 export async function broadcast(access: OrdererAccess, envelope: Uint8Array): Promise<void> {
   const response = await call(access, 'Broadcast', envelope);
-  const status = getUint(response, 1);
+  const status = getUint(response, proto.BroadcastResponse.status);
   if (status === success) return;
-  const reason = fromUtf8(getBytes(response, 2)) || `status ${status}`;
+  const reason = fromUtf8(getBytes(response, proto.BroadcastResponse.info)) || `status ${status}`;
   throw new Failure('rejected', `The orderer at ${access.address} rejected it: ${reason}`);
 }
 

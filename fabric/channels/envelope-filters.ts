@@ -2,9 +2,11 @@
  * The checks of an envelope before it is ordered, with Fabric's texts. The signature of an ordinary
  * transaction is verified by the channel, in its own thread.
  */
+
 import { X509Certificate } from 'node:crypto';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { fromUtf8, getBytes } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Envelope } from './envelope-headers.ts';
 
 /** `status` is one of common.Status; `info` is empty if the envelope was accepted. */
@@ -82,7 +84,9 @@ export function expirationMs(config: FabricConfig, creator: Uint8Array): number 
   if (identity !== undefined) return identity.notAfterMs;
   // The certificate of an unknown organisation.
   try {
-    const { validTo } = new X509Certificate(fromUtf8(getBytes(creator, 2)));
+    const { validTo } = new X509Certificate(
+      fromUtf8(getBytes(creator, proto.SerializedIdentity.idBytes)),
+    );
     return Date.parse(validTo);
   } catch {
     return Number.POSITIVE_INFINITY;

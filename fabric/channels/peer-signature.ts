@@ -4,6 +4,7 @@
  * which peers do not know. So each orderer also signs the blocks that it delivers with its identity:
  * peers of such channels require one signature of an orderer.
  */
+
 import { randomBytes } from 'node:crypto';
 import {
   encodeBlockSuffix,
@@ -14,6 +15,7 @@ import {
 import { parseCertificate, signBlock } from '../../ledger/certificate.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { bytesField, concat, getBytes, messageField } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { LocalIdentity } from './channel.ts';
 
@@ -31,12 +33,16 @@ export function copyForPeers(block: Uint8Array, identity: LocalIdentity): Uint8A
   const { value } = certificate;
   const signed = signBlock({ ...name, signer }, randomBytes(24), value, headerDer(header));
   const signature = messageField(
-    2,
-    bytesField(1, signed.identifierHeader),
-    bytesField(2, signed.signature),
+    proto.Metadata.signatures,
+    bytesField(proto.MetadataSignature.signatureHeader, signed.identifierHeader),
+    bytesField(proto.MetadataSignature.signature, signed.signature),
   );
   const [slot, ...others] = metadata as [Uint8Array, ...Uint8Array[]];
-  const first = concat([bytesField(1, value), signature, messageField(certificateField, slot)]);
+  const first = concat([
+    bytesField(proto.Metadata.value, value),
+    signature,
+    messageField(certificateField, slot),
+  ]);
   return replaceMetadata(block, metadata, [first, ...others]);
 }
 
@@ -50,7 +56,13 @@ export function restoreCertificate(block: Uint8Array): Uint8Array {
 
 /** TLS certificates belong to no organisation. */
 function hasTlsSigner({ consenter, identifierHeader }: BlockSignature): boolean {
-  return consenter === 0 && getBytes(getBytes(identifierHeader, 1), 1).length === 0;
+  return (
+    consenter === 0 &&
+    getBytes(
+      getBytes(identifierHeader, proto.SignatureHeader.creator),
+      proto.SerializedIdentity.mspid,
+    ).length === 0
+  );
 }
 
 function replaceMetadata(

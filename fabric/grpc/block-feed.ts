@@ -2,9 +2,11 @@
  * The blocks of one channel as encoded responses, for all its Deliver streams: most of them request
  * the same newest blocks at the same time.
  */
+
 import { ConcurrencyLimit } from '../../api/http/response-buffers.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { FieldReader, getBytes, messageField } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Channel } from '../channels/channel.ts';
 import { readHeaders } from '../channels/envelope-headers.ts';
 import { encodeDeliverBlock } from './responses.ts';
@@ -32,8 +34,8 @@ export class BlockResponse {
     this.#headersOnly ??= isConfigBlock(this.#block)
       ? this.full
       : encodeDeliverBlock(
-          messageField(1, getBytes(this.#block, 1)),
-          messageField(3, getBytes(this.#block, 3)),
+          messageField(proto.Block.header, getBytes(this.#block, proto.Block.header)),
+          messageField(proto.Block.metadata, getBytes(this.#block, proto.Block.metadata)),
         );
     return this.#headersOnly;
   }
@@ -41,10 +43,10 @@ export class BlockResponse {
 
 /** True if the only envelope has a type that Fabric's peers take for a config. */
 function isConfigBlock(block: Uint8Array): boolean {
-  const data = new FieldReader(getBytes(block, 2));
-  const envelope = data.message(1);
+  const data = new FieldReader(getBytes(block, proto.Block.data));
+  const envelope = data.message(proto.BlockData.data);
   if (envelope === undefined || !data.isFinished) return false;
-  const headers = readHeaders(getBytes(envelope, 1));
+  const headers = readHeaders(getBytes(envelope, proto.Envelope.payload));
   return (
     typeof headers !== 'string' &&
     (headers.type === headerTypes.config || headers.type === headerTypes.ordererTransaction)

@@ -2,6 +2,7 @@
  * Reads the chain of another orderer through its Deliver service, also of Fabric's own orderers. The
  * caller verifies the blocks.
  */
+
 import { createHash, randomBytes, X509Certificate } from 'node:crypto';
 import { type Client, status as codes, type ServiceError } from '@grpc/grpc-js';
 import { encodeEnvelope, headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
@@ -16,6 +17,7 @@ import {
   textField,
   uintField,
 } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
 import type { LocalIdentity } from '../channels/channel.ts';
@@ -46,13 +48,14 @@ const hashBytesMax = 32;
 const paths = { orderer: '/orderer.AtomicBroadcast/Deliver', peer: '/protos.Deliver/Deliver' };
 const raw = (message: Uint8Array): Buffer => Buffer.from(message);
 
-const newest = messageField(1);
-const specified = (number: number): Uint8Array => messageField(3, uintField(1, number));
+const newest = messageField(proto.SeekPosition.newest);
+const specified = (number: number): Uint8Array =>
+  messageField(proto.SeekPosition.specified, uintField(proto.SeekSpecified.number, number));
 
 /** Fields of orderer.SeekInfo. */
-const failIfNotReady = uintField(3, 1);
-const bestEffort = uintField(4, 1);
-const headersOnly = uintField(5, 1);
+const failIfNotReady = uintField(proto.SeekInfo.behavior, 1);
+const bestEffort = uintField(proto.SeekInfo.errorResponse, 1);
+const headersOnly = uintField(proto.SeekInfo.contentType, 1);
 
 export class DeliverClient implements RemoteChain {
   readonly name: string;
@@ -102,8 +105,12 @@ export class DeliverClient implements RemoteChain {
     const range = [specified(from), specified(to - 1)] as const;
     const options = concat([failIfNotReady, bestEffort, headersOnly]);
     await this.#seek(range, options, responseTimeoutMs, (block) => {
-      const header = new FieldReader(getBytes(block, 1));
-      const [number, previousHash, dataHash] = [header.uint(1), header.bytes(2), header.bytes(3)];
+      const header = new FieldReader(getBytes(block, proto.Block.header));
+      const [number, previousHash, dataHash] = [
+        header.uint(proto.BlockHeader.number),
+        header.bytes(proto.BlockHeader.previousHash),
+        header.bytes(proto.BlockHeader.dataHash),
+      ];
       if (previousHash.length > hashBytesMax || dataHash.length > hashBytesMax) return false;
       headers.push({
         number,
@@ -127,7 +134,7 @@ export class DeliverClient implements RemoteChain {
   ): Promise<number | undefined> {
     let height: number | undefined;
     await this.#seek(range, concat([bestEffort, headersOnly]), timeoutMs, (block) => {
-      height = getUint(getBytes(block, 1), 1) + 1;
+      height = getUint(getBytes(block, proto.Block.header), proto.BlockHeader.number) + 1;
       return false;
     });
     return height;
@@ -143,7 +150,11 @@ export class DeliverClient implements RemoteChain {
     timeoutMs: number,
     onBlock: (block: Uint8Array) => boolean,
   ): Promise<void> {
-    const info = concat([messageField(1, start), messageField(2, stop), options]);
+    const info = concat([
+      messageField(proto.SeekInfo.start, start),
+      messageField(proto.SeekInfo.stop, stop),
+      options,
+    ]);
     const path = this.#options.isPeer ? paths.peer : paths.orderer;
     const call = this.#client.makeBidiStreamRequest(path, raw, (message) => message, {
       deadline: Date.now() + timeoutMs,
@@ -152,9 +163,14 @@ export class DeliverClient implements RemoteChain {
       call.on('data', (message: Buffer) => {
         const response = new FieldReader(message);
         // The block gets memory of its own: it may be transferred to another thread.
-        if (response.number === 2 && onBlock(Uint8Array.from(response.view))) return;
+        if (
+          response.number === proto.DeliverResponse.block &&
+          onBlock(Uint8Array.from(response.view))
+        )
+          return;
         call.cancel();
-        const isRefused = response.number === 1 && ![200, 404].includes(response.value);
+        const isRefused =
+          response.number === proto.DeliverResponse.status && ![200, 404].includes(response.value);
         if (isRefused) reject(new Error(`${this.name} answered with status ${response.value}`));
         else resolve();
       });
@@ -171,21 +187,30 @@ export class DeliverClient implements RemoteChain {
     const { channel, identity, now = Date.now } = this.#options;
     const nowMs = now();
     const timestamp = concat([
-      uintField(1, Math.floor(nowMs / 1000)),
-      uintField(2, (nowMs % 1000) * 1_000_000),
+      uintField(proto.Timestamp.seconds, Math.floor(nowMs / 1000)),
+      uintField(proto.Timestamp.nanos, (nowMs % 1000) * 1_000_000),
     ]);
     const channelHeader = concat([
-      uintField(1, headerTypes.deliverSeekInfo),
-      bytesField(3, timestamp),
-      textField(4, channel),
-      bytesField(8, this.#certificateHash),
+      uintField(proto.ChannelHeader.type, headerTypes.deliverSeekInfo),
+      bytesField(proto.ChannelHeader.timestamp, timestamp),
+      textField(proto.ChannelHeader.channelId, channel),
+      bytesField(proto.ChannelHeader.tlsCertHash, this.#certificateHash),
     ]);
     const signatureHeader = concat([
-      bytesField(1, serializedIdentity(identity.mspId, identity.certificate)),
-      bytesField(2, randomBytes(24)),
+      bytesField(
+        proto.SignatureHeader.creator,
+        serializedIdentity(identity.mspId, identity.certificate),
+      ),
+      bytesField(proto.SignatureHeader.nonce, randomBytes(24)),
     ]);
-    const header = concat([bytesField(1, channelHeader), bytesField(2, signatureHeader)]);
-    const payload = concat([messageField(1, header), bytesField(2, seekInfo)]);
+    const header = concat([
+      bytesField(proto.Header.channelHeader, channelHeader),
+      bytesField(proto.Header.signatureHeader, signatureHeader),
+    ]);
+    const payload = concat([
+      messageField(proto.Payload.header, header),
+      bytesField(proto.Payload.data, seekInfo),
+    ]);
     return encodeEnvelope(payload, identity.signer.sign(payload));
   }
 }

@@ -2,8 +2,10 @@
  * Deliver: a client requests a range of blocks, gets them as they are committed, and then a status.
  * After status 200, it may send the next request on the same stream.
  */
+
 import { createHash } from 'node:crypto';
 import { equalBytes, getUint } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import { isLeaderless } from '../channels/channel.ts';
 import {
@@ -129,7 +131,10 @@ function refuse(
 /** NaN if there is no timestamp. */
 function timestampMs({ timestamp }: EnvelopeHeaders): number {
   if (timestamp === undefined) return Number.NaN;
-  return getUint(timestamp, 1) * 1000 + getUint(timestamp, 2) / 1_000_000;
+  return (
+    getUint(timestamp, proto.Timestamp.seconds) * 1000 +
+    getUint(timestamp, proto.Timestamp.nanos) / 1_000_000
+  );
 }
 
 async function deliver(

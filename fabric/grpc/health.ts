@@ -1,10 +1,12 @@
 /** grpc.health.v1.Health. A client that reaches the server is told that its services are available. */
+
 import { fromUtf8, getBytes, uintField } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import { grpcCodes } from './http2/grpc-status.ts';
 
-const serving = Buffer.from(uintField(1, 1));
-const unknownService = Buffer.from(uintField(1, 3));
+const serving = Buffer.from(uintField(proto.HealthCheckResponse.status, 1));
+const unknownService = Buffer.from(uintField(proto.HealthCheckResponse.status, 3));
 
 const services: ReadonlySet<string> = new Set([
   '',
@@ -16,7 +18,8 @@ const services: ReadonlySet<string> = new Set([
 const requestBytesMax = 4_096;
 
 const isKnown = (request: Buffer): boolean =>
-  request.length <= requestBytesMax && services.has(fromUtf8(getBytes(request, 1)));
+  request.length <= requestBytesMax &&
+  services.has(fromUtf8(getBytes(request, proto.HealthCheckRequest.service)));
 
 export function serveHealthCheck(call: Call): CallHandler {
   return handler(call, (request) => {

@@ -1,5 +1,7 @@
 /** Encodes the responses of Broadcast and Deliver. */
+
 import { concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { SubmissionResult } from '../channels/envelope-filters.ts';
 import { type GrpcStatus, grpcCodes } from './http2/grpc-status.ts';
 
@@ -19,22 +21,27 @@ export function statusName(status: Status): string {
   return statusNames[status];
 }
 
-const accepted = Buffer.from(uintField(1, 200));
+const accepted = Buffer.from(uintField(proto.BroadcastResponse.status, 200));
 
 /** orderer.BroadcastResponse */
 export function encodeBroadcastResponse({ status, info }: SubmissionResult): Buffer {
   if (status === 200) return accepted;
-  return Buffer.from(concat([uintField(1, status), textField(2, info)]));
+  return Buffer.from(
+    concat([
+      uintField(proto.BroadcastResponse.status, status),
+      textField(proto.BroadcastResponse.info, info),
+    ]),
+  );
 }
 
 /** orderer.DeliverResponse with a status, which ends a request. */
 export function encodeDeliverStatus(status: Status): Buffer {
-  return Buffer.from(uintField(1, status));
+  return Buffer.from(uintField(proto.DeliverResponse.status, status));
 }
 
 /** orderer.DeliverResponse with the parts of an encoded common.Block. */
 export function encodeDeliverBlock(...block: readonly Uint8Array[]): Buffer {
-  const { buffer, byteOffset, length } = messageField(2, ...block);
+  const { buffer, byteOffset, length } = messageField(proto.DeliverResponse.block, ...block);
   return Buffer.from(buffer, byteOffset, length);
 }
 

@@ -1,5 +1,7 @@
 /** Reads orderer.SeekInfo: which blocks a client of Deliver requests. */
+
 import { FieldReader, getUint, wireTypes } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 
 export type SeekPosition =
   | { readonly kind: 'newest' | 'oldest' | 'next' }
@@ -23,22 +25,23 @@ export type SeekInfo = {
 export function readSeekInfo(message: Uint8Array): SeekInfo | undefined {
   const positions: (SeekPosition | undefined)[] = [];
   const numbers = [0, 0, 0, 0, 0, 0];
+  const { start, stop, behavior, errorResponse, contentType } = proto.SeekInfo;
   const reader = new FieldReader(message);
   for (; reader.number !== 0; reader.next()) {
     const { number, wireType, value } = reader;
-    if (number <= 2 && wireType === wireTypes.bytes) {
+    if (number <= stop && wireType === wireTypes.bytes) {
       const position = readPosition(reader.view);
       if (position === undefined) return undefined;
       positions[number] = position;
-    } else if (number <= 5 && wireType === wireTypes.varint) numbers[number] = value;
+    } else if (number <= contentType && wireType === wireTypes.varint) numbers[number] = value;
   }
   if (!reader.isFinished) return undefined;
   return {
-    start: positions[1],
-    stop: positions[2],
-    failsIfNotReady: numbers[3] === 1,
-    isBestEffort: numbers[4] === 1,
-    wantsHeaders: numbers[5] === 1,
+    start: positions[start],
+    stop: positions[stop],
+    failsIfNotReady: numbers[behavior] === 1,
+    isBestEffort: numbers[errorResponse] === 1,
+    wantsHeaders: numbers[contentType] === 1,
   };
 }
 
@@ -47,10 +50,11 @@ function readPosition(message: Uint8Array): SeekPosition | undefined {
   const reader = new FieldReader(message);
   for (; reader.number !== 0; reader.next()) {
     if (reader.wireType !== wireTypes.bytes) continue;
-    if (reader.number === 1) position = { kind: 'newest' };
-    else if (reader.number === 2) position = { kind: 'oldest' };
-    else if (reader.number === 3) position = { kind: 'specified', number: getUint(reader.view, 1) };
-    else if (reader.number === 4) position = { kind: 'next' };
+    if (reader.number === proto.SeekPosition.newest) position = { kind: 'newest' };
+    else if (reader.number === proto.SeekPosition.oldest) position = { kind: 'oldest' };
+    else if (reader.number === proto.SeekPosition.specified)
+      position = { kind: 'specified', number: getUint(reader.view, proto.SeekSpecified.number) };
+    else if (reader.number === proto.SeekPosition.nextCommit) position = { kind: 'next' };
   }
   return reader.isFinished ? position : undefined;
 }

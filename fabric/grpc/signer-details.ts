@@ -3,6 +3,7 @@
 import { nodeCertificates } from '../../ledger/crypto/node.ts';
 import { parsePem } from '../../ledger/msp/certificate-authorities.ts';
 import { fromUtf8, getBytes } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import { parseDeferringKey } from '../../ledger/x509/certificate.ts';
 import { describeCertificate } from '../../ledger/x509/description.ts';
 
@@ -13,8 +14,14 @@ const mspIdBytesMax = 256;
 
 /** `creator`: msp.SerializedIdentity, as the client has sent it. */
 export function signerDetails(creator: Uint8Array): SignerDetails {
-  const msp = fromUtf8(getBytes(creator, 1).subarray(0, mspIdBytesMax));
-  const certificate = parsePem(nodeCertificates, getBytes(creator, 2), parseDeferringKey);
+  const msp = fromUtf8(
+    getBytes(creator, proto.SerializedIdentity.mspid).subarray(0, mspIdBytesMax),
+  );
+  const certificate = parsePem(
+    nodeCertificates,
+    getBytes(creator, proto.SerializedIdentity.idBytes),
+    parseDeferringKey,
+  );
   if (typeof certificate === 'string') return { msp, certificate: 'missing or malformed' };
   const { subject, issuer, serialNumber } = describeCertificate(certificate);
   return { msp, subject, issuer, serialNumber };

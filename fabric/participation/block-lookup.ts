@@ -1,5 +1,7 @@
 /** Finds the blocks that `GET …/blocks/{id}` names. */
+
 import { getBytes, getRepeatedBytes, getUint } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Channel } from '../channels/channel.ts';
 import { ApiError } from './api-error.ts';
 
@@ -29,8 +31,14 @@ async function readBlock(channel: Blocks, number: number): Promise<Uint8Array> {
 
 /** Number of the config in force at a block, from common.OrdererBlockMetadata or common.LastConfig. */
 function lastConfigOf(block: Uint8Array): number {
-  const [signatures, lastConfig] = getRepeatedBytes(getBytes(block, 3), 1);
-  const value = getBytes(signatures ?? new Uint8Array(0), 1);
-  const message = value.length > 0 ? getBytes(value, 1) : getBytes(lastConfig ?? value, 1);
-  return getUint(message, 1);
+  const [signatures, lastConfig] = getRepeatedBytes(
+    getBytes(block, proto.Block.metadata),
+    proto.BlockMetadata.metadata,
+  );
+  const value = getBytes(signatures ?? new Uint8Array(0), proto.Metadata.value);
+  const message =
+    value.length > 0
+      ? getBytes(value, proto.OrdererBlockMetadata.lastConfig)
+      : getBytes(lastConfig ?? value, proto.Metadata.value);
+  return getUint(message, proto.LastConfig.index);
 }

@@ -1,4 +1,5 @@
 /** Checks the files that administrators upload, with Fabric's errors. */
+
 import { hashData, parseBlock } from '../../ledger/block.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
@@ -10,6 +11,7 @@ import {
 } from '../../ledger/fabric/envelopes.ts';
 import { Message } from '../../ledger/fabric/message.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 
 /**
  * The config of a block with which this orderer can join a channel. Throws an Error if there is none.
@@ -21,9 +23,11 @@ export function readJoinBlock(crypto: Crypto, bytes: Uint8Array): FabricConfig {
     () => {
       const block = new Message(bytes);
       return {
-        dataHash: new Message(block.bytes(1)).bytes(3),
-        envelopes: new Message(block.bytes(2)).repeated(1),
-        metadata: new Message(block.bytes(3)).repeated(1),
+        dataHash: new Message(block.bytes(proto.Block.header)).bytes(proto.BlockHeader.dataHash),
+        envelopes: new Message(block.bytes(proto.Block.data)).repeated(proto.BlockData.data),
+        metadata: new Message(block.bytes(proto.Block.metadata)).repeated(
+          proto.BlockMetadata.metadata,
+        ),
       };
     },
   );
@@ -62,12 +66,18 @@ export function readUpdateChannel(bytes: Uint8Array): string {
   return attempt(
     ({ message }) => `invalid config update envelope: ${message}`,
     () => {
-      const payload = attempt('bad payload', () => new Message(envelope.bytes(1)));
-      const header = attempt('bad payload', () => new Message(payload.bytes(1)));
-      if (!header.has(1)) throw new Error('bad header');
+      const payload = attempt(
+        'bad payload',
+        () => new Message(envelope.bytes(proto.Envelope.payload)),
+      );
+      const header = attempt('bad payload', () => new Message(payload.bytes(proto.Payload.header)));
+      if (!header.has(proto.Header.channelHeader)) throw new Error('bad header');
       const { type, channel } = attempt('could not unmarshall channel header', () => {
-        const channelHeader = new Message(header.bytes(1));
-        return { type: channelHeader.int32(1), channel: channelHeader.text(4) };
+        const channelHeader = new Message(header.bytes(proto.Header.channelHeader));
+        return {
+          type: channelHeader.int32(proto.ChannelHeader.type),
+          channel: channelHeader.text(proto.ChannelHeader.channelId),
+        };
       });
       if (type !== headerTypes.configUpdate) throw new Error('bad type');
       if (channel === '') throw new Error('empty channel id');

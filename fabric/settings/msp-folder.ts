@@ -1,27 +1,29 @@
 /** Reads the certificates and rules of an organisation from an MSP folder, as Fabric's tools lay it out. */
+
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { bytesField, concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import { readPem } from '../../ledger/x509/pem.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { isSection, readYaml, type Section } from './yaml-file.ts';
 
 /** Fields of msp.FabricMSPConfig, with their folders. */
 const folders = [
-  [2, 'cacerts'],
-  [3, 'intermediatecerts'],
-  [4, 'admincerts'],
-  [5, 'crls'],
+  [proto.FabricMSPConfig.rootCerts, 'cacerts'],
+  [proto.FabricMSPConfig.intermediateCerts, 'intermediatecerts'],
+  [proto.FabricMSPConfig.admins, 'admincerts'],
+  [proto.FabricMSPConfig.revocationList, 'crls'],
 ] as const;
 /** What the YAML reader of Fabric takes for true in `config.yaml`. */
 const truePattern = /^(true|yes|y|on)$/i;
 
 /** Fields of msp.FabricNodeOUs, with their keys in `config.yaml`. */
 const nodeOus = [
-  [2, 'ClientOUIdentifier'],
-  [3, 'PeerOUIdentifier'],
-  [4, 'AdminOUIdentifier'],
-  [5, 'OrdererOUIdentifier'],
+  [proto.FabricNodeOUs.clientOuIdentifier, 'ClientOUIdentifier'],
+  [proto.FabricNodeOUs.peerOuIdentifier, 'PeerOUIdentifier'],
+  [proto.FabricNodeOUs.adminOuIdentifier, 'AdminOUIdentifier'],
+  [proto.FabricNodeOUs.ordererOuIdentifier, 'OrdererOUIdentifier'],
 ] as const;
 
 /** The msp.MSPConfig of the organisation `id`. `readMsp` validates the certificates. */
@@ -30,19 +32,24 @@ export function readMspFolder(folder: string, id: string): Uint8Array {
   const configFile = join(folder, 'config.yaml');
   const config = existsSync(configFile) ? readYaml(configFile) : undefined;
   const rules = isSection(config) ? config : {};
-  const hashes = concat([textField(1, 'SHA2'), textField(2, 'SHA256')]);
-  const tlsRoots = pemFields(9, join(folder, 'tlscacerts'));
+  const hashes = concat([
+    textField(proto.FabricCryptoConfig.signatureHashFamily, 'SHA2'),
+    textField(proto.FabricCryptoConfig.identityIdentifierHashFunction, 'SHA256'),
+  ]);
+  const tlsRoots = pemFields(proto.FabricMSPConfig.tlsRootCerts, join(folder, 'tlscacerts'));
   const fabricConfig = concat([
-    textField(1, id),
+    textField(proto.FabricMSPConfig.name, id),
     ...folders.flatMap(([field, name]) => pemFields(field, join(folder, name))),
     ...organizationalUnits(folder, rules),
-    messageField(8, hashes),
+    messageField(proto.FabricMSPConfig.cryptoConfig, hashes),
     ...tlsRoots,
     // Fabric ignores intermediate authorities without a root.
-    ...(tlsRoots.length > 0 ? pemFields(10, join(folder, 'tlsintermediatecerts')) : []),
+    ...(tlsRoots.length > 0
+      ? pemFields(proto.FabricMSPConfig.tlsIntermediateCerts, join(folder, 'tlsintermediatecerts'))
+      : []),
     ...nodeOuField(folder, rules),
   ]);
-  return bytesField(2, fabricConfig);
+  return bytesField(proto.MSPConfig.config, fabricConfig);
 }
 
 /**
@@ -74,7 +81,7 @@ function pemFields(field: number, folder: string): Uint8Array[] {
 function organizationalUnits(folder: string, rules: Section): Uint8Array[] {
   const units = rules['OrganizationalUnitIdentifiers'];
   return (Array.isArray(units) ? units : []).map((unit) =>
-    messageField(7, ouIdentifier(folder, unit)),
+    messageField(proto.FabricMSPConfig.organizationalUnitIdentifiers, ouIdentifier(folder, unit)),
   );
 }
 
@@ -87,7 +94,13 @@ function nodeOuField(folder: string, rules: Section): Uint8Array[] {
     const isNamed = isSection(unit) && Boolean(unit['OrganizationalUnitIdentifier']);
     return isNamed ? [messageField(field, ouIdentifier(folder, unit))] : [];
   });
-  return [messageField(11, uintField(1, 1), ...units)];
+  return [
+    messageField(
+      proto.FabricMSPConfig.fabricNodeOus,
+      uintField(proto.FabricNodeOUs.enable, 1),
+      ...units,
+    ),
+  ];
 }
 
 /** msp.FabricOUIdentifier. Without its certificate, any authority may assign the unit. */
@@ -96,5 +109,8 @@ function ouIdentifier(folder: string, unit: unknown): Uint8Array {
     ? unit
     : {};
   const pem = readIfPossible(join(folder, String(certificate ?? '')));
-  return concat([bytesField(1, pem), textField(2, String(name ?? ''))]);
+  return concat([
+    bytesField(proto.FabricOUIdentifier.certificate, pem),
+    textField(proto.FabricOUIdentifier.organizationalUnitIdentifier, String(name ?? '')),
+  ]);
 }

@@ -2,6 +2,7 @@
  * Approvals of a config change: signatures over one statement, in the form of Fabric's
  * common.ConfigUpdateEnvelope. `update.ts` decides whose approvals a change needs.
  */
+
 import type { Crypto, Signer } from '../crypto/crypto.ts';
 import { publicKeyId } from '../crypto/public-key.ts';
 import { parseSerializedIdentity } from '../envelope.ts';
@@ -14,6 +15,7 @@ import {
   messageField,
   textField,
 } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 
 /** An identity that signs approvals, as msp.SerializedIdentity. */
 export type Approver = { readonly identity: Uint8Array; readonly signer: Signer };
@@ -30,11 +32,15 @@ export type ApprovedStatement = {
  */
 export type Purpose = 'config' | 'restart';
 
-/** common.ConfigUpdate { 1 channel, 5 isolated_data { 1 purpose, 2 value } } */
+/** A common.ConfigUpdate whose only content is one entry of isolated data. */
 export function encodeStatement(channel: string, purpose: Purpose, value: Uint8Array): Uint8Array {
   return concat([
-    textField(1, channel),
-    messageField(5, textField(1, purpose), bytesField(2, value)),
+    textField(proto.ConfigUpdate.channelId, channel),
+    messageField(
+      proto.ConfigUpdate.isolatedData,
+      textField(proto.MapEntry.key, purpose),
+      bytesField(proto.MapEntry.value, value),
+    ),
   ]);
 }
 
@@ -48,14 +54,21 @@ export function approve(statement: Uint8Array, approvers: readonly Approver[]): 
 
 /** The bytes that Fabric signs: common.SignatureHeader with only a creator, then the statement. */
 function signedBytes(identity: Uint8Array, statement: Uint8Array): Uint8Array {
-  return concat([bytesField(1, identity), statement]);
+  return concat([bytesField(proto.SignatureHeader.creator, identity), statement]);
 }
 
 export function encodeApprovals({ statement, approvals }: ApprovedStatement): Uint8Array {
   const signatures = approvals.map(({ identity, signature }) =>
-    messageField(2, bytesField(1, bytesField(1, identity)), bytesField(2, signature)),
+    messageField(
+      proto.ConfigUpdateEnvelope.signatures,
+      bytesField(
+        proto.ConfigSignature.signatureHeader,
+        bytesField(proto.SignatureHeader.creator, identity),
+      ),
+      bytesField(proto.ConfigSignature.signature, signature),
+    ),
   );
-  return concat([bytesField(1, statement), ...signatures]);
+  return concat([bytesField(proto.ConfigUpdateEnvelope.configUpdate, statement), ...signatures]);
 }
 
 /** Maximum number of approvals in an update. Bounds the cost of verifying them. */
@@ -64,12 +77,16 @@ const approvalsMax = 100;
 /** Undefined unless the bytes are encoded exactly as `encodeApprovals` encodes them. */
 export function parseApprovals(bytes: Uint8Array): ApprovedStatement | undefined {
   const reader = new FieldReader(bytes);
-  const statement = reader.bytes(1);
-  const approvals = reader.items(2, approvalsMax).map((item) => {
-    const approval = new FieldReader(item);
-    const identity = new FieldReader(approval.bytes(1)).bytes(1);
-    return { identity, signature: approval.bytes(2) };
-  });
+  const statement = reader.bytes(proto.ConfigUpdateEnvelope.configUpdate);
+  const approvals = reader
+    .items(proto.ConfigUpdateEnvelope.signatures, approvalsMax)
+    .map((item) => {
+      const approval = new FieldReader(item);
+      const identity = new FieldReader(approval.bytes(proto.ConfigSignature.signatureHeader)).bytes(
+        proto.SignatureHeader.creator,
+      );
+      return { identity, signature: approval.bytes(proto.ConfigSignature.signature) };
+    });
   const approved = { statement, approvals };
   return equalBytes(encodeApprovals(approved), bytes) ? approved : undefined;
 }

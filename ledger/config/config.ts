@@ -3,6 +3,7 @@
  * channel has either Verbatim's own rules, or those of Hyperledger Fabric: then policies decide what
  * its organisations may do (`fabric/config.ts`).
  */
+
 import { type Block, parseBlock } from '../block.ts';
 import { parseCertificate, parseConsenterMetadata } from '../certificate.ts';
 import type { Crypto } from '../crypto/crypto.ts';
@@ -22,6 +23,7 @@ import {
   getRepeatedBytes,
   getUint,
 } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import type { BlockNumber, ChannelId } from '../types.ts';
 import {
   type Consenter,
@@ -73,7 +75,10 @@ export function channelConfig(crypto: Crypto, configBlockBytes: Uint8Array): Cha
   const [envelope = empty, ...others] = block?.data ?? [];
   if (!block || others.length > 0) throw new Error('not a config block');
   const { number } = block.header;
-  return { ...readConfig(crypto, getBytes(envelope, 1), timeOfBlock(block)), block: number };
+  return {
+    ...readConfig(crypto, getBytes(envelope, proto.Envelope.payload), timeOfBlock(block)),
+    block: number,
+  };
 }
 
 /** The agreed time of a block; 0 for blocks of other orderers, which have none. */
@@ -96,27 +101,32 @@ export function readConfig(
   if (!channelNamePattern.test(headers.channel)) {
     throw new Error(`invalid channel name "${headers.channel}"`);
   }
-  const config = getMessage(headers.data, 1) ?? empty;
-  const channelGroup = getMessage(config, 2) ?? empty;
-  const ordererGroup = mapEntry(channelGroup, 2, 'Orderer');
-  const hasOrganisations = getRepeatedBytes(ordererGroup, 2).length > 0;
+  const config = getMessage(headers.data, proto.ConfigEnvelope.config) ?? empty;
+  const channelGroup = getMessage(config, proto.Config.channelGroup) ?? empty;
+  const ordererGroup = mapEntry(channelGroup, proto.ConfigGroup.groups, 'Orderer');
+  const hasOrganisations = getRepeatedBytes(ordererGroup, proto.ConfigGroup.groups).length > 0;
   if (hasOrganisations) return readFabricChannel(crypto, headers, timeMs);
-  const value = (name: string) => getBytes(mapEntry(ordererGroup, 3, name), 2);
-  const policy = (name: string) => getMessage(mapEntry(channelGroup, 4, name), 2) ?? empty;
+  const value = (name: string) =>
+    getBytes(mapEntry(ordererGroup, proto.ConfigGroup.values, name), proto.ConfigValue.value);
+  const policy = (name: string) =>
+    getMessage(
+      mapEntry(channelGroup, proto.ConfigGroup.policies, name),
+      proto.ConfigPolicy.policy,
+    ) ?? empty;
   const consensusType = value('ConsensusType');
-  const type = fromUtf8(getBytes(consensusType, 1));
+  const type = fromUtf8(getBytes(consensusType, proto.ConsensusType.type));
   if (type !== 'BFT') throw new Error(`consensus type is "${type}", expected "BFT"`);
   const writers = singleSigners(policy('Writers'));
   const consenters = readConsenters(crypto, value('Orderers'), timeMs);
   const settings = readSettings(
     value('BatchSize'),
-    getBytes(consensusType, 2),
+    getBytes(consensusType, proto.ConsensusType.metadata),
     writers === 'anyone' ? 'anyone' : 'listed',
   );
   checkWindow(settings, consenters);
   return {
     channel: headers.channel,
-    sequence: getUint(config, 1),
+    sequence: getUint(config, proto.Config.sequence),
     consenters,
     faultModel: byzantineFaultModel(consenters.length),
     settings,
@@ -178,9 +188,9 @@ function readFabricChannel(
  */
 function mapEntry(group: Uint8Array, number: number, key: string): Uint8Array {
   const found = getRepeatedBytes(group, number).filter(
-    (item) => fromUtf8(getBytes(item, 1)) === key,
+    (item) => fromUtf8(getBytes(item, proto.MapEntry.key)) === key,
   );
-  return getMessage(found.at(-1) ?? empty, 2) ?? empty;
+  return getMessage(found.at(-1) ?? empty, proto.MapEntry.value) ?? empty;
 }
 
 /**

@@ -7,6 +7,7 @@
 import { serializedIdentity } from '../envelope.ts';
 import { byzantineFaultModel } from '../fault-model.ts';
 import { bytesField, concat, empty, messageField, textField, uintField } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import type { ChannelConfig } from './config.ts';
 import { type ConsenterEntry, encodeConsenters } from './membership.ts';
 import { anyonePolicy, majorityPolicy, signaturePolicy } from './policy.ts';
@@ -18,7 +19,10 @@ export type ConfigContent = Pick<
 > & { readonly consenters: readonly ConsenterEntry[] };
 
 export function encodeConfig(config: ConfigContent): Uint8Array {
-  return concat([uintField(1, config.sequence), messageField(2, channelGroup(config))]);
+  return concat([
+    uintField(proto.Config.sequence, config.sequence),
+    messageField(proto.Config.channelGroup, channelGroup(config)),
+  ]);
 }
 
 function channelGroup(config: ConfigContent): Uint8Array {
@@ -31,9 +35,9 @@ function channelGroup(config: ConfigContent): Uint8Array {
   return group({
     groups: { Orderer: ordererGroup(config, policies) },
     values: {
-      BlockDataHashingStructure: uintField(1, 2 ** 32 - 1),
+      BlockDataHashingStructure: uintField(proto.BlockDataHashingStructure.width, 2 ** 32 - 1),
       Capabilities: capability('V3_0'),
-      HashingAlgorithm: textField(1, 'SHA256'),
+      HashingAlgorithm: textField(proto.HashingAlgorithm.name, 'SHA256'),
     },
     policies,
   });
@@ -48,12 +52,12 @@ function ordererGroup(
     groups: {},
     values: {
       BatchSize: encodeBatchSize(settings),
-      BatchTimeout: textField(1, '200ms'),
+      BatchTimeout: textField(proto.BatchTimeout.timeout, '200ms'),
       Capabilities: capability('V2_0'),
       ChannelRestrictions: empty,
       ConsensusType: concat([
-        textField(1, 'BFT'),
-        bytesField(2, encodeConsensusMetadata(settings)),
+        textField(proto.ConsensusType.type, 'BFT'),
+        bytesField(proto.ConsensusType.metadata, encodeConsensusMetadata(settings)),
       ]),
       Orderers: encodeConsenters(consenters),
     },
@@ -67,7 +71,11 @@ function ordererGroup(
 
 /** common.Capabilities with one entry. */
 function capability(name: string): Uint8Array {
-  return messageField(1, textField(1, name), messageField(2));
+  return messageField(
+    proto.Capabilities.capabilities,
+    textField(proto.MapEntry.key, name),
+    messageField(proto.MapEntry.value),
+  );
 }
 
 type Group = {
@@ -85,18 +93,27 @@ function group({ groups, values, policies }: Group): Uint8Array {
   const entries = (number: number, map: Record<string, Uint8Array>) =>
     Object.keys(map)
       .sort((a, b) => (a < b ? -1 : 1))
-      .map((key) => messageField(number, textField(1, key), messageField(2, map[key] ?? empty)));
+      .map((key) =>
+        messageField(
+          number,
+          textField(proto.MapEntry.key, key),
+          messageField(proto.MapEntry.value, map[key] ?? empty),
+        ),
+      );
   const withModPolicy = (map: Record<string, Uint8Array>) =>
     Object.fromEntries(
       Object.entries(map).map(([key, value]) => [
         key,
-        concat([bytesField(2, value), modPolicy(3)]),
+        concat([
+          bytesField(proto.ConfigValue.value, value),
+          modPolicy(proto.ConfigValue.modPolicy),
+        ]),
       ]),
     );
   return concat([
-    ...entries(2, groups),
-    ...entries(3, withModPolicy(values)),
-    ...entries(4, withModPolicy(policies)),
-    modPolicy(5),
+    ...entries(proto.ConfigGroup.groups, groups),
+    ...entries(proto.ConfigGroup.values, withModPolicy(values)),
+    ...entries(proto.ConfigGroup.policies, withModPolicy(policies)),
+    modPolicy(proto.ConfigGroup.modPolicy),
   ]);
 }

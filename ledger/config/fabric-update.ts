@@ -1,4 +1,5 @@
 /** Config updates of channels under Fabric's rules, in the form that all orderers check. */
+
 import type { Crypto, Signer } from '../crypto/crypto.ts';
 import { parseEnvelope, parseHeaders, serializedIdentity } from '../envelope.ts';
 import { type FabricConfig, fabricConfigInUse } from '../fabric/config.ts';
@@ -6,6 +7,7 @@ import { equalConfigs, parseConfig } from '../fabric/config-tree.ts';
 import { restartUpdate } from '../fabric/restart.ts';
 import { proposeUpdate, validateWrappedConfig, wrapConfig } from '../fabric/update.ts';
 import { empty, getMessage, getUint } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { type ChannelConfig, readConfig } from './config.ts';
 import type { Consenter } from './membership.ts';
 import type { EnvelopeOptions } from './update-envelope.ts';
@@ -49,7 +51,10 @@ export function validateFabricUpdate(
     const why = `not a config update of channel ${current.channel}`;
     return { kind: 'rejected', code: 'config-invalid', why };
   }
-  const sequence = getUint(getMessage(headers.data, 1) ?? empty, 1);
+  const sequence = getUint(
+    getMessage(headers.data, proto.ConfigEnvelope.config) ?? empty,
+    proto.Config.sequence,
+  );
   if (sequence !== current.sequence + 1) {
     const why = `it has sequence ${sequence}, expected ${current.sequence + 1}`;
     return { kind: 'rejected', code: 'config-outdated', why };

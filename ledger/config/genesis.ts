@@ -2,11 +2,13 @@
  * Creates block 0, which contains the channel config in the form that Fabric's tools produce. Equal
  * options give equal bytes.
  */
+
 import { encodeBlock } from '../block.ts';
 import { certificateMetadata, metadataValue } from '../certificate.ts';
 import { portableCrypto } from '../crypto/portable.ts';
 import { encodePayload, headerTypes } from '../envelope.ts';
 import { bytesField, empty, messageField } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { toHex } from '../text.ts';
 import { type ChannelConfig, channelConfig } from './config.ts';
 import { encodeConfig } from './encode-config.ts';
@@ -48,9 +50,9 @@ export function makeGenesis(options: GenesisOptions): Uint8Array {
     timestampMs: options.timestampMs,
     creator: empty,
     nonce: options.nonce,
-    data: messageField(1, config),
+    data: messageField(proto.ConfigEnvelope.config, config),
   });
-  const envelope = bytesField(1, payload); // unsigned: block 0 is trusted by its hash
+  const envelope = bytesField(proto.Envelope.payload, payload); // unsigned: block 0 is trusted by its hash
   const header = { number: 0, previousHash: empty, dataHash: portableCrypto.sha256(envelope) };
   const metadata = certificateMetadata(metadataValue(0, empty), [], 0);
   const block = encodeBlock({ header, data: [envelope], metadata });

@@ -1,4 +1,5 @@
 /** Encodes and reads the consenters of a channel config (common.Orderers). */
+
 import type { Crypto, PublicKey } from '../crypto/crypto.ts';
 import { publicKeyId } from '../crypto/public-key.ts';
 import {
@@ -13,6 +14,7 @@ import {
   textField,
   uintField,
 } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 
 export type Consenter = {
   /**
@@ -60,33 +62,37 @@ export function encodeConsenters(consenters: readonly ConsenterEntry[]): Uint8Ar
   return concat(
     consenters.map((consenter) =>
       messageField(
-        1,
-        uintField(1, consenter.id),
-        textField(2, consenter.host),
-        uintField(3, consenter.port),
-        textField(4, consenter.mspId),
-        textField(5, consenter.identity),
+        proto.Orderers.consenterMapping,
+        uintField(proto.Consenter.id, consenter.id),
+        textField(proto.Consenter.host, consenter.host),
+        uintField(proto.Consenter.port, consenter.port),
+        textField(proto.Consenter.mspId, consenter.mspId),
+        textField(proto.Consenter.identity, consenter.identity),
         encodeRestart(consenter.lastRestart),
       ),
     ),
   );
 }
 
-/**
- * Encodes { 1 nonce, 2 time_ms }. The time is omitted in the block that contains the restart: there
- * it is the block's own time.
- */
+/** The time is omitted in the block that contains the restart: there it is the block's own time. */
 function encodeRestart(restart: Restart | undefined): Uint8Array {
   if (restart === undefined) return empty;
   const { nonce, timeMs } = restart;
-  return messageField(lastRestartField, bytesField(1, nonce), uintField(2, timeMs));
+  return messageField(
+    lastRestartField,
+    bytesField(proto.Restart.nonce, nonce),
+    uintField(proto.Restart.timeMs, timeMs),
+  );
 }
 
 function readRestart(consenter: Uint8Array, blockTimeMs: number): { lastRestart?: Restart } {
   const restart = getBytes(consenter, lastRestartField);
   if (restart.length === 0) return {};
   return {
-    lastRestart: { nonce: getBytes(restart, 1), timeMs: getUint(restart, 2) || blockTimeMs },
+    lastRestart: {
+      nonce: getBytes(restart, proto.Restart.nonce),
+      timeMs: getUint(restart, proto.Restart.timeMs) || blockTimeMs,
+    },
   };
 }
 
@@ -99,14 +105,14 @@ export function readConsenters(
   orderers: Uint8Array,
   blockTimeMs: number,
 ): Consenter[] {
-  const entries = getRepeatedBytes(orderers, 1).map((consenter) => {
+  const entries = getRepeatedBytes(orderers, proto.Orderers.consenterMapping).map((consenter) => {
     const text = (number: number) => fromUtf8(getBytes(consenter, number));
     return {
-      id: getUint(consenter, 1),
-      host: text(2),
-      port: getUint(consenter, 3),
-      mspId: text(4),
-      identity: text(5),
+      id: getUint(consenter, proto.Consenter.id),
+      host: text(proto.Consenter.host),
+      port: getUint(consenter, proto.Consenter.port),
+      mspId: text(proto.Consenter.mspId),
+      identity: text(proto.Consenter.identity),
       ...readRestart(consenter, blockTimeMs),
     };
   });

@@ -5,6 +5,7 @@
  * consenters that are lost, and nothing else. A new epoch begins with this block, and no message from
  * before it counts any more.
  */
+
 import { type Block, encodeBlock, hashData, headerDer, headerHash, parseBlock } from '../block.ts';
 import {
   certificateMetadata,
@@ -19,6 +20,7 @@ import type { Crypto, PublicKey, Signer } from '../crypto/crypto.ts';
 import { publicKeyId } from '../crypto/public-key.ts';
 import { encodeEnvelope, encodePayload, headerTypes } from '../envelope.ts';
 import { bytesField, concat, empty, equalBytes, getBytes, toUtf8 } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { identityPem } from './approval.ts';
 import { type ChannelConfig, readConfig } from './config.ts';
 import { type ConfigContent, encodeConfig } from './encode-config.ts';
@@ -41,7 +43,7 @@ function restartEnvelope(
     timestampMs: 0,
     creator: empty,
     nonce: previousHash,
-    data: bytesField(1, next),
+    data: bytesField(proto.ConfigEnvelope.config, next),
   });
   return encodeEnvelope(payload, Uint8Array.of(0));
 }
@@ -61,7 +63,11 @@ export function isOperatorRestart(
     equalBytes(envelope, restartEnvelope(config, header.previousHash, change));
   if (isRestartWith({})) return true;
   try {
-    const { consenters, writers } = readConfig(crypto, getBytes(envelope, 1), 0);
+    const { consenters, writers } = readConfig(
+      crypto,
+      getBytes(envelope, proto.Envelope.payload),
+      0,
+    );
     return isRestartWith({ consenters, writers });
   } catch {
     return false;

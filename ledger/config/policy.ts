@@ -3,8 +3,8 @@
  * kinds are supported: "at least n of these identities", and "anyone", which is 0 of none. Other
  * policies, such as Fabric's roles within an organisation, read as an empty list of identities.
  */
+import { encodeThreshold } from '../fabric/encode-policy.ts';
 import {
-  bytesField,
   concat,
   equalBytes,
   getBytes,
@@ -12,22 +12,17 @@ import {
   messageField,
   uintField,
 } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 
 const signatureType = 1;
-const identityPrincipal = 2;
 
 /** Requires signatures of at least `threshold` of the identities (msp.SerializedIdentity). */
 export function signaturePolicy(threshold: number, identities: readonly Uint8Array[]): Uint8Array {
-  const signedBy = identities.map((_, index) =>
-    // `signed_by` is a oneof, so 0 is encoded explicitly.
-    messageField(2, index === 0 ? Uint8Array.of(8, 0) : uintField(1, index)),
-  );
-  const rule = messageField(2, concat([uintField(1, threshold), ...signedBy]));
-  const principals = identities.map((identity) =>
-    messageField(3, uintField(1, identityPrincipal), bytesField(2, identity)),
-  );
-  const envelope = concat([messageField(2, rule), ...principals]);
-  return concat([uintField(1, signatureType), messageField(2, envelope)]);
+  const envelope = encodeThreshold(threshold, 'identity', identities);
+  return concat([
+    uintField(proto.Policy.type, signatureType),
+    messageField(proto.Policy.value, envelope),
+  ]);
 }
 
 /** Requires signatures of more than half of the identities. */
@@ -55,5 +50,8 @@ export function majoritySigners(policy: Uint8Array): readonly Uint8Array[] {
 }
 
 function policyIdentities(policy: Uint8Array): Uint8Array[] {
-  return getRepeatedBytes(getBytes(policy, 2), 3).map((principal) => getBytes(principal, 2));
+  return getRepeatedBytes(
+    getBytes(policy, proto.Policy.value),
+    proto.SignaturePolicyEnvelope.identities,
+  ).map((principal) => getBytes(principal, proto.MSPPrincipal.principal));
 }

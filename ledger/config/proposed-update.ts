@@ -4,12 +4,14 @@
  * versions share the quorum, and journals are replayed. So a hazard keeps a config out of the order,
  * because no correct orderer admits or attests it.
  */
+
 import { parseBlock } from '../block.ts';
 import { isOwnCertificate, parseCertificate } from '../certificate.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { parseHeaders } from '../envelope.ts';
 import { fabricConfigInUse } from '../fabric/config.ts';
 import { empty, getBytes } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { type ChannelConfig, channelConfig, readConfig } from './config.ts';
 import { consenterHazards, findFabricHazard } from './fabric-hazards.ts';
 import { canVote } from './membership.ts';
@@ -48,7 +50,7 @@ export function findWrappedHazard(
 ): string | undefined {
   let next: NextConfig;
   try {
-    next = readConfig(crypto, getBytes(envelope, 1), 0);
+    next = readConfig(crypto, getBytes(envelope, proto.Envelope.payload), 0);
   } catch (error) {
     return (error as Error).message;
   }
@@ -66,7 +68,7 @@ function findHazard(
   const settingsHazard = findSettingsHazard(next.settings, current.settings);
   if (settingsHazard !== undefined || current.fabricConfig === undefined) return settingsHazard;
   if (next.fabricConfig === undefined) return 'the Orderer group would have no organisation';
-  const { creator = empty } = parseHeaders(getBytes(envelope, 1)) ?? {};
+  const { creator = empty } = parseHeaders(getBytes(envelope, proto.Envelope.payload)) ?? {};
   const before = fabricConfigInUse(crypto, next.channel, current.fabricConfig);
   const after = fabricConfigInUse(crypto, next.channel, next.fabricConfig);
   return findFabricHazard(crypto, before, after, creator);

@@ -1,7 +1,9 @@
 /** The channel settings: limits and intervals that all orderers of a channel share. */
+
 import { blockEnvelopesLimit } from '../block.ts';
 import type { FabricConfig } from '../fabric/config.ts';
 import { concat, getUint, uintField } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 
 export type ChannelSettings = {
   /**
@@ -95,9 +97,9 @@ const pruningAllowed = 1;
 /** orderer.BatchSize */
 export function encodeBatchSize(settings: ChannelSettings): Uint8Array {
   return concat([
-    uintField(1, settings.blockEnvelopesMax),
-    uintField(2, settings.blockBytesMax),
-    uintField(3, settings.blockBytesPreferred),
+    uintField(proto.BatchSize.maxMessageCount, settings.blockEnvelopesMax),
+    uintField(proto.BatchSize.absoluteMaxBytes, settings.blockBytesMax),
+    uintField(proto.BatchSize.preferredMaxBytes, settings.blockBytesPreferred),
   ]);
 }
 
@@ -120,9 +122,12 @@ export function readSettings(
   writers: ChannelSettings['writers'],
 ): ChannelSettings {
   return completeSettings({
-    blockEnvelopesMax: Math.min(getUint(batchSize, 1), blockEnvelopesLimit),
-    blockBytesMax: getUint(batchSize, 2),
-    blockBytesPreferred: getUint(batchSize, 3),
+    blockEnvelopesMax: Math.min(
+      getUint(batchSize, proto.BatchSize.maxMessageCount),
+      blockEnvelopesLimit,
+    ),
+    blockBytesMax: getUint(batchSize, proto.BatchSize.absoluteMaxBytes),
+    blockBytesPreferred: getUint(batchSize, proto.BatchSize.preferredMaxBytes),
     ...readMetadata(metadata),
     writers,
   });

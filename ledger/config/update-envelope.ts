@@ -2,6 +2,7 @@
  * Encodes and parses the envelope that carries the next config: type CONFIG, with the whole config
  * and its approvals. The block contains the envelope as it was submitted.
  */
+
 import {
   encodeEnvelope,
   encodePayload,
@@ -11,6 +12,7 @@ import {
   parseHeaders,
 } from '../envelope.ts';
 import { bytesField, concat, empty, equalBytes, getBytes } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import {
   type ApprovedStatement,
   type Approver,
@@ -50,8 +52,10 @@ export function parseUpdate(envelopeBytes: Uint8Array): UpdateEnvelope | undefin
   const envelope = parseEnvelope(envelopeBytes);
   const headers = envelope && parseHeaders(envelope.payload);
   if (!envelope || !headers) return undefined;
-  const config = getBytes(headers.data, 1);
-  const approvals = parseHeaders(getBytes(getBytes(headers.data, 2), 1));
+  const config = getBytes(headers.data, proto.ConfigEnvelope.config);
+  const approvals = parseHeaders(
+    getBytes(getBytes(headers.data, proto.ConfigEnvelope.lastUpdate), proto.Envelope.payload),
+  );
   const approved = parseApprovals(approvals?.data ?? empty);
   if (!approved || !equalBytes(encodeConfigPayload(headers, config, approved), envelope.payload)) {
     return undefined;
@@ -82,6 +86,9 @@ function encodeConfigPayload(
     timestampMs,
     creator,
     nonce,
-    data: concat([bytesField(1, config), bytesField(2, bytesField(1, lastUpdate))]),
+    data: concat([
+      bytesField(proto.ConfigEnvelope.config, config),
+      bytesField(proto.ConfigEnvelope.lastUpdate, bytesField(proto.Envelope.payload, lastUpdate)),
+    ]),
   });
 }

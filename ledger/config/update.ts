@@ -3,11 +3,13 @@
  * still work afterwards; a consenter may request its own restart. All orderers reach the same
  * result.
  */
+
 import { headerHash, parseBlock } from '../block.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { publicKeyId } from '../crypto/public-key.ts';
 import { serializedIdentity } from '../envelope.ts';
 import { empty, equalBytes, getUint } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import {
   type Approver,
   approve,
@@ -67,7 +69,7 @@ export function validateUpdate(
   if (update?.headers.channel !== currentConfig.channel) {
     return rejection('config-invalid', `not a config update of channel ${currentConfig.channel}`);
   }
-  const sequence = getUint(update.config, 1);
+  const sequence = getUint(update.config, proto.Config.sequence);
   if (sequence !== currentConfig.sequence + 1) {
     const why = `it has sequence ${sequence}, expected ${currentConfig.sequence + 1}`;
     return rejection('config-outdated', why);

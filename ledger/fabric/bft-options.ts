@@ -2,29 +2,31 @@
  * The options of Fabric's BFT orderers (smartbft.Options), in the consensus metadata of a channel.
  * This orderer has settings of its own, but Fabric's orderers must be able to continue the channel.
  */
+import { proto } from '../protobuf-fields.ts';
 import { readDuration } from './duration.ts';
 import { ConfigError, inContext, Message } from './message.ts';
 
-/** Field numbers. All of them must be above 0. */
+/** The fields whose values must be above 0, under the names in Fabric's errors. */
 const counts = {
-  RequestBatchMaxCount: 1,
-  RequestBatchMaxBytes: 2,
-  IncomingMessageBufferSize: 4,
-  RequestPoolSize: 5,
-  LeaderHeartbeatCount: 13,
+  RequestBatchMaxCount: proto.BftOptions.requestBatchMaxCount,
+  RequestBatchMaxBytes: proto.BftOptions.requestBatchMaxBytes,
+  IncomingMessageBufferSize: proto.BftOptions.incomingMessageBufferSize,
+  RequestPoolSize: proto.BftOptions.requestPoolSize,
+  LeaderHeartbeatCount: proto.BftOptions.leaderHeartbeatCount,
 } as const;
 const durations = {
-  RequestBatchMaxInterval: 3,
-  RequestForwardTimeout: 6,
-  RequestComplainTimeout: 7,
-  RequestAutoRemoveTimeout: 8,
-  ViewChangeResendInterval: 10,
-  ViewChangeTimeout: 11,
-  LeaderHeartbeatTimeout: 12,
-  CollectTimeout: 14,
+  RequestBatchMaxInterval: proto.BftOptions.requestBatchMaxInterval,
+  RequestForwardTimeout: proto.BftOptions.requestForwardTimeout,
+  RequestComplainTimeout: proto.BftOptions.requestComplainTimeout,
+  RequestAutoRemoveTimeout: proto.BftOptions.requestAutoRemoveTimeout,
+  ViewChangeResendInterval: proto.BftOptions.viewChangeResendInterval,
+  ViewChangeTimeout: proto.BftOptions.viewChangeTimeout,
+  LeaderHeartbeatTimeout: proto.BftOptions.leaderHeartbeatTimeout,
+  CollectTimeout: proto.BftOptions.collectTimeout,
 } as const;
-/** RequestMaxBytes, SyncOnStart, SpeedUpViewChange, DecisionsPerLeader: any value is valid. */
-const others = [9, 15, 16, 18] as const;
+const { requestMaxBytes, syncOnStart, speedUpViewChange, decisionsPerLeader } = proto.BftOptions;
+/** Any value of these is valid. */
+const others = [requestMaxBytes, syncOnStart, speedUpViewChange, decisionsPerLeader];
 
 export type BftOptions = Readonly<Record<keyof typeof counts, number>> &
   Readonly<Record<keyof typeof durations, string>> & { readonly hasLeaderRotation: boolean };
@@ -46,7 +48,7 @@ export function readBftOptions(metadata: Uint8Array): BftOptions {
   return {
     ...read(counts, (number) => message.uint(number)),
     ...read(durations, (number) => message.text(number)),
-    hasLeaderRotation: message.int32(17) === 2,
+    hasLeaderRotation: message.int32(proto.BftOptions.leaderRotation) === 2,
   };
 }
 

@@ -2,11 +2,13 @@
  * Verifies the signatures of a block as Fabric's peers do. Each signature names its signer by the id
  * of a consenter, or by a whole identity. Peers of Fabric 2.5 support only the second form.
  */
+
 import { type Block, headerDer } from '../block.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { serializedIdentity } from '../envelope.ts';
 import type { SignedData } from '../msp/msp.ts';
 import { concat } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { hasConsenterIds } from './capabilities.ts';
 import { type FabricConfig, fabricConfigInUse } from './config.ts';
 import { ConfigError, inContext, Message } from './message.ts';
@@ -72,8 +74,8 @@ function readSignatures(
     'error unmarshalling signatures from metadata',
     () => new Message(slot),
   );
-  const value = metadata.bytes(1);
-  const signatures = metadata.repeated(2);
+  const value = metadata.bytes(proto.Metadata.value);
+  const signatures = metadata.repeated(proto.Metadata.signatures);
   if (signatures.length > signaturesMax) {
     throw new ConfigError(`a block has at most ${signaturesMax} signatures`);
   }
@@ -81,18 +83,20 @@ function readSignatures(
   const supportsIds = peers === 'v3' && hasConsenterIds(config.capabilities.channel);
   return signatures.flatMap((bytes) => {
     const message = new Message(bytes);
-    const signatureHeader = message.bytes(1);
-    const identifierHeader = message.bytes(3);
+    const signatureHeader = message.bytes(proto.MetadataSignature.signatureHeader);
+    const identifierHeader = message.bytes(proto.MetadataSignature.identifierHeader);
     const namesId = supportsIds && signatureHeader.length === 0 && identifierHeader.length > 0;
     const context = `failed unmarshalling ${namesId ? 'identifier' : 'signature'} header`;
     const signerHeader = namesId ? identifierHeader : signatureHeader;
     const identity = inContext(`${context} for block ${header.number}`, () => {
       const fields = new Message(signerHeader);
-      return namesId ? identityOf(config, fields.uint32(1)) : fields.bytes(1);
+      return namesId
+        ? identityOf(config, fields.uint32(proto.IdentifierHeader.identifier))
+        : fields.bytes(proto.SignatureHeader.creator);
     });
     if (identity === undefined) return [];
     const data = concat([value, signerHeader, der]);
-    return { data, identity, signature: message.bytes(2) };
+    return { data, identity, signature: message.bytes(proto.MetadataSignature.signature) };
   });
 }
 

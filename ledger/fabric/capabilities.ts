@@ -2,13 +2,19 @@
  * Capabilities (common.Capabilities): features that a channel requires of its orderers and peers.
  * The config of the channel group, the orderers and the applications each list their own.
  */
+
 import type { MspLevel } from '../msp/msp.ts';
+import { proto } from '../protobuf-fields.ts';
 import { Message } from './message.ts';
 
 export type Capabilities = ReadonlySet<string>;
 
 export function readCapabilities(value: Uint8Array): Capabilities {
-  return new Set(new Message(value).map(1, (capability) => new Message(capability)).keys());
+  return new Set(
+    new Message(value)
+      .map(proto.Capabilities.capabilities, (capability) => new Message(capability))
+      .keys(),
+  );
 }
 
 const supported = {

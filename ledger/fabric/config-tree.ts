@@ -2,6 +2,7 @@
  * The tree of a channel config (common.Config): groups that contain values, policies and groups.
  * Maps are in the order of their keys, so one config has one encoding.
  */
+
 import {
   bytesField,
   concat,
@@ -11,6 +12,7 @@ import {
   textField,
   uintField,
 } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { ConfigError, Message } from './message.ts';
 
 export type Policy = { readonly type: number; readonly value: Uint8Array };
@@ -47,10 +49,10 @@ const levelsMax = 32;
 
 /** Parses common.Config. Byte arrays are views of it. */
 export function parseConfig(bytes: Uint8Array): Config {
-  const message = new Message(bytes).allow('common.Config', 1, 2);
-  const group = message.message(2);
+  const message = new Message(bytes).allow('common.Config', proto.Config);
+  const group = message.message(proto.Config.channelGroup);
   if (group === undefined) throw new ConfigError('config must contain a channel group');
-  return { sequence: message.uint(1), channelGroup: parseGroup(group) };
+  return { sequence: message.uint(proto.Config.sequence), channelGroup: parseGroup(group) };
 }
 
 /** Parses common.ConfigGroup. */
@@ -61,67 +63,82 @@ export function parseGroup(bytes: Uint8Array): ConfigGroup {
 function readGroup(bytes: Uint8Array, level: number, count: { elements: number }): ConfigGroup {
   if (level > levelsMax)
     throw new ConfigError(`a config has at most ${levelsMax} levels of groups`);
-  const message = new Message(bytes).allow('common.ConfigGroup', 1, 2, 3, 4, 5);
+  const message = new Message(bytes).allow('common.ConfigGroup', proto.ConfigGroup);
   for (const number of [2, 3, 4]) count.elements += message.repeated(number).length;
   if (count.elements > elementsMax) {
     throw new ConfigError(`a config has at most ${elementsMax} elements`);
   }
   return {
-    version: message.uint(1),
-    groups: message.map(2, (group) => readGroup(group, level + 1, count)),
-    values: message.map(3, readValue),
-    policies: message.map(4, readPolicy),
-    modPolicy: message.text(5),
+    version: message.uint(proto.ConfigPolicy.version),
+    groups: message.map(proto.ConfigGroup.groups, (group) => readGroup(group, level + 1, count)),
+    values: message.map(proto.ConfigGroup.values, readValue),
+    policies: message.map(proto.ConfigGroup.policies, readPolicy),
+    modPolicy: message.text(proto.ConfigGroup.modPolicy),
   };
 }
 
 function readValue(bytes: Uint8Array): ConfigValue {
-  const message = new Message(bytes).allow('common.ConfigValue', 1, 2, 3);
-  return { version: message.uint(1), value: message.bytes(2), modPolicy: message.text(3) };
+  const message = new Message(bytes).allow('common.ConfigValue', proto.ConfigValue);
+  return {
+    version: message.uint(proto.ConfigValue.version),
+    value: message.bytes(proto.ConfigValue.value),
+    modPolicy: message.text(proto.ConfigValue.modPolicy),
+  };
 }
 
 function readPolicy(bytes: Uint8Array): ConfigPolicy {
-  const message = new Message(bytes).allow('common.ConfigPolicy', 1, 2, 3);
-  const policy = message.message(2);
+  const message = new Message(bytes).allow('common.ConfigPolicy', proto.ConfigPolicy);
+  const policy = message.message(proto.ConfigPolicy.policy);
   return {
-    version: message.uint(1),
+    version: message.uint(proto.ConfigPolicy.version),
     policy: policy && parsePolicy(policy),
-    modPolicy: message.text(3),
+    modPolicy: message.text(proto.ConfigPolicy.modPolicy),
   };
 }
 
 /** Parses common.Policy. */
 export function parsePolicy(bytes: Uint8Array): Policy {
-  const message = new Message(bytes).allow('common.Policy', 1, 2);
-  return { type: message.uint32(1), value: message.bytes(2) };
+  const message = new Message(bytes).allow('common.Policy', proto.Policy);
+  return { type: message.uint32(proto.Policy.type), value: message.bytes(proto.Policy.value) };
 }
 
 /** Encodes common.Config: fields in ascending order, maps in the order of their keys. */
 export function encodeConfig({ sequence, channelGroup }: Config): Uint8Array {
-  return concat([uintField(1, sequence), messageField(2, encodeGroup(channelGroup))]);
+  return concat([
+    uintField(proto.Config.sequence, sequence),
+    messageField(proto.Config.channelGroup, encodeGroup(channelGroup)),
+  ]);
 }
 
 export function encodeGroup(group: ConfigGroup): Uint8Array {
   return concat([
-    uintField(1, group.version),
-    encodeMap(2, group.groups, encodeGroup),
-    encodeMap(3, group.values, encodeValue),
-    encodeMap(4, group.policies, encodeConfigPolicy),
-    textField(5, group.modPolicy),
+    uintField(proto.ConfigGroup.version, group.version),
+    encodeMap(proto.ConfigGroup.groups, group.groups, encodeGroup),
+    encodeMap(proto.ConfigGroup.values, group.values, encodeValue),
+    encodeMap(proto.ConfigGroup.policies, group.policies, encodeConfigPolicy),
+    textField(proto.ConfigGroup.modPolicy, group.modPolicy),
   ]);
 }
 
 function encodeValue({ version, value, modPolicy }: ConfigValue): Uint8Array {
-  return concat([uintField(1, version), bytesField(2, value), textField(3, modPolicy)]);
+  return concat([
+    uintField(proto.ConfigValue.version, version),
+    bytesField(proto.ConfigValue.value, value),
+    textField(proto.ConfigValue.modPolicy, modPolicy),
+  ]);
 }
 
 function encodeConfigPolicy({ version, policy, modPolicy }: ConfigPolicy): Uint8Array {
-  const encoded = policy ? messageField(2, encodePolicy(policy)) : empty;
-  return concat([uintField(1, version), encoded, textField(3, modPolicy)]);
+  const encoded = policy ? messageField(proto.ConfigPolicy.policy, encodePolicy(policy)) : empty;
+  return concat([
+    uintField(proto.ConfigPolicy.version, version),
+    encoded,
+    textField(proto.ConfigPolicy.modPolicy, modPolicy),
+  ]);
 }
 
 export function encodePolicy({ type, value }: Policy): Uint8Array {
-  return concat([uintField(1, type), bytesField(2, value)]);
+  return concat([uintField(proto.Policy.type, type), bytesField(proto.Policy.value, value)]);
 }
 
 function encodeMap<Value>(
@@ -130,7 +147,11 @@ function encodeMap<Value>(
   encode: (value: Value) => Uint8Array,
 ): Uint8Array {
   const entries = [...map].map(([key, value]) =>
-    messageField(number, textField(1, key), messageField(2, encode(value))),
+    messageField(
+      number,
+      textField(proto.MapEntry.key, key),
+      messageField(proto.MapEntry.value, encode(value)),
+    ),
   );
   return concat(entries);
 }

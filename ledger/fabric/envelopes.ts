@@ -1,7 +1,9 @@
 /** Parses the envelopes of config updates and configs, with Fabric's errors. */
+
 import { headerTypes } from '../envelope.ts';
 import type { SignedData } from '../msp/msp.ts';
 import { concat } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { type ConfigGroup, parseGroup } from './config-tree.ts';
 import { ConfigError, inContext, Message } from './message.ts';
 
@@ -32,18 +34,25 @@ type HeaderType = keyof typeof typeNames;
 /** Opens an envelope that must have this type. */
 export function openEnvelope(bytes: Uint8Array, expected: HeaderType): OpenedEnvelope {
   const envelope = inContext('error unmarshalling Envelope', () => new Message(bytes));
-  const payload = envelope.bytes(1);
+  const payload = envelope.bytes(proto.Envelope.payload);
   const { header, data } = inContext('error unmarshalling Payload', () => {
     const message = new Message(payload);
-    const headerBytes = message.message(1);
-    return { header: headerBytes && new Message(headerBytes), data: message.bytes(2) };
+    const headerBytes = message.message(proto.Payload.header);
+    return {
+      header: headerBytes && new Message(headerBytes),
+      data: message.bytes(proto.Payload.data),
+    };
   });
   if (header === undefined) throw new ConfigError('envelope must have a Header');
   const channelHeader = inContext('error unmarshalling ChannelHeader', () => {
-    const message = new Message(header.bytes(1));
-    readTimestamp(message.bytes(3));
-    message.text(5); // the transaction ID
-    return { type: message.int32(1), channel: message.text(4), epoch: message.uint(6) };
+    const message = new Message(header.bytes(proto.Header.channelHeader));
+    readTimestamp(message.bytes(proto.ChannelHeader.timestamp));
+    message.text(proto.ChannelHeader.txId);
+    return {
+      type: message.int32(proto.ChannelHeader.type),
+      channel: message.text(proto.ChannelHeader.channelId),
+      epoch: message.uint(proto.ChannelHeader.epoch),
+    };
   });
   const { type, channel, epoch } = channelHeader;
   if (type !== expected) {
@@ -52,15 +61,15 @@ export function openEnvelope(bytes: Uint8Array, expected: HeaderType): OpenedEnv
   }
   const signatureHeader = inContext(
     'error unmarshalling SignatureHeader',
-    () => new Message(header.bytes(2)),
+    () => new Message(header.bytes(proto.Header.signatureHeader)),
   );
   return {
     payload,
-    signature: envelope.bytes(2),
+    signature: envelope.bytes(proto.Envelope.signature),
     channel,
     epoch,
-    creator: signatureHeader.bytes(1),
-    nonce: signatureHeader.bytes(2),
+    creator: signatureHeader.bytes(proto.SignatureHeader.creator),
+    nonce: signatureHeader.bytes(proto.SignatureHeader.nonce),
     data,
   };
 }
@@ -83,9 +92,9 @@ export type ConfigEnvelope = {
 
 export function parseConfigEnvelope(data: Uint8Array): ConfigEnvelope {
   const message = parseData(data, headerTypes.config);
-  const config = message.message(1);
+  const config = message.message(proto.ConfigEnvelope.config);
   if (config === undefined) throw new ConfigError('channelconfig Config cannot be nil');
-  return { config, lastUpdate: message.message(2) };
+  return { config, lastUpdate: message.message(proto.ConfigEnvelope.lastUpdate) };
 }
 
 /** common.ConfigUpdateEnvelope. Its parts are parsed when they are needed, as in Fabric. */
@@ -101,7 +110,11 @@ export type ConfigUpdateEnvelope = {
 export function openConfigUpdate(envelope: Uint8Array): ConfigUpdateEnvelope {
   const { channel, data } = openEnvelope(envelope, headerTypes.configUpdate);
   const message = parseData(data, headerTypes.configUpdate);
-  return { channel, update: message.bytes(1), signatures: message.repeated(2) };
+  return {
+    channel,
+    update: message.bytes(proto.ConfigUpdateEnvelope.configUpdate),
+    signatures: message.repeated(proto.ConfigUpdateEnvelope.signatures),
+  };
 }
 
 export type ConfigUpdate = {
@@ -114,10 +127,13 @@ export type ConfigUpdate = {
 /** Parses common.ConfigUpdate. */
 export function parseConfigUpdate(bytes: Uint8Array): ConfigUpdate {
   const message = new Message(bytes);
-  const [readSet, writeSet] = [message.message(2), message.message(3)];
-  message.map(5, (isolatedData) => isolatedData); // without effect on the config
+  const [readSet, writeSet] = [
+    message.message(proto.ConfigUpdate.readSet),
+    message.message(proto.ConfigUpdate.writeSet),
+  ];
+  message.map(proto.ConfigUpdate.isolatedData, (isolatedData) => isolatedData); // without effect on the config
   return {
-    channel: message.text(1),
+    channel: message.text(proto.ConfigUpdate.channelId),
     readSet: readSet && parseGroup(readSet),
     writeSet: writeSet && parseGroup(writeSet),
   };
@@ -133,11 +149,11 @@ export function signedUpdate({ update, signatures }: ConfigUpdateEnvelope): Sign
   }
   return signatures.map((bytes) => {
     const message = new Message(bytes);
-    const signatureHeader = message.bytes(1);
+    const signatureHeader = message.bytes(proto.ConfigSignature.signatureHeader);
     return {
       data: concat([signatureHeader, update]),
-      identity: new Message(signatureHeader).bytes(1),
-      signature: message.bytes(2),
+      identity: new Message(signatureHeader).bytes(proto.SignatureHeader.creator),
+      signature: message.bytes(proto.ConfigSignature.signature),
     };
   });
 }

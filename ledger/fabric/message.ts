@@ -4,7 +4,9 @@
  * accepts. So messages are read completely, and what encoders never produce is refused: padded
  * varints, fields of another type, numbers beyond their type.
  */
+
 import { concat, empty, FieldReader, wireTypes } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { decodeUtf8 } from '../x509/text.ts';
 
 /** An invalid config or config update. The message is Fabric's own, as clients see it. */
@@ -53,7 +55,8 @@ export class Message {
   }
 
   /** Throws if the message has other fields than these, which would get lost in a new encoding. */
-  allow(name: string, ...numbers: readonly number[]): this {
+  allow(name: string, fields: Readonly<Record<string, number>>): this {
+    const numbers = Object.values(fields);
     for (const number of this.#fields.keys()) {
       if (!numbers.includes(number)) throw new ConfigError(`unknown field ${number} in ${name}`);
     }
@@ -108,8 +111,11 @@ export class Message {
   /** A map with strings as keys, in the order of the keys. */
   map<Value>(number: number, readValue: (bytes: Uint8Array) => Value): ReadonlyMap<string, Value> {
     const entries = this.repeated(number).map((bytes) => {
-      const entry = new Message(bytes).allow('a map entry', 1, 2);
-      return [entry.text(1), readValue(entry.message(2) ?? empty)] as const;
+      const entry = new Message(bytes).allow('a map entry', proto.MapEntry);
+      return [
+        entry.text(proto.MapEntry.key),
+        readValue(entry.message(proto.MapEntry.value) ?? empty),
+      ] as const;
     });
     return new Map(entries.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)));
   }

@@ -2,9 +2,12 @@
  * The organisations of a channel config. One organisation can be in several groups, with the same
  * definition. Definitions that did not change since the previous config are not read again.
  */
+
 import type { Crypto } from '../crypto/crypto.ts';
 import { type Msp, type MspLevel, readMsp } from '../msp/msp.ts';
+import { roleFields } from '../msp/msp-config.ts';
 import { equalBytes } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { ConfigError, inContext, Message } from './message.ts';
 
 type Definition = { readonly bytes: Uint8Array; readonly msp: Msp };
@@ -44,9 +47,9 @@ export class MspReader {
 
   #define(bytes: Uint8Array): Msp {
     const config = new Message(bytes);
-    if (config.int32(1) === 0) {
+    if (config.int32(proto.MSPConfig.type) === 0) {
       const context = 'setting up the MSP manager failed: failed unmarshalling fabric msp config';
-      inContext(context, () => checkEncoding(config.bytes(2)));
+      inContext(context, () => checkEncoding(config.bytes(proto.MSPConfig.config)));
     }
     try {
       return readMsp(this.#crypto, bytes, this.level);
@@ -61,16 +64,23 @@ function checkEncoding(bytes: Uint8Array): void {
   const config = new Message(bytes);
   const inner = (message: Message, number: number) =>
     new Message(message.message(number) ?? new Uint8Array());
-  const checkUnit = (unit: Message) => [unit.bytes(1), unit.text(2)];
-  config.text(1);
-  for (const certificates of [2, 3, 4, 5, 9, 10]) config.repeated(certificates);
-  for (const unit of config.repeated(7)) checkUnit(new Message(unit));
-  const signer = inner(config, 6);
-  signer.bytes(1);
-  inner(signer, 2).text(1);
-  const hashes = inner(config, 8);
-  for (const hash of [1, 2]) hashes.text(hash);
-  const nodeOus = inner(config, 11);
-  nodeOus.uint(1);
-  for (const role of [2, 3, 4, 5]) checkUnit(inner(nodeOus, role));
+  const checkUnit = (unit: Message) => [
+    unit.bytes(proto.FabricOUIdentifier.certificate),
+    unit.text(proto.FabricOUIdentifier.organizationalUnitIdentifier),
+  ];
+  config.text(proto.FabricMSPConfig.name);
+  const { rootCerts, intermediateCerts, admins, revocationList } = proto.FabricMSPConfig;
+  for (const list of [rootCerts, intermediateCerts, admins, revocationList]) config.repeated(list);
+  config.repeated(proto.FabricMSPConfig.tlsRootCerts);
+  config.repeated(proto.FabricMSPConfig.tlsIntermediateCerts);
+  for (const unit of config.repeated(proto.FabricMSPConfig.organizationalUnitIdentifiers))
+    checkUnit(new Message(unit));
+  const signer = inner(config, proto.FabricMSPConfig.signingIdentity);
+  signer.bytes(proto.SigningIdentityInfo.publicSigner);
+  inner(signer, proto.SigningIdentityInfo.privateSigner).text(proto.KeyInfo.keyIdentifier);
+  const hashes = inner(config, proto.FabricMSPConfig.cryptoConfig);
+  for (const hash of Object.values(proto.FabricCryptoConfig)) hashes.text(hash);
+  const nodeOus = inner(config, proto.FabricMSPConfig.fabricNodeOus);
+  nodeOus.uint(proto.FabricNodeOUs.enable);
+  for (const [, field] of roleFields) checkUnit(inner(nodeOus, field));
 }

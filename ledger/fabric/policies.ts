@@ -2,8 +2,10 @@
  * The policies of a channel config. Each group has its own; a policy of type IMPLICIT_META counts in
  * how many of its group's child groups the policy of a given name is satisfied.
  */
+
 import type { Crypto } from '../crypto/crypto.ts';
 import type { Identity, MspManager, SignedData } from '../msp/msp.ts';
+import { proto } from '../protobuf-fields.ts';
 import { toHex } from '../text.ts';
 import { rootGroup } from './config-map.ts';
 import { type ConfigGroup, type Policy, policyTypes } from './config-tree.ts';
@@ -91,10 +93,12 @@ export class GroupPolicies {
   /** `value`: common.ImplicitMetaPolicy */
   #implicitMeta(value: Uint8Array): Evaluator {
     const message = new Message(value);
-    const name = message.text(1);
+    const name = message.text(proto.ImplicitMetaPolicy.subPolicy);
     const total = this.groups.size;
     // Rules: ANY 0, ALL 1, MAJORITY 2.
-    const threshold = [1, total, Math.floor(total / 2) + 1][message.int32(2)];
+    const threshold = [1, total, Math.floor(total / 2) + 1][
+      message.int32(proto.ImplicitMetaPolicy.rule)
+    ];
     if (threshold === undefined) throw new ConfigError('the rule is none of ANY, ALL and MAJORITY');
     const required = total === 0 ? 0 : threshold;
     // A group without the policy counts, and never satisfies it.

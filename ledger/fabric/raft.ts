@@ -2,7 +2,9 @@
  * The consenters of channels whose consensus type is `etcdraft`. Fabric 2.5 has no other type, and
  * its peers refuse the value `Orderers`.
  */
+
 import { equalBytes } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { blockValidationPolicy, listedIdentities } from './block-validation.ts';
 import type { Config } from './config-tree.ts';
 import { Message } from './message.ts';
@@ -28,15 +30,15 @@ type RaftOptions = {
 /** Parses etcdraft.ConfigMetadata. */
 export function parseRaftMetadata(metadata: Uint8Array): RaftMetadata {
   const message = new Message(metadata);
-  const options = message.message(2);
+  const options = message.message(proto.RaftMetadata.options);
   return {
-    consenters: message.repeated(1).map((bytes) => {
+    consenters: message.repeated(proto.RaftMetadata.consenters).map((bytes) => {
       const consenter = new Message(bytes);
       return {
-        host: consenter.text(1),
-        port: consenter.uint32(2),
-        clientTlsCertificate: consenter.text(3),
-        serverTlsCertificate: consenter.text(4),
+        host: consenter.text(proto.RaftConsenter.host),
+        port: consenter.uint32(proto.RaftConsenter.port),
+        clientTlsCertificate: consenter.text(proto.RaftConsenter.clientTlsCert),
+        serverTlsCertificate: consenter.text(proto.RaftConsenter.serverTlsCert),
       };
     }),
     options: options && parseOptions(options),
@@ -46,10 +48,10 @@ export function parseRaftMetadata(metadata: Uint8Array): RaftMetadata {
 function parseOptions(bytes: Uint8Array): RaftOptions {
   const message = new Message(bytes);
   return {
-    tickInterval: message.text(1),
-    electionTick: message.uint32(2),
-    heartbeatTick: message.uint32(3),
-    maxInflightBlocks: message.uint32(4),
+    tickInterval: message.text(proto.RaftOptions.tickInterval),
+    electionTick: message.uint32(proto.RaftOptions.electionTick),
+    heartbeatTick: message.uint32(proto.RaftOptions.heartbeatTick),
+    maxInflightBlocks: message.uint32(proto.RaftOptions.maxInflightBlocks),
   };
 }
 

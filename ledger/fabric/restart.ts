@@ -7,6 +7,7 @@
  * Only the consenter itself can order its restart: it wraps the update with its identity. If the channel lists
  * its TLS certificate only, it signs the update with that key.
  */
+
 import type { PublicKey, Signer } from '../crypto/crypto.ts';
 import { encodeEnvelope, encodePayload, headerTypes, parseHeaders } from '../envelope.ts';
 import {
@@ -18,6 +19,7 @@ import {
   textField,
   toUtf8,
 } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { fromHex, toHex } from '../text.ts';
 import type { FabricConfig } from './config.ts';
 import { type ConfigGroup, emptyGroup, encodeGroup, parseConfig } from './config-tree.ts';
@@ -58,9 +60,9 @@ export function restartUpdate(
   const readSet = stub(channelGroup.version, new Map([[group, ordererGroup]]));
   const writeSet = stub(channelGroup.version, new Map([[group, { ...ordererGroup, policies }]]));
   const update = concat([
-    textField(1, channel),
-    messageField(2, encodeGroup(readSet)),
-    messageField(3, encodeGroup(writeSet)),
+    textField(proto.ConfigUpdate.channelId, channel),
+    messageField(proto.ConfigUpdate.readSet, encodeGroup(readSet)),
+    messageField(proto.ConfigUpdate.writeSet, encodeGroup(writeSet)),
   ]);
   const payload = encodePayload({
     type: headerTypes.configUpdate,
@@ -68,7 +70,7 @@ export function restartUpdate(
     timestampMs: 0,
     creator: empty,
     nonce: tlsSigner ? sequenceNonce(sequence + 1) : empty,
-    data: bytesField(1, update),
+    data: bytesField(proto.ConfigUpdateEnvelope.configUpdate, update),
   });
   return encodeEnvelope(payload, tlsSigner?.sign(payload) ?? empty);
 }

@@ -9,6 +9,7 @@
 
 import type { Identity, MspManager } from '../msp/msp.ts';
 import { empty, equalBytes } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { ConfigError, Message } from './message.ts';
 
 type Rule =
@@ -25,9 +26,11 @@ export class SignaturePolicy {
   /** Throws in Fabric's words if `bytes` are no valid common.SignaturePolicyEnvelope. */
   constructor(msps: MspManager, bytes: Uint8Array) {
     const message = new Message(bytes);
-    const version = message.int32(1);
-    const rule = message.message(2);
-    const principals = message.repeated(3).map((principal) => new Principal(msps, principal));
+    const version = message.int32(proto.SignaturePolicyEnvelope.version);
+    const rule = message.message(proto.SignaturePolicyEnvelope.rule);
+    const principals = message
+      .repeated(proto.SignaturePolicyEnvelope.identities)
+      .map((principal) => new Principal(msps, principal));
     if (version !== 0) {
       const expected = 'This evaluator only understands messages of version 0';
       throw new ConfigError(`${expected}, but version was ${version}`);
@@ -63,17 +66,20 @@ function readRule(
     throw new ConfigError(`a policy has at most ${rulesMax} rules in ${levelsMax} levels`);
   }
   const message = new Message(bytes);
-  if (message.has(1) === message.has(2)) throw new ConfigError('Unknown type: <nil>:<nil>');
-  if (message.has(1)) {
-    const index = message.int32(1);
+  if (message.has(proto.SignaturePolicy.signedBy) === message.has(proto.SignaturePolicy.nOutOf))
+    throw new ConfigError('Unknown type: <nil>:<nil>');
+  if (message.has(proto.SignaturePolicy.signedBy)) {
+    const index = message.int32(proto.SignaturePolicy.signedBy);
     const principal = principals[index];
     if (principal !== undefined) return { kind: 'signedBy', principal };
     const found = `requested ${index}, but identities length is ${principals.length}`;
     throw new ConfigError(`identity index out of range, ${found}`);
   }
-  const nOutOf = new Message(message.bytes(2));
-  const rules = nOutOf.repeated(2).map((rule) => readRule(rule, principals, level + 1, count));
-  return { kind: 'nOutOf', count: nOutOf.int32(1), rules };
+  const nOutOf = new Message(message.bytes(proto.SignaturePolicy.nOutOf));
+  const rules = nOutOf
+    .repeated(proto.NOutOf.rules)
+    .map((rule) => readRule(rule, principals, level + 1, count));
+  return { kind: 'nOutOf', count: nOutOf.int32(proto.NOutOf.n), rules };
 }
 
 /** Marks the identities that it assigns in `used`. */
@@ -116,8 +122,8 @@ class Principal {
     this.#msps = msps;
     this.#bytes = bytes;
     const message = new Message(bytes);
-    const classification = message.int32(1);
-    const principal = message.bytes(2);
+    const classification = message.int32(proto.MSPPrincipal.principalClassification);
+    const principal = message.bytes(proto.MSPPrincipal.principal);
     if (classification <= classifications.identity) this.#mspId = readMspId(principal);
     if (classification === classifications.identity) this.#identity = principal;
   }
@@ -140,10 +146,10 @@ class Principal {
   }
 }
 
-/** The MSP ID, which MSPRole, OrganizationUnit and SerializedIdentity have in field 1. */
+/** The MSP ID, which MSPRole, OrganizationUnit and SerializedIdentity all have in the same field. */
 function readMspId(principal: Uint8Array): string | undefined {
   try {
-    return new Message(principal).text(1);
+    return new Message(principal).text(proto.MSPRole.mspIdentifier);
   } catch {
     return undefined; // nothing satisfies it
   }

@@ -3,6 +3,7 @@
  * receives it computes the next config, and orders an envelope of type CONFIG with both. All orderers
  * and peers repeat the computation.
  */
+
 import type { Crypto, Signer } from '../crypto/crypto.ts';
 import {
   encodeEnvelope,
@@ -12,6 +13,7 @@ import {
   parseHeaders,
 } from '../envelope.ts';
 import { bytesField, concat, messageField } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { applyUpdate } from './authorise.ts';
 import { checkBftConfig, checkBftOperation } from './bft.ts';
 import { type FabricConfig, LoadedConfig, loadedConfig } from './config.ts';
@@ -113,14 +115,20 @@ export type WrapOptions = {
 export function wrapConfig(options: WrapOptions): Uint8Array {
   const { channel, config, lastUpdate, timestampMs, nonce, creator, signer } = options;
   const update = new Message(lastUpdate);
-  const envelope = concat([bytesField(1, update.bytes(1)), bytesField(2, update.bytes(2))]);
+  const envelope = concat([
+    bytesField(proto.Envelope.payload, update.bytes(proto.Envelope.payload)),
+    bytesField(proto.Envelope.signature, update.bytes(proto.Envelope.signature)),
+  ]);
   const payload = encodePayload({
     type: headerTypes.config,
     channel,
     timestampMs: timestampMs - (timestampMs % 1000),
     creator,
     nonce,
-    data: concat([messageField(1, config), messageField(2, envelope)]),
+    data: concat([
+      messageField(proto.ConfigEnvelope.config, config),
+      messageField(proto.ConfigEnvelope.lastUpdate, envelope),
+    ]),
   });
   return encodeEnvelope(payload, signer.sign(payload));
 }

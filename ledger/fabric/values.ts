@@ -2,6 +2,7 @@
  * Reads the values of a channel config. Peers refuse a config if they cannot parse one of them,
  * whether they use it or not, so all known values are read completely.
  */
+import { proto } from '../protobuf-fields.ts';
 import { readCapabilities } from './capabilities.ts';
 import type { ConfigGroup } from './config-tree.ts';
 import { ConfigError, inContext, Message } from './message.ts';
@@ -25,25 +26,27 @@ export function readValues<Known extends Readers>(
   });
 }
 
-const readText = (value: Uint8Array) => new Message(value).text(1);
+const textIn = (field: number) => (value: Uint8Array) => new Message(value).text(field);
 /** common.OrdererAddresses, orderer.KafkaBrokers */
-const readTexts = (value: Uint8Array) => new Message(value).texts(1);
+const readTexts = (value: Uint8Array) => new Message(value).texts(proto.OrdererAddresses.addresses);
 
 export const channelValues = {
-  HashingAlgorithm: readText,
-  BlockDataHashingStructure: (value: Uint8Array) => new Message(value).uint32(1),
+  HashingAlgorithm: textIn(proto.HashingAlgorithm.name),
+  BlockDataHashingStructure: (value: Uint8Array) =>
+    new Message(value).uint32(proto.BlockDataHashingStructure.width),
   OrdererAddresses: readTexts,
   Orderers: readConsenters,
-  Consortium: readText,
+  Consortium: textIn(proto.Consortium.name),
   Capabilities: readCapabilities,
 } as const;
 
 export const ordererValues = {
   ConsensusType: readConsensusType,
   BatchSize: readBatchSize,
-  BatchTimeout: readText,
+  BatchTimeout: textIn(proto.BatchTimeout.timeout),
   KafkaBrokers: readTexts,
-  ChannelRestrictions: (value: Uint8Array) => new Message(value).uint(1),
+  ChannelRestrictions: (value: Uint8Array) =>
+    new Message(value).uint(proto.ChannelRestrictions.maxCount),
   Orderers: readConsenters,
   Capabilities: readCapabilities,
 } as const;
@@ -51,15 +54,16 @@ export const ordererValues = {
 /** msp.MSPConfig, whose content `msp/` reads. */
 function readMspConfig(value: Uint8Array): Uint8Array {
   const message = new Message(value);
-  message.int32(1);
-  message.bytes(2);
+  message.int32(proto.MSPConfig.type);
+  message.bytes(proto.MSPConfig.config);
   return value;
 }
 
 export const ordererOrganizationValues = { MSP: readMspConfig, Endpoints: readTexts } as const;
 
 export const applicationValues = {
-  ACLs: (value: Uint8Array) => new Message(value).map(1, readText),
+  ACLs: (value: Uint8Array) =>
+    new Message(value).map(proto.ACLs.acls, textIn(proto.APIResource.policyRef)),
   Capabilities: readCapabilities,
 } as const;
 
@@ -69,26 +73,30 @@ export const applicationOrganizationValues = {
 } as const;
 
 function readAnchorPeers(value: Uint8Array) {
-  return new Message(value).repeated(1).map((bytes) => {
+  return new Message(value).repeated(proto.Orderers.consenterMapping).map((bytes) => {
     const peer = new Message(bytes);
-    return { host: peer.text(1), port: peer.int32(2) };
+    return { host: peer.text(proto.AnchorPeer.host), port: peer.int32(proto.AnchorPeer.port) };
   });
 }
 
 function readBatchSize(value: Uint8Array) {
   const message = new Message(value);
   return {
-    maxMessageCount: message.uint32(1),
-    absoluteMaxBytes: message.uint32(2),
-    preferredMaxBytes: message.uint32(3),
+    maxMessageCount: message.uint32(proto.BatchSize.maxMessageCount),
+    absoluteMaxBytes: message.uint32(proto.BatchSize.absoluteMaxBytes),
+    preferredMaxBytes: message.uint32(proto.BatchSize.preferredMaxBytes),
   };
 }
 
 function readConsensusType(value: Uint8Array) {
   const message = new Message(value);
-  const state = (['normal', 'maintenance'] as const)[message.int32(3)];
+  const state = (['normal', 'maintenance'] as const)[message.int32(proto.ConsensusType.state)];
   if (state === undefined) throw new ConfigError('the state of ConsensusType is unknown');
-  return { type: message.text(1), metadata: message.bytes(2), state };
+  return {
+    type: message.text(proto.ConsensusType.type),
+    metadata: message.bytes(proto.ConsensusType.metadata),
+    state,
+  };
 }
 
 export type Consenter = {
@@ -104,16 +112,16 @@ export type Consenter = {
 
 /** common.Orderers */
 function readConsenters(value: Uint8Array): readonly Consenter[] {
-  return new Message(value).repeated(1).map((bytes) => {
+  return new Message(value).repeated(proto.Orderers.consenterMapping).map((bytes) => {
     const message = new Message(bytes);
     return {
-      id: message.uint32(1),
-      host: message.text(2),
-      port: message.uint32(3),
-      mspId: message.text(4),
-      identity: message.text(5),
-      clientTlsCertificate: message.text(6),
-      serverTlsCertificate: message.text(7),
+      id: message.uint32(proto.Consenter.id),
+      host: message.text(proto.Consenter.host),
+      port: message.uint32(proto.Consenter.port),
+      mspId: message.text(proto.Consenter.mspId),
+      identity: message.text(proto.Consenter.identity),
+      clientTlsCertificate: message.text(proto.Consenter.clientTlsCert),
+      serverTlsCertificate: message.text(proto.Consenter.serverTlsCert),
     };
   });
 }

@@ -12,6 +12,7 @@ import type {
 import type { RsaKey } from '../crypto/rsa.ts';
 import { parseLowSignature } from '../crypto/strict-ecdsa.ts';
 import { bytesField, concat, equalBytes, getBytes, textField, uintField } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { parseDeferringKey } from '../x509/certificate.ts';
 import { parseRevocationList } from '../x509/revocation-list.ts';
 import { decodeUtf8 } from '../x509/text.ts';
@@ -90,8 +91,10 @@ export class FabricMsp implements Organization {
   principalMember(identity: Uint8Array): Member | undefined {
     const known = this.#principalMembers.get(identity);
     if (known !== undefined) return known;
-    const isOwn = decodeUtf8(getBytes(identity, 1)) === this.id;
-    const member = isOwn ? this.member(getBytes(identity, 2)) : undefined;
+    const isOwn = decodeUtf8(getBytes(identity, proto.SerializedIdentity.mspid)) === this.id;
+    const member = isOwn
+      ? this.member(getBytes(identity, proto.SerializedIdentity.idBytes))
+      : undefined;
     if (member !== undefined) this.#principalMembers.set(identity, member);
     return member;
   }
@@ -166,7 +169,10 @@ function adminRoleError(admin: Member, nodeOus: NodeOuRules): string | undefined
     const reasons = [admin.roleError('client'), admin.roleError('admin')];
     return reasons.includes(undefined) ? undefined : ` [${reasons.join(',')}]`;
   }
-  const client = concat([textField(1, admin.mspId), uintField(2, 2)]);
-  const reason = admin.principalError(bytesField(2, client));
+  const client = concat([
+    textField(proto.MSPRole.mspIdentifier, admin.mspId),
+    uintField(proto.MSPRole.role, 2),
+  ]);
+  const reason = admin.principalError(bytesField(proto.MSPPrincipal.principal, client));
   return reason && `: ${reason}`;
 }

@@ -1,4 +1,5 @@
 /** Decodes msp.FabricMSPConfig, the certificates and rules of one organisation. */
+
 import {
   empty,
   FieldReader,
@@ -8,6 +9,7 @@ import {
   getUint,
   wireTypes,
 } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { decodeUtf8 } from '../x509/text.ts';
 
 /** An organizational unit, and a certificate of the authority that may assign it. */
@@ -34,11 +36,11 @@ export type FabricMspConfig = {
   };
 };
 
-const roleFields: readonly (readonly [NodeRole, number])[] = [
-  ['client', 2],
-  ['peer', 3],
-  ['admin', 4],
-  ['orderer', 5],
+export const roleFields: readonly (readonly [NodeRole, number])[] = [
+  ['client', proto.FabricNodeOUs.clientOuIdentifier],
+  ['peer', proto.FabricNodeOUs.peerOuIdentifier],
+  ['admin', proto.FabricNodeOUs.adminOuIdentifier],
+  ['orderer', proto.FabricNodeOUs.ordererOuIdentifier],
 ];
 
 /** The fields of a message that must be UTF-8, and those that contain other messages. */
@@ -47,14 +49,20 @@ type Schema = {
   readonly messages?: Readonly<Record<number, Schema>>;
 };
 
-const ouSchema: Schema = { texts: [2] };
+const ouSchema: Schema = { texts: [proto.FabricOUIdentifier.organizationalUnitIdentifier] };
 const configSchema: Schema = {
-  texts: [1],
+  texts: [proto.FabricMSPConfig.name],
   messages: {
-    6: { messages: { 2: { texts: [1] } } },
-    7: ouSchema,
-    8: { texts: [1, 2] },
-    11: { messages: { 2: ouSchema, 3: ouSchema, 4: ouSchema, 5: ouSchema } },
+    [proto.FabricMSPConfig.signingIdentity]: {
+      messages: {
+        [proto.SigningIdentityInfo.privateSigner]: { texts: [proto.KeyInfo.keyIdentifier] },
+      },
+    },
+    [proto.FabricMSPConfig.organizationalUnitIdentifiers]: ouSchema,
+    [proto.FabricMSPConfig.cryptoConfig]: { texts: Object.values(proto.FabricCryptoConfig) },
+    [proto.FabricMSPConfig.fabricNodeOus]: {
+      messages: Object.fromEntries(roleFields.map(([, field]) => [field, ouSchema])),
+    },
   },
 };
 
@@ -62,30 +70,37 @@ const configSchema: Schema = {
 export function decodeMspConfig(bytes: Uint8Array): FabricMspConfig | undefined {
   const text = (message: Uint8Array, field: number) => decodeUtf8(getBytes(message, field));
   const ouIdentifier = (message: Uint8Array): OuIdentifier => ({
-    name: text(message, 2) ?? '',
-    certificate: getBytes(message, 1),
+    name: text(message, proto.FabricOUIdentifier.organizationalUnitIdentifier) ?? '',
+    certificate: getBytes(message, proto.FabricOUIdentifier.certificate),
   });
   if (!isWellFormed(bytes, configSchema)) return undefined;
-  const hashes = getMessage(bytes, 8) ?? empty;
-  const nodeOus = getMessage(bytes, 11);
+  const hashes = getMessage(bytes, proto.FabricMSPConfig.cryptoConfig) ?? empty;
+  const nodeOus = getMessage(bytes, proto.FabricMSPConfig.fabricNodeOus);
   const roles = roleFields.flatMap(([role, field]) => {
     const message = getMessage(nodeOus ?? empty, field);
     return message === undefined ? [] : [[role, ouIdentifier(message)] as const];
   });
   return {
-    name: text(bytes, 1) ?? '',
-    roots: getRepeatedBytes(bytes, 2),
-    intermediates: getRepeatedBytes(bytes, 3),
-    admins: getRepeatedBytes(bytes, 4),
-    revocationLists: getRepeatedBytes(bytes, 5),
-    hasSigningIdentity: getRepeatedBytes(bytes, 6).length > 0,
-    organizationalUnits: getRepeatedBytes(bytes, 7).map(ouIdentifier),
-    signatureHashFamily: text(hashes, 1) || 'SHA2',
-    identityHashFunction: text(hashes, 2) || 'SHA256',
-    tlsRoots: getRepeatedBytes(bytes, 9),
-    tlsIntermediates: getRepeatedBytes(bytes, 10),
+    name: text(bytes, proto.FabricMSPConfig.name) ?? '',
+    roots: getRepeatedBytes(bytes, proto.FabricMSPConfig.rootCerts),
+    intermediates: getRepeatedBytes(bytes, proto.FabricMSPConfig.intermediateCerts),
+    admins: getRepeatedBytes(bytes, proto.FabricMSPConfig.admins),
+    revocationLists: getRepeatedBytes(bytes, proto.FabricMSPConfig.revocationList),
+    hasSigningIdentity: getRepeatedBytes(bytes, proto.FabricMSPConfig.signingIdentity).length > 0,
+    organizationalUnits: getRepeatedBytes(
+      bytes,
+      proto.FabricMSPConfig.organizationalUnitIdentifiers,
+    ).map(ouIdentifier),
+    signatureHashFamily: text(hashes, proto.FabricCryptoConfig.signatureHashFamily) || 'SHA2',
+    identityHashFunction:
+      text(hashes, proto.FabricCryptoConfig.identityIdentifierHashFunction) || 'SHA256',
+    tlsRoots: getRepeatedBytes(bytes, proto.FabricMSPConfig.tlsRootCerts),
+    tlsIntermediates: getRepeatedBytes(bytes, proto.FabricMSPConfig.tlsIntermediateCerts),
     ...(nodeOus && {
-      nodeOus: { isEnabled: getUint(nodeOus, 1) !== 0, roles: Object.fromEntries(roles) },
+      nodeOus: {
+        isEnabled: getUint(nodeOus, proto.FabricNodeOUs.enable) !== 0,
+        roles: Object.fromEntries(roles),
+      },
     }),
   };
 }

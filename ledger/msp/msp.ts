@@ -2,8 +2,10 @@
  * Identities under the rules of Hyperledger Fabric: organisations (membership service providers,
  * MSPs), their members, and what policies require of a signer.
  */
+
 import type { Crypto, VerificationKey } from '../crypto/crypto.ts';
 import { getBytes, getUint } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { decodeUtf8 } from '../x509/text.ts';
 import { ByteCache } from './byte-cache.ts';
 import { FabricMsp, type MspRules } from './fabric-msp.ts';
@@ -54,8 +56,8 @@ const types = { fabric: 0, idemix: 1 };
 
 /** Reads a msp.MSPConfig. Throws an Error in Fabric's words if it is invalid. */
 export function readMsp(crypto: Crypto, mspConfig: Uint8Array, level: MspLevel): Msp {
-  const type = getUint(mspConfig, 1) | 0;
-  const config = getBytes(mspConfig, 2);
+  const type = getUint(mspConfig, proto.MSPConfig.type) | 0;
+  const config = getBytes(mspConfig, proto.MSPConfig.config);
   if (!isWellFormed(mspConfig)) throw new Error('failed unmarshalling msp config');
   if (type === types.idemix) return idemixMsp(config, level);
   if (type !== types.fabric) throw new Error(`Setup error: unsupported msp type ${type}`);
@@ -78,7 +80,7 @@ function idemixMsp(config: Uint8Array, level: MspLevel): Msp {
     throw new Error(
       'creating the MSP manager failed: Invalid *IdemixNewOpts. Version not recognized',
     );
-  const id = decodeUtf8(getBytes(config, 1)) ?? '';
+  const id = decodeUtf8(getBytes(config, proto.FabricMSPConfig.name)) ?? '';
   return { id, tlsRoots: [], tlsIntermediates: [], member: () => undefined };
 }
 
@@ -105,9 +107,9 @@ export class MspManager {
   identity(serializedIdentity: Uint8Array): Identity | undefined {
     const known = this.#identities.get(serializedIdentity);
     if (known !== undefined) return known;
-    const mspId = decodeUtf8(getBytes(serializedIdentity, 1));
+    const mspId = decodeUtf8(getBytes(serializedIdentity, proto.SerializedIdentity.mspid));
     const msp = mspId === undefined ? undefined : this.#mspById.get(mspId);
-    const identity = msp?.member(getBytes(serializedIdentity, 2));
+    const identity = msp?.member(getBytes(serializedIdentity, proto.SerializedIdentity.idBytes));
     if (identity !== undefined && serializedIdentity.length <= cachedBytesMax)
       this.#identities.set(serializedIdentity, identity);
     return identity;

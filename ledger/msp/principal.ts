@@ -1,7 +1,9 @@
 /**
  * Principals (msp.MSPPrincipal): what a policy requires of a signer. Errors have Fabric's words.
  */
+
 import { getBytes, getRepeatedBytes, getUint } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { decodeUtf8 } from '../x509/text.ts';
 import { isWellFormed, type NodeRole } from './msp-config.ts';
 
@@ -40,12 +42,12 @@ export function principalError(
   // Principals can be nested to any depth.
   const waiting = [principal];
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-    const kind = getUint(next, 1) | 0;
-    const content = getBytes(next, 2);
+    const kind = getUint(next, proto.MSPPrincipal.principalClassification) | 0;
+    const content = getBytes(next, proto.MSPPrincipal.principal);
     if (!isWellFormed(next)) return 'could not unmarshal MSPPrincipal';
     if (isLimited && kind >= kinds.anonymity) return `invalid principal type ${kind}`;
     if (kind === kinds.combined) {
-      const parts = getRepeatedBytes(content, 1);
+      const parts = getRepeatedBytes(content, proto.CombinedPrincipal.principals);
       if (parts.length === 0) return 'No principals in CombinedPrincipal';
       for (const part of parts.reverse()) waiting.push(part);
       continue;
@@ -65,18 +67,26 @@ function simpleError(
   if (!isWellFormed(content)) return 'could not unmarshal the content of the principal';
   switch (kind) {
     case kinds.role:
-      return foreignError(candidate, content) ?? roleError(candidate, getUint(content, 2) | 0);
+      return (
+        foreignError(candidate, content) ??
+        roleError(candidate, getUint(content, proto.MSPRole.role) | 0)
+      );
     case kinds.organizationalUnit: {
-      const name = decodeUtf8(getBytes(content, 2));
+      const name = decodeUtf8(
+        getBytes(content, proto.OrganizationUnit.organizationalUnitIdentifier),
+      );
       if (name === undefined) return 'could not unmarshal OrganizationUnit from principal';
       return (
         foreignError(candidate, content) ??
         candidate.validate() ??
-        candidate.organizationalUnitError(name, getBytes(content, 3))
+        candidate.organizationalUnitError(
+          name,
+          getBytes(content, proto.OrganizationUnit.certifiersIdentifier),
+        )
       );
     }
     case kinds.anonymity: {
-      const type = getUint(content, 1) | 0;
+      const type = getUint(content, proto.MSPIdentityAnonymity.anonymityType) | 0;
       if (type === 0) return undefined;
       return type === 1
         ? 'Principal is anonymous, but X.509 MSP does not support anonymous identities'
@@ -88,7 +98,7 @@ function simpleError(
 }
 
 function foreignError({ mspId }: PrincipalCandidate, content: Uint8Array): string | undefined {
-  const expected = decodeUtf8(getBytes(content, 1));
+  const expected = decodeUtf8(getBytes(content, proto.MSPRole.mspIdentifier));
   if (expected === mspId) return undefined;
   return `the identity is a member of a different MSP (expected ${expected}, got ${mspId})`;
 }

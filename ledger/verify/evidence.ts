@@ -13,6 +13,7 @@ import { headerDer, parseRawDataBlock } from '../block.ts';
 import { metadataValue, signedBytes, signerHeader } from '../certificate.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { empty, equalBytes, FieldReader, toUtf8, wireTypes } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { fromBase64, toBase64, toHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 import { auditBlock, readGenesis } from './audit.ts';
@@ -109,12 +110,15 @@ export function parseStatement(signed: Uint8Array): ParsedStatement | undefined 
  */
 function isBlockStatement(signed: Uint8Array): boolean {
   const fields = new FieldReader(signed);
-  const lastConfig = new FieldReader(fields.message(1) ?? empty).uint(1);
-  const metadata = fields.bytes(2);
-  const hasCreator = fields.number === 1 && fields.wireType === wireTypes.bytes;
-  const creator = hasCreator ? fields.bytes(1) : undefined;
-  const id = hasCreator ? 0 : fields.uint(1);
-  const nonce = fields.bytes(2);
+  const lastConfig = new FieldReader(
+    fields.message(proto.OrdererBlockMetadata.lastConfig) ?? empty,
+  ).uint(proto.LastConfig.index);
+  const metadata = fields.bytes(proto.OrdererBlockMetadata.consenterMetadata);
+  const hasCreator =
+    fields.number === proto.SignatureHeader.creator && fields.wireType === wireTypes.bytes;
+  const creator = hasCreator ? fields.bytes(proto.SignatureHeader.creator) : undefined;
+  const id = hasCreator ? 0 : fields.uint(proto.IdentifierHeader.identifier);
+  const nonce = fields.bytes(proto.IdentifierHeader.nonce);
   const value = metadataValue(lastConfig, metadata);
   const identifier = signerHeader({ id, creator }, nonce);
   const der = signed.subarray(value.length + identifier.length);

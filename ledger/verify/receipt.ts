@@ -10,6 +10,7 @@ import type { ChannelConfig } from '../config/config.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { computeEnvelopeId } from '../envelope.ts';
 import { getBytes, getUint } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { fromBase64, fromHex, toBase64, toHex } from '../text.ts';
 import type { BlockNumber, ChannelId, Digest } from '../types.ts';
 import { auditBlock, readGenesis } from './audit.ts';
@@ -193,7 +194,11 @@ function rebuildBlock(receipt: unknown): Uint8Array {
       dataHash: hash('dataHash'),
     },
     data: arrayProperty(property(receipt, 'inclusion'), 'envelopes').map(decodeBytes),
-    metadata: certificateMetadata(value, signatures, getUint(getBytes(value, 1), 1)),
+    metadata: certificateMetadata(
+      value,
+      signatures,
+      getUint(getBytes(value, proto.OrdererBlockMetadata.lastConfig), proto.LastConfig.index),
+    ),
   });
 }
 

@@ -15,6 +15,7 @@ import {
 } from '../../ledger/certificate.ts';
 import type { PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
 import { equalBytes, FieldReader } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockReadResult } from '../../ledger/store/store.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { Trace } from '../consensus/trace.ts';
@@ -318,9 +319,9 @@ export class Certifier {
  */
 function hasStandardNonce({ consenter, identifierHeader }: BlockSignature): boolean {
   const header = new FieldReader(identifierHeader);
-  if (consenter === 0) header.bytes(1);
-  else header.uint(1);
-  return header.bytes(2).length === nonceBytes;
+  if (consenter === 0) header.bytes(proto.SignatureHeader.creator);
+  else header.uint(proto.IdentifierHeader.identifier);
+  return header.bytes(proto.IdentifierHeader.nonce).length === nonceBytes;
 }
 
 /**

@@ -1,8 +1,10 @@
 /** Reads an envelope in the browser, so that a page shows only what these bytes say. */
+
 import { describeCreator, headerTypeNames } from '../../../../ledger/creator.ts';
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
 import { computeEnvelopeId, headerTypes, parseHeaders } from '../../../../ledger/envelope.ts';
 import { empty, getBytes } from '../../../../ledger/protobuf.ts';
+import { proto } from '../../../../ledger/protobuf-fields.ts';
 import { toHex } from '../../../../ledger/text.ts';
 import type { ContentJson, CreatorJson, ListedTransactionJson } from '../../../json-types.ts';
 import { type ChaincodeAction, readChaincodeActions } from './endorsement.ts';
@@ -27,7 +29,7 @@ export function decodeTransaction(bytes: Uint8Array): DecodedTransaction {
     creator = empty,
     timestampMs = 0,
     data = empty,
-  } = parseHeaders(getBytes(bytes, 1)) ?? {};
+  } = parseHeaders(getBytes(bytes, proto.Envelope.payload)) ?? {};
   const hasTime = timestampMs > 0 && timestampMs <= timeMsMax;
   return {
     type: headerTypeNames[type] ?? 'UNKNOWN',

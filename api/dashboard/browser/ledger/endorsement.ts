@@ -3,6 +3,7 @@
 import { type Creator, describeCreator } from '../../../../ledger/creator.ts';
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
 import { fromUtf8, getBytes, getRepeatedBytes, getUint } from '../../../../ledger/protobuf.ts';
+import { proto } from '../../../../ledger/protobuf-fields.ts';
 
 export type KeyAccess = {
   readonly namespace: string;
@@ -29,45 +30,64 @@ const descend = (message: Uint8Array, ...path: readonly number[]): Uint8Array =>
 
 /** Empty if the data is something else: orderers do not check it. */
 export function readChaincodeActions(data: Uint8Array): ChaincodeAction[] {
-  return getRepeatedBytes(data, 1)
-    .map((action) => readAction(getBytes(action, 2)))
+  return getRepeatedBytes(data, proto.Transaction.actions)
+    .map((action) => readAction(getBytes(action, proto.TransactionAction.payload)))
     .filter(({ chaincode }) => chaincode !== '');
 }
 
 /** peer.ChaincodeActionPayload */
 function readAction(payload: Uint8Array): ChaincodeAction {
-  const chaincodeSpec = descend(payload, 1, 1, 1);
-  const endorsedAction = getBytes(payload, 2);
-  const chaincodeAction = descend(endorsedAction, 1, 2);
-  const response = getBytes(chaincodeAction, 3);
+  const chaincodeSpec = descend(
+    payload,
+    proto.ChaincodeActionPayload.chaincodeProposalPayload,
+    proto.ChaincodeProposalPayload.input,
+    proto.ChaincodeInvocationSpec.chaincodeSpec,
+  );
+  const endorsedAction = getBytes(payload, proto.ChaincodeActionPayload.action);
+  const chaincodeAction = descend(
+    endorsedAction,
+    proto.ChaincodeEndorsedAction.proposalResponsePayload,
+    proto.ProposalResponsePayload.extension,
+  );
+  const response = getBytes(chaincodeAction, proto.ChaincodeAction.response);
   return {
-    chaincode: fromUtf8(descend(chaincodeSpec, 2, 2)) || fromUtf8(descend(chaincodeAction, 4, 2)),
-    inputs: getRepeatedBytes(getBytes(chaincodeSpec, 3), 1),
-    status: getUint(response, 1),
-    result: getBytes(response, 3),
-    event: fromUtf8(descend(chaincodeAction, 2, 3)),
-    endorsers: getRepeatedBytes(endorsedAction, 2).map((item) =>
-      describeCreator(portableCrypto.sha256, getBytes(item, 1)),
+    chaincode:
+      fromUtf8(descend(chaincodeSpec, proto.ChaincodeSpec.chaincodeId, proto.ChaincodeID.name)) ||
+      fromUtf8(descend(chaincodeAction, proto.ChaincodeAction.chaincodeId, proto.ChaincodeID.name)),
+    inputs: getRepeatedBytes(
+      getBytes(chaincodeSpec, proto.ChaincodeSpec.input),
+      proto.ChaincodeInput.args,
     ),
-    keys: getRepeatedBytes(getBytes(chaincodeAction, 1), 2).flatMap(readKeys),
+    status: getUint(response, proto.Response.status),
+    result: getBytes(response, proto.Response.payload),
+    event: fromUtf8(
+      descend(chaincodeAction, proto.ChaincodeAction.events, proto.ChaincodeEvent.eventName),
+    ),
+    endorsers: getRepeatedBytes(endorsedAction, proto.ChaincodeEndorsedAction.endorsements).map(
+      (item) => describeCreator(portableCrypto.sha256, getBytes(item, proto.Endorsement.endorser)),
+    ),
+    keys: getRepeatedBytes(
+      getBytes(chaincodeAction, proto.ChaincodeAction.results),
+      proto.TxReadWriteSet.nsRwset,
+    ).flatMap(readKeys),
   };
 }
 
 /** rwset.NsReadWriteSet, without range queries and private data. */
 function readKeys(namespaceSet: Uint8Array): KeyAccess[] {
-  const namespace = fromUtf8(getBytes(namespaceSet, 1));
-  const set = getBytes(namespaceSet, 2);
-  const keyOf = (item: Uint8Array) => fromUtf8(getBytes(item, 1));
-  const reads = getRepeatedBytes(set, 1).map((read): KeyAccess => {
-    const [version] = getRepeatedBytes(read, 2);
+  const namespace = fromUtf8(getBytes(namespaceSet, proto.NsReadWriteSet.namespace));
+  const set = getBytes(namespaceSet, proto.NsReadWriteSet.rwset);
+  const reads = getRepeatedBytes(set, proto.KVRWSet.reads).map((read): KeyAccess => {
+    const [version] = getRepeatedBytes(read, proto.KVRead.version);
     const value = version
-      ? `of block ${getUint(version, 1)}, index ${getUint(version, 2)}`
+      ? `of block ${getUint(version, proto.Version.blockNum)}, index ${getUint(version, proto.Version.txNum)}`
       : 'absent';
-    return { namespace, key: keyOf(read), kind: 'read', value };
+    return { namespace, key: fromUtf8(getBytes(read, proto.KVRead.key)), kind: 'read', value };
   });
-  const writes = getRepeatedBytes(set, 3).map((write): KeyAccess => {
-    const kind = getUint(write, 2) === 0 ? 'write' : 'delete';
-    return { namespace, key: keyOf(write), kind, value: getBytes(write, 3) };
+  const writes = getRepeatedBytes(set, proto.KVRWSet.writes).map((write): KeyAccess => {
+    const kind = getUint(write, proto.KVWrite.isDelete) === 0 ? 'write' : 'delete';
+    const key = fromUtf8(getBytes(write, proto.KVWrite.key));
+    return { namespace, key, kind, value: getBytes(write, proto.KVWrite.value) };
   });
   return [...reads, ...writes];
 }

@@ -1,0 +1,35 @@
+import protos from '@hyperledger/fabric-protos';
+import t from 'tap';
+import { proto } from '../../ledger/protobuf-fields.ts';
+
+type Generated = { readonly prototype: Record<string, unknown> };
+
+const { common, msp, orderer, peer, ledger } = protos;
+const packages = [common, msp, orderer, peer, ledger.rwset, ledger.rwset.kvrwset];
+/** Messages whose names are not unique among Fabric's packages. */
+const renamed = {
+  NOutOf: common.SignaturePolicy.NOutOf,
+  DeliverResponse: orderer.DeliverResponse,
+  RaftMetadata: orderer.etcdraft.ConfigMetadata,
+  RaftConsenter: orderer.etcdraft.Consenter,
+  RaftOptions: orderer.etcdraft.Options,
+  BftOptions: orderer.smartbft.Options,
+};
+const notFabric = /^(MapEntry|Timestamp|HealthCheck.*|ConsenterMetadata|Restart)$/;
+
+/** The generated getter of a field passes the field's number to the protobuf runtime. */
+function generatedNumber(message: string, field: string): number {
+  const owner = [renamed, ...packages].find((each) => message in each) ?? {};
+  const { prototype } = Reflect.get(owner, message) as Generated;
+  const getter = new RegExp(`^get${field}(List|Map|[$])?$`, 'i');
+  const name = Object.keys(prototype).find((each) => getter.test(each)) ?? '';
+  return Number(/\(this, (?:[\w.]+, )??(\d+)/.exec(String(prototype[name]))?.[1]);
+}
+
+t.test('protobuf fields: names and numbers are those of @hyperledger/fabric-protos', async (t) => {
+  for (const [message, fields] of Object.entries(proto)) {
+    if (notFabric.test(message)) continue;
+    const expected = Object.keys(fields).map((field) => [field, generatedNumber(message, field)]);
+    t.strictSame(fields, Object.fromEntries(expected), message);
+  }
+});
