@@ -33,6 +33,8 @@ export type JournalLocation = {
   readonly genesis: Uint8Array;
   /** Size of a file, which also limits a record; a multiple of 4096. Default: 64 MiB. */
   readonly segmentBytes?: number;
+  /** Size of a file while little is written: `segmentBytes`, the default, divided by a power of 4. */
+  readonly segmentBytesMin?: number | undefined;
 };
 
 export type JournalOptions = JournalLocation & {
@@ -41,7 +43,7 @@ export type JournalOptions = JournalLocation & {
   /** Set if the journal may lack records although it is intact: it is treated as lost. */
   readonly lossCause?: string | undefined;
   /**
-   * Called when a write has failed. The process must end: the journal writes nothing more and calls
+   * Called when a write or a callback has failed. The channel must end: the journal writes nothing more and calls
    * no more `whenDurable` callbacks. Default: throws an uncaught exception.
    */
   readonly onFatal?: (error: Error) => void;
@@ -52,6 +54,7 @@ export type JournalOptions = JournalLocation & {
 };
 
 const segmentBytesDefault = 64 << 20;
+const defaultClock = (): number => performance.now();
 
 /** Creates the empty journal of a new orderer or channel. One that is missing later was lost. */
 export async function createJournal(location: JournalLocation): Promise<void> {
@@ -98,7 +101,7 @@ export async function openJournal(
     mode,
     segmentBytes: options.segmentBytes ?? segmentBytesDefault,
     onFatal: options.onFatal ?? throwLater,
-    clock: options.clock ?? (() => performance.now()),
+    clock: options.clock ?? defaultClock,
     onWritten: options.onWritten,
   });
   free();
@@ -118,13 +121,17 @@ function getOwner({ orderer, genesis }: JournalLocation): Owner {
 
 /** Begins a new journal, after moving the segments of an old one to `aside/`. */
 async function startFreshJournal(location: JournalLocation, marker: Marker): Promise<void> {
-  const { folder, segmentBytes = segmentBytesDefault } = location;
+  const { folder } = location;
+  const segmentBytes = location.segmentBytesMin ?? location.segmentBytes ?? segmentBytesDefault;
   await folder.make();
   await quarantineSegments(folder);
   await prepareSegment(folder, 1, segmentBytes);
   await createSentinel(folder, 2);
   const segment = createSegment(1, await openSegment(folder, 1), segmentBytes, 0);
-  const segmentLog = new SegmentLog({ folder, owner: getOwner(location), segmentBytes }, segment);
+  const segmentLog = new SegmentLog(
+    { folder, owner: getOwner(location), segmentBytes, clock: defaultClock },
+    segment,
+  );
   await segmentLog.writeMarker(marker, new Arena(folder));
   await segmentLog.close();
 }
@@ -163,7 +170,12 @@ async function openSegmentLog(
   allocate: Allocate,
   arena: Arena,
 ): Promise<SegmentLog> {
-  const { folder, segmentBytes = segmentBytesDefault } = options;
+  const {
+    folder,
+    segmentBytes = segmentBytesDefault,
+    segmentBytesMin,
+    clock = defaultClock,
+  } = options;
   for (const segment of result.segments) await eraseTornGroup(folder, segment, arena);
   const newest = result.segments.findLastIndex(({ scan }) => scan.groups.length > 0);
   const full: FullSegment[] = result.segments
@@ -182,7 +194,9 @@ async function openSegmentLog(
     sequenceMax: sequencesMax[newest]!,
   };
   const owner = getOwner(options);
-  return new SegmentLog({ folder, owner, segmentBytes }, current, full, [...result.spares]);
+  return new SegmentLog({ folder, owner, segmentBytes, segmentBytesMin, clock }, current, full, [
+    ...result.spares,
+  ]);
 }
 
 /** Overwrites a torn group with zeros, so that its sectors cannot be taken for the next group. */

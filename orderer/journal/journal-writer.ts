@@ -152,12 +152,19 @@ export class JournalWriter implements Journal {
       this.#options.onWritten?.(durationMs);
       this.#durations[this.#groupsWritten % durationSamples] = durationMs;
       // `#writing` stays set meanwhile: a callback registered by one of these is called after them.
-      for (const callback of group.durableCallbacks) callback();
+      try {
+        for (const callback of group.durableCallbacks) callback();
+      } catch (error) {
+        this.#fail(error as Error);
+        return;
+      }
       this.#writing = undefined;
       group.release();
       this.#writeNext();
     };
-    this.#segmentLog.write(group).then(onWritten, (error) => this.#fail(error));
+    this.#segmentLog
+      .write(group)
+      .then(onWritten, (cause) => this.#fail(new Error('cannot write the journal', { cause })));
   }
 
   /**
@@ -167,6 +174,6 @@ export class JournalWriter implements Journal {
   #fail(error: Error): void {
     this.#state = 'failed';
     this.#onIdle();
-    this.#options.onFatal(new Error('cannot write the journal', { cause: error }));
+    this.#options.onFatal(error);
   }
 }

@@ -1,6 +1,9 @@
 /**
  * Appends groups to a sequence of segment files. Prepares the next file before the current one is
  * full, and reuses files that are no longer needed.
+ *
+ * Each start reads the needed files to their ends. So that an orderer with many channels starts in
+ * seconds, the files of a quiet channel can be small; they grow when they fill quickly.
  */
 import type { DiskFile, Folder } from '../../ledger/io/disk.ts';
 import type { Arena } from './arena.ts';
@@ -9,6 +12,8 @@ import { createSentinel, openSegment, prepareSegment, segmentName } from './segm
 
 /** Unneeded files that are kept for reuse, besides the prepared one. */
 const sparesMax = 2;
+/** The next file is larger or smaller by `factor` if half of a file takes less or more time to fill. */
+const resizing = { factor: 4, growBelowMs: 1_000, shrinkAboveMs: 60_000 } as const;
 
 /** A segment that takes no more groups. */
 export type FullSegment = {
@@ -46,6 +51,10 @@ export type SegmentLogOptions = {
   readonly folder: Folder;
   readonly owner: Owner;
   readonly segmentBytes: number;
+  /** Default: `segmentBytes`. */
+  readonly segmentBytesMin?: number | undefined;
+  /** Monotonic, in ms. */
+  readonly clock: () => number;
 };
 
 export class SegmentLog {
@@ -58,7 +67,9 @@ export class SegmentLog {
    */
   #trimmed: number[] = [];
   #active: ActiveSegment;
-  #nextFile: Promise<DiskFile> | undefined;
+  /** When the writes to the active segment began. */
+  #activeSinceMs: number;
+  #next: { readonly bytes: number; readonly file: Promise<DiskFile> } | undefined;
 
   constructor(
     options: SegmentLogOptions,
@@ -68,6 +79,8 @@ export class SegmentLog {
   ) {
     this.#options = options;
     this.#active = active;
+    // A file that was almost full at the start has not filled quickly.
+    this.#activeSinceMs = options.clock() - resizing.growBelowMs;
     this.#full = full;
     this.#spares = spares;
   }
@@ -80,7 +93,7 @@ export class SegmentLog {
   /** Resolves when the group is durable. Must not be called while another write is running. */
   async write(group: Group): Promise<void> {
     const size = groupSize(group.bytes);
-    if (this.#active.end + size > this.#active.bytes) await this.#startNextSegment();
+    if (this.#active.end + size > this.#active.bytes) await this.#startNextSegment(size);
     const active = this.#active;
     const trimmedCount = this.#trimmed.length;
     const pieces = group.seal({
@@ -97,7 +110,7 @@ export class SegmentLog {
     this.#recycle(trimmedCount);
     // Early enough that the next file is ready when needed, late enough that small journals need
     // only one.
-    if (2 * active.end > active.bytes) this.#prepareNext().catch(() => {});
+    if (2 * active.end > active.bytes) this.#next ??= this.#prepareNext(this.#selectNextBytes());
   }
 
   /** Writes a group without records. */
@@ -117,7 +130,7 @@ export class SegmentLog {
   async close(): Promise<void> {
     await this.#active.file.close();
     // If preparing the next file failed, there is nothing to close.
-    const nextFile = await this.#nextFile?.catch(() => undefined);
+    const nextFile = await this.#next?.file.catch(() => undefined);
     await nextFile?.close();
   }
 
@@ -132,23 +145,39 @@ export class SegmentLog {
     }
   }
 
-  async #startNextSegment(): Promise<void> {
-    const file = await this.#prepareNext();
+  async #startNextSegment(groupBytes: number): Promise<void> {
+    this.#next ??= this.#prepareNext(this.#selectNextBytes());
+    if (groupBytes > this.#next.bytes) {
+      await (await this.#next.file).close();
+      this.#next = this.#prepareNext(this.#options.segmentBytes);
+    }
+    const file = await this.#next.file;
     const { serial, groupCount, end, sequenceMax, file: fullFile } = this.#active;
     this.#full.push({ serial, bytes: end, sequenceMax });
-    this.#active = createSegment(serial + 1, file, this.#options.segmentBytes, groupCount);
-    this.#nextFile = undefined;
+    this.#active = createSegment(serial + 1, file, this.#next.bytes, groupCount);
+    this.#activeSinceMs = this.#options.clock();
+    this.#next = undefined;
     await fullFile.close();
   }
 
-  #prepareNext(): Promise<DiskFile> {
-    this.#nextFile ??= this.#prepare(this.#active.serial + 1);
-    return this.#nextFile;
+  #selectNextBytes(): number {
+    const { segmentBytes, segmentBytesMin = segmentBytes, clock } = this.#options;
+    const fillMs = clock() - this.#activeSinceMs;
+    let { bytes } = this.#active;
+    if (fillMs < resizing.growBelowMs) bytes *= resizing.factor;
+    if (fillMs > resizing.shrinkAboveMs) bytes /= resizing.factor;
+    return Math.min(segmentBytes, Math.max(segmentBytesMin, bytes));
   }
 
-  async #prepare(serial: number): Promise<DiskFile> {
-    const { folder, segmentBytes } = this.#options;
-    await prepareSegment(folder, serial, segmentBytes, this.#spares);
+  #prepareNext(bytes: number): { readonly bytes: number; readonly file: Promise<DiskFile> } {
+    const file = this.#prepare(this.#active.serial + 1, bytes);
+    file.catch(() => {}); // The write that needs the file gets the error.
+    return { bytes, file };
+  }
+
+  async #prepare(serial: number, bytes: number): Promise<DiskFile> {
+    const { folder } = this.#options;
+    await prepareSegment(folder, serial, bytes, this.#spares);
     await createSentinel(folder, serial + 1);
     return openSegment(folder, serial);
   }

@@ -250,3 +250,40 @@ t.test('disk journal: durable records survive SIGKILL at any moment', async (t) 
     last = found.at(-1)!;
   }
 });
+
+t.test('journal: segments stay small while they fill slowly, and grow under load', async (t) => {
+  let nowMs = 0;
+  const folder = diskFolder(join(await makeTempFolder(t), 'journal'));
+  const sizes = { segmentBytes: 1 << 19, segmentBytesMin: 1 << 15 };
+  const options = {
+    folder,
+    orderer: 2,
+    genesis,
+    ...sizes,
+    mode: 'sync',
+    clock: () => nowMs,
+  } as const;
+  await createJournal(options);
+  const { journal } = await openJournal(options, () => {});
+  let sequence = 0;
+  /** Returns the size of the newest segment. */
+  const write = async (count: number, pauseMs: number, bytes = 100): Promise<number> => {
+    for (let index = 0; index < count; index++) {
+      nowMs += pauseMs;
+      journal.append(1, ++sequence, 0, [new Uint8Array(bytes)]);
+      await untilDurable(journal);
+    }
+    const names = (await readdir(folder.path)).sort();
+    const files = await Promise.all(names.map((name) => readFile(join(folder.path, name))));
+    return files.findLast((file) => file.some((byte) => byte !== 0))!.length;
+  };
+  t.equal(await write(20, 1_000), 1 << 15);
+  t.equal(await write(50, 1), 1 << 19, 'under load');
+  t.equal(await write(170, 10_000), 1 << 15, 'when the load is over');
+  t.equal(await write(1, 10_000, 1 << 18), 1 << 19, 'a large record gets a large segment');
+  await journal.close();
+  let count = 0;
+  const reopened = await openJournal(options, () => count++);
+  await reopened.journal.close();
+  t.match([reopened.state, count], [{ kind: 'intact' }, sequence]);
+});
