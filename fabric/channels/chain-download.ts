@@ -3,7 +3,9 @@
  * proven by their hashes (`chain-hashes.ts`), and their signatures are verified as well, since peers
  * will ask for them.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
@@ -83,11 +85,14 @@ export async function downloadBlocks(
   configs: ConfigHistory,
   verifier: BlockVerifier,
 ): Promise<void> {
+  /** The same object for each config: the verifier keeps the keys of the last one. */
+  let config: ChannelConfig | undefined;
   const download = new Download<ChainSource>({
     store,
     blockBytesMax: () => blockBytesMax,
     async verify(from, blocks) {
-      const config = { ...configs.at(from), acceptsRaftBlocks: true };
+      const inForce = configs.at(from);
+      if (config?.block !== inForce.block) config = { ...inForce, acceptsRaftBlocks: true };
       return hashes.select(await verifier.verify(config, from, blocks));
     },
     append: (run) => appendRun(run, { crypto, configs }, store, (block) => store.append(block)),

@@ -14,7 +14,7 @@ import { openStore } from '../../ledger/store/disk-store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
-import { BlockVerifierPool } from '../../orderer/verification/block-verifier-pool.ts';
+import { sharedBlockVerifier } from '../../orderer/verification/block-verifier-pool.ts';
 import {
   blockBytesMax,
   type CopyContext,
@@ -54,7 +54,6 @@ export async function copyChain(options: OnboardingOptions): Promise<void> {
   const onNote = (note: string): void => log({ level: 'warn', message: 'ledger', note });
   const store = await openStore({ home, crypto, onFatal, onNote });
   const unsubscribe = store.onDurable(onHeight);
-  const verifier = new BlockVerifierPool(onFatal);
   try {
     onHeight(store.height);
     const hashes = await readHashes(options, join(folder, hashesFile), header, store.height);
@@ -67,7 +66,7 @@ export async function copyChain(options: OnboardingOptions): Promise<void> {
       store.append({ number: 0, headerHash: genesis, parts: [genesisBlock], envelopeIds });
       const configs = new ConfigHistory(config);
       await configs.load(crypto, store);
-      await downloadBlocks(options, header.number + 1, hashes, store, configs, verifier);
+      await downloadBlocks(options, header.number + 1, hashes, store, configs, sharedBlockVerifier);
       if (signal.aborted) return;
       const joined = await store.block(header.number);
       const journal = home.folder('journal');
@@ -84,7 +83,6 @@ export async function copyChain(options: OnboardingOptions): Promise<void> {
     }
   } finally {
     unsubscribe();
-    await verifier.close();
     await store.close();
   }
   await rm(join(folder, joinFile));

@@ -89,6 +89,11 @@ export class Download<S extends BlockSource> {
   #pieces: Piece<S>[] = [];
   /** Mean size of the blocks that were appended last. */
   #blockBytes = 0;
+  /** An error between two ticks. The next tick throws it, so that it ends this channel only. */
+  #failure: Error | undefined;
+  readonly #fail = (error: Error): void => {
+    this.#failure ??= error;
+  };
 
   /** `onAppended`: all blocks of a response are in the ledger, and their memory is not used again. */
   constructor(port: DownloadPort<S>, onAppended: (run: VerifiedBlocks) => void = () => {}) {
@@ -124,6 +129,7 @@ export class Download<S extends BlockSource> {
   }
 
   tick(): void {
+    if (this.#failure !== undefined) throw this.#failure;
     for (const piece of this.#pieces) piece.ticksSinceRequest++;
     for (const holder of this.#holders.values()) {
       holder.waitTicks--;
@@ -212,10 +218,13 @@ export class Download<S extends BlockSource> {
     holder.requestTicks = 0;
     const { from, to } = piece;
     const bytesMax = responseBytesExtra + this.#port.blockBytesMax();
-    holder.source.blocks(from, to - from, bytesMax).then(
-      (blocks) => this.#onResponse(holder, piece, blocks),
-      () => this.#onResponse(holder, piece, undefined),
-    );
+    holder.source
+      .blocks(from, to - from, bytesMax)
+      .then(
+        (blocks) => this.#onResponse(holder, piece, blocks),
+        () => this.#onResponse(holder, piece, undefined),
+      )
+      .catch(this.#fail);
   }
 
   /** `blocks` is undefined if the request failed. */
@@ -237,7 +246,7 @@ export class Download<S extends BlockSource> {
     }
     if (isNeeded && blocks?.length) {
       this.#split(piece, from + blocks.length);
-      void this.#verify(holder, piece, blocks.slice(0, to - from));
+      this.#verify(holder, piece, blocks.slice(0, to - from)).catch(this.#fail);
     }
     this.#advance();
   }

@@ -38,7 +38,7 @@ import { randomNonce } from '../runtime/nonces.ts';
 import { optimiseEarly } from '../runtime/optimise-early.ts';
 import { Ticker } from '../runtime/ticker.ts';
 import type { OrdererConfig } from '../settings/config.ts';
-import { BlockVerifierPool } from '../verification/block-verifier-pool.ts';
+import { sharedBlockVerifier } from '../verification/block-verifier-pool.ts';
 import { SignatureVerifierPool } from '../verification/signature-verifier-pool.ts';
 
 /** The settings of an orderer that concern a channel; `home` is the channel's folder. */
@@ -161,7 +161,6 @@ export async function openChannel(
   const toTicks = (ms: number): number => Math.max(1, Math.round(ms / settings.tickMs));
   const ticker = new Ticker(settings.tickMs);
   let verifierPool: SignatureVerifierPool | undefined;
-  const blockVerifier = new BlockVerifierPool(onFatal);
   const retention = retentionOf(settings);
   const epochs = new EpochManager(
     {
@@ -187,12 +186,11 @@ export async function openChannel(
       store,
       journal,
       metrics,
-      blockVerifier,
+      blockVerifier: sharedBlockVerifier,
       signatureVerifiers(rule) {
         const isPortable = bulk.name === 'reference';
         verifierPool?.setRule(rule);
         verifierPool ??= new SignatureVerifierPool(
-          1,
           { rule, rowsMax: envelopesMax, isPortable },
           16 * mebibyte,
           onFatal,
@@ -238,8 +236,7 @@ export async function openChannel(
       closing.abort();
       ticker.stop();
       await epochs.close();
-      await verifierPool?.close();
-      await blockVerifier.close();
+      verifierPool?.close();
       await journal.close();
       await evidence.close();
       await store.close();

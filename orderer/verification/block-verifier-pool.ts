@@ -1,7 +1,7 @@
 /**
  * Verifies the certificates of fetched blocks on worker threads (`block-verifier-worker.ts`). Each
- * certificate has a quorum of signatures, which would block the main thread. Threads are started on
- * demand and stopped when idle.
+ * certificate has a quorum of signatures, which would block the thread of the channel. Threads are
+ * started on demand and stopped when idle. The channels of a thread share one pool.
  */
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
@@ -29,17 +29,17 @@ export type SerializableConfig = Omit<ChannelConfig, 'consenters'> & {
 };
 
 export type BlockVerificationRequest = {
-  readonly id: number;
   readonly config: SerializableConfig;
+  /** Equal in requests with the same config. Two chains may have the same name and block numbers. */
+  readonly configId: number;
   readonly from: BlockNumber;
   readonly run: readonly Uint8Array[];
 };
-export type BlockVerificationResult = { readonly id: number; readonly verified: VerifiedBlocks };
 
 /** Leaves cores to other processes. */
 const threadsMax = 4;
 /**
- * A thread for the last core is started only if so many blocks wait for each other one, as small
+ * A thread for the last core is started only if this number of blocks waits for each other one, as small
  * blocks do. With large ones that core is busy receiving and writing, and a thread costs half a
  * second of CPU to start and to compile its code.
  */
@@ -47,18 +47,21 @@ const lastCoreBlocksMin = 256;
 /** Idle threads are stopped after this time: each uses about 30 MiB. */
 const idleTimeoutMs = 10_000;
 
-type Thread = { readonly worker: Worker; pendingBlocks: number };
+type Thread = {
+  readonly worker: Worker;
+  pendingBlocks: number;
+  /** For each request without a result, oldest first. */
+  readonly pending: { resolve(verified: VerifiedBlocks): void; reject(error: Error): void }[];
+};
 
 export class BlockVerifierPool implements BlockVerifier {
-  readonly #onFatal: (error: Error) => void;
   readonly #cores: number;
-  readonly #threads: Thread[] = [];
-  readonly #pending = new Map<number, (verified: VerifiedBlocks) => void>();
-  #nextId = 0;
+  #threads: Thread[] = [];
+  readonly #configIds = new WeakMap<ChannelConfig, number>();
+  #configCount = 0;
   #idleTimer: NodeJS.Timeout | undefined;
 
-  constructor(onFatal: (error: Error) => void, cores = availableParallelism()) {
-    this.#onFatal = onFatal;
+  constructor(cores = availableParallelism()) {
     this.#cores = cores;
   }
 
@@ -66,27 +69,30 @@ export class BlockVerifierPool implements BlockVerifier {
     return this.#threads.length;
   }
 
-  verify(
-    { consenters, ...config }: ChannelConfig,
+  /** Rejects if the worker fails. */
+  async verify(
+    config: ChannelConfig,
     from: BlockNumber,
     run: readonly Uint8Array[],
   ): Promise<VerifiedBlocks> {
     clearTimeout(this.#idleTimer);
     const thread = this.#leastBusyThread();
-    thread.pendingBlocks += run.length;
-    const id = this.#nextId++;
-    const serializable = {
-      ...config,
-      consenters: consenters.map(({ key, ...consenter }) => consenter),
+    const configId = this.#configIds.get(config) ?? this.#configCount++;
+    this.#configIds.set(config, configId);
+    const consenters = config.consenters.map(({ key, ...consenter }) => consenter);
+    const request: BlockVerificationRequest = {
+      config: { ...config, consenters },
+      configId,
+      from,
+      run,
     };
-    const request: BlockVerificationRequest = { id, config: serializable, from, run };
     thread.worker.postMessage(request, transferableBuffers(run));
-    return new Promise((resolve) =>
-      this.#pending.set(id, (verified) => {
-        thread.pendingBlocks -= run.length;
-        resolve(verified);
-      }),
+    thread.pendingBlocks += run.length;
+    const verified = await new Promise<VerifiedBlocks>((resolve, reject) =>
+      thread.pending.push({ resolve, reject }),
     );
+    thread.pendingBlocks -= run.length;
+    return verified;
   }
 
   /** Starts another thread only if all are busy. */
@@ -101,14 +107,16 @@ export class BlockVerifierPool implements BlockVerifier {
 
   #startThread(): Thread {
     const worker = new Worker(new URL('./block-verifier-worker.js', import.meta.url));
-    const thread = { worker, pendingBlocks: 0 };
-    worker.on('message', ({ id, verified }: BlockVerificationResult) => {
-      this.#pending.get(id)?.(verified);
-      this.#pending.delete(id);
-      if (this.#pending.size === 0)
+    const thread: Thread = { worker, pendingBlocks: 0, pending: [] };
+    worker.on('message', (verified: VerifiedBlocks) => {
+      thread.pending.shift()?.resolve(verified);
+      if (this.#threads.every(({ pending }) => pending.length === 0))
         this.#idleTimer = setTimeout(() => void this.close(), idleTimeoutMs).unref();
     });
-    worker.on('error', this.#onFatal);
+    worker.on('error', (error) => {
+      this.#threads = this.#threads.filter((other) => other !== thread);
+      for (const { reject } of thread.pending.splice(0)) reject(error);
+    });
     worker.unref();
     this.#threads.push(thread);
     return thread;
@@ -119,6 +127,9 @@ export class BlockVerifierPool implements BlockVerifier {
     await Promise.all(this.#threads.splice(0).map(({ worker }) => worker.terminate()));
   }
 }
+
+/** One for each thread that runs channels. */
+export const sharedBlockVerifier: BlockVerifier = new BlockVerifierPool();
 
 /** The buffers to transfer to another thread instead of copying them. */
 export function transferableBuffers(views: readonly Uint8Array[]): ArrayBuffer[] {

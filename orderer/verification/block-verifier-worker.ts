@@ -5,32 +5,21 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { readUsableConsenters } from '../../ledger/config/membership.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { type BlockVerificationContext, verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
-import {
-  type BlockVerificationRequest,
-  type BlockVerificationResult,
-  type SerializableConfig,
-  transferableBuffers,
-} from './block-verifier-pool.ts';
+import { type BlockVerificationRequest, transferableBuffers } from './block-verifier-pool.ts';
 
 assert(parentPort !== null, 'started as a worker thread');
 const port = parentPort;
 
 /** The config of the last request: it seldom changes. */
-let cached: BlockVerificationContext | undefined;
+let cached: { readonly configId: number; readonly context: BlockVerificationContext } | undefined;
 
-function contextOf(plain: SerializableConfig): BlockVerificationContext {
-  if (cached?.config.block === plain.block && cached.config.channel === plain.channel)
-    return cached;
-  const consenters = readUsableConsenters(crypto, plain.consenters);
-  const config: ChannelConfig = { ...plain, consenters };
-  cached = { crypto, config };
-  return cached;
-}
-
-port.on('message', ({ id, config, from, run }: BlockVerificationRequest) => {
-  const result: BlockVerificationResult = {
-    id,
-    verified: verifyBlocks(contextOf(config), from, run),
-  };
-  port.postMessage(result, transferableBuffers(run));
+port.on('message', ({ config: plain, configId, from, run }: BlockVerificationRequest) => {
+  if (cached?.configId !== configId) {
+    const config: ChannelConfig = {
+      ...plain,
+      consenters: readUsableConsenters(crypto, plain.consenters),
+    };
+    cached = { configId, context: { crypto, config } };
+  }
+  port.postMessage(verifyBlocks(cached.context, from, run), transferableBuffers(run));
 });

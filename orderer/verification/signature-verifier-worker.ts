@@ -1,24 +1,18 @@
-/**
- * The worker thread of `signature-verifier-pool.ts`. Its only state is the channel's envelope rule.
- */
+/** The worker thread of `signature-thread.ts`. Its only state is the envelope rule of each channel. */
 import { strict as assert } from 'node:assert';
-import { parentPort, workerData } from 'node:worker_threads';
-import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
-import { SignatureCheck, type VerifierSetup } from './signature-check.ts';
-import type { VerificationRequest, VerificationResult } from './signature-verifier-pool.ts';
+import { parentPort } from 'node:worker_threads';
+import { SignatureCheck } from './signature-check.ts';
+import type { WorkerMessage } from './signature-thread.ts';
 
 assert(parentPort !== null, 'started as a worker thread');
 const port = parentPort;
-const setup = workerData as VerifierSetup;
-let check = new SignatureCheck(setup);
+const checks = new Map<number, SignatureCheck>();
 
-port.on('message', (message: VerificationRequest | EnvelopeRule) => {
-  if (!('id' in message)) {
-    check = new SignatureCheck({ ...setup, rule: message });
-    return;
-  }
-  const { id, bytes, lengths } = message;
-  const validity = check.verify(bytes, lengths) ?? new Uint8Array(0);
-  const result: VerificationResult = { id, validity };
-  port.postMessage(result, [validity.buffer as ArrayBuffer]);
+port.on('message', (message: WorkerMessage) => {
+  if ('request' in message) {
+    const { bytes, lengths } = message.request;
+    const validity = checks.get(message.slot)!.verify(bytes, lengths) ?? new Uint8Array(0);
+    port.postMessage(validity, [validity.buffer as ArrayBuffer]);
+  } else if (message.setup === undefined) checks.delete(message.slot);
+  else checks.set(message.slot, new SignatureCheck(message.setup));
 });

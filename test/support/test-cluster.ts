@@ -149,7 +149,6 @@ export class TestCluster {
     this.#signatureVerifiers =
       options.writers &&
       new SignatureVerifierPool(
-        1,
         { rule: this.#rule, rowsMax, isPortable: true },
         2 ** 24,
         (error) => {

@@ -13,7 +13,7 @@ t.test('block verifier: stops at the first invalid block, and applies configs', 
   chain.reconfigure(4);
   chain.extend('c');
   const { config, hash } = readGenesis(nodeCrypto, chain.blocks[0]!);
-  const blockVerifier = new BlockVerifierPool((error) => t.fail(error.message));
+  const blockVerifier = new BlockVerifierPool();
   // Worker threads alone do not keep the process alive.
   const keepAlive = setInterval(() => {}, 1000);
   t.teardown(() => {
@@ -43,7 +43,7 @@ t.test('block verifier: the last core gets a thread only if many blocks wait', a
   const keepAlive = setInterval(() => {}, 1000);
   t.teardown(() => clearInterval(keepAlive));
   const countThreads = async (cores: number, blocksPerRequest: number): Promise<number> => {
-    const pool = new BlockVerifierPool((error) => t.fail(error.message), cores);
+    const pool = new BlockVerifierPool(cores);
     const run = () => Array.from({ length: blocksPerRequest }, () => new Uint8Array(1));
     await Promise.all(Array.from({ length: 8 }, () => pool.verify(config, 1, run())));
     const { threadCount } = pool;

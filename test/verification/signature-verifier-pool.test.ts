@@ -31,7 +31,6 @@ function createVerifiers(
   clock?: () => number,
 ): SignatureVerifierPool {
   const verifiers = new SignatureVerifierPool(
-    1,
     { rule, rowsMax: 10, isPortable: true },
     bytesMax,
     (error) => {
