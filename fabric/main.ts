@@ -6,8 +6,8 @@ import type { Socket } from 'node:net';
 import type { LogLevel } from '../orderer/observability/log.ts';
 import { describeError, LogOutput } from '../orderer/observability/log-output.ts';
 import { prepareEarlyOptimisation } from '../orderer/runtime/optimise-early.ts';
+import { SharedPorts } from '../orderer/transport/shared-port.ts';
 import { openRegistrar } from './channels/registrar.ts';
-import { createSharedPort } from './channels/shared-port.ts';
 import { createLogs } from './operations/log.ts';
 import { createLogFormat, type LogFormat } from './operations/log-format.ts';
 import { LogLevels } from './operations/log-levels.ts';
@@ -30,10 +30,11 @@ const stopTimeoutMs = 9_000;
 /** Opens the channels of the ledger folder, each with a thread of its own. */
 function channelOpener(logLevel: LogLevel): OpenChannels {
   return async (options) => {
-    const registrar = await openRegistrar({ ...options, logLevel });
+    const ports = new SharedPorts();
+    const registrar = await openRegistrar({ ...options, logLevel, ports });
     return Object.assign(registrar, {
       createPort: (onClient: (socket: Socket) => void, timeoutMs: number) =>
-        createSharedPort({ onClient, timeoutMs, channels: () => registrar.channels }),
+        ports.createServer(onClient, timeoutMs),
     });
   };
 }

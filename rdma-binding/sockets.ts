@@ -7,12 +7,18 @@ type Addon = {
   duplicateSocket(descriptor: number): number;
 };
 
+function loadSocketAddon(): Addon {
+  const addon = loadAddon() as Partial<Addon>;
+  if (addon.socketPair !== undefined && addon.duplicateSocket !== undefined) return addon as Addon;
+  throw new Error('the native addon is outdated: compile it again with `npm run build`');
+}
+
 /**
  * Opens two connected sockets, and returns one. `take` gets the descriptor of the other one, which is
  * closed afterwards, so `take` must duplicate it. Throws if the process has no descriptors left.
  */
 export function openSocketPair(take: (descriptor: number) => void): Socket {
-  const [near, far] = (loadAddon() as Addon).socketPair();
+  const [near, far] = loadSocketAddon().socketPair();
   const [nearSocket, farSocket] = [new Socket({ fd: near }), openPaused(far)];
   try {
     take(far);
@@ -30,7 +36,7 @@ export function openSocketPair(take: (descriptor: number) => void): Socket {
  * `received`: the bytes that were read from the connection. Throws like `openSocketPair`.
  */
 export function duplicateSocket(descriptor: number, received: Uint8Array): Socket {
-  const socket = openPaused((loadAddon() as Addon).duplicateSocket(descriptor));
+  const socket = openPaused(loadSocketAddon().duplicateSocket(descriptor));
   socket.unshift(received);
   return socket;
 }

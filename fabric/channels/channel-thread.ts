@@ -4,25 +4,21 @@
  */
 import { strict as assert } from 'node:assert';
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ChannelPort } from '../../api/port.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
-import { toHex } from '../../ledger/text.ts';
 import { type ApiDependencies, createApiPort } from '../../orderer/api-adapter/api-adapter.ts';
 import { ReadinessMonitor } from '../../orderer/api-adapter/readiness-monitor.ts';
-import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
-import { versionOf } from '../../orderer/encoding/protocol-versions.ts';
 import { ReadinessReporter } from '../../orderer/host/channels/readiness-reporter.ts';
 import { type ChannelConnections, openChannel } from '../../orderer/host/open-channel.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { Log, LogEntry } from '../../orderer/observability/log.ts';
 import { describeError } from '../../orderer/observability/log-output.ts';
 import { version } from '../../orderer/runtime/version.ts';
-import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
-import { TlsTunnels } from '../../orderer/transport/tls-tunnels.ts';
+import { transportOpener } from '../../orderer/transport/open-transport.ts';
 import type { ChannelRest } from '../rest/channel-rest.ts';
 import { BatchHold } from './batch-hold.ts';
 import type { LocalIdentity } from './channel.ts';
@@ -30,7 +26,7 @@ import { genesisFile, journalOwner } from './channel-folder.ts';
 import { DurationBuffer } from './duration-buffer.ts';
 import { copyChain, readJoinBlock } from './onboarding.ts';
 import { OrderQueue } from './order-queue.ts';
-import { addressOf, OtherOrderers } from './other-orderers.ts';
+import { OtherOrderers } from './other-orderers.ts';
 import { OwnCredentials } from './own-credentials.ts';
 import { copyForPeers } from './peer-signature.ts';
 import { raftIds } from './raft-ids.ts';
@@ -72,11 +68,6 @@ const isSelf = (consenter: { readonly identity: string }): boolean =>
   credentials.signerOf(consenter) !== undefined;
 
 const firstTls = newest().clientTls;
-/** Undefined if the orderers of this network use no TLS. */
-const tunnels = firstTls && new TlsTunnels(() => newest().clientTls ?? firstTls);
-
-/** Takes over connections of other orderers; set while the transport runs. */
-let takeConnection: ((descriptor: number, received: Uint8Array) => void) | undefined;
 
 /** Tells the main thread how many blocks clients may read; set once the channel is open. */
 let reportHeight: (() => void) | undefined;
@@ -94,30 +85,19 @@ const connectionsWith = (others: OtherOrderers): ChannelConnections => ({
   },
   remoteChains: others.connections,
   findStandbyCause,
-  transport: ({ id, config: { consenters, settings } }, self, signer) =>
-    rdmaTransport({
-      provider: 'tcp',
-      self,
-      peers: consenters.map(({ host, port, key }) => ({ address: addressOf({ host, port }), key })),
-      signer,
-      cluster: id,
-      registerCount: boardRegisters(consenters.length, settings.window),
-      version: versionOf(version),
-      tunnels,
-      accept(onSocket) {
-        takeConnection = onSocket;
-        return () => {
-          takeConnection = undefined;
-        };
-      },
-      log: (message, peer, details) =>
-        log({ level: 'info', message, orderer: consenters[peer ?? -1]?.id, ...details }),
-    }),
-  onEpoch({ id, configBlock, config }, position, configs) {
+  transport: transportOpener({
+    settings: () => setup.transport,
+    channel: basename(setup.folder),
+    isFirstChannel: false,
+    sharedPorts: setup.sharedPorts,
+    tlsCertificate: firstTls && (() => newest().clientTls ?? firstTls),
+    log,
+  }),
+  onEpoch({ configBlock, config }, position, configs) {
     others.setConfig(configBlock);
     const isRaft = fabricConfigOfBlock(fastestCrypto, configBlock).consensus.type === 'etcdraft';
     const ids = isRaft ? raftIds(configs) : config.consenters.map(({ id }) => id);
-    send({ kind: 'config', block: configBlock, cluster: toHex(id), ids, self: ids[position] ?? 0 });
+    send({ kind: 'config', block: configBlock, ids, self: ids[position] ?? 0 });
     reportHeight?.();
   },
   onClusterReport(report) {
@@ -264,10 +244,6 @@ async function main(): Promise<void> {
         break;
       case 'read':
         await read(opened?.channel, command);
-        break;
-      case 'connection':
-        takeConnection?.(command.descriptor, command.received);
-        send({ kind: 'taken', descriptor: command.descriptor });
         break;
       case 'credentials':
         credentials.add(command.credentials);

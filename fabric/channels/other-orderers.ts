@@ -4,6 +4,7 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
 import type { ChannelConnections } from '../../orderer/host/open-channel.ts';
+import { joinAddress } from '../../orderer/transport/listen-addresses.ts';
 import { DeliverClient } from '../grpc/deliver-client.ts';
 import type { LocalIdentity } from './channel.ts';
 import type { Credentials } from './thread-messages.ts';
@@ -36,8 +37,8 @@ export class OtherOrderers {
 
   /** Addresses of all other orderers. */
   get addresses(): readonly string[] {
-    const own = this.#config.consenters.filter(this.#isSelf).map(addressOf);
-    const consenters = this.#config.consenters.map(addressOf);
+    const own = this.#config.consenters.filter(this.#isSelf).map(joinAddress);
+    const consenters = this.#config.consenters.map(joinAddress);
     const endpoints = this.#config.ordererEndpoints.flatMap((each) => each.endpoints);
     return [...new Set([...consenters, ...endpoints])].filter((address) => !own.includes(address));
   }
@@ -45,7 +46,7 @@ export class OtherOrderers {
   get connections(): ChannelConnections['remoteChains'] {
     return {
       addresses: () => this.addresses,
-      addressesOf: (consenter) => [addressOf(consenter)],
+      addressesOf: (consenter) => [joinAddress(consenter)],
       open: (address) => this.open(address),
     };
   }
@@ -59,14 +60,4 @@ export class OtherOrderers {
     };
     return new DeliverClient({ address, channel, identity, tls });
   }
-}
-
-export function addressOf({
-  host,
-  port,
-}: {
-  readonly host: string;
-  readonly port: number;
-}): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }

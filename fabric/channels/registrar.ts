@@ -10,6 +10,8 @@ import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { checkJoinedRaftConfig } from '../../ledger/fabric/raft-rules.ts';
 import type { Log, LogLevel } from '../../orderer/observability/log.ts';
 import type { DurationName } from '../../orderer/observability/metrics.ts';
+import type { HostSettings } from '../../orderer/settings/host-settings.ts';
+import type { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { type Channel, type LocalIdentity, ParticipationError, type Registrar } from './channel.ts';
 import {
   createChannelFolder,
@@ -25,6 +27,8 @@ import type { Credentials, RestOptions } from './thread-messages.ts';
 export type RegistrarOptions = Credentials<LocalIdentity> & {
   /** Holds a folder for each channel. */
   readonly folder: string;
+  readonly settings: Pick<HostSettings, 'transport'>;
+  readonly ports: SharedPorts;
   readonly logLevel?: LogLevel;
   /** A channel refuses envelopes when it could order none for this long. Default: never. */
   readonly standstillMs?: number;
@@ -107,11 +111,13 @@ class ChannelRegistrar implements ThreadRegistrar {
 
   async open(name: string): Promise<ThreadChannel> {
     const { log, logs = () => log, logLevel = 'info', onStored } = this.#options;
-    const { honoursBatchTimeout = false, onDurations } = this.#options;
+    const { honoursBatchTimeout = false, onDurations, ports } = this.#options;
+    const { transport } = this.#options.settings;
     const folder = join(this.#options.folder, name);
     const channel = new ThreadChannel({
       name,
-      setup: { folder, credentials: this.#credentials, logLevel, honoursBatchTimeout },
+      setup: { folder, credentials: this.#credentials, logLevel, honoursBatchTimeout, transport },
+      ports,
       config: fabricConfigOfBlock(fastestCrypto, await readFirstConfig(folder)),
       standstillMs: this.#options.standstillMs ?? Number.POSITIVE_INFINITY,
       log,

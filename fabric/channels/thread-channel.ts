@@ -6,6 +6,7 @@ import { fabricConfigOfBlock, lastUpdateOfBlock } from '../../ledger/fabric/conf
 import { HealthWatch } from '../../orderer/host/channels/channel-health.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { DurationName } from '../../orderer/observability/metrics.ts';
+import type { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import type { Channel, OrderResult } from './channel.ts';
 import { ClusterLog } from './cluster-log.ts';
 import { ClusterWatch } from './cluster-watch.ts';
@@ -22,7 +23,8 @@ import type {
 
 export type ThreadChannelOptions = {
   readonly name: string;
-  readonly setup: ThreadSetup;
+  readonly setup: Omit<ThreadSetup, 'sharedPorts'>;
+  readonly ports: SharedPorts;
   /** The config with which this orderer joined, until the thread has read its ledger. */
   readonly config: FabricConfig;
   /** Envelopes are refused when none could be ordered for this long. */
@@ -37,8 +39,6 @@ export type ThreadChannelOptions = {
   readonly onDurations: (name: DurationName, seconds: readonly number[]) => void;
 };
 
-/** Connections of other orderers that the thread has not taken yet. Further ones are closed. */
-const handedOverMax = 64;
 /** Pauses before a channel that failed is opened again, ms. */
 const restartPauses = { first: 1_000, longest: 60_000 };
 
@@ -51,8 +51,6 @@ export class ThreadChannel implements Channel {
   height = 0;
   readonly consenters: ClusterWatch;
   readonly health = new HealthWatch();
-  /** Identifies the connections of the present consenters, in hex. */
-  cluster = '';
   readonly #options: ThreadChannelOptions;
   readonly #credentials: Credentials[];
   readonly #clusterLog: ClusterLog;
@@ -64,7 +62,6 @@ export class ThreadChannel implements Channel {
   );
   readonly #reading = new Map<number, (blocks: readonly Uint8Array[]) => void>();
   readonly #restarting = new Map<number, (answer: RestartAnswer) => void>();
-  readonly #connections = new Map<number, () => void>();
   /** The socket of the REST interface, from the first call of `openRest` until the thread ends. */
   #rest: Promise<string | undefined> | undefined;
   #onRest: ((socket: string | undefined) => void) | undefined;
@@ -88,9 +85,13 @@ export class ThreadChannel implements Channel {
   open(): Promise<void> {
     this.#closed = undefined;
     this.#onClosed = undefined;
-    const { setup, log } = this.#options;
-    const workerData: ThreadSetup = { ...setup, credentials: this.#credentials };
-    const worker = new Worker(new URL('./channel-thread.js', import.meta.url), { workerData });
+    const { setup, ports, log } = this.#options;
+    const sharedPorts = ports.connectChannel();
+    const workerData: ThreadSetup = { ...setup, credentials: this.#credentials, sharedPorts };
+    const worker = new Worker(new URL('./channel-thread.js', import.meta.url), {
+      workerData,
+      transferList: [sharedPorts],
+    });
     this.#worker = worker;
     return new Promise((resolve) => {
       let failure = 'its thread has ended';
@@ -174,19 +175,6 @@ export class ThreadChannel implements Channel {
   }
 
   /**
-   * Gives a connection of another orderer to the thread. `release` closes the descriptor here, once
-   * the thread has its own.
-   */
-  connect(descriptor: number, received: Uint8Array, release: () => void): void {
-    if (this.#worker === undefined || this.#connections.size >= handedOverMax) {
-      release();
-      return;
-    }
-    this.#connections.set(descriptor, release);
-    this.#send({ kind: 'connection', descriptor, received });
-  }
-
-  /**
    * The Unix socket of the channel's REST interface, which the first call opens. Undefined while the
    * channel does not run.
    */
@@ -249,7 +237,6 @@ export class ThreadChannel implements Channel {
         this.#options.onDurations(event.name, event.seconds);
         break;
       case 'config':
-        this.cluster = event.cluster;
         this.#setConfig(event.block, event.self > 0);
         this.consenters.onConfig(event.ids, event.self);
         break;
@@ -272,10 +259,6 @@ export class ThreadChannel implements Channel {
       case 'blocks':
         this.#reading.get(event.id)?.(event.blocks);
         this.#reading.delete(event.id);
-        break;
-      case 'taken':
-        this.#connections.get(event.descriptor)?.();
-        this.#connections.delete(event.descriptor);
         break;
       case 'rest':
         this.#onRest?.(event.socket);
@@ -304,8 +287,6 @@ export class ThreadChannel implements Channel {
     for (const resolve of this.#restarting.values())
       resolve({ kind: 'refused', why: `channel ${this.name} has stopped` });
     this.#restarting.clear();
-    for (const release of this.#connections.values()) release();
-    this.#connections.clear();
     this.#onRest?.(undefined);
     this.#rest = undefined;
   }

@@ -1,10 +1,13 @@
 /** The messages between the main thread and the thread of a channel. */
+
 import type { KeyObject } from 'node:crypto';
+import type { MessagePort } from 'node:worker_threads';
 import type { BrowserAccessOptions } from '../../api/http/browser-access.ts';
 import type { Check } from '../../api/port.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { LogEntry, LogLevel } from '../../orderer/observability/log.ts';
 import type { DurationName } from '../../orderer/observability/metrics.ts';
+import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import type { OrderResult } from './channel.ts';
 import type { RestartAnswer, RestartStep } from './restart-steps.ts';
 
@@ -38,6 +41,8 @@ export type ThreadSetup = {
   /** The newest last. The previous ones are in force until the config lists renewed ones. */
   readonly credentials: readonly Credentials[];
   readonly logLevel: LogLevel;
+  readonly transport: HostSettings['transport'];
+  readonly sharedPorts: MessagePort;
   /** True if envelopes wait for `BatchTimeout` or a full batch. */
   readonly honoursBatchTimeout: boolean;
 };
@@ -60,8 +65,6 @@ export type Command =
       readonly countMax: number;
       readonly bytesMax: number;
     }
-  /** A connection of another orderer, with the bytes that were read from it. */
-  | { readonly kind: 'connection'; readonly descriptor: number; readonly received: Uint8Array }
   | { readonly kind: 'credentials'; readonly credentials: Credentials }
   /** Opens the REST interface of the channel. */
   | { readonly kind: 'rest'; readonly options: RestOptions }
@@ -73,11 +76,10 @@ export type ChannelEvent =
   /** Blocks are on disk, after as many seconds since their certificate. */
   | { readonly kind: 'stored'; readonly seconds: readonly number[] }
   | { readonly kind: 'durations'; readonly name: DurationName; readonly seconds: readonly number[] }
-  /** Another config is in force. `cluster` identifies the connections of its consenters. */
+  /** Another config is in force. */
   | {
       readonly kind: 'config';
       readonly block: Uint8Array;
-      readonly cluster: string;
       /** The number of each consenter, and that of this orderer; 0 if it is none. */
       readonly ids: readonly number[];
       readonly self: number;
@@ -97,8 +99,6 @@ export type ChannelEvent =
       readonly results: readonly (OrderResult | undefined)[];
     }
   | { readonly kind: 'blocks'; readonly id: number; readonly blocks: readonly Uint8Array[] }
-  /** The thread has its own copy of the descriptor, or has refused the connection. */
-  | { readonly kind: 'taken'; readonly descriptor: number }
   /** The Unix socket of the REST interface; undefined if it could not be opened. */
   | { readonly kind: 'rest'; readonly socket: string | undefined }
   | { readonly kind: 'restart'; readonly id: number; readonly answer: RestartAnswer }

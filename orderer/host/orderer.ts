@@ -2,7 +2,6 @@
  * The composition root: opens the channel (`open-channel.ts`) with the connections that the settings
  * name, and serves the REST API and the metrics (`api-servers.ts`).
  */
-import { dirname, join } from 'node:path';
 import { RemoteChain } from '../../api/client/remote-chain.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
@@ -13,12 +12,7 @@ import { readGenesis } from '../../ledger/verify/audit.ts';
 import { createAdministration } from '../api-adapter/administration.ts';
 import { createApiPort } from '../api-adapter/api-adapter.ts';
 import { ReadinessMonitor } from '../api-adapter/readiness-monitor.ts';
-import type { ReplicaId } from '../consensus/types.ts';
-import { boardRegisters } from '../consenter/vote-board.ts';
-import { versionOf } from '../encoding/protocol-versions.ts';
-import type { Epoch } from '../epoch/epoch.ts';
 import { loadOrdererKeys } from '../files/identity.ts';
-import type { LiveFiles } from '../files/live-files.ts';
 import { checkFoldersWritable, explainStartError } from '../files/start-error.ts';
 import { FileError, readStoredFile } from '../files/stored-file.ts';
 import type { Log } from '../observability/log.ts';
@@ -26,9 +20,8 @@ import { hasForeignFiles } from '../recovery/incarnation.ts';
 import { randomNonce } from '../runtime/nonces.ts';
 import { version } from '../runtime/version.ts';
 import type { OrdererConfig } from '../settings/config.ts';
-import { FallbackTransport, type ShouldConnect } from '../transport/fallback-transport.ts';
-import { type RdmaOptions, rdmaTransport } from '../transport/rdma-transport.ts';
-import type { Transport } from '../transport/transport.ts';
+import { transportOpener } from '../transport/open-transport.ts';
+import { SharedPorts } from '../transport/shared-port.ts';
 import { openApiServers } from './api-servers.ts';
 import { type ChannelConnections, openChannel } from './open-channel.ts';
 import { openOrdererFiles } from './orderer-files.ts';
@@ -86,7 +79,13 @@ async function startOrderer(
       open: (address) => new RemoteChain(address, channelConfig.channel, peerFetch),
     },
     signer: (own) => findSigner(config.key, own),
-    transport: (epoch, self, signer) => openTransport(settings, log, epoch, self, signer),
+    transport: transportOpener({
+      settings: () => settings.get().transport,
+      channel: channelConfig.channel,
+      isFirstChannel: true,
+      sharedPorts: new SharedPorts().connectChannel(),
+      log,
+    }),
   };
   const channel = await openChannel(config, genesisBlock, connections, log, onFatal);
   const { epochs, store } = channel;
@@ -165,65 +164,6 @@ function findSigner(keyFile: string, { id, identity }: Consenter): Signer | unde
   const error = keys.find((key) => key instanceof Error);
   if (error !== undefined) throw error;
   return undefined;
-}
-
-function openTransport(
-  liveSettings: LiveFiles<OrdererConfig>,
-  log: Log,
-  { id, config }: Epoch,
-  self: ReplicaId,
-  signer: Signer,
-): Transport {
-  const { consenters, settings } = config;
-  const { addresses, provider, fallback, listen } = liveSettings.get().transport;
-  // On shm, an orderer that is not in the settings has its socket in the same folder.
-  const folder = dirname(addresses[consenters[self]?.id ?? 0] ?? '');
-  const defaultAddress = (id: number): string => (provider === 'shm' ? join(folder, `${id}`) : '');
-  for (const { id } of consenters) {
-    if (addresses[id] !== undefined || provider === 'shm') continue;
-    const message = 'transport.addresses has no address for an orderer';
-    log({ level: 'warn', message, orderer: id });
-  }
-  const createTransport = (
-    provider: RdmaOptions['provider'],
-    addressOf: (id: number) => string,
-    shouldConnect?: ShouldConnect,
-  ): Transport =>
-    rdmaTransport({
-      provider,
-      self,
-      peers: consenters.map(({ id, key }) => ({
-        key,
-        get address() {
-          return addressOf(id);
-        },
-      })),
-      signer,
-      cluster: id,
-      registerCount: boardRegisters(consenters.length, settings.window),
-      version: versionOf(version),
-      ...(provider === 'tcp' && { listen }),
-      nic: liveSettings.get().transport,
-      log: (message, peer, details) =>
-        log({ level: 'info', message, orderer: consenters[peer ?? -1]?.id, provider, ...details }),
-      trace:
-        log.debug &&
-        ((message, peer, details) =>
-          log.debug?.(message, { orderer: consenters[peer ?? -1]?.id, provider, ...details })),
-      ...(shouldConnect && { shouldConnect }),
-    });
-  const preferred = createTransport(
-    provider,
-    (id) => liveSettings.get().transport.addresses[id] ?? defaultAddress(id),
-  );
-  if (Object.keys(fallback).length === 0) return preferred;
-  return new FallbackTransport(
-    preferred,
-    (isWanted) =>
-      createTransport('tcp', (id) => liveSettings.get().transport.fallback[id] ?? '', isWanted),
-    ({ message: why }) =>
-      log({ level: 'error', message: 'RDMA provider not available, using TCP', why }),
-  );
 }
 
 function parseGenesis(file: string, block: Uint8Array): ReturnType<typeof readGenesis> {

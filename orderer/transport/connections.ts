@@ -7,10 +7,9 @@
 import type { ConnectionId, Device, DisconnectReason } from '../../rdma-binding/interface.ts';
 import type { Dialer } from './dialer.ts';
 import type { Identity } from './handshake.ts';
-import { banMs, banMsMax, Peer, retryMs, retryMsMax } from './peer.ts';
+import { banMs, banMsMax, Peer, retryMs } from './peer.ts';
 import { type ConnectionVersion, PendingConnections } from './pending-connections.ts';
 import type { RendezvousTokens } from './rendezvous.ts';
-import type { Route } from './tls-tunnels.ts';
 import type { PeerId, PeerInfo } from './transport.ts';
 
 /** A connection that lasts for less counts as a short one, and the delay before the next grows. */
@@ -84,16 +83,21 @@ export class Connections {
     });
   }
 
-  /** Dials the peers with higher IDs, and sends the others a dial request. */
   start(): void {
-    for (const peer of this.#peers) {
-      if (this.#shouldDial(peer)) this.#dial(peer);
-      else if (peer.id !== this.#identity.self && this.#events.shouldConnect(peer.id)) {
-        const [route = 'direct'] = this.#dialer.routesTo(peer.id, 0);
-        const connectionId = this.#dialer.connect(peer.id, route);
-        if (connectionId !== 0) this.#pending.sendDialRequest(connectionId, peer.id);
-      }
+    for (const peer of this.#peers) if (peer.id !== this.#identity.self) this.#contact(peer);
+  }
+
+  /** Dials a peer with a higher ID, and sends another one a dial request. */
+  #contact(peer: Peer): void {
+    peer.isDeferred = !this.#events.shouldConnect(peer.id);
+    if (peer.isDeferred || peer.connectionId !== 0) return;
+    if (this.#shouldDial(peer)) {
+      this.#dial(peer);
+      return;
     }
+    const [route = 'direct'] = this.#dialer.routesTo(peer.id, 0);
+    const connectionId = this.#dialer.connect(peer.id, route);
+    if (connectionId !== 0) this.#pending.sendDialRequest(connectionId, peer.id);
   }
 
   close(): void {
@@ -139,9 +143,11 @@ export class Connections {
   /** Must be called every 500 ms. */
   heartbeat(): void {
     this.#logPauseHeartbeats = Math.max(0, this.#logPauseHeartbeats - 1);
-    for (const { id, connectionId } of this.#peers)
-      if (connectionId !== 0 && !this.#events.shouldConnect(id))
-        this.disconnect(id, 'connected by the preferred transport');
+    for (const peer of this.#peers) {
+      if (peer.connectionId !== 0 && !this.#events.shouldConnect(peer.id))
+        this.disconnect(peer.id, 'connected by the preferred transport');
+      if (peer.isDeferred) this.#contact(peer);
+    }
     this.#renewKeys();
     this.#pending.heartbeat();
   }
@@ -181,10 +187,8 @@ export class Connections {
     clearTimeout(peer.retryTimer);
     // The end of that attempt schedules the next one.
     if (peer.pendingDial !== 0) return;
-    if (!this.#events.shouldConnect(peer.id)) {
-      this.#scheduleDial(peer, retryMsMax);
-      return;
-    }
+    peer.isDeferred = !this.#events.shouldConnect(peer.id);
+    if (peer.isDeferred) return;
     peer.routes = routes;
     peer.pendingDial = this.#dialer.connect(peer.id, routes[0] ?? 'direct');
     if (peer.pendingDial !== 0) this.#pending.sendHello(peer.pendingDial, peer.id);
@@ -232,7 +236,7 @@ export class Connections {
     peer.pendingDial = 0;
     // A direct attempt beside a tunnel has failed, and the tunnel stays.
     if (peer.connectionId !== 0) return;
-    const routes: readonly Route[] = peer.routes.slice(1);
+    const routes = peer.routes.slice(1);
     if (routes.length > 0) {
       this.#dial(peer, routes);
       return;

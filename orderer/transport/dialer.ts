@@ -6,8 +6,13 @@ import { splitAddress } from './listen-addresses.ts';
 import type { Route, TlsTunnels } from './tls-tunnels.ts';
 import type { PeerId } from './transport.ts';
 
+/** A route to the address of a peer, or a direct connection to one of its alternatives. */
+export type DialRoute = Route | { readonly alternative: string };
+
 export type DialerOptions = {
+  /** Empty if it is unknown. */
   readonly addressOf: (peer: PeerId) => string;
+  readonly alternativesOf?: (peer: PeerId) => readonly string[];
   readonly cluster: Uint8Array;
   /** False if the addresses are paths. */
   readonly hasHosts: boolean;
@@ -34,9 +39,13 @@ export class Dialer {
   }
 
   /** The routes to try one after the other, when the last `failures` attempts have failed. */
-  routesTo(peer: PeerId, failures: number): readonly Route[] {
-    const { tunnels, addressOf } = this.#options;
-    return tunnels?.routesTo(addressOf(peer), failures) ?? ['direct'];
+  routesTo(peer: PeerId, failures: number): readonly DialRoute[] {
+    const { tunnels, addressOf, alternativesOf } = this.#options;
+    if (tunnels !== undefined) return tunnels.routesTo(addressOf(peer), failures);
+    // Alternatives are rarely in use, so each attempt tries only one of them.
+    const alternatives = alternativesOf?.(peer) ?? [];
+    const alternative = alternatives[failures % alternatives.length];
+    return alternative === undefined ? ['direct'] : ['direct', { alternative }];
   }
 
   /** The peer has authenticated over this route. True if the route is new. */
@@ -47,9 +56,10 @@ export class Dialer {
   }
 
   /** Returns 0 if the attempt has failed at once. */
-  connect(peer: PeerId, route: Route): ConnectionId {
+  connect(peer: PeerId, route: DialRoute): ConnectionId {
     const { tunnels, addressOf, cluster } = this.#options;
     if (route === 'direct') return this.#device.connect(addressOf(peer));
+    if (route !== 'tunnel') return this.#device.connect(route.alternative);
     let connectionId = 0;
     try {
       tunnels?.open(addressOf(peer), cluster, (descriptor) => {
@@ -63,6 +73,7 @@ export class Dialer {
 
   /** Why `connect` has returned 0, `failures` times in a row. */
   explainFailure(peer: PeerId, failures: number): string {
+    if (this.#options.addressOf(peer) === '') return 'its address is unknown';
     if (failures >= failuresUntilNameCheck) void this.#checkName(peer);
     return this.#nameProblems.get(peer) ?? 'nothing listens at its address';
   }

@@ -5,8 +5,6 @@
  */
 import type { PeerId, PeerInfo, Receiver, Transport } from './transport.ts';
 
-/** Time in which the preferred transport may reconnect before the fallback is used. */
-const failoverDelayMs = 3_000;
 /**
  * A faulty NIC may connect again and again, and fail soon each time. After two connections shorter
  * than this, the next one is used only once it has lasted for this long.
@@ -33,12 +31,17 @@ export class FallbackTransport implements Transport {
   readonly #histories = new Map<PeerId, ConnectionHistory>();
   readonly #startedAt = performance.now();
   #restartTimer: NodeJS.Timeout | undefined;
+  #isClosed = false;
 
-  /** `onFailure` is called once, if the preferred transport cannot be started at first. */
+  /**
+   * `onFailure` is called once, if the preferred transport cannot be started at first.
+   * `failoverDelayMs`: time in which the preferred transport may connect before the fallback is used.
+   */
   constructor(
     preferred: Transport,
     createFallback: (shouldConnect: ShouldConnect) => Transport,
     onFailure: (error: Error) => void,
+    failoverDelayMs = 3_000,
   ) {
     this.#preferred = preferred;
     this.#onFailure = onFailure;
@@ -114,10 +117,11 @@ export class FallbackTransport implements Transport {
       this.#onFailure(error);
       this.#scheduleStart(preferredReceiver);
     });
-    await this.#fallback.start(fallbackReceiver);
+    if (!this.#isClosed) await this.#fallback.start(fallbackReceiver);
   }
 
   #scheduleStart(receiver: Receiver): void {
+    if (this.#isClosed) return;
     this.#restartTimer = setTimeout(() => {
       this.#preferred.start(receiver).catch(() => this.#scheduleStart(receiver));
     }, restartDelayMs);
@@ -129,7 +133,10 @@ export class FallbackTransport implements Transport {
 
   peerInfo(peer: PeerId): PeerInfo {
     const transport = this.#transportFor(peer);
-    return { provider: transport.name, ...transport.peerInfo(peer) };
+    const info = transport.peerInfo(peer);
+    // The fallback should reach every peer, so its problem is the one to mend.
+    const problem = info.problem && (this.#fallback.peerInfo(peer).problem ?? info.problem);
+    return { provider: transport.name, ...info, problem };
   }
 
   #transportFor(peer: PeerId): Transport {
@@ -176,6 +183,7 @@ export class FallbackTransport implements Transport {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     clearTimeout(this.#restartTimer);
     await Promise.all([this.#preferred.close(), this.#fallback.close()]);
   }

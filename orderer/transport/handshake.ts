@@ -45,6 +45,8 @@ export type Identity = {
   readonly registerCount: number;
   /** `untoldVersion` for a handshake of protocol 1. */
   readonly version: PeerVersion;
+  /** The IP address of this orderer's NIC, if it tells its peers one. */
+  readonly nicAddress?: string | undefined;
 };
 
 const headerBytes = 1 + 32 + 2 + 2;

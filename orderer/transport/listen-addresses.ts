@@ -22,3 +22,7 @@ export function splitAddress(address: string): { readonly host: string; readonly
     port: Number(address.slice(colon + 1)),
   };
 }
+
+export function joinAddress({ host, port }: ReturnType<typeof splitAddress>): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}

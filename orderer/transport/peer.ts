@@ -1,12 +1,12 @@
 /** What `connections.ts` keeps of each peer, and the delays before it is dialled again. */
 import type { ConnectionId } from '../../rdma-binding/interface.ts';
 import { oldestProtocol } from '../encoding/protocol-versions.ts';
+import type { DialRoute } from './dialer.ts';
 import type { ConnectionVersion } from './pending-connections.ts';
-import type { Route } from './tls-tunnels.ts';
 import type { PeerId } from './transport.ts';
 
 const retryMsMin = 10;
-export const retryMsMax = 2000;
+const retryMsMax = 2000;
 const banMsMin = 1000;
 export const banMsMax = 600_000;
 
@@ -17,7 +17,9 @@ export class Peer {
   /** Outgoing connection whose handshake is not complete, or 0. */
   pendingDial: ConnectionId = 0;
   /** The route of `pendingDial`, and those to try if it fails. */
-  routes: readonly Route[] = [];
+  routes: readonly DialRoute[] = [];
+  /** True if an attempt to connect waits until the connection is needed. */
+  isDeferred = false;
   retryTimer: NodeJS.Timeout | undefined;
   connectedAt = 0;
   /** Consecutive failures, from which the delays are computed. */

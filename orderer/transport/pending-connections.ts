@@ -4,6 +4,7 @@
  * `connections.ts`.
  */
 
+import { isIP } from 'node:net';
 import {
   type ConnectionId,
   type Device,
@@ -27,7 +28,7 @@ import {
   senderOf,
 } from './handshake.ts';
 import { type RendezvousTokens, rendezvousBufferBytes } from './rendezvous.ts';
-import type { PeerId } from './transport.ts';
+import type { PeerId, PeerInfo } from './transport.ts';
 
 /**
  * Limit of incoming connections; above it the oldest is closed. Outgoing connections do not count,
@@ -45,6 +46,8 @@ const answersPerHeartbeatMax = 64;
  * payload.
  */
 const regionBytes = 4000;
+/** The end of that message has room for the address of a NIC, as text that is padded with zeroes. */
+const nicAddressBytes = 64;
 
 /** Why a connection was closed, by the message that was awaited. */
 const rejectionReasons = {
@@ -67,7 +70,7 @@ type PendingConnection = {
 };
 
 /** `protocol`: the version that both sides speak on this connection. */
-export type ConnectionVersion = { readonly release: string; readonly protocol: number };
+export type ConnectionVersion = Pick<PeerInfo, 'release' | 'protocol' | 'nicAddress'>;
 
 export type PendingConnectionEvents = {
   /** True if a connection of this peer may be accepted now. */
@@ -231,9 +234,12 @@ export class PendingConnections {
     }
     connection.awaited = 'region';
     const parts = [connection.regions, connection.rendezvousToken];
-    if (handshake.hasVersions) parts.push(encodeVersion(this.#identity.version));
-    const length = handshake.hasVersions ? regionBytes : undefined;
-    return this.#device.send(connectionId, handshake.encodeRegion(Buffer.concat(parts, length)));
+    const { version, nicAddress = '' } = this.#identity;
+    const { hasVersions } = handshake;
+    if (hasVersions) parts.push(encodeVersion(version));
+    const region = Buffer.concat(parts, hasVersions ? regionBytes : undefined);
+    if (hasVersions) region.write(nicAddress, regionBytes - nicAddressBytes, 'latin1');
+    return this.#device.send(connectionId, handshake.encodeRegion(region));
   }
 
   #establish(
@@ -279,9 +285,16 @@ export class PendingConnections {
     this.#events.onEstablished(handshake.peer, connectionId, rendezvousTokens, {
       release,
       protocol,
+      ...decodeNicAddress(region),
     });
     return true;
   }
+}
+
+function decodeNicAddress(region: Uint8Array): Pick<PeerInfo, 'nicAddress'> {
+  const field = Buffer.from(region.subarray(regionBytes - nicAddressBytes, regionBytes));
+  const [nicAddress = ''] = field.toString('latin1').split('\0');
+  return isIP(nicAddress) === 0 ? {} : { nicAddress };
 }
 
 function describeMismatch(own: PeerVersion, peer: PeerVersion): string {

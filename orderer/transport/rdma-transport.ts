@@ -5,62 +5,26 @@
  */
 
 import assert from 'node:assert/strict';
-import type { PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
 import { openDevice } from '../../rdma-binding/index.ts';
 import {
   type ConnectionId,
   type Device,
   type DeviceCallbacks,
-  type NicSettings,
   recordBytesMax,
   registerBytes,
   rings,
 } from '../../rdma-binding/interface.ts';
-import { oldestProtocol, type PeerVersion, versionOf } from '../encoding/protocol-versions.ts';
-import { type ConnectionLog, Connections, type ConnectionTrace } from './connections.ts';
+import { oldestProtocol, versionOf } from '../encoding/protocol-versions.ts';
+import { Connections } from './connections.ts';
 import { Dialer } from './dialer.ts';
 import { FrameReader, FrameWriter, frameBytesMax } from './frames.ts';
-import { listenAddresses } from './listen-addresses.ts';
+import { onHeartbeat } from './heartbeat.ts';
+import { Listener } from './listener.ts';
 import { NicMonitor } from './nic-monitor.ts';
+import type { RdmaOptions } from './rdma-options.ts';
 import { RendezvousBuffer, type RendezvousTokens } from './rendezvous.ts';
-import { isTls, type TlsTunnels } from './tls-tunnels.ts';
 import type { PeerId, PeerInfo, Receiver, Transport } from './transport.ts';
 
-export type RdmaOptions = {
-  readonly provider: 'shm' | 'tcp' | 'verbs';
-  readonly self: PeerId;
-  /**
-   * By PeerId, self included. On `shm` the address is the path of a Unix socket, 107 bytes at most;
-   * on the others it is `host:port`. It may change: each attempt to connect reads it again.
-   */
-  readonly peers: readonly { readonly address: string; readonly key: PublicKey }[];
-  /** Where to listen on `tcp`. Default: derived from the own address (`listen-addresses.ts`). */
-  readonly listen?: string | undefined;
-  /**
-   * Instead of listening on `tcp`: delivers connections that another listener of this process
-   * accepted, each with the bytes that were read from it. Returns the function that unsubscribes.
-   */
-  readonly accept?: ((onSocket: Device['adopt']) => () => void) | undefined;
-  /** Only for `verbs`. */
-  readonly nic?: NicSettings;
-  /** On `tcp` with `accept`: for peers that a direct connection does not reach. */
-  readonly tunnels?: TlsTunnels | undefined;
-  readonly signer: Signer;
-  /** ID of the cluster, 32 bytes: the hash of its first header. */
-  readonly cluster: Uint8Array;
-  /** Registers in each vote board, the same at all orderers. */
-  readonly registerCount: number;
-  /** What this orderer tells its peers of its version. Default: the protocols of this code. */
-  readonly version?: PeerVersion;
-  /** Age at which a connection is replaced by one with new keys. Default: hours, on `tcp`. */
-  readonly connectionMsMax?: number;
-  readonly log?: ConnectionLog;
-  readonly trace?: ConnectionTrace | undefined;
-  /** True if a connection with this peer is needed now. Default: always. */
-  readonly shouldConnect?: (peer: PeerId) => boolean;
-};
-
-const heartbeatMs = 500;
 /**
  * A key of AES-GCM should encrypt at most 2^24.5 records (RFC 8446, section 5.5). Under full load a
  * connection sends as many within a day.
@@ -105,9 +69,8 @@ class RdmaTransport implements Transport {
   #device: Device | undefined;
   #connections: Connections | undefined;
   #receiver: Receiver | undefined;
-  #heartbeatTimer: NodeJS.Timeout | undefined;
-  #isUnreachable = false;
-  #stopAccepting: (() => void) | undefined;
+  #listener: Listener | undefined;
+  #stopHeartbeats: (() => void) | undefined;
 
   constructor(options: RdmaOptions) {
     this.name = options.provider;
@@ -119,8 +82,8 @@ class RdmaTransport implements Transport {
   async start(receiver: Receiver): Promise<void> {
     assert(this.#device === undefined, 'already started');
     const { provider, self, peers, signer, cluster, registerCount } = this.#options;
-    const { log = () => {}, shouldConnect = () => true, accept } = this.#options;
-    const { version = versionOf('') } = this.#options;
+    const { log = () => {}, shouldConnect = () => true } = this.#options;
+    const { version = versionOf(''), nicAddress } = this.#options;
     const device = openDevice(provider, this.#createDeviceCallbacks(), this.#options.nic);
     if (typeof device === 'string') throw new Error(device);
     this.#receiver = receiver;
@@ -132,9 +95,11 @@ class RdmaTransport implements Transport {
       cluster,
       registerCount,
       version,
+      nicAddress,
     };
     const dialer = new Dialer(device, {
       addressOf: (peer) => peers[peer]!.address,
+      alternativesOf: (peer) => peers[peer]!.alternatives ?? [],
       cluster,
       hasHosts: provider !== 'shm',
       tunnels: this.#options.tunnels,
@@ -152,69 +117,24 @@ class RdmaTransport implements Transport {
         (provider === 'tcp' ? encryptedConnectionMsMax : Number.POSITIVE_INFINITY),
       count: (name) => this.#count(name),
     });
+    const listener = new Listener(device, this.#options);
+    this.#listener = listener;
     try {
-      this.#listen(device);
+      await listener.start();
     } catch (error) {
       await this.close();
       throw error;
     }
+    // The transport was closed while its port opened.
+    if (this.#device !== device) return;
     this.#connections.start();
     const nicMonitor =
       provider === 'verbs' ? new NicMonitor((alarm) => this.#count(alarm), log) : undefined;
-    this.#heartbeatTimer = setInterval(() => {
-      if (!device.heartbeat() && accept === undefined) this.#listenAgain();
+    this.#stopHeartbeats = onHeartbeat(() => {
+      if (!device.heartbeat()) listener.listenAgain();
       this.#connections?.heartbeat();
       nicMonitor?.heartbeat();
-    }, heartbeatMs);
-  }
-
-  /** Listens at the first address that works. Throws the error of the last one. */
-  #listen(device: Device): void {
-    const { provider, self, peers, listen, accept, trace, tunnels, cluster } = this.#options;
-    if (accept !== undefined) {
-      this.#stopAccepting ??= accept((descriptor, received) => {
-        try {
-          if (tunnels === undefined || !isTls(received)) device.adopt(descriptor, received);
-          else
-            tunnels.accept(descriptor, received, cluster, (end) =>
-              device.adopt(end, new Uint8Array(0)),
-            );
-        } catch (error) {
-          // An unauthenticated connection can cause this, for example with too many bytes.
-          trace?.('connection rejected', undefined, { reason: (error as Error).message });
-        }
-      });
-      return;
-    }
-    const { address } = peers[self]!;
-    const isDerived = provider === 'tcp' && listen === undefined;
-    const candidates = isDerived ? listenAddresses(address) : [listen ?? address];
-    for (const [index, candidate] of candidates.entries()) {
-      try {
-        device.listen(candidate);
-        return;
-      } catch (error) {
-        if (index === candidates.length - 1) throw error;
-      }
-    }
-  }
-
-  /**
-   * The device lost its listening address: the NIC was removed, and it or another one may appear at
-   * any time; or the file of the Unix socket was deleted.
-   */
-  #listenAgain(): void {
-    const { provider, log = () => {} } = this.#options;
-    const endpoint = provider === 'verbs' ? 'RDMA device' : 'listening socket';
-    if (!this.#isUnreachable) log(`${endpoint} lost`, undefined);
-    this.#isUnreachable = true;
-    try {
-      this.#listen(this.#device!);
-    } catch {
-      return; // Not available yet: the next heartbeat tries again.
-    }
-    this.#isUnreachable = false;
-    log(`${endpoint} available again`, undefined);
+    });
   }
 
   isConnected(peer: PeerId): boolean {
@@ -302,8 +222,8 @@ class RdmaTransport implements Transport {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#heartbeatTimer);
-    this.#stopAccepting?.();
+    this.#stopHeartbeats?.();
+    this.#listener?.close();
     this.#connections?.close();
     this.#device?.close();
     this.#device = undefined;

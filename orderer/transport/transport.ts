@@ -21,6 +21,8 @@ export type PeerInfo = {
   readonly release: string;
   /** Why the last attempt to connect failed; undefined if it is connected or the reason unknown. */
   readonly problem: string | undefined;
+  /** The IP address that the peer has told for its NIC. A Byzantine peer may tell any. */
+  readonly nicAddress?: string;
   /** The provider that carries the connection, if the transport has several. */
   readonly provider?: string;
 };

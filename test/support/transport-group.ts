@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generateSigner, nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
-import type { RdmaOptions } from '../../orderer/transport/rdma-transport.ts';
+import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { loopbackAddress, nicAddress } from './test-addresses.ts';
 
 export type Provider = RdmaOptions['provider'];

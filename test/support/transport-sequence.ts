@@ -4,7 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
-import { type RdmaOptions, rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
+import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
+import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 import { registerBytes } from '../../rdma-binding/interface.ts';
 

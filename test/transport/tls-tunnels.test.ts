@@ -4,11 +4,12 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import t, { type Test } from 'tap';
-import { createSharedPort } from '../../fabric/channels/shared-port.ts';
 import { nodeCrypto, signerFromKey } from '../../ledger/crypto/node.ts';
 import { toHex } from '../../ledger/text.ts';
 import { Dialer } from '../../orderer/transport/dialer.ts';
+import { subscribe } from '../../orderer/transport/port-subscription.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
+import { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { clusterOfTunnel, isTls, TlsTunnels } from '../../orderer/transport/tls-tunnels.ts';
 import { until } from '../deployment/tools.ts';
 import { TestAuthority } from '../fabric/support/certificates.ts';
@@ -25,20 +26,11 @@ async function listen(t: Test, server: Server): Promise<number> {
 
 /** `isPassed`: true if the proxy in front of the second transport passes such a connection. */
 async function startPair(t: Test, isPassed: (isTunnel: boolean) => boolean) {
-  let take: ((descriptor: number, received: Uint8Array) => void) | undefined;
-  const channel = {
-    cluster: toHex(cluster),
-    connect(descriptor: number, received: Uint8Array, release: () => void) {
-      take?.(descriptor, received);
-      release();
-    },
-  };
-  const options = {
-    channels: () => [channel],
-    onClient: () => t.fail('no client'),
-    timeoutMs: 9_000,
-  };
-  const port = await listen(t, createSharedPort(options));
+  const ports = [new SharedPorts(), new SharedPorts()] as const;
+  const port = await listen(
+    t,
+    ports[1].createServer(() => t.fail('no client'), 9_000),
+  );
   const proxy = createServer((client) => {
     client
       .on('error', () => {})
@@ -60,10 +52,12 @@ async function startPair(t: Test, isPassed: (isTunnel: boolean) => boolean) {
     rdmaTransport({
       ...{ provider: 'tcp', self, peers, signer, cluster, registerCount: 4 },
       tunnels: new TlsTunnels(() => files),
-      accept(onSocket) {
-        if (self === 1) take = onSocket;
-        return () => {};
-      },
+      accept: (onSocket) =>
+        subscribe(
+          ports[self]!.connectChannel(),
+          { cluster: toHex(cluster), listen: undefined },
+          { onSocket, onConnectionLost: (why) => t.fail(why) },
+        ),
       log(message, _, details) {
         const { route = 'direct' } = details as { route?: string };
         if (self === 0 && message === 'connected') routes.push(route);

@@ -5,7 +5,8 @@
 import t, { type Test } from 'tap';
 import { untoldVersion } from '../../orderer/encoding/protocol-versions.ts';
 import { Handshake } from '../../orderer/transport/handshake.ts';
-import { type RdmaOptions, rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
+import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
+import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import { rendezvousBufferBytes } from '../../orderer/transport/rendezvous.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 import { registerBytes, tokenBytes } from '../../rdma-binding/interface.ts';

@@ -3,7 +3,7 @@
  * other tests.
  */
 import { spawnSync } from 'node:child_process';
-import type { RdmaOptions } from '../../orderer/transport/rdma-transport.ts';
+import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 
 export function runShell(script: string): void {
   const { status, stderr } = spawnSync('sh', ['-ec', script], { encoding: 'utf8' });

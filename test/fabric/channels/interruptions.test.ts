@@ -10,6 +10,9 @@ import {
 } from '../../../fabric/channels/channel-folder.ts';
 import { copyChain } from '../../../fabric/channels/onboarding.ts';
 import { parseBlock } from '../../../ledger/block.ts';
+import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { toHex } from '../../../ledger/text.ts';
+import { epochFromBlock } from '../../../orderer/epoch/epoch.ts';
 import { raftChain } from '../../support/raft-chain.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { FabricOrderers } from '../support/registrars.ts';
@@ -22,7 +25,7 @@ t.test('channel thread: survives a connection with too many bytes', async (t) =>
   // The length of a record, its header, the type of the message, the cluster, and far too much.
   const first = Buffer.alloc(20_000);
   first.writeUInt32LE(100);
-  first.write(channel!.cluster, 4 + 32 + 1, 'hex');
+  first.write(toHex(epochFromBlock(nodeCrypto, network.configBlock).id), 4 + 32 + 1, 'hex');
   const { port: number } = port.address() as { port: number };
   const socket = connect(number, '127.0.0.1');
   socket.on('error', () => {});

@@ -18,9 +18,11 @@ import { verifyBlockSignatures } from '../../../ledger/fabric/block-signatures.t
 import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import { encodeGroup, parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { concat, messageField, textField } from '../../../ledger/protobuf.ts';
+import { SharedPorts } from '../../../orderer/transport/shared-port.ts';
 import { batchSize, changed, value } from '../../ledger/fabric/test-channel.ts';
 import { computeUpdate } from '../../ledger/fabric/test-update.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
+import { transportSettings } from '../../support/transport-settings.ts';
 import { source } from '../support/chain-source.ts';
 import { type ChannelKind, FabricOrderers } from '../support/registrars.ts';
 
@@ -168,6 +170,8 @@ t.test(
 t.test('registrar: an orderer that the config does not list follows the channel', async (t) => {
   const network = await FabricOrderers.start(t);
   const registrar = await openRegistrar({
+    settings: { transport: transportSettings() },
+    ports: new SharedPorts(),
     folder: join(network.home, 'ledger-follower'),
     identity: await network.renewIdentity(1),
     log: () => {},

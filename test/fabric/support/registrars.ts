@@ -28,7 +28,6 @@ import {
   type RegistrarOptions,
   type ThreadRegistrar,
 } from '../../../fabric/channels/registrar.ts';
-import { createSharedPort } from '../../../fabric/channels/shared-port.ts';
 import { createGrpcServer, type GrpcServer } from '../../../fabric/grpc/server.ts';
 import { Metrics } from '../../../fabric/operations/metrics.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
@@ -39,7 +38,9 @@ import { encodePayload, parseHeaders } from '../../../ledger/envelope.ts';
 import { encodeConfig, parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { bytesField, empty, getBytes, messageField } from '../../../ledger/protobuf.ts';
 import type { LogEntry } from '../../../orderer/observability/log.ts';
+import { SharedPorts } from '../../../orderer/transport/shared-port.ts';
 import { changed, policy } from '../../ledger/fabric/test-channel.ts';
+import { transportSettings } from '../../support/transport-settings.ts';
 import { settings } from './grpc-fixture.ts';
 
 export type Orderer = {
@@ -101,7 +102,10 @@ export class FabricOrderers {
   async startOrderer(id: number, options: Partial<RegistrarOptions> = {}): Promise<Orderer> {
     const tls = (file: string): string =>
       readFileSync(join(ordererFolder(this.home, id), 'tls', file), 'utf8');
+    const ports = new SharedPorts();
     const registrar = await openRegistrar({
+      settings: { transport: transportSettings() },
+      ports,
       clientTls: { certificate: tls('server.crt'), privateKey: tls('server.key'), roots: [] },
       folder: join(this.home, `ledger-${id}`),
       identity: this.identity(id),
@@ -125,11 +129,7 @@ export class FabricOrderers {
       metrics: new Metrics(),
       log: (entry) => this.lines.push(entry),
     });
-    const port = createSharedPort({
-      channels: () => registrar.channels,
-      onClient: (socket) => grpc.accept(socket),
-      timeoutMs: 5_000,
-    });
+    const port = ports.createServer((socket) => grpc.accept(socket), 5_000);
     await new Promise<void>((resolve) =>
       port.listen(ordererPort({ basePort: this.#basePort }, id), '127.0.0.1', resolve),
     );

@@ -1,0 +1,53 @@
+/** What `rdma-transport.ts` needs to know of its peers, and of how to reach them. */
+import type { PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
+import type { Device, NicSettings } from '../../rdma-binding/interface.ts';
+import type { PeerVersion } from '../encoding/protocol-versions.ts';
+import type { ConnectionLog, ConnectionTrace } from './connections.ts';
+import type { TlsTunnels } from './tls-tunnels.ts';
+import type { PeerId } from './transport.ts';
+
+export type Provider = 'shm' | 'tcp' | 'verbs';
+
+export type RdmaPeer = {
+  /**
+   * On `shm` the path of a Unix socket, 107 bytes at most; on the others `host:port`. It may change:
+   * each attempt to connect reads it again.
+   */
+  readonly address: string;
+  /** The peer listens at the first free one of these if its address is in use. */
+  readonly alternatives?: readonly string[];
+  readonly key: PublicKey;
+};
+
+export type RdmaOptions = {
+  readonly provider: Provider;
+  readonly self: PeerId;
+  /** By PeerId, self included. */
+  readonly peers: readonly RdmaPeer[];
+  /** Prepares the own address. If it throws, the transport does not listen. */
+  readonly beforeListen?: () => void;
+  /**
+   * Instead of listening on `tcp`: delivers connections that another listener of this process
+   * accepted, each with the bytes that were read from it. Resolves with the function that unsubscribes.
+   */
+  readonly accept?: ((onSocket: Device['adopt']) => Promise<() => void>) | undefined;
+  /** Only for `verbs`. */
+  readonly nic?: NicSettings;
+  /** An IP address that this orderer tells its peers, for a transport on `verbs` beside this one. */
+  readonly nicAddress?: string;
+  /** On `tcp` with `accept`: for peers that a direct connection does not reach. */
+  readonly tunnels?: TlsTunnels | undefined;
+  readonly signer: Signer;
+  /** ID of the cluster, 32 bytes: the hash of its first header. */
+  readonly cluster: Uint8Array;
+  /** Registers in each vote board, the same at all orderers. */
+  readonly registerCount: number;
+  /** What this orderer tells its peers of its version. Default: the protocols of this code. */
+  readonly version?: PeerVersion;
+  /** Age at which a connection is replaced by one with new keys. Default: hours, on `tcp`. */
+  readonly connectionMsMax?: number;
+  readonly log?: ConnectionLog;
+  readonly trace?: ConnectionTrace | undefined;
+  /** True if a connection with this peer is needed now. Default: always. */
+  readonly shouldConnect?: (peer: PeerId) => boolean;
+};

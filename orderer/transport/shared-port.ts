@@ -1,0 +1,207 @@
+/**
+ * TCP ports that the channels of a process share. The main thread reads the first bytes of each
+ * connection, which name a cluster, and hands the socket to the transport of that cluster, in whatever
+ * thread it runs (`port-subscription.ts`). From then on the main thread has no part in it.
+ *
+ * Fabric's clients use the same port, since firewalls between organisations open no other.
+ */
+import { once } from 'node:events';
+import { createServer, type Server, type Socket } from 'node:net';
+import { MessageChannel, type MessagePort } from 'node:worker_threads';
+import { ConnectionLimit } from '../../api/limits/connection-limit.ts';
+import { takeSpareDescriptors } from '../../api/limits/descriptors.ts';
+import { toHex } from '../../ledger/text.ts';
+import { duplicateSocket } from '../../rdma-binding/sockets.ts';
+import { listenAddresses, splitAddress } from './listen-addresses.ts';
+import type { PortEvent, Subscription } from './port-subscription.ts';
+import { clusterOfTunnel, isTls } from './tls-tunnels.ts';
+
+/**
+ * The first message of an orderer (`handshake.ts`): the length of its record, a frame header of 32
+ * bytes, the type of the message, and the cluster.
+ */
+const clusterOffset = 4 + 32 + 1;
+const clusterBytes = 32;
+const recordBytesMax = 4096;
+
+/** Connections that have not sent their first bytes yet. */
+const connectionsMax = 20_000;
+/** Time for those bytes, at a port without clients. */
+const greetingMsMax = 4_000;
+/** Connections that a transport has not taken yet. Further ones are closed. */
+const handedOverMax = 64;
+/** The copy, the socket of the transport, and the pair of sockets of a tunnel. */
+const tunnelDescriptors = 4;
+
+type Subscriber = {
+  readonly cluster: string;
+  readonly events: MessagePort;
+  /** By descriptor: the sockets that the transport has not taken yet. */
+  readonly handedOver: Map<number, Socket>;
+};
+
+/** A port for orderers only. It is open while it has subscribers. */
+type OrdererPort = { readonly subscribers: Set<Subscriber>; readonly server: Promise<Server> };
+
+export class SharedPorts {
+  /** The subscribers at the ports of `createServer`. */
+  readonly #besideClients = new Set<Subscriber>();
+  /** By listen address. */
+  readonly #ordererPorts = new Map<string, OrdererPort>();
+
+  /** A port through which the transports of one channel subscribe. It may be sent to a thread. */
+  connectChannel(): MessagePort {
+    const { port1, port2 } = new MessageChannel();
+    port1.on('message', (subscription: Subscription) => this.#subscribe(subscription)).unref();
+    return port2;
+  }
+
+  /**
+   * A server for clients and orderers; the caller lets it listen. `onClient` takes over the
+   * connection of a client, whose first bytes can still be read from it. A connection must send them
+   * within `timeoutMs`.
+   */
+  createServer(onClient: (socket: Socket) => void, timeoutMs: number): Server {
+    return createGreetedServer(timeoutMs, (socket, first, cluster) => {
+      if (cluster !== undefined) {
+        handOver(socket, first, findSubscriber(this.#besideClients, cluster));
+        return;
+      }
+      socket.pause();
+      socket.unshift(first);
+      onClient(socket);
+    });
+  }
+
+  #subscribe({ cluster, listen, events }: Subscription): void {
+    const subscriber: Subscriber = { cluster, events, handedOver: new Map() };
+    const port = listen && this.#ordererPortAt(listen);
+    const subscribers = port?.subscribers ?? this.#besideClients;
+    subscribers.add(subscriber);
+    events.on('message', (descriptor: number) => {
+      subscriber.handedOver.get(descriptor)?.destroy();
+      subscriber.handedOver.delete(descriptor);
+    });
+    // Also emitted when the thread of the transport ends.
+    events.once('close', () => {
+      subscribers.delete(subscriber);
+      for (const socket of subscriber.handedOver.values()) socket.destroy();
+      if (listen !== undefined && subscribers.size === 0) this.#closeOrdererPort(listen.address);
+    });
+    Promise.resolve(port?.server).then(
+      () => send(subscriber, { kind: 'listening' }),
+      ({ message }: Error) => send(subscriber, { kind: 'notListening', why: message }),
+    );
+  }
+
+  #ordererPortAt({ address, isExact }: NonNullable<Subscription['listen']>): OrdererPort {
+    const open = this.#ordererPorts.get(address);
+    if (open !== undefined) return open;
+    const subscribers = new Set<Subscriber>();
+    const server = createGreetedServer(greetingMsMax, (socket, first, cluster) => {
+      // The first transport rejects, counts and logs strangers. Among several channels an unknown
+      // cluster is no stranger: other orderers may have joined a channel earlier than this one.
+      const isStranger = cluster === undefined || subscribers.size === 1;
+      const [oldest] = subscribers;
+      handOver(socket, first, isStranger ? oldest : findSubscriber(subscribers, cluster));
+    });
+    const candidates = isExact ? [address] : listenAddresses(address);
+    const port = { subscribers, server: listenAtFirst(server, candidates) };
+    this.#ordererPorts.set(address, port);
+    return port;
+  }
+
+  #closeOrdererPort(address: string): void {
+    this.#ordererPorts.get(address)?.server.then(
+      (server) => server.close(),
+      () => {}, // Its subscribers have got the error.
+    );
+    this.#ordererPorts.delete(address);
+  }
+}
+
+function send({ events }: Subscriber, event: PortEvent): void {
+  events.postMessage(event);
+}
+
+function findSubscriber(subscribers: Set<Subscriber>, cluster: string): Subscriber | undefined {
+  for (const subscriber of subscribers) if (subscriber.cluster === cluster) return subscriber;
+  return undefined;
+}
+
+/** Listens at the first address that works. Throws the error of the last one. */
+async function listenAtFirst(server: Server, addresses: readonly string[]): Promise<Server> {
+  let why = '';
+  for (const address of addresses) {
+    try {
+      await once(server.listen(splitAddress(address)), 'listening');
+      // A connection could not be accepted, for lack of descriptors. The other orderer tries again.
+      return server.on('error', () => {});
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      why = code === 'EADDRINUSE' ? `address in use by another process: ${address}` : message;
+    }
+  }
+  throw new Error(why);
+}
+
+/** The cluster, in hex, if the connection is one of an orderer. */
+function clusterOf(first: Buffer): ReturnType<typeof clusterOfTunnel> {
+  if (first.length < 4) return 'incomplete';
+  // No greeting of TLS or HTTP/2 begins with such a length.
+  if (first.readUInt32LE(0) > recordBytesMax)
+    return isTls(first) ? clusterOfTunnel(first) : 'other';
+  if (first.length < clusterOffset + clusterBytes) return 'incomplete';
+  return { cluster: toHex(first.subarray(clusterOffset, clusterOffset + clusterBytes)) };
+}
+
+/** `onGreeting` takes over each connection, once its first bytes show whether it names a cluster. */
+function createGreetedServer(
+  timeoutMs: number,
+  onGreeting: (socket: Socket, first: Buffer, cluster: string | undefined) => void,
+): Server {
+  const limit = new ConnectionLimit({ countMax: connectionsMax });
+  return createServer({ noDelay: true }, (socket) => {
+    let first: Buffer = Buffer.alloc(0);
+    const end = (): void => void socket.destroy();
+    const timer = setTimeout(end, timeoutMs).unref();
+    socket.once('close', () => clearTimeout(timer));
+    socket.on('error', end);
+    limit.add(socket);
+    const onData = (bytes: Buffer): void => {
+      first = first.length === 0 ? bytes : Buffer.concat([first, bytes]);
+      const sender = clusterOf(first);
+      if (sender === 'incomplete') return;
+      clearTimeout(timer);
+      socket.removeListener('data', onData);
+      socket.removeListener('error', end);
+      onGreeting(socket, first, sender === 'other' ? undefined : sender.cluster);
+    };
+    socket.on('data', onData);
+  });
+}
+
+/**
+ * Gives the transport a copy of the socket, and closes the original. That could be closed to make room
+ * for others, and its descriptor could then stand for another file when the thread takes it.
+ */
+function handOver(socket: Socket, first: Buffer, subscriber: Subscriber | undefined): void {
+  // Any client can name a cluster, and each transport lets dozens of them wait for their handshake.
+  const hasRoom = subscriber !== undefined && subscriber.handedOver.size < handedOverMax;
+  if (hasRoom && takeSpareDescriptors(tunnelDescriptors)) {
+    try {
+      const copy = duplicateSocket(descriptorOf(socket), new Uint8Array(0));
+      const descriptor = descriptorOf(copy);
+      subscriber.handedOver.set(descriptor, copy);
+      send(subscriber, { kind: 'connection', descriptor, received: Uint8Array.from(first) });
+    } catch (error) {
+      send(subscriber, { kind: 'connectionLost', why: (error as Error).message });
+    }
+  }
+  socket.destroy();
+}
+
+/** Node has no public way to the descriptor of a socket. */
+function descriptorOf(socket: Socket): number {
+  return (socket as unknown as { readonly _handle: { readonly fd: number } })._handle.fd;
+}
