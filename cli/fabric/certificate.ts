@@ -1,22 +1,14 @@
-/** Issues X.509 certificates with the fields that Fabric's `cryptogen` writes. */
-import { createHash, randomBytes, X509Certificate } from 'node:crypto';
-import { isIPv4, isIPv6 } from 'node:net';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
-import { generateSigner, nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
-import { constructedTag, contextTag, encodeElement } from '../../ledger/der.ts';
+/**
+ * Issues X.509 certificates with the fields that Fabric's `cryptogen` writes. The library takes long
+ * to load and changes the global `Reflect`, so import this file only when a certificate is needed.
+ */
+import 'reflect-metadata';
+import { createHash, createPrivateKey, webcrypto, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import * as x509 from '@peculiar/x509';
+import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readCertificate } from '../../ledger/fabric/certificates.ts';
-import { equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
-import {
-  bitString,
-  derTrue,
-  objectId,
-  octetString,
-  sequence,
-  set,
-  text,
-  time,
-  unsignedInteger,
-} from './der.ts';
+import { withLowS } from '../../ledger/x509/low-s.ts';
 
 /** A certificate with its private key, both in PEM. */
 export type KeyPair = { readonly certificate: string; readonly privateKey: string };
@@ -39,122 +31,86 @@ const validityDays = 3650;
 /** Clocks of other machines may be slow. */
 const backdatedMs = 5 * 60_000;
 
-const ecdsaWithSha256 = sequence(objectId('1.2.840.10045.4.3.2'));
-const serverAuth = objectId('1.3.6.1.5.5.7.3.1');
-const clientAuth = objectId('1.3.6.1.5.5.7.3.2');
-
-type Issuer = {
-  readonly signer: Signer;
-  /** Its subject, in DER. */
-  readonly name: Uint8Array;
-  readonly keyId: Uint8Array;
-};
+const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = x509.KeyUsageFlags;
+const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
 
 /** Creates a certificate authority that signs itself. */
-export function createAuthority(subject: Subject): KeyPair {
-  const { signer, privateKeyPem } = generateSigner('p256');
-  const issuer = { signer, name: encodeName(subject), keyId: keyIdOf(signer.publicKeyPem) };
-  const certificate = sign(issuer, issuer.name, signer.publicKeyPem, [
-    // Digital signature, key encipherment, certificates, revocation lists.
-    extension('2.5.29.15', bitString(Uint8Array.of(0xa6), 1), true),
-    extension('2.5.29.37', sequence(clientAuth, serverAuth)),
-    extension('2.5.29.19', sequence(derTrue), true),
-    extension('2.5.29.14', octetString(issuer.keyId)),
+export async function createAuthority(subject: Subject): Promise<KeyPair> {
+  const { signer, privateKeyPem: privateKey } = generateSigner('p256');
+  const name = nameOf(subject);
+  const certificate = await sign({ name, privateKey }, name, signer.publicKeyPem, [
+    new x509.KeyUsagesExtension(digitalSignature | keyEncipherment | keyCertSign | cRLSign, true),
+    new x509.ExtendedKeyUsageExtension([clientAuth, serverAuth]),
+    new x509.BasicConstraintsExtension(true, undefined, true),
+    new x509.SubjectKeyIdentifierExtension(keyIdOf(new x509.PublicKey(signer.publicKeyPem))),
   ]);
-  return { certificate, privateKey: privateKeyPem };
+  return { certificate, privateKey };
 }
 
 /** Creates a key, and a certificate for it that is signed by `authority`. */
-export function issueCertificate(authority: KeyPair, subject: Subject, purpose: Purpose): KeyPair {
+export async function issueCertificate(
+  { certificate: authorityPem, privateKey }: KeyPair,
+  subject: Subject,
+  purpose: Purpose,
+): Promise<KeyPair> {
+  if (!new X509Certificate(authorityPem).checkPrivateKey(createPrivateKey(privateKey)))
+    throw new Error('the private key of the certificate authority does not match its certificate');
+  const authority = new x509.X509Certificate(authorityPem);
+  const keyId = authority.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   const { signer, privateKeyPem } = generateSigner('p256');
-  const issuer = openIssuer(authority);
-  const usage =
-    purpose.kind === 'identity'
-      ? [extension('2.5.29.15', bitString(Uint8Array.of(0x80), 7), true)]
-      : [
-          extension('2.5.29.15', bitString(Uint8Array.of(0xa0), 5), true),
-          extension('2.5.29.37', sequence(serverAuth, clientAuth)),
-        ];
-  const hosts = purpose.kind === 'tls' ? purpose.hosts : [];
-  const certificate = sign(issuer, encodeName(subject), signer.publicKeyPem, [
-    ...usage,
-    extension('2.5.29.19', sequence(), true),
-    extension('2.5.29.35', sequence(encodeElement(contextTag(0), issuer.keyId))),
-    ...(hosts.length > 0 ? [extension('2.5.29.17', sequence(...hosts.map(generalName)))] : []),
+  const issuer = { name: authority.subjectName, privateKey, certificate: authorityPem };
+  const certificate = await sign(issuer, nameOf(subject), signer.publicKeyPem, [
+    ...extensionsFor(purpose),
+    new x509.BasicConstraintsExtension(false, undefined, true),
+    new x509.AuthorityKeyIdentifierExtension(keyId ?? keyIdOf(authority.publicKey)),
   ]);
   return { certificate, privateKey: privateKeyPem };
 }
 
-/** Throws an Error if the key does not belong to the certificate. */
-function openIssuer({ certificate, privateKey }: KeyPair): Issuer {
-  const { publicKeyInfo, subject, extensions } = readCertificate(nodeCrypto, certificate);
-  const signer = signerFromPem(privateKey);
-  if (!equalBytes(publicKeyInfo, derOf(signer.publicKeyPem))) {
-    throw new Error('the private key of the certificate authority does not match its certificate');
-  }
-  const keyId = extensions.subjectKeyId ?? keyIdOf(signer.publicKeyPem);
-  return { signer, name: subject, keyId };
+function extensionsFor(purpose: Purpose): x509.Extension[] {
+  if (purpose.kind === 'identity') return [new x509.KeyUsagesExtension(digitalSignature, true)];
+  const names = purpose.hosts.map(
+    (value) => ({ type: isIP(value) ? 'ip' : 'dns', value }) as const,
+  );
+  return [
+    new x509.KeyUsagesExtension(digitalSignature | keyEncipherment, true),
+    new x509.ExtendedKeyUsageExtension([serverAuth, clientAuth]),
+    ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
+  ];
 }
 
-function sign(
-  issuer: Issuer,
-  subject: Uint8Array,
+/** `issuer.certificate` is absent if the new certificate signs itself. */
+async function sign(
+  issuer: Partial<KeyPair> & { readonly name: x509.Name; readonly privateKey: string },
+  subject: x509.Name,
   publicKeyPem: string,
-  extensions: readonly Uint8Array[],
-): string {
-  const notBefore = Math.floor((Date.now() - backdatedMs) / 60_000) * 60_000;
-  const body = sequence(
-    encodeElement(constructedTag(0), unsignedInteger(Uint8Array.of(2))), // version 3
-    unsignedInteger(randomBytes(16)),
-    ecdsaWithSha256,
-    issuer.name,
-    sequence(time(notBefore), time(notBefore + validityDays * dayMs)),
+  extensions: x509.Extension[],
+): Promise<string> {
+  const key = createPrivateKey(issuer.privateKey).export({ format: 'der', type: 'pkcs8' });
+  const algorithm = { name: 'ECDSA', namedCurve: 'P-256' };
+  const notBeforeMs = Math.floor((Date.now() - backdatedMs) / 60_000) * 60_000;
+  const signed = await x509.X509CertificateGenerator.create({
+    issuer: issuer.name,
     subject,
-    derOf(publicKeyPem),
-    encodeElement(constructedTag(3), sequence(...extensions)),
-  );
-  const signature = bitString(issuer.signer.sign(body));
-  return new X509Certificate(sequence(body, ecdsaWithSha256, signature)).toString();
+    notBefore: new Date(notBeforeMs),
+    notAfter: new Date(notBeforeMs + validityDays * dayMs),
+    publicKey: new x509.PublicKey(publicKeyPem),
+    signingKey: await webcrypto.subtle.importKey('pkcs8', key, algorithm, false, ['sign']),
+    extensions,
+  });
+  // Fabric replaces a high s before it compares certificates, and configs must list that form.
+  const read = (pem = signed.toString()) => readCertificate(nodeCrypto, pem);
+  const canonical = withLowS(nodeCrypto.certificates!, read(), read(issuer.certificate));
+  if (typeof canonical === 'string') throw new Error(canonical);
+  return new X509Certificate(canonical.der).toString();
 }
 
-function encodeName({ organisation, unit, commonName }: Subject): Uint8Array {
-  const parts = { '2.5.4.10': organisation, '2.5.4.11': unit, '2.5.4.3': commonName };
-  return sequence(
-    ...Object.entries(parts).flatMap(([id, value]) =>
-      value === undefined ? [] : [set(sequence(objectId(id), text(value)))],
-    ),
-  );
-}
-
-function extension(id: string, value: Uint8Array, isCritical = false): Uint8Array {
-  return sequence(objectId(id), ...(isCritical ? [derTrue] : []), octetString(value));
-}
-
-/** A host in SubjectAlternativeName. */
-function generalName(host: string): Uint8Array {
-  const address = ipAddressBytes(host);
-  return address
-    ? encodeElement(contextTag(7), address)
-    : encodeElement(contextTag(2), toUtf8(host));
-}
-
-function ipAddressBytes(host: string): Uint8Array | undefined {
-  if (isIPv4(host)) return Uint8Array.from(host.split('.'), Number);
-  if (!isIPv6(host)) return undefined;
-  // URL rewrites an IPv4 part, so that all groups are hexadecimal.
-  const [head = '', tail] = new URL(`http://[${host}]`).hostname.slice(1, -1).split('::');
-  const groups = [head, tail ?? ''].map((part) => part.split(':').filter((group) => group !== ''));
-  const [first = [], last = []] = groups;
-  const zeros = Array<string>(8 - first.length - last.length).fill('0');
-  const numbers = [...first, ...zeros, ...last].map((group) => Number.parseInt(group, 16));
-  return Uint8Array.from(numbers.flatMap((number) => [number >> 8, number & 0xff]));
+function nameOf({ organisation, unit, commonName }: Subject): x509.Name {
+  const parts = Object.entries({ O: organisation, OU: unit, CN: commonName });
+  return new x509.Name(parts.flatMap(([type, value]) => (value ? [{ [type]: [value] }] : [])));
 }
 
 /** SHA-256 of the key's point, by which Fabric finds a private key in a keystore. */
-function keyIdOf(publicKeyPem: string): Uint8Array {
-  return createHash('sha256').update(derOf(publicKeyPem).subarray(-65)).digest();
-}
-
-function derOf(pem: string): Uint8Array {
-  return Buffer.from(pem.replace(/-----[^-]+-----/g, ''), 'base64');
+function keyIdOf({ rawData }: x509.PublicKey): string {
+  return createHash('sha256').update(new Uint8Array(rawData).subarray(-65)).digest('hex');
 }

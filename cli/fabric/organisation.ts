@@ -9,7 +9,7 @@
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { createAuthority, issueCertificate, type KeyPair } from './certificate.ts';
+import type { KeyPair } from './certificate.ts';
 
 export type Organisation = {
   readonly kind: 'orderer' | 'peer';
@@ -59,9 +59,9 @@ export function tlsAuthorityFile(root: string, organisation: Organisation): stri
 export async function createOrganisation(root: string, organisation: Organisation): Promise<void> {
   const { domain } = organisation;
   const folder = organisationFolder(root, organisation);
-  const [ca, tlsca] = (['ca', 'tlsca'] as const).map((kind) =>
-    createAuthority({ organisation: domain, commonName: `${kind}.${domain}` }),
-  ) as [KeyPair, KeyPair];
+  const { createAuthority } = await import('./certificate.ts');
+  const ca = await createAuthority({ organisation: domain, commonName: `ca.${domain}` });
+  const tlsca = await createAuthority({ organisation: domain, commonName: `tlsca.${domain}` });
   await writeFiles(folder, {
     [`ca/ca.${domain}-cert.pem`]: ca.certificate,
     'ca/priv_sk': ca.privateKey,
@@ -84,12 +84,13 @@ export async function createIdentity(
   hosts: readonly string[] = [],
 ): Promise<void> {
   const { domain } = organisation;
+  const { issueCertificate } = await import('./certificate.ts');
   const ca = await readAuthority(root, organisation, 'ca');
   const tlsca = await readAuthority(root, organisation, 'tlsca');
   const subject = { commonName: commonName(organisation, role, name) };
-  const identity = issueCertificate(ca, { ...subject, unit: role }, { kind: 'identity' });
+  const identity = await issueCertificate(ca, { ...subject, unit: role }, { kind: 'identity' });
   const tlsHosts = isUser(role) ? [] : [...new Set([subject.commonName, name, ...hosts])];
-  const tls = issueCertificate(tlsca, subject, { kind: 'tls', hosts: tlsHosts });
+  const tls = await issueCertificate(tlsca, subject, { kind: 'tls', hosts: tlsHosts });
   const side = isUser(role) ? 'client' : 'server';
   const folder = identityFolder(root, organisation, role, name);
   await writeFiles(folder, {

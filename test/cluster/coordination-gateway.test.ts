@@ -119,19 +119,19 @@ t.test('gateway: a damaged file of users is reported, and prevents a start', asy
 
 t.test('gateway: uses a renewed certificate', async (t) => {
   const subject = (commonName: string) => ({ commonName, organisation: 'example' });
-  const authority = createAuthority(subject('ca'));
+  const authority = await createAuthority(subject('ca'));
   const file = join(folder, 'gateway.pem');
-  const renew = (name: string): void => {
-    const issued = issueCertificate(authority, subject(name), {
+  const renew = async (name: string) => {
+    const issued = await issueCertificate(authority, subject(name), {
       kind: 'tls',
       hosts: ['127.0.0.1'],
     });
     writeFileSync(file, issued.certificate + issued.privateKey);
   };
-  renew('old');
+  await renew('old');
   const gateway = await startGateway('--tls-cert', file, '--tls-key', file);
   t.teardown(() => void gateway.process.kill());
-  renew('new');
+  await renew('new');
   await until(() => gateway.log().includes('changed file in use'));
   const socket = connectTls({ host: '127.0.0.1', port: gateway.port, ca: authority.certificate });
   await once(socket, 'secureConnect');

@@ -4,26 +4,29 @@ import { CoordinationClient } from '../../coordination/client/client.ts';
 import { connectClient, startGateway } from './service.ts';
 
 const subject = (commonName: string) => ({ commonName, organisation: 'example' });
-const authority = createAuthority(subject('ca'));
+const authority = await createAuthority(subject('ca'));
 const ca = authority.certificate;
 
-function issue(name: string, issuer = authority) {
-  const issued = issueCertificate(issuer, subject(name), { kind: 'tls', hosts: ['127.0.0.1'] });
+async function issue(name: string, issuer = authority) {
+  const issued = await issueCertificate(issuer, subject(name), {
+    kind: 'tls',
+    hosts: ['127.0.0.1'],
+  });
   return { ca, cert: issued.certificate, key: issued.privateKey };
 }
 
 t.test(
   'gateway: with TLS, a certificate of its authority is required, and is an identity',
   async (t) => {
-    const { cert, key } = issue('gateway');
+    const { cert, key } = await issue('gateway');
     const tls = { cert: Buffer.from(cert), key: Buffer.from(key), ca: Buffer.from(ca) };
     const gateway = await startGateway(t, undefined, { tls });
-    const ann = await connectClient(t, [gateway], { tls: issue('ann') });
-    const bob = await connectClient(t, [gateway], { tls: issue('bob') });
+    const ann = await connectClient(t, [gateway], { tls: await issue('ann') });
+    const bob = await connectClient(t, [gateway], { tls: await issue('bob') });
     await ann.create('/ann', '', { acl: [{ scheme: 'auth', id: '', permissions: 31 }] });
     t.match(await ann.getAcl('/ann'), [{ scheme: 'x509', id: /^CN=ann,O=example/ }]);
     await t.rejects(bob.get('/ann'), { code: 'no-auth' });
-    const stranger = issue('ann', createAuthority(subject('ca')));
+    const stranger = await issue('ann', await createAuthority(subject('ca')));
     for (const options of [{}, { tls: { ca } }, { tls: stranger }]) {
       const connecting = CoordinationClient.connect({
         gateways: [gateway.address],

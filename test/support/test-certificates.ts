@@ -1,14 +1,14 @@
 /** Certificates for tests of TLS. They are valid for loopback only. */
-import { createAuthority, issueCertificate } from '../../cli/fabric/certificate.ts';
+import { TestAuthority as Issuer } from '../fabric/support/certificates.ts';
 
 export type TestKeyPair = { readonly certificate: string; readonly key: string };
 
 export class TestAuthority {
-  readonly #pair = createAuthority({ commonName: 'test CA' });
-  readonly certificate = this.#pair.certificate;
+  readonly #issuer = new Issuer('test CA');
+  readonly certificate = this.#issuer.certificate;
 
   issue(commonName: string, hosts: readonly string[] = ['127.0.0.1', 'localhost']): TestKeyPair {
-    const issued = issueCertificate(this.#pair, { commonName }, { kind: 'tls', hosts });
-    return { certificate: issued.certificate, key: issued.privateKey };
+    const issued = this.#issuer.issue({ name: commonName, hosts });
+    return { certificate: issued.certificate, key: issued.privateKeyPem };
   }
 }
