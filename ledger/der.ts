@@ -116,22 +116,27 @@ export class DerReader {
 
   /** Moves to the end of the next element. Returns where its content begins. */
   #readHeader(): number | undefined {
-    const bytes = this.#bytes;
-    const first = bytes[this.#at + 1];
+    const element = elementAt(this.#bytes, this.#at);
     // Tags above 30 take several bytes and do not occur.
-    if (first === undefined || ((bytes[this.#at] as number) & 0x1f) === 0x1f) return undefined;
-    const lengthBytes = first < 0x80 ? 0 : first - 0x80;
-    if (first === 0x80 || lengthBytes > 4) return undefined;
-    let length = lengthBytes === 0 ? first : 0;
-    for (let index = 0; index < lengthBytes; index++) {
-      length = length * 256 + (bytes[this.#at + 2 + index] ?? 0);
-    }
-    const isShortest = lengthBytes === 0 || length >= Math.max(0x80, 256 ** (lengthBytes - 1));
-    const contentAt = this.#at + 2 + lengthBytes;
-    if (!isShortest || contentAt + length > bytes.length) return undefined;
-    this.#at = contentAt + length;
+    if (element === undefined || ((this.tag as number) & 0x1f) === 0x1f) return undefined;
+    const { lengthBytes, contentAt, end } = element;
+    if (lengthBytes > 0 && end - contentAt < Math.max(0x80, 256 ** (lengthBytes - 1)))
+      return undefined;
+    this.#at = end;
     return contentAt;
   }
+}
+
+/** Locates the content of the element at `at`. Its length need not have the shortest form. */
+export function elementAt(bytes: Uint8Array, at: number, lengthBytesMax = 4) {
+  const first = bytes[at + 1];
+  if (first === undefined || first === 0x80 || first > 0x80 + lengthBytesMax) return undefined;
+  const lengthBytes = first < 0x80 ? 0 : first - 0x80;
+  const contentAt = at + 2 + lengthBytes;
+  let length = lengthBytes === 0 ? first : 0;
+  for (let index = at + 2; index < contentAt; index++) length = length * 256 + (bytes[index] ?? 0);
+  const end = contentAt + length;
+  return end <= bytes.length ? { lengthBytes, contentAt, end } : undefined;
 }
 
 /** Undefined if a part is not in its shortest form, or above 2^31 − 1. */

@@ -4,6 +4,7 @@
  * a certificate, only the key is used: the channel config decides which keys are trusted.
  */
 
+import { elementAt } from '../der.ts';
 import { toHex } from '../text.ts';
 
 export type RawPublicKey = {
@@ -57,32 +58,19 @@ export function publicKeyId(pem: Uint8Array | string): string | undefined {
 
 /**
  * SubjectPublicKeyInfo of an X.509 certificate: in the first element (tbsCertificate), after the
- * optional version and five more elements.
+ * optional version and five more elements. Tags and the form of lengths are not checked: configs
+ * that orderers have accepted with such certificates must stay valid.
  */
 function certificateKey(der: Uint8Array): Uint8Array | undefined {
-  const certificate = derElement(der, 0);
-  const toBeSigned = certificate && derElement(der, certificate.start);
+  const derElement = (at: number) => elementAt(der, at, 3);
+  const certificate = derElement(0);
+  const toBeSigned = certificate && derElement(certificate.contentAt);
   if (certificate?.end !== der.length || toBeSigned === undefined) return undefined;
-  let at = toBeSigned.start;
+  let at = toBeSigned.contentAt;
   const elementsBeforeKey = der[at] === 0xa0 ? 6 : 5;
-  for (let index = 0; index < elementsBeforeKey; index++)
-    at = derElement(der, at)?.end ?? der.length;
-  const key = derElement(der, at);
+  for (let index = 0; index < elementsBeforeKey; index++) at = derElement(at)?.end ?? der.length;
+  const key = derElement(at);
   return key && der.subarray(at, key.end);
-}
-
-/** Start and end of the content of the DER element at `at`. */
-function derElement(der: Uint8Array, at: number): { start: number; end: number } | undefined {
-  const first = der[at + 1];
-  if (first === undefined || first === 0x80 || first > 0x83) return undefined;
-  const lengthBytes = first < 0x80 ? 0 : first - 0x80;
-  let length = lengthBytes === 0 ? first : 0;
-  for (let index = 0; index < lengthBytes; index++) {
-    length = length * 256 + (der[at + 2 + index] ?? 0);
-  }
-  const start = at + 2 + lengthBytes;
-  const end = start + length;
-  return end <= der.length ? { start, end } : undefined;
 }
 
 /** Empty if the text is not valid base64. */
