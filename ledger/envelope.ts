@@ -134,7 +134,11 @@ export function creatorOf(payload: Uint8Array): Uint8Array | undefined {
  * header. It is 1 in the first block that Fabric's tools write, and 0 otherwise.
  */
 export function encodePayload(
-  headers: Omit<Headers, 'txId'> & { readonly txId?: string; readonly version?: number },
+  headers: Omit<Headers, 'txId'> & {
+    readonly txId?: string;
+    readonly version?: number;
+    readonly tlsCertificateHash?: Uint8Array;
+  },
 ): Uint8Array {
   const channelHeader = concat([
     uintField(proto.ChannelHeader.type, headers.type),
@@ -142,6 +146,7 @@ export function encodePayload(
     bytesField(proto.ChannelHeader.timestamp, timestamp(headers.timestampMs)),
     textField(proto.ChannelHeader.channelId, headers.channel),
     textField(proto.ChannelHeader.txId, headers.txId ?? ''),
+    bytesField(proto.ChannelHeader.tlsCertHash, headers.tlsCertificateHash ?? empty),
   ]);
   const signatureHeader = concat([
     bytesField(proto.SignatureHeader.creator, headers.creator),
@@ -170,7 +175,7 @@ export function computeEnvelopeId(sha256: Crypto['sha256'], envelopeBytes: Uint8
 }
 
 /**
- * True if the envelope carries a config. `channel/update.ts` validates these, and each has a block
+ * True if the envelope carries a config. `config/update.ts` validates these, and each has a block
  * of its own.
  */
 export function isConfigEnvelope(envelopeBytes: Uint8Array): boolean {
@@ -276,20 +281,28 @@ type HeaderViews = Omit<Headers, 'channel' | 'txId' | 'timestampMs'> & {
   readonly timestamp: Uint8Array;
 };
 
+const { channelId, timestamp: time, txId } = proto.ChannelHeader;
+const payloadFields = Object.values(proto.Payload);
+const headerFields = Object.values(proto.Header);
+const channelFields = [time, channelId, txId];
+const signatureFields = Object.values(proto.SignatureHeader);
+
 function headerViews(payloadBytes: Uint8Array): HeaderViews | undefined {
-  const payload = readFields(payloadBytes, [1, 2]);
-  const header = payload && readFields(payload[1] ?? empty, [1, 2]);
-  const channelHeader = header && readFields(header[1] ?? empty, [3, 4, 5], 1);
-  const signatureHeader = header && readFields(header[2] ?? empty, [1, 2]);
-  if (!channelHeader || !signatureHeader) return undefined;
+  const payload = readFields(payloadBytes, payloadFields);
+  const header = payload && readFields(payload[proto.Payload.header] ?? empty, headerFields);
+  if (header === undefined) return undefined;
+  const channelBytes = header[proto.Header.channelHeader] ?? empty;
+  const channelHeader = readFields(channelBytes, channelFields, proto.ChannelHeader.type);
+  const signer = readFields(header[proto.Header.signatureHeader] ?? empty, signatureFields);
+  if (!channelHeader || !signer) return undefined;
   return {
     type: channelHeader.varint,
-    channel: channelHeader[4] ?? empty,
-    txId: channelHeader[5] ?? empty,
-    timestamp: channelHeader[3] ?? empty,
-    creator: signatureHeader[1] ?? empty,
-    nonce: signatureHeader[2] ?? empty,
-    data: payload[2] ?? empty,
+    channel: channelHeader[channelId] ?? empty,
+    txId: channelHeader[txId] ?? empty,
+    timestamp: channelHeader[time] ?? empty,
+    creator: signer[proto.SignatureHeader.creator] ?? empty,
+    nonce: signer[proto.SignatureHeader.nonce] ?? empty,
+    data: payload?.[proto.Payload.data] ?? empty,
   };
 }
 

@@ -3,12 +3,10 @@
  * Fabric's `configtxgen` writes and its default settings.
  */
 
-import { encodeBlock } from '../../ledger/block.ts';
-import { certificateMetadata, metadataValue } from '../../ledger/certificate.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { encodePayload, headerTypes } from '../../ledger/envelope.ts';
+import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
 import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
 import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
+import { capability, newGroup } from '../../ledger/fabric/new-group.ts';
 import type { Consenter } from '../../ledger/fabric/values.ts';
 import {
   bytesField,
@@ -19,8 +17,7 @@ import {
   uintField,
 } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import { toHex } from '../../ledger/text.ts';
-import { capability, metaPolicy, newGroup, rolePolicy } from './config-group.ts';
+import { metaPolicy, rolePolicy } from './config-group.ts';
 import { encodeConsenter, encodeItems, encodeRaftConsenter, formatAddress } from './consenters.ts';
 
 export type Address = { readonly host: string; readonly port: number };
@@ -59,22 +56,8 @@ const metaPolicies = {
 
 /** Equal options give equal bytes. */
 export function createConfigBlock(options: ChannelOptions): Uint8Array {
-  const { channel, timestampMs, nonce } = options;
   const config = encodeConfig({ sequence: 0, channelGroup: channelGroup(options) });
-  const payload = encodePayload({
-    type: headerTypes.config,
-    version: 1,
-    channel,
-    txId: toHex(nodeCrypto.sha256(nonce)),
-    timestampMs,
-    creator: empty,
-    nonce,
-    data: messageField(proto.ConfigEnvelope.config, config),
-  });
-  const envelope = bytesField(proto.Envelope.payload, payload); // unsigned: block 0 is trusted by its hash
-  const header = { number: 0, previousHash: empty, dataHash: nodeCrypto.sha256(envelope) };
-  const metadata = certificateMetadata(metadataValue(0, empty), [], 0);
-  return encodeBlock({ header, data: [envelope], metadata });
+  return encodeFirstBlock(options, config, 1);
 }
 
 function channelGroup(options: ChannelOptions): ConfigGroup {

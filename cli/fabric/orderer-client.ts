@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { LocalIdentity } from '../../fabric/channels/channel.ts';
 import { connectToOrderer } from '../../fabric/grpc/orderer-connection.ts';
+import { encodeSeekRange, type SeekBound } from '../../fabric/grpc/seek-info.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
@@ -13,15 +14,7 @@ import {
   serializedIdentity,
 } from '../../ledger/envelope.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
-import {
-  concat,
-  empty,
-  fromUtf8,
-  getBytes,
-  getUint,
-  messageField,
-  uintField,
-} from '../../ledger/protobuf.ts';
+import { empty, fromUtf8, getBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { Failure } from '../terminal/failure.ts';
 
@@ -38,25 +31,19 @@ export type OrdererAccess = {
 
 /** The config of the channel in force after its newest block. */
 export async function fetchConfig(access: OrdererAccess, channel: string): Promise<FabricConfig> {
-  const newest = await fetchBlock(access, channel, messageField(proto.SeekPosition.newest));
+  const newest = await fetchBlock(access, channel, 'newest');
   const value = getBytes(parseBlock(newest)?.metadata[0] ?? empty, proto.Metadata.value);
-  // common.OrdererBlockMetadata.last_config.index
   const index = getUint(
     getBytes(value, proto.OrdererBlockMetadata.lastConfig),
     proto.LastConfig.index,
   );
-  const position = messageField(
-    proto.SeekPosition.specified,
-    uintField(proto.SeekSpecified.number, index),
-  );
-  return fabricConfigOfBlock(nodeCrypto, await fetchBlock(access, channel, position));
+  return fabricConfigOfBlock(nodeCrypto, await fetchBlock(access, channel, index));
 }
 
-/** `position`: orderer.SeekPosition */
 async function fetchBlock(
   access: OrdererAccess,
   channel: string,
-  position: Uint8Array,
+  position: SeekBound,
 ): Promise<Uint8Array> {
   const { mspId, certificate, signer } = access.identity;
   const payload = encodePayload({
@@ -65,10 +52,7 @@ async function fetchBlock(
     timestampMs: Date.now(),
     creator: serializedIdentity(mspId, certificate),
     nonce: randomBytes(24),
-    data: concat([
-      messageField(proto.SeekInfo.start, position),
-      messageField(proto.SeekInfo.stop, position),
-    ]),
+    data: encodeSeekRange(position, position),
   });
   const response = await call(access, 'Deliver', encodeEnvelope(payload, signer.sign(payload)));
   const block = getBytes(response, proto.DeliverResponse.block);
@@ -77,7 +61,7 @@ async function fetchBlock(
     403: 'this identity may not read it',
     404: 'it does not take part in it',
   };
-  const status = getUint(response, proto.BroadcastResponse.status);
+  const status = getUint(response, proto.DeliverResponse.status);
   const reason = reasons[status] ?? `status ${status}`;
   throw new Failure(
     'rejected',

@@ -2,11 +2,13 @@
  * Reads the fields of an envelope that Broadcast and Deliver need, as tolerantly as Fabric's parser:
  * unknown fields are skipped, and the last one of a repeated field counts.
  */
-import { isUtf8 } from 'node:buffer';
-import { encodeEnvelope } from '../../ledger/envelope.ts';
-import { empty, FieldReader, fromUtf8, wireTypes } from '../../ledger/protobuf.ts';
 
-const malformed = 'proto: cannot parse invalid wire-format data';
+import { isUtf8 } from 'node:buffer';
+import { headerTypeNames } from '../../ledger/creator.ts';
+import { encodeEnvelope } from '../../ledger/envelope.ts';
+import { malformedText as malformed } from '../../ledger/fabric/message.ts';
+import { empty, FieldReader, fromUtf8, wireTypes } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 
 /** These messages have up to eight fields. Millions of empty ones would take seconds to read. */
 const fieldsMax = 1_000;
@@ -30,11 +32,11 @@ export function readEnvelope(bytes: Uint8Array): Envelope | undefined {
   const reader = new FieldReader(bytes, fieldsMax);
   for (; reader.number !== 0; reader.next()) {
     const { number } = reader;
-    isCanonical &&= number === lastNumber + 1 && number <= 2;
+    isCanonical &&= number === lastNumber + 1 && number <= proto.Envelope.signature;
     lastNumber = number;
     if (reader.wireType !== wireTypes.bytes) continue;
-    if (number === 1) payload = reader.view;
-    else if (number === 2) signature = reader.view;
+    if (number === proto.Envelope.payload) payload = reader.view;
+    else if (number === proto.Envelope.signature) signature = reader.view;
   }
   if (!reader.isFinished) return undefined;
   isCanonical &&= payload.length > 0 && signature.length > 0;
@@ -75,15 +77,16 @@ export function readHeaders(payload: Uint8Array): EnvelopeHeaders | string {
   const payloadReader = new FieldReader(payload, fieldsMax);
   for (; payloadReader.number !== 0; payloadReader.next()) {
     if (payloadReader.wireType !== wireTypes.bytes) continue;
-    if (payloadReader.number === 1) header = payloadReader.view;
-    else if (payloadReader.number === 2) headers.data = payloadReader.view;
+    if (payloadReader.number === proto.Payload.header) header = payloadReader.view;
+    else if (payloadReader.number === proto.Payload.data) headers.data = payloadReader.view;
   }
   let channelHeader: Uint8Array = empty;
   const headerReader = new FieldReader(header ?? empty, fieldsMax);
   for (; headerReader.number !== 0; headerReader.next()) {
     if (headerReader.wireType !== wireTypes.bytes) continue;
-    if (headerReader.number === 1) channelHeader = headerReader.view;
-    else if (headerReader.number === 2) readSignatureHeader(headerReader.view, headers);
+    if (headerReader.number === proto.Header.channelHeader) channelHeader = headerReader.view;
+    else if (headerReader.number === proto.Header.signatureHeader)
+      readSignatureHeader(headerReader.view, headers);
   }
   if (!payloadReader.isFinished || !headerReader.isFinished)
     return `error unmarshalling Payload: ${malformed}`;
@@ -99,26 +102,27 @@ function readSignatureHeader(signatureHeader: Uint8Array, into: EnvelopeHeaders)
   const reader = new FieldReader(signatureHeader, fieldsMax);
   for (; reader.number !== 0; reader.next()) {
     if (reader.wireType !== wireTypes.bytes) continue;
-    if (reader.number === 1) into.creator = reader.view;
-    else if (reader.number === 2) into.nonce = reader.view;
+    if (reader.number === proto.SignatureHeader.creator) into.creator = reader.view;
+    else if (reader.number === proto.SignatureHeader.nonce) into.nonce = reader.view;
   }
   if (!reader.isFinished) into.creator = undefined;
 }
 
 /** Returns the reason if the header is malformed. */
 function readChannelHeader(channelHeader: Uint8Array, into: EnvelopeHeaders): string | undefined {
+  const { type, timestamp, channelId, txId, tlsCertHash } = proto.ChannelHeader;
   const reader = new FieldReader(channelHeader, fieldsMax);
   for (; reader.number !== 0; reader.next()) {
     const { number, wireType, value } = reader;
-    if (wireType === wireTypes.varint && number === 1) into.type = value;
+    if (wireType === wireTypes.varint && number === type) into.type = value;
     if (wireType !== wireTypes.bytes) continue;
     const { view } = reader;
-    const isText = number === 4 || number === 5;
+    const isText = number === channelId || number === txId;
     if (isText && !isUtf8(view)) return 'string field contains invalid UTF-8';
-    if (number === 3 && !isMessage(view)) return malformed;
-    if (number === 3) into.timestamp = view;
-    else if (number === 4) into.channel = fromUtf8(view);
-    else if (number === 8) into.tlsCertificateHash = view;
+    if (number === timestamp && !isMessage(view)) return malformed;
+    if (number === timestamp) into.timestamp = view;
+    else if (number === channelId) into.channel = fromUtf8(view);
+    else if (number === tlsCertHash) into.tlsCertificateHash = view;
   }
   return reader.isFinished ? undefined : malformed;
 }
@@ -128,16 +132,6 @@ function isMessage(bytes: Uint8Array): boolean {
   while (reader.number !== 0) reader.next();
   return reader.isFinished;
 }
-
-const headerTypeNames: Readonly<Record<number, string>> = {
-  0: 'MESSAGE',
-  1: 'CONFIG',
-  2: 'CONFIG_UPDATE',
-  3: 'ENDORSER_TRANSACTION',
-  4: 'ORDERER_TRANSACTION',
-  5: 'DELIVER_SEEK_INFO',
-  6: 'CHAINCODE_PACKAGE',
-};
 
 /** The name of a common.HeaderType in metrics. */
 export function headerTypeName(type: number): string {

@@ -5,24 +5,20 @@
 
 import { createHash, randomBytes, X509Certificate } from 'node:crypto';
 import { type Client, status as codes, type ServiceError } from '@grpc/grpc-js';
-import { encodeEnvelope, headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import {
-  bytesField,
-  concat,
-  empty,
-  FieldReader,
-  getBytes,
-  getUint,
-  messageField,
-  textField,
-  uintField,
-} from '../../ledger/protobuf.ts';
+  encodeEnvelope,
+  encodePayload,
+  headerTypes,
+  serializedIdentity,
+} from '../../ledger/envelope.ts';
+import { concat, empty, FieldReader, getBytes, getUint, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
 import type { LocalIdentity } from '../channels/channel.ts';
 import { restoreCertificate } from '../channels/peer-signature.ts';
 import { connectToOrderer, type OrdererTls } from './orderer-connection.ts';
+import { encodeSeekRange, type SeekBound } from './seek-info.ts';
 
 export type DeliverClientOptions = {
   /** Host and port, as in the endpoints of the channel config. */
@@ -48,10 +44,6 @@ const hashBytesMax = 32;
 const paths = { orderer: '/orderer.AtomicBroadcast/Deliver', peer: '/protos.Deliver/Deliver' };
 const raw = (message: Uint8Array): Buffer => Buffer.from(message);
 
-const newest = messageField(proto.SeekPosition.newest);
-const specified = (number: number): Uint8Array =>
-  messageField(proto.SeekPosition.specified, uintField(proto.SeekSpecified.number, number));
-
 /** Fields of orderer.SeekInfo. */
 const failIfNotReady = uintField(proto.SeekInfo.behavior, 1);
 const bestEffort = uintField(proto.SeekInfo.errorResponse, 1);
@@ -74,17 +66,16 @@ export class DeliverClient implements RemoteChain {
   }
 
   async height(knownHeight: number): Promise<number> {
-    const height = await this.#heightAfter([newest, newest], responseTimeoutMs);
+    const height = await this.#heightAfter(['newest', 'newest'], responseTimeoutMs);
     if (height === undefined) throw new Error(`${this.name} has no blocks`);
     if (height > knownHeight) return height;
-    const next = specified(height);
-    return (await this.#heightAfter([next, next], longPollMs)) ?? height;
+    return (await this.#heightAfter([height, height], longPollMs)) ?? height;
   }
 
   async blocks(from: number, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]> {
     const blocks: Uint8Array[] = [];
     let bytes = 0;
-    const range = [specified(from), specified(from + countMax - 1)] as const;
+    const range = [from, from + countMax - 1] as const;
     const options = concat([failIfNotReady, bestEffort]);
     await this.#seek(range, options, responseTimeoutMs, (block) => {
       bytes += block.length;
@@ -102,7 +93,7 @@ export class DeliverClient implements RemoteChain {
    */
   async headers(from: number, to: number): Promise<readonly BlockHeader[]> {
     const headers: BlockHeader[] = [];
-    const range = [specified(from), specified(to - 1)] as const;
+    const range = [from, to - 1] as const;
     const options = concat([failIfNotReady, bestEffort, headersOnly]);
     await this.#seek(range, options, responseTimeoutMs, (block) => {
       const header = new FieldReader(getBytes(block, proto.Block.header));
@@ -129,7 +120,7 @@ export class DeliverClient implements RemoteChain {
 
   /** Height of the chain that ends with the requested block; undefined if it did not arrive in time. */
   async #heightAfter(
-    range: readonly [Uint8Array, Uint8Array],
+    range: readonly [SeekBound, SeekBound],
     timeoutMs: number,
   ): Promise<number | undefined> {
     let height: number | undefined;
@@ -145,16 +136,12 @@ export class DeliverClient implements RemoteChain {
    * Rejects if the orderer refuses the request.
    */
   #seek(
-    [start, stop]: readonly [Uint8Array, Uint8Array],
+    [start, stop]: readonly [SeekBound, SeekBound],
     options: Uint8Array,
     timeoutMs: number,
     onBlock: (block: Uint8Array) => boolean,
   ): Promise<void> {
-    const info = concat([
-      messageField(proto.SeekInfo.start, start),
-      messageField(proto.SeekInfo.stop, stop),
-      options,
-    ]);
+    const info = concat([encodeSeekRange(start, stop), options]);
     const path = this.#options.isPeer ? paths.peer : paths.orderer;
     const call = this.#client.makeBidiStreamRequest(path, raw, (message) => message, {
       deadline: Date.now() + timeoutMs,
@@ -185,32 +172,15 @@ export class DeliverClient implements RemoteChain {
 
   #sign(seekInfo: Uint8Array): Uint8Array {
     const { channel, identity, now = Date.now } = this.#options;
-    const nowMs = now();
-    const timestamp = concat([
-      uintField(proto.Timestamp.seconds, Math.floor(nowMs / 1000)),
-      uintField(proto.Timestamp.nanos, (nowMs % 1000) * 1_000_000),
-    ]);
-    const channelHeader = concat([
-      uintField(proto.ChannelHeader.type, headerTypes.deliverSeekInfo),
-      bytesField(proto.ChannelHeader.timestamp, timestamp),
-      textField(proto.ChannelHeader.channelId, channel),
-      bytesField(proto.ChannelHeader.tlsCertHash, this.#certificateHash),
-    ]);
-    const signatureHeader = concat([
-      bytesField(
-        proto.SignatureHeader.creator,
-        serializedIdentity(identity.mspId, identity.certificate),
-      ),
-      bytesField(proto.SignatureHeader.nonce, randomBytes(24)),
-    ]);
-    const header = concat([
-      bytesField(proto.Header.channelHeader, channelHeader),
-      bytesField(proto.Header.signatureHeader, signatureHeader),
-    ]);
-    const payload = concat([
-      messageField(proto.Payload.header, header),
-      bytesField(proto.Payload.data, seekInfo),
-    ]);
+    const payload = encodePayload({
+      type: headerTypes.deliverSeekInfo,
+      channel,
+      timestampMs: now(),
+      tlsCertificateHash: this.#certificateHash,
+      creator: serializedIdentity(identity.mspId, identity.certificate),
+      nonce: randomBytes(24),
+      data: seekInfo,
+    });
     return encodeEnvelope(payload, identity.signer.sign(payload));
   }
 }

@@ -1,6 +1,13 @@
 /** Reads orderer.SeekInfo: which blocks a client of Deliver requests. */
 
-import { FieldReader, getUint, wireTypes } from '../../ledger/protobuf.ts';
+import {
+  concat,
+  FieldReader,
+  getUint,
+  messageField,
+  uintField,
+  wireTypes,
+} from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 
 export type SeekPosition =
@@ -57,6 +64,21 @@ function readPosition(message: Uint8Array): SeekPosition | undefined {
     else if (reader.number === proto.SeekPosition.nextCommit) position = { kind: 'next' };
   }
   return reader.isFinished ? position : undefined;
+}
+
+/** The first or the last block of a request. */
+export type SeekBound = 'newest' | number;
+
+/** Encodes the start and the stop of an orderer.SeekInfo. Its other fields may be appended. */
+export function encodeSeekRange(start: SeekBound, stop: SeekBound): Uint8Array {
+  const position = (bound: SeekBound): Uint8Array =>
+    bound === 'newest'
+      ? messageField(proto.SeekPosition.newest)
+      : messageField(proto.SeekPosition.specified, uintField(proto.SeekSpecified.number, bound));
+  return concat([
+    messageField(proto.SeekInfo.start, position(start)),
+    messageField(proto.SeekInfo.stop, position(stop)),
+  ]);
 }
 
 export type SeekRange = { readonly start: number; readonly stop: number };

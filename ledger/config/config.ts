@@ -1,7 +1,7 @@
 /**
  * Reads the channel config from a config block: consenters, settings, writers and administrators. A
  * channel has either Verbatim's own rules, or those of Hyperledger Fabric: then policies decide what
- * its organisations may do (`fabric/config.ts`).
+ * its organisations may do (`../fabric/config.ts`).
  */
 
 import { type Block, parseBlock } from '../block.ts';
@@ -34,18 +34,23 @@ import {
 import { majoritySigners, singleSigners } from './policy.ts';
 import { type ChannelSettings, fabricSettings, readSettings } from './settings.ts';
 
-export type ChannelConfig = {
+export type ChannelConfig = NextConfig & {
+  /** The block that contains this config. */
+  readonly block: BlockNumber;
+};
+
+/** A config whose block does not exist yet. */
+export type NextConfig = ChannelRules & {
   readonly channel: ChannelId;
   /** Number of config changes since block 0. */
   readonly sequence: number;
-  /** The block that contains this config. */
-  readonly block: BlockNumber;
   /** Empty if Fabric's Raft orderers have more consenters than Verbatim supports. */
   readonly consenters: readonly Consenter[];
   readonly faultModel: FaultModel;
   /**
-   * True at the beginning of a chain that Fabric's Raft orderers may have begun: only one of them signs
-   * each block. Orderers set it for blocks whose hashes are proven, and nowhere else.
+   * True if a block with the signature of a single Raft orderer of Fabric is accepted, as it must be
+   * at the beginning of a chain that such orderers wrote. Orderers set this only for blocks whose
+   * hashes are already proven.
    */
   readonly acceptsRaftBlocks?: boolean;
   readonly settings: ChannelSettings;
@@ -56,12 +61,13 @@ export type ChannelConfig = {
    * change.
    */
   readonly administrators: readonly Uint8Array[];
-  /**
-   * common.Config, if the channel has Fabric's rules: its policies decide who may write, and who may
-   * change it.
-   */
-  readonly fabricConfig?: Uint8Array;
 };
+
+export type ChannelRules =
+  /** The lists `writers` and `administrators` decide what an identity may do. */
+  | { readonly kind: 'verbatim'; readonly fabricConfig?: undefined }
+  /** The policies in `fabricConfig`, a common.Config, decide that. Both lists are empty. */
+  | { readonly kind: 'fabric'; readonly fabricConfig: Uint8Array };
 
 /** Fabric's rule for channel names. Such a name is also valid in a URL and as a file name. */
 const channelNamePattern = /^[a-z][a-z0-9.-]{0,248}$/;
@@ -91,11 +97,7 @@ export function timeOfBlock({ metadata }: Block): number {
  * Reads the config in an envelope's payload. `timeMs` is the time of the block that contains it.
  * Throws like `channelConfig`.
  */
-export function readConfig(
-  crypto: Crypto,
-  payload: Uint8Array,
-  timeMs: number,
-): Omit<ChannelConfig, 'block'> {
+export function readConfig(crypto: Crypto, payload: Uint8Array, timeMs: number): NextConfig {
   const headers = parseHeaders(payload);
   if (headers?.type !== headerTypes.config) throw new Error('not a config block');
   if (!channelNamePattern.test(headers.channel)) {
@@ -125,6 +127,7 @@ export function readConfig(
   );
   checkWindow(settings, consenters);
   return {
+    kind: 'verbatim',
     channel: headers.channel,
     sequence: getUint(config, proto.Config.sequence),
     consenters,
@@ -136,11 +139,7 @@ export function readConfig(
 }
 
 /** Reads the config of a channel that Fabric's tools and policies govern. */
-function readFabricChannel(
-  crypto: Crypto,
-  headers: Headers,
-  timeMs: number,
-): Omit<ChannelConfig, 'block'> {
+function readFabricChannel(crypto: Crypto, headers: Headers, timeMs: number): NextConfig {
   const { channel, data } = headers;
   const { config, lastUpdate } = parseConfigEnvelope(data);
   const fabric = readFabricConfig(crypto, channel, config);
@@ -167,18 +166,19 @@ function readFabricChannel(
     ? checkConsenters(crypto, entries)
     : readUsableConsenters(crypto, entries);
   const settings = fabricSettings(fabric.batchSize, fabric.consensus.metadata);
-  // Chains may hold configs with other keys whose window was never checked.
+  // Earlier versions did not check the window of a config with unsupported keys, and their chains
+  // must stay valid.
   if (hasKeys) checkWindow(settings, consenters);
   const { sequence } = fabric;
-  const lists = { writers: [], administrators: [] };
-  const faultModel = byzantineFaultModel(consenters.length);
   return {
+    kind: 'fabric',
     channel,
     sequence,
     consenters,
-    faultModel,
+    faultModel: byzantineFaultModel(consenters.length),
     settings,
-    ...lists,
+    writers: [],
+    administrators: [],
     fabricConfig: fabric.bytes,
   };
 }

@@ -5,8 +5,14 @@
  */
 
 import { serializedIdentity } from '../envelope.ts';
+import {
+  type ConfigGroup,
+  encodeConfig as encodeTree,
+  type Policy,
+} from '../fabric/config-tree.ts';
+import { capability, newGroup } from '../fabric/new-group.ts';
 import { byzantineFaultModel } from '../fault-model.ts';
-import { bytesField, concat, empty, messageField, textField, uintField } from '../protobuf.ts';
+import { bytesField, concat, empty, textField, uintField } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import type { ChannelConfig } from './config.ts';
 import { type ConsenterEntry, encodeConsenters } from './membership.ts';
@@ -19,20 +25,17 @@ export type ConfigContent = Pick<
 > & { readonly consenters: readonly ConsenterEntry[] };
 
 export function encodeConfig(config: ConfigContent): Uint8Array {
-  return concat([
-    uintField(proto.Config.sequence, config.sequence),
-    messageField(proto.Config.channelGroup, channelGroup(config)),
-  ]);
+  return encodeTree({ sequence: config.sequence, channelGroup: channelGroup(config) });
 }
 
-function channelGroup(config: ConfigContent): Uint8Array {
+function channelGroup(config: ConfigContent): ConfigGroup {
   const policies = {
     Admins: majorityPolicy(config.administrators),
     Readers: anyonePolicy,
     Writers:
       config.settings.writers === 'anyone' ? anyonePolicy : signaturePolicy(1, config.writers),
   };
-  return group({
+  return newGroup({
     groups: { Orderer: ordererGroup(config, policies) },
     values: {
       BlockDataHashingStructure: uintField(proto.BlockDataHashingStructure.width, 2 ** 32 - 1),
@@ -45,11 +48,10 @@ function channelGroup(config: ConfigContent): Uint8Array {
 
 function ordererGroup(
   { consenters, settings }: ConfigContent,
-  policies: Record<string, Uint8Array>,
-): Uint8Array {
+  policies: Record<string, Policy>,
+): ConfigGroup {
   const identities = consenters.map(({ mspId, identity }) => serializedIdentity(mspId, identity));
-  return group({
-    groups: {},
+  return newGroup({
     values: {
       BatchSize: encodeBatchSize(settings),
       BatchTimeout: textField(proto.BatchTimeout.timeout, '200ms'),
@@ -67,53 +69,4 @@ function ordererGroup(
       BlockValidation: signaturePolicy(byzantineFaultModel(consenters.length).quorum, identities),
     },
   });
-}
-
-/** common.Capabilities with one entry. */
-function capability(name: string): Uint8Array {
-  return messageField(
-    proto.Capabilities.capabilities,
-    textField(proto.MapEntry.key, name),
-    messageField(proto.MapEntry.value),
-  );
-}
-
-type Group = {
-  readonly groups: Record<string, Uint8Array>;
-  readonly values: Record<string, Uint8Array>;
-  readonly policies: Record<string, Uint8Array>;
-};
-
-/**
- * common.ConfigGroup. Every element has version 0 and the modification policy Admins; maps are
- * sorted by key.
- */
-function group({ groups, values, policies }: Group): Uint8Array {
-  const modPolicy = (number: number) => textField(number, 'Admins');
-  const entries = (number: number, map: Record<string, Uint8Array>) =>
-    Object.keys(map)
-      .sort((a, b) => (a < b ? -1 : 1))
-      .map((key) =>
-        messageField(
-          number,
-          textField(proto.MapEntry.key, key),
-          messageField(proto.MapEntry.value, map[key] ?? empty),
-        ),
-      );
-  const withModPolicy = (map: Record<string, Uint8Array>) =>
-    Object.fromEntries(
-      Object.entries(map).map(([key, value]) => [
-        key,
-        concat([
-          bytesField(proto.ConfigValue.value, value),
-          modPolicy(proto.ConfigValue.modPolicy),
-        ]),
-      ]),
-    );
-  return concat([
-    ...entries(proto.ConfigGroup.groups, groups),
-    ...entries(proto.ConfigGroup.values, withModPolicy(values)),
-    ...entries(proto.ConfigGroup.policies, withModPolicy(policies)),
-    modPolicy(proto.ConfigGroup.modPolicy),
-  ]);
 }

@@ -1,7 +1,7 @@
 /**
- * Hazards: what Fabric's rules allow in a config, and what would end the channel here, or at its
- * peers. A hazard that the current config has, too, does not count, so that updates can remove hazards
- * one by one.
+ * Finds hazards in a config: content that Fabric's rules allow, but that would stop the channel at its
+ * orderers or its peers. A hazard that the current config already has does not count, so that
+ * administrators can remove hazards one update at a time.
  */
 
 import type { Crypto } from '../crypto/crypto.ts';
@@ -108,7 +108,7 @@ function identityHazards(config: LoadedConfig): Hazard[] {
 /** Orderers must be able to sign the next config, and blocks that peers accept. */
 function policyHazards(config: LoadedConfig, creator: Uint8Array): Hazard[] {
   const hasIdentities = hasConsenterIdentities(config);
-  // Without their identities in the config, only the orderer that signed it is known.
+  // A Raft config lists no identities of orderers, so only that of its signer can be checked.
   const orderers = hasIdentities
     ? config.consenters.map((consenter) => identityOf(config, consenter))
     : [config.msps.identity(creator)];

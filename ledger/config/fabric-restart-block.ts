@@ -1,7 +1,7 @@
 /**
  * The block with which a channel under Fabric's rules continues after too many consenters have lost
  * their votes. Peers accept only blocks that the consenters have signed, so the administrators cannot
- * sign it as in `../operator-restart.ts`. It is an ordinary config block with an update that changes
+ * sign it as in `operator-restart.ts`. It is an ordinary config block with an update that changes
  * nothing. The consenters sign it one after another, each at the request of its own operator.
  */
 import { type Block, encodeBlock, hashData, headerDer, headerHash, parseBlock } from '../block.ts';
@@ -64,7 +64,8 @@ export function restartBlockError(
   if (timeMs > Math.max(orderOf(end.newestBlock).timeMs, nowMs + clockAheadMsMax))
     return 'the time of the block is ahead of the clock of this orderer';
   const verdict = validateUpdate(crypto, end.configBlock, envelope, timeMs);
-  // This verdict is for a valid update that changes nothing. It limits writers, and not operators.
+  // This code means a valid update that changes nothing. The minimum interval between such updates
+  // protects the channel from writers, and does not apply to a restart by its operators.
   if (verdict.kind === 'rejected' && verdict.code === 'restart-too-soon') return undefined;
   if (verdict.kind === 'rejected') return `the block has no valid config: ${verdict.why}`;
   const current = parseConfig(channelConfig(crypto, end.configBlock).fabricConfig ?? empty);

@@ -1,4 +1,4 @@
-/** Config updates of channels under Fabric's rules, in the form that all orderers check. */
+/** Decides whether an ordered config takes effect in a channel under Fabric's rules. */
 
 import type { Crypto, Signer } from '../crypto/crypto.ts';
 import { parseEnvelope, parseHeaders, serializedIdentity } from '../envelope.ts';
@@ -8,12 +8,12 @@ import { restartUpdate } from '../fabric/restart.ts';
 import { proposeUpdate, validateWrappedConfig, wrapConfig } from '../fabric/update.ts';
 import { empty, getMessage, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { type ChannelConfig, readConfig } from './config.ts';
+import { type ChannelConfig, type NextConfig, readConfig } from './config.ts';
 import type { Consenter } from './membership.ts';
 import type { EnvelopeOptions } from './update-envelope.ts';
 
 export type FabricVerdict =
-  | { readonly kind: 'update'; readonly config: Omit<ChannelConfig, 'block'> }
+  | { readonly kind: 'update'; readonly config: NextConfig }
   | {
       readonly kind: 'rejected';
       readonly code:
@@ -30,7 +30,8 @@ function rulesOf(crypto: Crypto, { channel, fabricConfig = empty }: ChannelConfi
 
 /**
  * Minimum time between a config block and one that changes nothing. As in Fabric, every writer can
- * order such a block, and consenters restart with one. Each begins an epoch.
+ * order such a block, and consenters restart with one. Each begins a new epoch, so frequent ones
+ * would stall the channel.
  */
 const emptyUpdateIntervalMs = 10_000;
 
@@ -64,13 +65,13 @@ export function validateFabricUpdate(
     const code = verdict.status === 403 ? 'config-unauthorised' : 'config-invalid';
     return { kind: 'rejected', code, why: verdict.why };
   }
-  let config: Omit<ChannelConfig, 'block'>;
+  let config: NextConfig;
   try {
     config = readConfig(crypto, payload, blockTimeMs);
   } catch (error) {
     return { kind: 'rejected', code: 'config-invalid', why: (error as Error).message };
   }
-  if (config.fabricConfig === undefined) {
+  if (config.kind !== 'fabric') {
     // The channel would leave Fabric's rules, which its peers continue to follow.
     const why = 'the Orderer group would have no organisation';
     return { kind: 'rejected', code: 'config-invalid', why };

@@ -43,19 +43,30 @@ export function makeGenesis(options: GenesisOptions): Uint8Array {
       writers: writers === 'anyone' ? 'anyone' : 'listed',
     },
   });
-  const payload = encodePayload({
-    type: headerTypes.config,
-    channel: options.channel,
-    txId: toHex(portableCrypto.sha256(options.nonce)),
-    timestampMs: options.timestampMs,
-    creator: empty,
-    nonce: options.nonce,
-    data: messageField(proto.ConfigEnvelope.config, config),
-  });
-  const envelope = bytesField(proto.Envelope.payload, payload); // unsigned: block 0 is trusted by its hash
-  const header = { number: 0, previousHash: empty, dataHash: portableCrypto.sha256(envelope) };
-  const metadata = certificateMetadata(metadataValue(0, empty), [], 0);
-  const block = encodeBlock({ header, data: [envelope], metadata });
+  const block = encodeFirstBlock(options, config);
   channelConfig(portableCrypto, block);
   return block;
+}
+
+/** Block 0 with this common.Config. Fabric's tools give its channel header the `version` 1. */
+export function encodeFirstBlock(
+  { channel, timestampMs, nonce }: Pick<GenesisOptions, 'channel' | 'timestampMs' | 'nonce'>,
+  config: Uint8Array,
+  version = 0,
+): Uint8Array {
+  const payload = encodePayload({
+    type: headerTypes.config,
+    version,
+    channel,
+    txId: toHex(portableCrypto.sha256(nonce)),
+    timestampMs,
+    creator: empty,
+    nonce,
+    data: messageField(proto.ConfigEnvelope.config, config),
+  });
+  // The envelope has no signature, because block 0 is trusted by its hash.
+  const envelope = bytesField(proto.Envelope.payload, payload);
+  const header = { number: 0, previousHash: empty, dataHash: portableCrypto.sha256(envelope) };
+  const metadata = certificateMetadata(metadataValue(0, empty), [], 0);
+  return encodeBlock({ header, data: [envelope], metadata });
 }

@@ -3,30 +3,18 @@
  * kinds are supported: "at least n of these identities", and "anyone", which is 0 of none. Other
  * policies, such as Fabric's roles within an organisation, read as an empty list of identities.
  */
+import { encodePolicy, type Policy, policyTypes } from '../fabric/config-tree.ts';
 import { encodeThreshold } from '../fabric/encode-policy.ts';
-import {
-  concat,
-  equalBytes,
-  getBytes,
-  getRepeatedBytes,
-  messageField,
-  uintField,
-} from '../protobuf.ts';
+import { equalBytes, getBytes, getRepeatedBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 
-const signatureType = 1;
-
 /** Requires signatures of at least `threshold` of the identities (msp.SerializedIdentity). */
-export function signaturePolicy(threshold: number, identities: readonly Uint8Array[]): Uint8Array {
-  const envelope = encodeThreshold(threshold, 'identity', identities);
-  return concat([
-    uintField(proto.Policy.type, signatureType),
-    messageField(proto.Policy.value, envelope),
-  ]);
+export function signaturePolicy(threshold: number, identities: readonly Uint8Array[]): Policy {
+  return { type: policyTypes.signature, value: encodeThreshold(threshold, 'identity', identities) };
 }
 
 /** Requires signatures of more than half of the identities. */
-export function majorityPolicy(identities: readonly Uint8Array[]): Uint8Array {
+export function majorityPolicy(identities: readonly Uint8Array[]): Policy {
   return signaturePolicy(Math.floor(identities.length / 2) + 1, identities);
 }
 
@@ -38,16 +26,19 @@ export const anyonePolicy = signaturePolicy(0, []);
  * supported.
  */
 export function singleSigners(policy: Uint8Array): 'anyone' | readonly Uint8Array[] {
-  if (equalBytes(policy, anyonePolicy)) return 'anyone';
+  if (isPolicy(policy, anyonePolicy)) return 'anyone';
   const identities = policyIdentities(policy);
-  return equalBytes(policy, signaturePolicy(1, identities)) ? identities : [];
+  return isPolicy(policy, signaturePolicy(1, identities)) ? identities : [];
 }
 
 /** The identities of which more than half must sign; empty if the policy is not supported. */
 export function majoritySigners(policy: Uint8Array): readonly Uint8Array[] {
   const identities = policyIdentities(policy);
-  return equalBytes(policy, majorityPolicy(identities)) ? identities : [];
+  return isPolicy(policy, majorityPolicy(identities)) ? identities : [];
 }
+
+const isPolicy = (bytes: Uint8Array, policy: Policy): boolean =>
+  equalBytes(bytes, encodePolicy(policy));
 
 function policyIdentities(policy: Uint8Array): Uint8Array[] {
   return getRepeatedBytes(

@@ -1,8 +1,9 @@
 /**
  * The rules for a config that is not ordered yet. They are stricter than `validateUpdate`, which
- * decides whether an ordered config takes effect. That verdict can never change: orderers of earlier
- * versions share the quorum, and journals are replayed. So a hazard keeps a config out of the order,
- * because no correct orderer admits or attests it.
+ * decides whether an ordered config takes effect. That verdict can never get stricter, because
+ * orderers of earlier versions vote in the same quorum, and journals are replayed. A config that would
+ * end the channel (a hazard) is therefore kept out of the order: no correct orderer admits or attests
+ * it. The cost is two sets of rules, and that an orderer of an earlier version may still accept it.
  */
 
 import { parseBlock } from '../block.ts';
@@ -12,15 +13,15 @@ import { parseHeaders } from '../envelope.ts';
 import { fabricConfigInUse } from '../fabric/config.ts';
 import { empty, getBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { type ChannelConfig, channelConfig, readConfig } from './config.ts';
+import { type ChannelConfig, channelConfig, type NextConfig, readConfig } from './config.ts';
 import { consenterHazards, findFabricHazard } from './fabric-hazards.ts';
 import { canVote } from './membership.ts';
 import { fabricSettings } from './settings.ts';
 import { findSettingsHazard } from './settings-hazards.ts';
-import { type ConfigRejection, configOf, type NextConfig, validateUpdate } from './update.ts';
+import { type ConfigRejection, configOf, validateUpdate } from './update.ts';
 
 export type ProposalRejection = ConfigRejection & {
-  /** True if only a hazard stands against it. A correct orderer of an earlier version may propose it. */
+  /** True if the config is valid but for a hazard. An orderer of an earlier version may propose it. */
   readonly isHazard?: boolean;
 };
 
@@ -67,7 +68,7 @@ function findHazard(
 ): string | undefined {
   const settingsHazard = findSettingsHazard(next.settings, current.settings);
   if (settingsHazard !== undefined || current.fabricConfig === undefined) return settingsHazard;
-  if (next.fabricConfig === undefined) return 'the Orderer group would have no organisation';
+  if (next.kind !== 'fabric') return 'the Orderer group would have no organisation';
   const { creator = empty } = parseHeaders(getBytes(envelope, proto.Envelope.payload)) ?? {};
   const before = fabricConfigInUse(crypto, next.channel, current.fabricConfig);
   const after = fabricConfigInUse(crypto, next.channel, next.fabricConfig);
@@ -82,10 +83,11 @@ export function findJoinHazard(crypto: Crypto, configBlock: Uint8Array): string 
   } catch (error) {
     return (error as Error).message;
   }
-  const { channel, consenters, settings, fabricConfig } = config;
-  if (fabricConfig === undefined) return 'the Orderer group has no organisation';
+  const { kind, channel, consenters, settings, fabricConfig } = config;
+  if (kind !== 'fabric') return 'the Orderer group has no organisation';
   const certificate = parseCertificate(parseBlock(configBlock)?.metadata ?? []);
-  // An earlier version may have ordered a config with hazards, under which the others continue.
+  // An earlier version may have ordered a config with hazards. If the channel still has a quorum
+  // under it, this orderer may join.
   const hasQuorum = consenters.filter(canVote).length >= config.faultModel.quorum;
   if (certificate !== undefined && isOwnCertificate(certificate) && hasQuorum) return undefined;
   const [hazard] = consenterHazards(crypto, fabricConfigInUse(crypto, channel, fabricConfig));

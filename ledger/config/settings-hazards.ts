@@ -1,4 +1,4 @@
-/** Channel settings that stored configs may have, and under which orderers cannot work. */
+/** Finds settings under which orderers cannot work, but which earlier versions accepted. */
 import type { ChannelSettings } from './settings.ts';
 
 const rules: readonly (readonly [isSafe: (settings: ChannelSettings) => boolean, rule: string])[] =
@@ -7,7 +7,7 @@ const rules: readonly (readonly [isSafe: (settings: ChannelSettings) => boolean,
     [({ window }) => window >= 8, 'window must be at least 8'],
   ];
 
-/** The first rule that `next` breaks. Rules that `current` breaks, too, do not count. */
+/** The first rule that `next` breaks. A rule that `current` already breaks does not count. */
 export function findSettingsHazard(
   next: ChannelSettings,
   current?: ChannelSettings,

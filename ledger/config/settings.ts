@@ -39,8 +39,8 @@ export type ChannelSettings = {
   /** Whether anyone may write, or only the identities that the config lists. */
   readonly writers: 'anyone' | 'listed';
   /**
-   * Whether orderers may delete old blocks. Once it is allowed, it stays so, and `duplicateWindow`
-   * cannot grow: the blocks of a larger window may be gone.
+   * Whether orderers may delete old blocks. Once that is allowed, it cannot be forbidden again, and
+   * `duplicateWindow` cannot grow, because the blocks of a larger window may have been deleted.
    */
   readonly pruning: 'forbidden' | 'allowed';
 };

@@ -18,7 +18,13 @@ import {
   identityPem,
   type Purpose,
 } from './approval.ts';
-import { type ChannelConfig, channelConfig, readConfig, timeOfBlock } from './config.ts';
+import {
+  type ChannelConfig,
+  channelConfig,
+  type NextConfig,
+  readConfig,
+  timeOfBlock,
+} from './config.ts';
 import { type ConfigContent, encodeConfig } from './encode-config.ts';
 import {
   fabricRestartRequest,
@@ -40,9 +46,6 @@ export type ConfigRejection = {
   readonly why: string;
 };
 
-/** A config whose block does not exist yet. */
-export type NextConfig = Omit<ChannelConfig, 'block'>;
-
 /**
  * Minimum time between two restarts of one consenter. Each restart ends an epoch, so frequent ones
  * would stall the channel.
@@ -61,7 +64,7 @@ export function validateUpdate(
   blockTimeMs: number,
 ): { readonly kind: 'update'; readonly config: NextConfig } | ConfigRejection {
   const currentConfig = configOf(crypto, configBlock);
-  if (currentConfig.fabricConfig !== undefined) {
+  if (currentConfig.kind === 'fabric') {
     const currentTimeMs = timeOfBlock(parseBlock(configBlock)!);
     return validateFabricUpdate(crypto, currentConfig, currentTimeMs, envelope, blockTimeMs);
   }
@@ -131,8 +134,8 @@ function statementFor(
 }
 
 /**
- * True if the update in this envelope was made for the header of `configBlock`. So a trusted config
- * block proves the one before it.
+ * True if the update in this envelope names the header of `configBlock` as its predecessor. A reader
+ * that trusts the newer config block can then trust the older one.
  */
 export function isUpdateOf(crypto: Crypto, configBlock: Uint8Array, envelope: Uint8Array): boolean {
   const update = parseUpdate(envelope);
@@ -321,7 +324,7 @@ export function restartRequest(
   const currentConfig = configOf(crypto, configBlock);
   const consenter = currentConfig.consenters.find((member) => member.id === id);
   if (consenter === undefined) throw new Error(`${id} is not a consenter of this channel`);
-  if (currentConfig.fabricConfig !== undefined)
+  if (currentConfig.kind === 'fabric')
     return fabricRestartRequest(crypto, currentConfig, consenter, restart, options);
   const next = encodeConfig(withRestart(currentConfig, id, nonce));
   const approver = { identity: consenterIdentity(consenter), signer };

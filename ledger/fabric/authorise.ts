@@ -85,7 +85,7 @@ function checkChanges(
     const existing = elements.get(key);
     const attempt = `set key ${key} to version ${item.version}`;
     if (existing === undefined) {
-      if (item.version === 0) continue; // the policy of the group decides, whose members change
+      if (item.version === 0) continue; // a new element changes its group, whose policy decides
       throw new ConfigError(`attempted to ${attempt}, but key does not exist`);
     }
     const { version, modPolicy } = existing.item;

@@ -43,12 +43,12 @@ export function compareConsenters(current: Membership, next: Membership): Consen
   });
 }
 
-/** True if the consenters that `isAvailable` accepts are no quorum, and a smaller step would keep one. */
+/** True if the available consenters are no quorum, although a smaller change would keep one. */
 export function losesQuorum(
   changes: readonly ConsenterChange[],
   isAvailable: (change: ConsenterChange) => boolean,
 ): boolean {
-  // One or two consenters are all needed, so such a channel cannot change one without a pause.
+  // A channel with one or two consenters needs all of them, so no smaller change would help.
   const changedCount = changes.filter(({ kind }) => kind !== 'kept').length;
   if (changes.length <= 2 && changedCount === 1) return false;
   return changes.filter(isAvailable).length < byzantineFaultModel(changes.length).quorum;

@@ -13,7 +13,7 @@ import { ConfigError, inContext } from './message.ts';
 import { formatPolicy } from './policy-text.ts';
 import type { Consenter } from './values.ts';
 
-/** What Fabric's BFT orderers check. Throws in their words. */
+/** Makes the checks of Fabric's BFT orderers, and throws their errors. */
 export function checkBftConfig({ config, consensus, consenters }: LoadedConfig): void {
   const orderer = config.channelGroup.groups.get('Orderer');
   if (!orderer?.values.has('Orderers')) throw new ConfigError("no values in 'Orderer' group");
@@ -53,8 +53,8 @@ function describeDifference(consenters: readonly Consenter[], actual: Policy): s
 }
 
 /**
- * What would stop Fabric's BFT orderers after the config is in force: they do not check it before.
- * What was invalid before may stay so.
+ * Throws if the config would stop Fabric's BFT orderers once it is in force; they do not check this
+ * in advance. A fault that the current config already has is allowed.
  */
 export function checkBftOperation(crypto: Crypto, current: LoadedConfig, next: LoadedConfig): void {
   const { consenters, msps } = next;

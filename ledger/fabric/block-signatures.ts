@@ -38,7 +38,7 @@ export function verifyBlockSignatures(
   return config.evaluate('/Channel/Orderer/BlockValidation', signed);
 }
 
-type RaftChannel = { readonly channel: string; readonly fabricConfig?: Uint8Array };
+type RaftChannel = { readonly channel: string; readonly fabricConfig?: Uint8Array | undefined };
 
 function loadConfig(crypto: Crypto, { channel, fabricConfig }: RaftChannel) {
   return fabricConfig && fabricConfigInUse(crypto, channel, fabricConfig);

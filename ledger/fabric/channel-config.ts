@@ -30,7 +30,7 @@ type OrdererOrganization = { readonly msp: Msp; readonly endpoints: readonly str
 
 export type OrdererConfig = ReturnType<typeof readOrderer>;
 
-export type ChannelConfig = {
+export type ChannelGroup = {
   readonly capabilities: Capabilities;
   readonly msps: MspReader;
   readonly orderer: OrdererConfig | undefined;
@@ -40,11 +40,11 @@ export type ChannelConfig = {
 };
 
 /** `previous` saves reading organisations again that did not change. */
-export function readChannelConfig(
+export function readChannelGroup(
   crypto: Crypto,
   channel: ConfigGroup,
-  previous?: ChannelConfig,
-): ChannelConfig {
+  previous?: ChannelGroup,
+): ChannelGroup {
   checkCapabilityOrder(channel);
   return inContext('initializing channelconfig failed', () => {
     const values = readValues(channel, channelValues);

@@ -7,7 +7,7 @@ import type { Crypto } from '../crypto/crypto.ts';
 import { headerTypes } from '../envelope.ts';
 import { type Identity, MspManager, type SignedData } from '../msp/msp.ts';
 import { type Capabilities, capabilityError } from './capabilities.ts';
-import { type ChannelConfig, type OrdererConfig, readChannelConfig } from './channel-config.ts';
+import { type ChannelGroup, type OrdererConfig, readChannelGroup } from './channel-config.ts';
 import { type ConfigMap, channelNameError, mapConfig } from './config-map.ts';
 import { type Config, parseConfig } from './config-tree.ts';
 import { openEnvelope, parseConfigEnvelope } from './envelopes.ts';
@@ -54,12 +54,12 @@ export interface FabricConfig {
   evaluate(policy: string, signed: readonly SignedData[]): string | undefined;
 }
 
-/** What config updates need besides. */
+/** A config with the parts that only the validation of updates needs. */
 export class LoadedConfig implements FabricConfig {
   readonly channel: string;
   readonly bytes: Uint8Array;
   readonly config: Config;
-  readonly values: ChannelConfig & { readonly orderer: OrdererConfig };
+  readonly values: ChannelGroup & { readonly orderer: OrdererConfig };
   readonly msps: MspManager;
   readonly policies: GroupPolicies;
   /** The elements by their keys. */
@@ -77,7 +77,7 @@ export class LoadedConfig implements FabricConfig {
     this.bytes = bytes;
     this.config = parseConfig(bytes);
     const { channelGroup } = this.config;
-    const values = readChannelConfig(crypto, channelGroup, previous?.values);
+    const values = readChannelGroup(crypto, channelGroup, previous?.values);
     this.msps = new MspManager(crypto, values.msps.msps);
     this.policies = inContext(
       'initializing policymanager failed',
@@ -143,7 +143,7 @@ export class LoadedConfig implements FabricConfig {
     return this.signers(signed).check(policy);
   }
 
-  /** Those whose signatures are valid. */
+  /** The signers whose signatures are valid. */
   signers(signed: readonly SignedData[]): Signers {
     const [first, second] = signed;
     if (first === undefined || second !== undefined) {
@@ -155,8 +155,8 @@ export class LoadedConfig implements FabricConfig {
   }
 
   /**
-   * The signer of a message with one signature, as each transaction has. Its verdicts are known after
-   * the first message. `undefined`: the signature is invalid, or its identity unknown.
+   * The signer of a message with one signature, as each transaction has. The verdicts of policies
+   * about it are cached. `undefined`: the signature is invalid, or its identity unknown.
    */
   onlySigner(identity: Identity | undefined): Signers {
     if (identity === undefined) return this.#noSigners;
@@ -216,7 +216,7 @@ function openConfigBlock(configBlock: Uint8Array) {
   return { channel, ...parseConfigEnvelope(data) };
 }
 
-/** The config with what updates need, also if another module implements the interface. */
+/** Returns the config as a `LoadedConfig`, and reads its bytes again if it is none. */
 export function loadedConfig(crypto: Crypto, config: FabricConfig): LoadedConfig {
   if (config instanceof LoadedConfig) return config;
   return new LoadedConfig(crypto, config.channel, config.bytes);

@@ -1,5 +1,10 @@
-/** Parses the envelopes of config updates and configs, with Fabric's errors. */
+/**
+ * Parses the envelopes of config updates and configs, with Fabric's errors. What this file accepts
+ * decides whether an ordered config takes effect, so it can never change. Broadcast and Deliver
+ * therefore do not share it: they skip a field of the wrong type, and limit the number of fields.
+ */
 
+import { headerTypeNames } from '../creator.ts';
 import { headerTypes } from '../envelope.ts';
 import type { SignedData } from '../msp/msp.ts';
 import { concat } from '../protobuf.ts';
@@ -19,17 +24,7 @@ export type OpenedEnvelope = {
   readonly data: Uint8Array;
 };
 
-const typeNames = {
-  [headerTypes.message]: 'MESSAGE',
-  [headerTypes.config]: 'CONFIG',
-  [headerTypes.configUpdate]: 'CONFIG_UPDATE',
-  [headerTypes.endorserTransaction]: 'ENDORSER_TRANSACTION',
-  [headerTypes.ordererTransaction]: 'ORDERER_TRANSACTION',
-  [headerTypes.deliverSeekInfo]: 'DELIVER_SEEK_INFO',
-  [headerTypes.chaincodePackage]: 'CHAINCODE_PACKAGE',
-} as const;
-
-type HeaderType = keyof typeof typeNames;
+type HeaderType = (typeof headerTypes)[keyof typeof headerTypes];
 
 /** Opens an envelope that must have this type. */
 export function openEnvelope(bytes: Uint8Array, expected: HeaderType): OpenedEnvelope {
@@ -56,8 +51,8 @@ export function openEnvelope(bytes: Uint8Array, expected: HeaderType): OpenedEnv
   });
   const { type, channel, epoch } = channelHeader;
   if (type !== expected) {
-    const name = typeNames[type as HeaderType] ?? type;
-    throw new ConfigError(`invalid type ${name}, expected ${typeNames[expected]}`);
+    const name = headerTypeNames[type] ?? type;
+    throw new ConfigError(`invalid type ${name}, expected ${headerTypeNames[expected]}`);
   }
   const signatureHeader = inContext(
     'error unmarshalling SignatureHeader',
@@ -78,7 +73,7 @@ export function openEnvelope(bytes: Uint8Array, expected: HeaderType): OpenedEnv
 const readTimestamp = (bytes: Uint8Array) => new Message(bytes);
 
 function parseData(data: Uint8Array, type: HeaderType): Message {
-  const context = `error unmarshalling message for type ${typeNames[type]}`;
+  const context = `error unmarshalling message for type ${headerTypeNames[type]}`;
   return inContext(context, () => new Message(data));
 }
 

@@ -101,7 +101,7 @@ export class GroupPolicies {
     ];
     if (threshold === undefined) throw new ConfigError('the rule is none of ANY, ALL and MAJORITY');
     const required = total === 0 ? 0 : threshold;
-    // A group without the policy counts, and never satisfies it.
+    // A child group that lacks the policy adds to the total, and never satisfies the policy.
     const policies = [...this.groups.values()].flatMap((group) => group.find(name) ?? []);
     return {
       isSatisfiable: () => policies.filter((policy) => policy.isSatisfiable()).length >= required,

@@ -58,8 +58,8 @@ function parseOptions(bytes: Uint8Array): RaftOptions {
 /**
  * The consenters of the metadata, with the identities of the policy BlockValidation if it requires a
  * quorum of exactly these consenters. Otherwise each is identified by its TLS certificate, and belongs
- * to no organisation. None if the metadata is malformed: Fabric reads such a config, too, and refuses
- * it later.
+ * to no organisation. Empty if the metadata is malformed: Fabric also reads such a config, and
+ * refuses it only in a later check.
  */
 export function readRaftConsenters(
   { channelGroup }: Config,

@@ -1,8 +1,9 @@
 /**
  * Restarts of consenters that may have lost their votes, in a channel under Fabric's rules. The
  * config cannot record them: peers compute each config themselves. So a consenter orders a config
- * update that changes nothing and names the restart, in a policy that its group does not list. Peers
- * leave such a policy out, and need no administrator's signature for it.
+ * update that changes nothing. The update names the restart in an extra policy of the write set, which
+ * no group of the config lists. Peers leave such a policy out, and require no administrator's
+ * signature for it. The cost is a config block for each restart, at most one in ten seconds.
  *
  * Only the consenter itself can order its restart: it wraps the update with its identity. If the channel lists
  * its TLS certificate only, it signs the update with that key.

@@ -1,4 +1,4 @@
-/** What must not change from one channel config to the next. */
+/** Checks the parts of a channel config that must not change from one config to the next. */
 import type { Msp } from '../msp/msp.ts';
 import { hasConsenterIds, hasOrganizationEndpoints } from './capabilities.ts';
 import type { LoadedConfig } from './config.ts';

@@ -28,7 +28,7 @@ export type UpdateFailure = {
   readonly kind: 'rejected';
   /**
    * BAD_REQUEST; FORBIDDEN if the orderer that wrapped the config may not write; SERVICE_UNAVAILABLE
-   * for what Fabric's BFT orderers find last.
+   * if one of the last checks of Fabric's BFT orderers fails (`checkBftConfig`).
    */
   readonly status: 400 | 403 | 503;
   /** As Fabric's orderers answer it. */

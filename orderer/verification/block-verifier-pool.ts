@@ -3,9 +3,10 @@
  * certificate has a quorum of signatures, which would block the thread of the channel. Threads are
  * started on demand and stopped when idle. The channels of a thread share one pool.
  */
+
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { ChannelConfig, ChannelRules } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
@@ -24,9 +25,10 @@ export interface BlockVerifier {
 }
 
 /** A config without its key objects, which cannot be sent to a thread. The worker creates them. */
-export type SerializableConfig = Omit<ChannelConfig, 'consenters'> & {
-  readonly consenters: readonly Omit<Consenter, 'key'>[];
-};
+export type SerializableConfig = Omit<ChannelConfig, 'consenters'> &
+  ChannelRules & {
+    readonly consenters: readonly Omit<Consenter, 'key'>[];
+  };
 
 export type BlockVerificationRequest = {
   readonly config: SerializableConfig;

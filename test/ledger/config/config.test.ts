@@ -164,7 +164,7 @@ t.test("policy: encodes the same bytes as Fabric's tools", async (t) => {
   const identities = consenters.map(({ mspId, identity }) => serializedIdentity(mspId, identity));
   const [envelope] = parseBlock(fabricGenesis)?.data ?? [];
   t.ok(
-    toHex(envelope as Uint8Array).includes(toHex(signaturePolicy(3, identities))),
+    toHex(envelope as Uint8Array).includes(toHex(signaturePolicy(3, identities).value)),
     'BlockValidation',
   );
 });

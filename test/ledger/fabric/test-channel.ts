@@ -1,6 +1,6 @@
 /** Builds channel configs of organisations, with the keys of their members. */
 import { createConfigBlock } from '../../../cli/fabric/config-block.ts';
-import { capability, newGroup, rolePolicy } from '../../../cli/fabric/config-group.ts';
+import { rolePolicy } from '../../../cli/fabric/config-group.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import {
   type FabricConfig,
@@ -14,6 +14,7 @@ import {
   parseConfig,
   policyTypes,
 } from '../../../ledger/fabric/config-tree.ts';
+import { capability, newGroup } from '../../../ledger/fabric/new-group.ts';
 import type { Consenter } from '../../../ledger/fabric/values.ts';
 import {
   bytesField,

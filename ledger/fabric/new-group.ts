@@ -1,0 +1,43 @@
+/** Builds the groups of a new config: all versions are 0, and administrators may change everything. */
+import { empty, messageField, textField } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
+import { type ConfigGroup, emptyGroup, type Policy } from './config-tree.ts';
+
+/** The policy that changes an element. */
+const modPolicy = 'Admins';
+
+type Content = {
+  readonly groups?: Readonly<Record<string, ConfigGroup>>;
+  /** Encoded messages, by name. */
+  readonly values: Readonly<Record<string, Uint8Array>>;
+  readonly policies: Readonly<Record<string, Policy>>;
+};
+
+export function newGroup({ groups = {}, values, policies }: Content): ConfigGroup {
+  const version = 0;
+  return {
+    ...emptyGroup,
+    groups: sortedMap(groups, (group) => group),
+    values: sortedMap(values, (value) => ({ version, value, modPolicy })),
+    policies: sortedMap(policies, (policy) => ({ version, policy, modPolicy })),
+    modPolicy,
+  };
+}
+
+/** Maps are encoded in their order. */
+function sortedMap<Content, Element>(
+  content: Readonly<Record<string, Content>>,
+  create: (content: Content) => Element,
+): ReadonlyMap<string, Element> {
+  const entries = Object.entries(content).sort(([a], [b]) => (a < b ? -1 : 1));
+  return new Map(entries.map(([name, content]) => [name, create(content)]));
+}
+
+/** common.Capabilities with one entry. */
+export function capability(name: string): Uint8Array {
+  return messageField(
+    proto.Capabilities.capabilities,
+    textField(proto.MapEntry.key, name),
+    messageField(proto.MapEntry.value, empty),
+  );
+}
