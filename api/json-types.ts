@@ -237,6 +237,22 @@ export type HealthJson = {
 };
 
 /** The response at `/`. */
+/** A channel that the orderer has joined. */
+export type ChannelJson = {
+  readonly name: string;
+  /** True if the paths that name no channel serve this one. */
+  readonly default: boolean;
+  readonly status: 'inactive' | 'onboarding' | 'active' | 'failed';
+  readonly height: string;
+  readonly ready: boolean;
+  /** The readiness checks that fail, each with its cause. */
+  readonly notReady: readonly string[];
+  /** The path of its base URL. */
+  readonly url: string;
+};
+
+export type ChannelsJson = { readonly channels: readonly ChannelJson[] };
+
 export type IndexJson = {
   readonly name: 'verbatim';
   readonly version: string;

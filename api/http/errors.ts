@@ -1,6 +1,6 @@
 /**
  * All problems that the REST interface returns, in one table. Responses, `/problems/{code}`, the
- * OpenAPI document and `api/README.md` use it. A published code keeps its meaning.
+ * OpenAPI document and `docs/api.md` use it. A published code keeps its meaning.
  */
 import type { RejectionCode } from '../port.ts';
 
@@ -145,6 +145,11 @@ const entries = {
     status: 409,
     title: 'The config update is not based on the config in force',
     remedy: 'Create it again from the newest config block, and collect new signatures.',
+  },
+  'channel-conflict': {
+    status: 409,
+    title: 'The channel cannot be joined or removed in the present state of this orderer',
+    remedy: '`GET /v1/channels` lists the channels. Use another name, or remove a channel first.',
   },
   pruned: {
     status: 410,

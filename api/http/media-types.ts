@@ -14,6 +14,7 @@ export const blocksType = 'application/vnd.verbatim.blocks';
 export const textType = 'text/plain';
 export const htmlType = 'text/html';
 export const eventsType = 'text/event-stream';
+export const problemType = 'application/problem+json';
 
 /** The media type of a `Content-Type` header without parameters; empty if there is no header. */
 export function mediaTypeOf(contentType: string | undefined): string {

@@ -46,9 +46,8 @@ export class ResponseBufferLimit {
     };
   }
 
-  /** Call after the response, or a part of it, was written. */
-  add(response: Output): void {
-    const bytes = response.writableLength;
+  /** Call after the response, or a part of it, was written. `bytes`: what is kept for it. */
+  add(response: Output, bytes = response.writableLength): void {
     if (bytes === 0) return;
     this.#responses.set(response, bytes);
     this.#bytes += bytes;

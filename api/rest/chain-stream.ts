@@ -3,27 +3,22 @@
  * waits for new ones. No events are queued: the next ones are made when the previous ones have been
  * sent, so a slow client uses no memory, and a stream can be resumed anywhere.
  */
+
+import type { FastifyRequest } from 'fastify';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { isProblem, schemaProblem } from '../http/errors.ts';
+import { isProblem, type Problem, schemaProblem } from '../http/errors.ts';
 import { formatEvent, formatPosition, parseCursor, retryText } from '../http/event-stream.ts';
 import type { Limits } from '../http/limits.ts';
-import { textType } from '../http/media-types.ts';
-import type { CancelSignal } from '../port.ts';
-import type { ParsedBlock } from './block-cache.ts';
+import { type HandlerResult, noContent } from '../http/responses.ts';
+import type { CancelSignal, ChannelPort } from '../port.ts';
+import type { BlockCache } from './block-cache.ts';
+import { isTime, resolveStart } from './block-names.ts';
+import type { ChannelContext } from './channel-contexts.ts';
 import { pollUntil } from './height-waiters.ts';
-import {
-  type ChannelContext,
-  type ChannelRequest,
-  type HandlerResult,
-  httpResponse,
-  noStore,
-} from './route.ts';
-import { resolveBlockNumber } from './routes/blocks.ts';
-import type { BlockStart, QueryParameters } from './schemas/parameters.ts';
 
 /** `index`: of the first transaction in block `from`. `until`: the last block. */
 export type StreamRange = {
-  readonly from: BlockStart;
+  readonly from: BlockNumber | 'latest';
   readonly index: number;
   readonly until: BlockNumber | undefined;
 };
@@ -31,21 +26,29 @@ export type StreamRange = {
 /** `next`: the index at which the block continues; absent if the chunk completes it. */
 export type Events = { readonly chunk: string | Uint8Array; readonly next?: number };
 
-/** What a stream sends of each block. */
-export type EventFormat = {
+/** What a stream reads of each block, and what it sends of that. */
+export type EventFormat<Read extends object> = {
   /** True if ids may name a transaction within a block. */
   readonly hasIndexes: boolean;
+  /** Returns the first block from `from` on that may have events, or the height. */
+  readonly skipBlocks?: (from: BlockNumber) => Promise<BlockNumber>;
+  readonly read: (blockCache: BlockCache, number: BlockNumber) => Promise<Read | Problem>;
   /** The chunk that completes a block has the number of the block as its last id. */
-  readonly events: (block: ParsedBlock, index: number) => Events | Promise<Events>;
+  readonly events: (block: Read, index: number) => Events | Promise<Events>;
 };
 
 /** `Last-Event-ID` replaces the start of the range. */
-export async function openStream(
-  request: Pick<ChannelRequest<QueryParameters>, 'channel' | 'limits' | 'headers' | 'getSignal'>,
-  requested: StreamRange,
-  format: EventFormat,
+export async function openStream<Read extends object>(
+  {
+    server,
+    channel,
+    headers,
+    getSignal,
+  }: Pick<FastifyRequest, 'server' | 'channel' | 'headers' | 'getSignal'>,
+  query: { readonly from: string; readonly index?: number; readonly until: string | undefined },
+  format: EventFormat<Read>,
 ): Promise<HandlerResult> {
-  const { channel, limits, headers, getSignal } = request;
+  const { port } = channel;
   // Some clients send an empty one at first.
   const lastEventId = headers['last-event-id'] || undefined;
   const cursor = typeof lastEventId === 'string' ? parseCursor(lastEventId) : undefined;
@@ -54,30 +57,51 @@ export async function openStream(
     const expected = format.hasIndexes ? 'an id of this stream' : 'a block number';
     return schemaProblem('Last-Event-ID', `must be ${expected}`);
   }
-  const { until } = requested;
-  if (cursor !== undefined && until !== undefined && cursor.block > until) {
-    return httpResponse(textType, '', noStore, 204);
-  }
-  const range =
-    cursor === undefined ? requested : { from: cursor.block, index: cursor.index, until };
-  const { from } = range;
+  const until = query.until === undefined ? undefined : Number(query.until);
+  if (cursor !== undefined && until !== undefined && cursor.block > until) return noContent;
+  const { height } = port;
+  const start =
+    cursor?.block ?? (query.from === 'latest' ? 'latest' : await resolveStart(port, query.from));
+  if (typeof start === 'object') return start;
+  const from = start ?? height;
   if (typeof from === 'number' && !Number.isSafeInteger(from)) {
     return schemaProblem('from', `must be at most ${Number.MAX_SAFE_INTEGER}`);
   }
-  if (typeof from === 'number' && from < channel.port.chain().oldest) {
-    const block = await channel.blockCache.read(from);
-    if (isProblem(block)) return block;
+  if (typeof from === 'number' && from < port.chain().oldest) {
+    const head = await channel.blockCache.readHead(from);
+    if (isProblem(head)) return head;
   }
-  return { kind: 'stream', chunks: streamChain(channel, range, format, limits, getSignal()) };
+  const range: StreamRange = { from, index: cursor?.index ?? query.index ?? 0, until };
+  const timed = isTime(query.from) ? notBefore(port, Date.parse(query.from), format) : format;
+  const chunks = streamChain(channel, range, timed, server.api.limits, getSignal());
+  return { kind: 'stream', chunks };
+}
+
+/** Skips the blocks before a time that the chain may not have reached yet. */
+function notBefore<Read extends object>(
+  port: ChannelPort,
+  timeMs: number,
+  format: EventFormat<Read>,
+): EventFormat<Read> {
+  let first: BlockNumber | undefined;
+  const skipBlocks = async (from: BlockNumber): Promise<BlockNumber> => {
+    const { height, time } = port.chain();
+    if (time < timeMs) return Math.max(from, height);
+    first ??= await port.findBlockByTime(timeMs);
+    // Pruned blocks are not skipped: their reader gets the problem.
+    const next = first === port.chain().oldest ? from : Math.max(from, first ?? from);
+    return format.skipBlocks?.(next) ?? next;
+  };
+  return { ...format, skipBlocks };
 }
 
 const heartbeat = ': heartbeat\n\n';
 
 /** Yields the events as text. Each `yield` returns true if the client read the chunk in time. */
-export async function* streamChain(
+export async function* streamChain<Read extends object>(
   { port, heightWaiters, blockCache }: ChannelContext,
   { from, index: firstIndex, until }: StreamRange,
-  format: EventFormat,
+  format: EventFormat<Read>,
   { heartbeatIntervalMs }: Limits,
   signal: CancelSignal,
 ): AsyncGenerator<string | Uint8Array, void, boolean> {
@@ -86,7 +110,7 @@ export async function* streamChain(
     if (await pollUntil(() => !port.isCatchingUp, heartbeatIntervalMs, signal)) break;
     inTime = yield heartbeat;
   }
-  const first = resolveBlockNumber({ port }, from);
+  const first = from === 'latest' ? Math.max(0, port.height - 1) : from;
   // `latest` will be another block when a client reconnects that has received none.
   if (from === 'latest' && inTime) {
     inTime = yield firstIndex === 0
@@ -107,7 +131,13 @@ export async function* streamChain(
       if (!hasBlock && !signal.aborted) inTime = yield heartbeat;
       continue;
     }
-    const block = await blockCache.read(next);
+    const wanted = Math.min((await format.skipBlocks?.(next)) ?? next, (until ?? Infinity) + 1);
+    if (wanted > next) {
+      [next, index] = [wanted, 0];
+      inTime = yield formatPosition(next - 1);
+      continue;
+    }
+    const block = await format.read(blockCache, next);
     if (isProblem(block)) {
       yield resume(block.code);
       return;

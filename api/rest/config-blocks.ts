@@ -4,7 +4,7 @@
  */
 import type { BlockNumber } from '../../ledger/types.ts';
 import { isProblem, type Problem } from '../http/errors.ts';
-import type { ChannelContext } from './route.ts';
+import type { ChannelContext } from './channel-contexts.ts';
 
 /**
  * Returns the config blocks between block 0 and block `number`, oldest first. It walks backwards:
@@ -16,12 +16,13 @@ export async function readConfigBlocksBelow(
 ): Promise<Uint8Array[] | Problem> {
   const configBlocks: Uint8Array[] = [];
   for (let next = number - 1; next > 0; ) {
-    const block = await blockCache.read(next);
-    if (isProblem(block)) return block;
-    const configBlock = await blockCache.read(block.lastConfig);
+    const head = await blockCache.readHead(next);
+    if (isProblem(head)) return head;
+    if (head.lastConfig === 0) break;
+    const configBlock = await blockCache.read(head.lastConfig);
     if (isProblem(configBlock)) return configBlock;
-    if (configBlock.number > 0) configBlocks.unshift(configBlock.bytes);
-    next = configBlock.number - 1;
+    configBlocks.unshift(configBlock.bytes);
+    next = head.lastConfig - 1;
   }
   return configBlocks;
 }

@@ -5,11 +5,13 @@
  */
 import { encodeList, parseHeaders, splitList } from '../../ledger/envelope.ts';
 import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
+import type { Client } from '../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
 import type { ItemResult, ListResult, SignedForClient, SubmitOptions } from '../port.ts';
 import { ParsedBlock } from './block-cache.ts';
-import type { ChannelRequest } from './route.ts';
-import type { QueryParameters } from './schemas/parameters.ts';
+import { placeIn } from './block-head.ts';
+import type { ChannelContext } from './channel-contexts.ts';
+import type { Api } from './context.ts';
 import { type Submission, signForClient } from './submission.ts';
 import { createTurnQueue } from './turn-queue.ts';
 
@@ -29,7 +31,11 @@ export function parseIdempotencyKey(
     : schemaProblem('Idempotency-Key', 'must be 1 to 256 visible ASCII characters, without spaces');
 }
 
-type Request = Pick<ChannelRequest<QueryParameters>, 'channel' | 'client' | 'crypto' | 'limits'>;
+type Request = {
+  readonly channel: ChannelContext;
+  readonly client: Client;
+  readonly api: Pick<Api, 'crypto' | 'limits'>;
+};
 type Options = Required<SubmitOptions>;
 /** `index`: in the array of the request. */
 type Item = { readonly index: number; readonly data: Uint8Array; readonly nonce: Uint8Array };
@@ -134,9 +140,9 @@ class KeyedSubmission {
 
   /** Keys in the chain outlive versions of the program: this derivation must never change. */
   #nonceOf(index: number): Uint8Array {
-    const { client, crypto } = this.#request;
+    const { client, api } = this.#request;
     const name = JSON.stringify(['verbatim idempotency', client.name ?? null, this.#key, index]);
-    return crypto.sha256(Buffer.from(name)).subarray(0, 24);
+    return api.crypto.sha256(Buffer.from(name)).subarray(0, 24);
   }
 
   /** The envelope to submit, or the outcome if there is nothing to submit. */
@@ -163,13 +169,14 @@ class KeyedSubmission {
     if (!(block instanceof ParsedBlock)) return block;
     return hasData(block.envelopes[place.index] as Uint8Array, data)
       ? { kind: 'admitted', id, duplicate: true, status: 'certified', place }
-      : conflictProblem(id, { block: block.place(place.index) });
+      : conflictProblem(id, { block: placeIn(block.head, place.index) });
   }
 
   /** Waits for the certificate of a decided block: only then can it be read. */
   async #readBlock(number: number): Promise<ParsedBlock | Problem> {
-    if (this.#lastBlock?.number === number) return this.#lastBlock;
-    const { channel, limits } = this.#request;
+    if (this.#lastBlock?.head.number === number) return this.#lastBlock;
+    const { channel, api } = this.#request;
+    const { limits } = api;
     const { port, heightWaiters, blockCache } = channel;
     if (number >= port.height) {
       if (heightWaiters.count >= limits.waitersMax) {

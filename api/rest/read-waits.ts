@@ -1,30 +1,66 @@
 /** What a read waits for: a height, the newest block of the channel, or blocks that it would deny. */
+import type { FastifyRequest } from 'fastify';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
+import type { HandlerResult } from '../http/responses.ts';
+import type { App } from './context.ts';
 import { pollUntil } from './height-waiters.ts';
-import type { ChannelRequest, ChannelRoute, readParameters } from './route.ts';
-import { formatNumber, type ParameterValues, type QueryParameters } from './schemas/parameters.ts';
+import {
+  parameter,
+  query,
+  timeoutParameter,
+  uint64Text,
+  type ValueOf,
+} from './schemas/parameters.ts';
+import { formatNumber } from './text.ts';
 
-type Request = ChannelRequest<QueryParameters>;
+const waitParameters = query({
+  minHeight: parameter(
+    'Wait until this orderer has at least this number of blocks',
+    uint64Text,
+    undefined,
+  ),
+  timeout: timeoutParameter,
+});
+type Waits = ValueOf<typeof waitParameters>;
 
-/** Returns a problem if a wait does not end before the timeout. */
-export async function waitBeforeRead(
-  route: ChannelRoute,
-  request: Request,
-): Promise<Problem | undefined> {
-  return (
-    (await waitForMinHeight(request)) ??
-    (route.readsNewest?.(request) === true ? waitForNewest(request) : undefined)
-  );
+/** Gives the GET routes of a channel the parameters `minHeight` and `timeout`, and their waits. */
+export function addReadWaits(app: App): void {
+  app.addHook('onRoute', (route) => {
+    if (route.method === 'POST') return;
+    const { readsNewest, isLarge } = route.config ?? {};
+    const { properties } = (route.schema as { querystring: typeof waitParameters }).querystring;
+    const querystring = query({ ...waitParameters.properties, ...properties });
+    route.schema = { ...route.schema, querystring };
+    route.preValidation = async (request: FastifyRequest) => {
+      const isOfNewest = readsNewest?.({
+        ...(request.params as object),
+        ...(request.query as object),
+      });
+      const reason =
+        (await waitForMinHeight(request)) ?? (isOfNewest && (await waitForNewest(request)));
+      if (reason) throw reason;
+    };
+    const handler = route.handler as (request: FastifyRequest) => Promise<HandlerResult>;
+    route.handler = (request) => {
+      const read = () => (request.response.destroyed ? undefined : handler(request));
+      return readWithoutFalseDenial(
+        request,
+        isLarge ? () => app.api.largeResponses.run(read) : read,
+      );
+    };
+  });
 }
 
 async function waitForMinHeight({
+  server,
   channel: { port, heightWaiters },
-  limits: { waitersMax },
   query,
   getSignal,
-}: Request): Promise<Problem | undefined> {
-  const { minHeight, timeout } = query as ParameterValues<typeof readParameters>;
-  if (minHeight === undefined || port.height >= minHeight) return undefined;
+}: FastifyRequest): Promise<Problem | undefined> {
+  const { waitersMax } = server.api.limits;
+  const { timeout, minHeight: text = '0' } = query as Waits;
+  const minHeight = Number(text);
+  if (port.height >= minHeight) return undefined;
   if (heightWaiters.count >= waitersMax) {
     return problem('too-many-waiters', `${waitersMax} requests are waiting.`);
   }
@@ -37,8 +73,8 @@ async function waitForNewest({
   channel: { port },
   query,
   getSignal,
-}: Request): Promise<Problem | undefined> {
-  const { timeout } = query as ParameterValues<typeof readParameters>;
+}: FastifyRequest): Promise<Problem | undefined> {
+  const { timeout } = query as Waits;
   const isCaughtUp = (): boolean => !port.isCatchingUp;
   if (isCaughtUp() || (await pollUntil(isCaughtUp, timeout * 1000, getSignal()))) return undefined;
   return problem('catching-up', `This orderer has ${port.height} blocks, and fetches newer ones.`);
@@ -51,8 +87,8 @@ const denialWaitMs = 1_000;
  * Runs `read`. An application takes 404 for a block or a transaction as "submit it again". So if this
  * orderer may lack certified blocks, it waits for them and reads again, or responds with 503.
  */
-export async function readWithoutFalseDenial<Result extends object | undefined>(
-  { channel: { port }, getSignal }: Request,
+async function readWithoutFalseDenial<Result extends object | undefined>(
+  { channel: { port }, getSignal }: FastifyRequest,
   read: () => Result | Promise<Result>,
 ): Promise<Result | Problem> {
   const { height } = port;

@@ -1,18 +1,21 @@
-/** The checks that decide whether a request is served at all: its form, its web page, its client. */
-import type { IncomingMessage } from 'node:http';
+/**
+ * The checks of a request, as plain functions. `hooks.ts` and `bodies.ts` run them in fastify, and
+ * `submission-server.ts` runs them for the submissions that bypass it.
+ */
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { AccessControl, AccessRequest } from '../access/access-control.ts';
-import { type Client, checkRole } from '../access/roles.ts';
+import { type Client, checkRole, type Role } from '../access/roles.ts';
 import type { BrowserAccess } from '../http/browser-access.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
-import type { CommonHeaders } from '../http/respond.ts';
+import { bodyEncodingOf, mediaTypeOf, negotiateMediaType } from '../http/media-types.ts';
 import type { ChannelPort } from '../port.ts';
-import type { Route } from './route.ts';
+import type { Api } from './context.ts';
 
-const clientWithoutRoles: Client = { name: undefined, roles: new Set() };
+export const clientWithoutRoles: Client = { name: undefined, roles: new Set() };
 
 /** Checks that need neither the path nor the body. Undefined if the request passes. */
 export function checkRequest(
-  request: IncomingMessage,
+  request: Pick<IncomingMessage, 'method' | 'headers' | 'httpVersion'>,
   browsers: BrowserAccess,
 ): Problem | undefined {
   const { headers, httpVersion } = request;
@@ -26,26 +29,70 @@ export function checkRequest(
 }
 
 /**
- * Returns the client of a request if it may use the route. `channel`: undefined if the orderer does
- * not serve it.
+ * Returns the client of a request if it is within its rate limit, and may use a route of this role.
+ * `channel`: undefined if it does not run.
  */
 export function authorise(
   access: AccessControl,
-  route: Route,
+  role: Role | 'none',
   channel: ChannelPort | undefined,
   request: AccessRequest,
-  responseHeaders: CommonHeaders,
+  responseHeaders: Record<string, string>,
 ): Client | Problem {
-  if (route.scope === 'orderer') {
+  if (role === 'none') {
     // Probes and the page that asks for a token need no credentials, and have no limit.
     const client = access.identify(request);
     return isProblem(client) ? clientWithoutRoles : client;
   }
   const client = access.admit(request, responseHeaders);
   if (isProblem(client)) return client;
-  if (route.isForOperators) return checkRole(client, 'operator') ?? client;
-  if (route.method === 'GET' || channel === undefined) return checkRole(client, 'reader') ?? client;
+  if (role !== 'writer') return checkRole(client, role) ?? client;
+  // Only readers learn which channels exist.
+  if (channel === undefined) return checkRole(client, 'reader') ?? client;
   // The signature of an envelope proves its writer, unless the channel does not verify it.
   if (client.roles.has('writer') || channel.writersAt(channel.height) === 'listed') return client;
   return checkRole(client, 'writer') ?? client;
+}
+
+/** Returns the media type of the response. It is empty for a route without a response body. */
+export function negotiate(
+  { accept }: IncomingHttpHeaders,
+  available: readonly string[],
+): string | Problem {
+  if (available.length === 0) return '';
+  return (
+    negotiateMediaType(accept, available) ??
+    problem('not-acceptable', `This path returns ${available.join(' or ')}.`, { available })
+  );
+}
+
+/** Undefined if the body has one of these media types, and no encoding. */
+export function checkBodyType(
+  headers: IncomingHttpHeaders,
+  supported: readonly string[],
+): Problem | undefined {
+  const type = mediaTypeOf(headers['content-type']);
+  if (!supported.includes(type)) {
+    const subject =
+      type === ''
+        ? 'The request has no content type. Set one of'
+        : `The content type "${type}" is not one of`;
+    return problem('unsupported-media-type', `${subject} ${supported.join(', ')}.`, { supported });
+  }
+  const encoding = bodyEncodingOf(headers);
+  if (encoding === undefined) return undefined;
+  const detail = `The encoding "${encoding}" is not supported; send the body uncompressed.`;
+  return problem('unsupported-media-type', detail, { supported });
+}
+
+/** Undefined if the pool of the channel has room for a submission. */
+export function checkPool(
+  { limits, retryAfter: scheduler }: Api,
+  channel: ChannelPort,
+  headers: IncomingHttpHeaders,
+): Problem | undefined {
+  if (!channel.isPoolFull) return undefined;
+  const bytes = Math.min(Number(headers['content-length'] ?? 0), limits.bodyBytesMax);
+  const retryAfter = scheduler.schedule(performance.now() / 1000, bytes);
+  return problem('pool-full', 'The transaction pool is full.', { retryAfter });
 }

@@ -1,71 +1,69 @@
-/** The table of all routes. `server.ts` registers them, and `openapi.ts` documents them. */
-import { jsonType } from '../http/media-types.ts';
-import { createOpenApi, openApiSchema } from './openapi.ts';
-import { httpResponse, methodsOf, noCache, pathsOf, type Route } from './route.ts';
-import { installationRoute, restartRoute } from './routes/administration.ts';
-import { blockRangeRoute, blockRoute, headerRoute } from './routes/blocks.ts';
-import { chainRoute, clusterRoute, statisticsRoute } from './routes/chain.ts';
-import { evidenceRoute } from './routes/evidence.ts';
+/** The tree of plugins with all routes. A new route goes into a plugin in `routes/`. */
+import type { FastifyRequest } from 'fastify';
+import type { HandlerResult } from '../http/responses.ts';
+import { addBodyParser } from './bodies.ts';
+import type { App } from './context.ts';
+import { addChannelHooks, addRouteHooks } from './hooks.ts';
+import { addReadWaits } from './read-waits.ts';
+import { sendResult } from './replies.ts';
+import { administrationRoutes } from './routes/administration.ts';
+import { blockRoutes } from './routes/blocks.ts';
+import { chainRoutes } from './routes/chain.ts';
+import { channelListRoutes } from './routes/channels.ts';
+import { evidenceRoutes } from './routes/evidence.ts';
 import { guideRoutes } from './routes/guide.ts';
-import { livenessRoute, readinessRoute } from './routes/health.ts';
-import { createReferenceRoute } from './routes/pages.ts';
-import { storedBlocksRoute, storedStreamRoute } from './routes/stored-blocks.ts';
-import { blockStreamRoute, headerStreamRoute, transactionStreamRoute } from './routes/stream.ts';
-import { submitRoute } from './routes/submit.ts';
-import { blockTransactionsRoute, transactionListRoute } from './routes/transaction-lists.ts';
-import { receiptRoute, transactionRoute } from './routes/transactions.ts';
+import { healthRoutes } from './routes/health.ts';
+import { pageRoutes } from './routes/pages.ts';
+import { storedBlockRoutes } from './routes/stored-blocks.ts';
+import { streamRoutes } from './routes/stream.ts';
+import { submitRoutes } from './routes/submit.ts';
+import { transactionListRoutes } from './routes/transaction-lists.ts';
+import { transactionRoutes } from './routes/transactions.ts';
+import { query } from './schemas/parameters.ts';
 
-const apiRoutes: readonly Route[] = [
-  submitRoute,
-  transactionListRoute,
-  transactionStreamRoute,
-  transactionRoute,
-  receiptRoute,
-  blockRangeRoute,
-  storedBlocksRoute,
-  storedStreamRoute,
-  blockStreamRoute,
-  blockRoute,
-  headerRoute,
-  blockTransactionsRoute,
-  headerStreamRoute,
-  chainRoute,
-  clusterRoute,
-  statisticsRoute,
-  evidenceRoute,
-  installationRoute,
-  restartRoute,
-  livenessRoute,
-  readinessRoute,
-  ...guideRoutes,
-  createReferenceRoute((version) => createOpenApi(routes, version, '')),
-];
+export async function allRoutes(app: App): Promise<void> {
+  app.addHook('onRoute', (route) => {
+    if (route.method === 'GET') route.method = ['GET', 'HEAD'];
+    route.schema = { querystring: query({}), ...route.schema };
+  });
+  addRouteHooks(app);
+  addBodyParser(app);
+  app.register(channelRoutes, { prefix: '/v1' });
+  app.register(channelRoutes, { prefix: '/v1/channels/:channel' });
+  app.register(ordererRoutes);
+}
 
-export const routes: readonly Route[] = [
-  ...apiRoutes,
-  {
-    scope: 'orderer',
-    method: 'GET',
-    path: '/openapi.json',
-    operationId: 'getOpenApi',
-    summary: 'OpenAPI 3.1 document of this interface',
-    produces: { [jsonType]: openApiSchema },
-    handler: ({ port, prefix }) =>
-      httpResponse(jsonType, JSON.stringify(createOpenApi(routes, port.version, prefix)), noCache),
-  },
-];
+/** Under `/v1` they serve the default channel. */
+async function channelRoutes(app: App): Promise<void> {
+  app.addHook('onRoute', (route) => {
+    route.config = { ...route.config, isOfChannel: true };
+  });
+  addChannelHooks(app);
+  addReadWaits(app);
+  sendResults(app);
+  app.register(submitRoutes);
+  app.register(transactionListRoutes);
+  app.register(transactionRoutes);
+  app.register(blockRoutes);
+  app.register(storedBlockRoutes);
+  app.register(streamRoutes);
+  app.register(chainRoutes);
+  app.register(evidenceRoutes);
+  app.register(administrationRoutes);
+}
 
-const patterns = routes.flatMap((route) =>
-  pathsOf(route).map((path) => ({
-    pattern: new RegExp(`^${path.replaceAll('.', '\\.').replaceAll(/\{\w+\}/g, '[^/]+')}$`),
-    methods: methodsOf(route),
-  })),
-);
+async function ordererRoutes(app: App): Promise<void> {
+  sendResults(app);
+  app.register(channelListRoutes);
+  app.register(healthRoutes);
+  app.register(guideRoutes);
+  app.register(pageRoutes);
+}
 
-/** The methods that a path supports; empty if the path does not exist. */
-export function allowedMethods(path: string): readonly string[] {
-  const methods = patterns
-    .filter(({ pattern }) => pattern.test(path))
-    .flatMap(({ methods }) => methods);
-  return methods.length === 0 ? [] : [...new Set(methods), 'OPTIONS'];
+/** Lets handlers return a `HandlerResult`, so that they need no reply object. */
+function sendResults(app: App): void {
+  app.addHook('onRoute', (route) => {
+    const handler = route.handler as (request: FastifyRequest) => Promise<HandlerResult>;
+    route.handler = async (request, reply) => sendResult(reply, await handler(request));
+  });
 }

@@ -6,6 +6,7 @@ import type {
   BlockJson,
   CertificateJson,
   ChainJson,
+  ChannelsJson,
   CheckJson,
   ClusterJson,
   CreatorJson,
@@ -25,7 +26,7 @@ import type {
   TransactionJson,
   WarningJson,
 } from '../json-types.ts';
-import { installation, restart } from './schemas/administration.ts';
+import { channel, installation, restart } from './schemas/administration.ts';
 import { place, problem } from './schemas/problem.ts';
 import { evidence, metadataValue, receipt, signatures } from './schemas/proofs.ts';
 import {
@@ -229,6 +230,8 @@ export const schemas = {
       }),
     ),
   }),
+  Channel: channel,
+  Channels: object<ChannelsJson>({ channels: arrayOf(channel) }),
   Installation: installation,
   Restart: restart,
   Health: object<HealthJson>({

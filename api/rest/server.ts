@@ -1,26 +1,28 @@
 /**
- * Builds the HTTP server of the REST interface with fastify, which does routing and shutdown, and
- * `inject` for tests. No other file depends on the framework. Requests continue in `dispatcher.ts`.
+ * Builds the server of the REST interface with fastify. A request passes the hooks (`hooks.ts`), the
+ * body parser (`bodies.ts`) and the handler of its route (`routes.ts`), whose result becomes the reply
+ * (`replies.ts`). Only simple submissions bypass fastify (`submission-server.ts`).
  */
-import {
-  type FastifyError,
-  type FastifyInstance,
-  type FastifyReply,
-  type FastifyRequest,
-  fastify,
-} from 'fastify';
+import { type FastifyInstance, fastify } from 'fastify';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { AccessControl } from '../access/access-control.ts';
-import type { BrowserAccessOptions } from '../http/browser-access.ts';
+import { BrowserAccess, type BrowserAccessOptions } from '../http/browser-access.ts';
 import { problem } from '../http/errors.ts';
 import { createHttpServer, type HttpServerOptions, rejectOnSocket } from '../http/http-server.ts';
 import { defaultLimits, type Limits } from '../http/limits.ts';
+import { sendProblem } from '../http/respond.ts';
+import { ConcurrencyLimit, ResponseBufferLimit } from '../http/response-buffers.ts';
 import type { Port } from '../port.ts';
-import { Dispatcher, type HttpExchange, type Logger, queryOf } from './dispatcher.ts';
-import { methodsOf, pathsOf, prepareRoute } from './route.ts';
-import { submitRoute } from './routes/submit.ts';
-import { routes } from './routes.ts';
+import { ChannelContexts } from './channel-contexts.ts';
+import { withoutBaseUrl } from './channel-urls.ts';
+import type { Api, Logger } from './context.ts';
+import { addRequestHooks } from './hooks.ts';
+import { addOpenApi } from './openapi.ts';
+import { handleError, handleUnmatched } from './replies.ts';
+import { RetryAfterScheduler } from './retry-after.ts';
+import { allRoutes } from './routes.ts';
 import { SubmissionServer } from './submission-server.ts';
+import { validatorCompiler } from './validation.ts';
 
 export type ServerOptions = {
   readonly crypto: Crypto;
@@ -42,77 +44,69 @@ export type ServerOptions = {
  * every connection has closed.
  */
 export function buildServer(port: Port, options: ServerOptions): FastifyInstance {
-  const limits = { ...defaultLimits, ...options.limits };
-  const { crypto, logger, browsers = {}, access = new AccessControl(), getTls } = options;
-  const { isDraining = () => false } = options;
-  const dispatcher = new Dispatcher(port, { crypto, limits, logger, browsers, access, isDraining });
+  const api = createApi(port, options);
+  const { limits } = api;
   const nextId = createIdGenerator();
-  const prepared = routes.map(prepareRoute);
-  const submissions = new SubmissionServer(
-    prepared.find(({ route }) => route === submitRoute)!,
-    dispatcher,
-    limits,
-    nextId,
-  );
   const app = fastify({
     serverFactory: (serve) =>
       createHttpServer(limits, serve, {
-        getTls,
+        getTls: options.getTls,
         accept: (socket, serveByNode) => submissions.accept(socket, serveByNode),
       }),
     clientErrorHandler: (error, socket) => rejectOnSocket(error, socket, nextId()),
     genReqId: ({ headers }) => nextId(headers['x-request-id']),
-    frameworkErrors: (_error, request, reply) =>
-      dispatcher.reject(
-        toExchange(request, reply),
-        problem('malformed-request', 'The path cannot be decoded.'),
-      ),
+    rewriteUrl: ({ url = '/' }) => withoutBaseUrl(url),
+    // No hook runs for a request that the router cannot read.
+    frameworkErrors(_error, { id, raw }, reply) {
+      const reason = problem('malformed-request', 'The path cannot be decoded.');
+      sendProblem(raw, reply.raw, reason, { ...api.browsers.corsHeaders(raw), 'x-request-id': id });
+    },
     exposeHeadRoutes: false,
     return503OnClosing: false,
     routerOptions: { maxParamLength: limits.headerBytesMax },
+    schemaController: {
+      compilersFactory: {
+        buildValidator: () => validatorCompiler as never,
+        // Handlers return text, because the JSON of a block is made once for all of its readers.
+        buildSerializer: () => () => JSON.stringify,
+      },
+    },
   });
-
-  // The framework does not read bodies: the dispatcher does, after its checks.
+  app.decorate('api', api);
   app.removeAllContentTypeParsers();
-  app.addContentTypeParser('*', (_request, _body, done) => done(null));
+  app.setErrorHandler(handleError);
+  app.setNotFoundHandler(handleUnmatched);
+  addRequestHooks(app);
+  addOpenApi(app);
+  app.register(allRoutes);
 
-  for (const route of prepared) {
-    for (const path of pathsOf(route.route)) {
-      app.route({
-        method: [...methodsOf(route.route)],
-        url: path.replaceAll(/\{(\w+)\}/g, ':$1'),
-        handler(request, reply) {
-          void dispatcher.serve(route, toExchange(request, reply));
-        },
-      });
-    }
-  }
-  app.setNotFoundHandler((request, reply) => dispatcher.serveUnmatched(toExchange(request, reply)));
-  // Errors of fastify itself. The only one left is a malformed `Content-Type`.
-  app.setErrorHandler((error: FastifyError, request, reply) => {
-    const { message } = error;
-    const code = error.statusCode === 415 ? 'unsupported-media-type' : 'malformed-request';
-    dispatcher.reject(toExchange(request, reply), problem(code, message));
-  });
-
+  const submissions: SubmissionServer = new SubmissionServer(app, nextId);
   app.addHook('preClose', (done) => {
     submissions.close();
-    dispatcher.abortWaits();
+    api.channels.stop();
     setTimeout(() => app.server.closeAllConnections(), limits.shutdownTimeoutMs).unref();
     done();
   });
   return app;
 }
 
-/** Detaches the request and response from the framework, which then sends nothing itself. */
-function toExchange(request: FastifyRequest, reply: FastifyReply): HttpExchange {
-  reply.hijack();
+function createApi(port: Port, options: ServerOptions): Api {
+  const { crypto, logger, browsers = {}, access = new AccessControl(), isDraining } = options;
+  const limits = { ...defaultLimits, ...options.limits };
+  const channels = new ChannelContexts(port, crypto.sha256, limits.blockCacheBytesMax);
   return {
-    id: request.id,
-    request: request.raw,
-    response: reply.raw,
-    path: request.params as HttpExchange['path'],
-    query: queryOf(request.raw.url),
+    port,
+    crypto,
+    limits,
+    logger,
+    access,
+    browsers: new BrowserAccess(browsers),
+    channels,
+    responseBuffers: new ResponseBufferLimit(limits.unreadResponseBytesMax),
+    largeResponses: new ConcurrencyLimit(limits.largeResponsesMax),
+    streams: new Set(),
+    retryAfter: new RetryAfterScheduler(),
+    isClosing: () => channels.isStopping || isDraining?.() === true,
   };
 }
 

@@ -1,44 +1,51 @@
 /**
  * Takes in connections before Node's HTTP server, and serves their submissions as long as these have
- * the simplest form (`submission-connection.ts`).
+ * the simplest form (`submission-connection.ts`). It runs the checks and the handler of the route. The
+ * checks of a head run once; if one fails, fastify gets the request and responds with the problem.
  */
 import type { Socket } from 'node:net';
+import type { FastifyInstance } from 'fastify';
+import { isProblem, type Problem } from '../http/errors.ts';
 import { rejectOnSocket } from '../http/http-server.ts';
-import type { Limits } from '../http/limits.ts';
-import { parseSimpleHead } from '../http/simple-head.ts';
+import { formatResponse } from '../http/respond.ts';
+import { type HttpResponse, problemResponse } from '../http/responses.ts';
+import { parseSimpleHead, type SimpleHead } from '../http/simple-head.ts';
 import { type Submission, SubmissionConnection } from '../http/submission-connection.ts';
-import type { Dispatcher } from './dispatcher.ts';
-import type { PreparedRoute } from './route.ts';
+import { locateChannel, missingChannelProblem, withoutBaseUrl } from './channel-urls.ts';
+import { failureProblem } from './replies.ts';
+import { authorise, checkBodyType, checkPool, checkRequest, negotiate } from './request-checks.ts';
+import { type SubmitRequest, submit, submitSchema } from './routes/submit.ts';
+import { bodyTypesOf, responseTypesOf } from './schemas/operations.ts';
+import { createValidator } from './validation.ts';
 
 /** A client repeats its head, but for the length of the body. */
 const cachedHeadsMax = 1_000;
 /** Incomplete bodies may take this share of `unfinishedBodyBytesMax` here, for a second at most. */
 const bodyBudgetShare = 1 / 8;
 
+const validateQuery = createValidator(submitSchema.querystring);
+
 export class SubmissionServer {
-  readonly #route: PreparedRoute;
-  readonly #dispatcher: Dispatcher;
+  readonly #app: FastifyInstance;
   readonly #nextId: () => string;
-  readonly #limits: Limits;
   readonly #submissions = new Map<string, Submission>();
   readonly #connections = new Set<SubmissionConnection>();
   readonly #bodyBudget: { bytes: number };
   #isClosing = false;
 
-  constructor(route: PreparedRoute, dispatcher: Dispatcher, limits: Limits, nextId: () => string) {
-    this.#route = route;
-    this.#dispatcher = dispatcher;
-    this.#limits = limits;
+  constructor(app: FastifyInstance, nextId: () => string) {
+    this.#app = app;
     this.#nextId = nextId;
-    this.#bodyBudget = { bytes: bodyBudgetShare * limits.unfinishedBodyBytesMax };
+    this.#bodyBudget = { bytes: bodyBudgetShare * app.api.limits.unfinishedBodyBytesMax };
   }
 
   /** `serveByNode` gets the connection when a request has another form. */
   accept(socket: Socket, serveByNode: (socket: Socket) => void): void {
+    const { limits, responseBuffers } = this.#app.api;
     const forget = (): void => void this.#connections.delete(connection);
     const connection = new SubmissionConnection(socket, {
-      limits: this.#limits,
-      responseBuffers: this.#dispatcher.responseBuffers,
+      limits,
+      responseBuffers,
       bodyBudget: this.#bodyBudget,
       findSubmission: (head) => this.#findSubmission(head),
       handOver: () => {
@@ -62,17 +69,70 @@ export class SubmissionServer {
     const cached = this.#submissions.get(text);
     if (cached !== undefined || this.#isClosing) return cached;
     const head = parseSimpleHead(text);
-    const [path] = head?.url.split('?', 1) ?? [];
-    if (head === undefined || path !== `/v1${this.#route.route.path}`) return undefined;
-    if (head.contentLength > this.#limits.bodyBytesMax) return undefined;
-    const respond = this.#dispatcher.prepareBodies(this.#route, head);
-    if (respond === undefined) return undefined;
-    const submission: Submission = {
-      contentLength: head.contentLength,
-      respond: (socket, body, signal) => respond(this.#nextId(), socket, body, signal),
-    };
+    const submission = head && this.#checkHead(head);
+    if (submission === undefined) return undefined;
     if (this.#submissions.size >= cachedHeadsMax) this.#submissions.clear();
     this.#submissions.set(text, submission);
     return submission;
+  }
+
+  /** Undefined if the head is not that of a valid submission. */
+  #checkHead({ url, headers, contentLength }: SimpleHead): Submission | undefined {
+    const { browsers, limits } = this.#app.api;
+    if (!/^[^?#]*\/transactions(\?|$)/.test(url)) return undefined;
+    const route = this.#app.findRoute({ method: 'POST', url: withoutBaseUrl(url) });
+    const isValid =
+      route?.params !== undefined &&
+      checkRequest({ method: 'POST', headers, httpVersion: '1.1' }, browsers) === undefined &&
+      typeof negotiate(headers, responseTypesOf(submitSchema.response)) === 'string' &&
+      validateQuery(route.searchParams) === true &&
+      checkBodyType(headers, bodyTypesOf(submitSchema.body)) === undefined &&
+      contentLength <= limits.bodyBytesMax;
+    if (!isValid) return undefined;
+    const location = locateChannel(url, route.params['channel'], '');
+    const query = route.searchParams as unknown as SubmitRequest['query'];
+    return { contentLength, respond: this.#createResponder({ location, query, headers }) };
+  }
+
+  /** Does for each request what depends on its client, its body or the moment. */
+  #createResponder({
+    location,
+    query,
+    headers,
+  }: Pick<SubmitRequest, 'location' | 'query' | 'headers'>): Submission['respond'] {
+    const { api } = this.#app;
+    const { access, channels } = api;
+    const corsHeaders = api.browsers.corsHeaders({ method: 'POST', headers });
+    const keepAlive = `timeout=${Math.floor(api.limits.keepAliveTimeoutMs / 1000)}`;
+    return async (socket, body, signal) => {
+      const id = this.#nextId();
+      const common: Record<string, string> = { 'x-request-id': id };
+      const channel = channels.find(location.name);
+      const client = authorise(access, 'writer', channel?.port, { headers, socket }, common);
+      let result: HttpResponse | Problem;
+      if (isProblem(client)) result = client;
+      else if (channel === undefined)
+        result = missingChannelProblem(api.port, location.name, client);
+      else {
+        channels.beginWait(signal, channel.port);
+        try {
+          const getSignal = () => signal;
+          const request = { location, query, headers, socket, channel, client, body, getSignal };
+          result = checkPool(api, channel.port, headers) ?? (await submit(api, request));
+        } catch (error) {
+          result = failureProblem(api, id, `${location.basePath}/transactions`, error);
+        }
+        channels.endWait(signal);
+        if (client.roles.has('reader')) common['verbatim-height'] = String(channel.port.height);
+      }
+      const isClosing = api.isClosing();
+      common['connection'] = isClosing ? 'close' : 'keep-alive';
+      if (!isClosing) common['keep-alive'] = keepAlive;
+      if (isProblem(result)) {
+        access.onProblem(result);
+        result = problemResponse(result, id, headers, location.prefix);
+      }
+      return formatResponse(result, Object.assign(common, corsHeaders));
+    };
   }
 }

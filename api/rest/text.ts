@@ -19,3 +19,7 @@ export function fromBase64(text: string): Buffer | undefined {
 export function formatTime(ms: number): string | null {
   return Math.abs(ms) <= 8.64e15 ? new Date(ms).toISOString() : null;
 }
+
+/** A block number or height for a message. Above 2^53 only its order of magnitude is known. */
+export const formatNumber = (value: number): string =>
+  Number.isSafeInteger(value) ? String(value) : `above ${Number.MAX_SAFE_INTEGER}`;

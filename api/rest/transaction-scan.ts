@@ -1,29 +1,26 @@
 /**
- * Reads the transactions of blocks for lists and streams. There is no index of creators, so a scan
- * examines every envelope. It works in slices, and consensus runs between them.
+ * Reads the transactions of blocks for lists and streams. The ledger's database names the blocks of a
+ * creator, and only those are read. Their envelopes are examined in slices, and consensus runs between
+ * the slices.
  */
+
 import { headerTypeNames } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { BlockNumber } from '../../ledger/types.ts';
 import type { ContentJson } from '../json-types.ts';
+import type { ChannelPort } from '../port.ts';
 import type { ParsedBlock } from './block-cache.ts';
-import { enumParameter, type QueryParameter } from './schemas/parameters.ts';
+import { placeIn } from './block-head.ts';
+import { enumParameter, parameter } from './schemas/parameters.ts';
 import { contentAt, type Decoding, listedTransactionText } from './transaction-content.ts';
 import { createTurnQueue } from './turn-queue.ts';
 
-const creatorLengthMax = 256;
-
-const creatorParameter: QueryParameter<string | undefined> = {
-  description: 'Only transactions of this creator: its fingerprint in hex, or else its MSP id',
-  schema: { type: 'string', minLength: 1, maxLength: creatorLengthMax },
-  parse(text) {
-    if (isFingerprint(text.toLowerCase())) return text.toLowerCase();
-    return text.length > 0 && text.length <= creatorLengthMax ? text : undefined;
-  },
-  defaultValue: undefined,
-};
-
 export const filterParameters = {
-  creator: creatorParameter,
+  creator: parameter<string, undefined>(
+    'Only transactions of this creator: its fingerprint in hex, or else its MSP id',
+    { type: 'string', minLength: 1, maxLength: 256 },
+    undefined,
+  ),
   type: enumParameter('Only transactions of this type', headerTypeNames, undefined),
 };
 
@@ -48,6 +45,7 @@ const envelopeCost = 512;
 const blockCost = 4096;
 /** A few milliseconds. */
 const costPerTurnMax = 1 << 18;
+const blocksPerLookUp = 128;
 const waitForTurn = createTurnQueue();
 
 /** The scan of one request. */
@@ -56,15 +54,41 @@ export class TransactionScan {
   readonly #options: ScanOptions;
   #cost = 0;
   #costAtLastTurn = 0;
+  /** The blocks of the creator that the last look-up has found, and the number at which it ended. */
+  #found: { readonly numbers: readonly BlockNumber[]; readonly end: BlockNumber } = {
+    numbers: [],
+    end: 0,
+  };
 
   constructor(sha256: Crypto['sha256'], options: ScanOptions) {
     this.#sha256 = sha256;
-    this.#options = options;
+    const lowerCase = options.creator?.toLowerCase() ?? '';
+    this.#options = isFingerprint(lowerCase) ? { ...options, creator: lowerCase } : options;
   }
 
   /** The work so far, in bytes. */
   get cost(): number {
     return this.#cost;
+  }
+
+  /**
+   * Skips the blocks from `from` on that have no transaction of the creator, at most up to the height.
+   * `from` must not fall between calls.
+   */
+  async skipBlocks(port: ChannelPort, from: BlockNumber): Promise<BlockNumber> {
+    const { creator } = this.#options;
+    const { height } = port;
+    if (creator === undefined || from >= height) return from;
+    if (from >= this.#found.end) {
+      const name = isFingerprint(creator) ? { fingerprint: creator } : { mspId: creator };
+      const numbers = await port.findBlocksByCreator(name, from, blocksPerLookUp);
+      // The reader of a pruned block must get its problem.
+      if (from < port.chain().oldest) return from;
+      const end = numbers.length < blocksPerLookUp ? height : (numbers.at(-1) as number) + 1;
+      this.#found = { numbers, end };
+    }
+    const { numbers, end } = this.#found;
+    return Math.min(numbers.find((number) => number >= from) ?? end, end);
   }
 
   /** Examines transactions from index `from` on: at least one if there is one, perhaps not all. */
@@ -81,7 +105,7 @@ export class TransactionScan {
       if (matches.length === matchesMax || this.#isTurnOver) break;
       this.#cost += envelopeCost + (block.envelopes[index] as Uint8Array).length;
       if (!this.#isMatch(block, index)) continue;
-      const place = hasPlace ? { block: block.place(index) } : {};
+      const place = hasPlace ? { block: placeIn(block.head, index) } : {};
       const text = listedTransactionText(this.#sha256, block, index, decode, place);
       matches.push({ index, text });
       this.#cost += envelopeCost;

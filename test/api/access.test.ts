@@ -12,8 +12,7 @@ import {
 } from '../../api/access/rate-limits.ts';
 import { Client } from '../../api/client/client.ts';
 import { NodeConnection } from '../../api/client/node-connection.ts';
-import { pathsOf } from '../../api/rest/route.ts';
-import { routes } from '../../api/rest/routes.ts';
+import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
 import { createOperationsServer } from '../../orderer/host/operations-server.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { damage } from '../support/damage.ts';
@@ -51,10 +50,11 @@ async function post(
 
 t.test('access: every read of a channel needs the role reader', async (t) => {
   const { url } = await startGuardedApi(t);
-  const reads = routes.filter(({ scope, method }) => scope === 'channel' && method === 'GET');
-  const paths = reads.flatMap((route) => pathsOf(route).map((path) => ({ route, path })));
-  for (const { route, path } of paths) {
-    const isForOperators = route.scope === 'channel' && route.isForOperators;
+  const { paths } = (await (await fetch(`${url}/openapi.json`)).json()) as OpenApiDocument;
+  const reads = Object.keys(paths).filter((path) => path.startsWith('/v1') && paths[path]?.['get']);
+  t.ok(reads.length > 30);
+  for (const path of reads) {
+    const isForOperators = path.endsWith('/installation');
     const target = url + path.replace('{channel}', 'main').replaceAll(/\{\w+\}/g, '0');
     const results = [undefined, 'wrong', 'suspended'].map((token) =>
       outcome(target, { headers: bearer(token) }),

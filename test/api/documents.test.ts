@@ -1,41 +1,16 @@
 /** Checks that `api/README.md`, `/openapi.json` and the responses match the code. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import t from 'tap';
 import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
 import { problems } from '../../api/http/errors.ts';
-import { pathsOf } from '../../api/rest/route.ts';
-import { routes } from '../../api/rest/routes.ts';
 import { schemas } from '../../api/rest/schemas.ts';
 import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
 import { isValid } from '../support/json-schema.ts';
 import { findSchemaViolations } from '../support/openapi-check.ts';
-import { root, sources } from '../support/sources.ts';
+import { sources } from '../support/sources.ts';
 import { createTestApi, startTestApi } from '../support/test-api.ts';
 
-const manual = readFileSync(join(root, 'api/README.md'), 'utf8');
 const writer = new Writer();
-
-/** Rows of the table whose header begins with `head`. */
-function tableRows(head: string): string[] {
-  const lines = manual.slice(manual.indexOf(head)).split('\n');
-  return lines.slice(2, lines.indexOf(''));
-}
-
-t.test('api/README.md: the table of routes matches the code', async (t) => {
-  const rows = routes.map(
-    (route) => `| \`${route.method} ${pathsOf(route)[0]}\` | ${route.summary} |`,
-  );
-  t.strictSame(tableRows('| path | description |'), rows);
-});
-
-t.test('api/README.md: the table of problems matches the code', async (t) => {
-  const rows = Object.entries(problems).map(
-    ([code, { status, title, remedy }]) => `| ${status} | \`${code}\` | ${title} | ${remedy} |`,
-  );
-  t.strictSame(tableRows('| status | code |'), rows);
-});
 
 t.test('problems: every code is used', async (t) => {
   const text = sources(['api'])

@@ -9,9 +9,8 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import t from 'tap';
 import { ResponseBufferLimit } from '../../api/http/response-buffers.ts';
-import type { ChannelRequest, ChannelRoute, PartsResponse } from '../../api/rest/route.ts';
-import { storedBlocksRoute } from '../../api/rest/routes/stored-blocks.ts';
-import type { QueryParameters } from '../../api/rest/schemas/parameters.ts';
+import type { PartsResponse } from '../../api/http/responses.ts';
+import { readStored } from '../../api/rest/routes/stored-blocks.ts';
 import { FakePort, Writer } from '../support/fake-port.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
 import { startTestApi, until } from '../support/test-api.ts';
@@ -199,13 +198,8 @@ t.test('response buffers: streams that clients do not read count, too', async (t
 t.test('stored blocks: a part is not kept when the next one is sent', async (t) => {
   const port = new FakePort();
   for (let count = 0; count < 4; count++) port.main.extend(writer.envelope(Buffer.alloc(600_000)));
-  const { handler } = storedBlocksRoute as ChannelRoute;
-  const query = { from: 1, limit: 1000 };
-  const request = {
-    channel: { port: port.main },
-    query,
-  } as unknown as ChannelRequest<QueryParameters>;
-  const { parts } = (await handler(request)) as PartsResponse;
+  const channel = { port: port.main, blockCache: undefined as never };
+  const { parts } = (await readStored(channel, 1, 1000)) as PartsResponse;
   const readPart = async () => new WeakRef((await parts.next()).value as Uint8Array);
   const first = await readPart();
   await readPart();

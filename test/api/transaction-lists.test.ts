@@ -3,8 +3,10 @@ import t from 'tap';
 import { unrestrictedClient } from '../../api/access/roles.ts';
 import { defaultLimits } from '../../api/http/limits.ts';
 import { BlockCache, type ParsedBlock } from '../../api/rest/block-cache.ts';
+import type { BlockHead } from '../../api/rest/block-head.ts';
 import { streamChain } from '../../api/rest/chain-stream.ts';
 import { HeightWaiters } from '../../api/rest/height-waiters.ts';
+import { CacheLimit } from '../../api/rest/read-cache.ts';
 import { blockHeaders } from '../../api/rest/routes/blocks.ts';
 import { schemas } from '../../api/rest/schemas.ts';
 import { TransactionScan } from '../../api/rest/transaction-scan.ts';
@@ -101,7 +103,7 @@ t.test('block transactions: pages link to the same block', async (t) => {
 });
 
 t.test('caching: a block that was read with credentials is private', async (t) => {
-  const block = { etagPrefix: 'a' } as ParsedBlock;
+  const block = { etagPrefix: 'a' } as BlockHead;
   const cacheControl = (name: string | undefined) =>
     blockHeaders({ ...unrestrictedClient, name }, { block: '0'.repeat(64) }, block, 'ids');
   t.match(cacheControl(undefined), { 'cache-control': /^public, / });
@@ -133,8 +135,8 @@ t.test('transactions: the work of a request is bounded, also without a match', a
   const api = createTestApi(t);
   const large = new Uint8Array(1_000_000);
   for (let count = 0; count < 18; count++) api.port.main.extend(ann.envelope(large));
-  api.port.main.extend(bob.envelope('b'));
-  const url = `/v1/transactions?decode=text&creator=${fingerprintOf(bob)}`;
+  api.port.main.extend(bob.envelope('b', { type: 3 }));
+  const url = '/v1/transactions?decode=text&type=ENDORSER_TRANSACTION';
   t.strictSame(await readPages(api, url), [[], ['b']]);
   const sizes = (await readPages(api, '/v1/transactions?from=1&decode=base64')).map(
     ({ length }) => length,
@@ -153,7 +155,9 @@ t.test('transactions: a page ends before a damaged block, and the next one names
 t.test('transaction scan: lets the event loop run within a large block', async (t) => {
   const port = new FakeChannel({});
   port.extend(...Array.from({ length: 4 }, () => ann.envelope(new Uint8Array(200_000))));
-  const block = (await new BlockCache(port, nodeCrypto.sha256, 0).read(1)) as ParsedBlock;
+  const block = (await new BlockCache(port, nodeCrypto.sha256, new CacheLimit(0)).read(
+    1,
+  )) as ParsedBlock;
   const scan = new TransactionScan(nodeCrypto.sha256, { decode: undefined, hasPlace: false });
   let hasRun = false;
   setImmediate(() => {
@@ -188,9 +192,13 @@ t.test('transaction stream: resumes after each id, also within a block', async (
 
 t.test('transaction stream: a slow client gets the position within the block', async (t) => {
   const port = new FakeChannel({});
-  const blockCache = new BlockCache(port, nodeCrypto.sha256, 0);
+  const blockCache = new BlockCache(port, nodeCrypto.sha256, new CacheLimit(0));
   const channel = { port, blockCache, heightWaiters: new HeightWaiters(port) };
-  const format = { hasIndexes: true, events: () => ({ chunk: 'events', next: 5 }) };
+  const format = {
+    hasIndexes: true,
+    read: async () => ({}),
+    events: () => ({ chunk: 'events', next: 5 }),
+  };
   const range = { from: 0, index: 0, until: undefined };
   const chunks = streamChain(channel, range, format, defaultLimits, new AbortController().signal);
   await chunks.next();

@@ -7,8 +7,6 @@ import { writeDashboard } from '../../api/dashboard/html.ts';
 import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
 import { writeReference } from '../../api/dashboard/reference/page.ts';
 import { problems } from '../../api/http/errors.ts';
-import { pathsOf } from '../../api/rest/route.ts';
-import { routes } from '../../api/rest/routes.ts';
 import { schemas } from '../../api/rest/schemas.ts';
 import { startGuardedApi } from '../api/guarded-api.ts';
 import { createTestApi } from '../support/test-api.ts';
@@ -93,10 +91,15 @@ t.test('dashboard: without assets, the page says how to build them', async (t) =
 });
 
 t.test('reference: has every route, schema and problem, and no broken link', async (t) => {
-  const { body } = await createTestApi(t).app.inject('/docs');
+  const { app } = createTestApi(t);
+  const { body } = await app.inject('/docs');
+  const { paths }: OpenApiDocument = (await app.inject('/openapi.json')).json();
+  const operations = Object.values(paths)
+    .flatMap(Object.values)
+    .filter(({ operationId }) => !operationId.endsWith('InChannel'));
   const ids = [...body.matchAll(/ id="([^"]+)"/g)].map(([, id]) => id);
   const expected = [
-    ...routes.flatMap(pathsOf).map((path) => `<code>${path}</code>`),
+    ...Object.keys(paths).map((path) => `<code>${path}</code>`),
     ...Object.keys(schemas).map((name) => `id="schema-${name}"`),
     ...Object.keys(problems).map((code) => `id="problem-${code}"`),
   ];
@@ -104,7 +107,7 @@ t.test('reference: has every route, schema and problem, and no broken link', asy
     expected.filter((text) => !body.includes(text)),
     [],
   );
-  t.equal(body.match(/<code>curl /g)?.length, routes.length);
+  t.equal(body.match(/<code>curl /g)?.length, operations.length);
   t.equal(new Set(ids).size, ids.length, 'ids are unique');
   const targets = [...body.matchAll(/href="#([^"]+)"/g)].map(([, id]) => id);
   t.strictSame(

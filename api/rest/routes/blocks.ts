@@ -1,23 +1,28 @@
 /** Routes that read blocks: one block, its header, or a range. */
 import type { BlockNumber } from '../../../ledger/types.ts';
 import type { Client } from '../../access/roles.ts';
-import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
+import { isProblem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
-import type { ParsedBlock, TransactionDetail } from '../block-cache.ts';
 import {
-  type ChannelContext,
-  channelRoute,
-  type HttpResponse,
   httpResponse,
   immutable,
+  jsonResponse,
   noCache,
-} from '../route.ts';
+  type ResponseHeaders,
+} from '../../http/responses.ts';
+import type { TransactionDetail } from '../block-cache.ts';
+import type { BlockHead } from '../block-head.ts';
+import { isHash, resolveBlock } from '../block-names.ts';
+import type { ChannelContext } from '../channel-contexts.ts';
+import type { App } from '../context.ts';
+import { responses } from '../schemas/operations.ts';
 import {
-  type BlockStart,
-  blockStartParameter,
+  blockParams,
+  blockStart,
   enumParameter,
   integerParameter,
-  parseUint64,
+  parameter,
+  query,
 } from '../schemas/parameters.ts';
 import { arrayOf, binary } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
@@ -29,56 +34,126 @@ export const detailParameter = enumParameter(
   'ids',
 );
 
-const hashPattern = /^[0-9a-f]{64}$/;
-const blockNames = 'number, hash, `latest` or `oldest`';
+const blockNames = 'number, hash, time, `latest` or `oldest`';
 
-export const blockRoute = channelRoute({
-  method: 'GET',
-  path: '/blocks/{block}',
-  operationId: 'getBlock',
-  summary: `One block, by ${blockNames}; as octet-stream, common.Block`,
-  parameters: { transactions: detailParameter },
-  produces: { [jsonType]: schemaRef('Block'), [octetStreamType]: binary },
-  isLarge: true,
-  readsNewest: ({ path }) => path['block'] === 'latest',
-  async handler({ channel, client, path, query, accept }) {
-    const block = await findBlock(channel, path['block'] ?? '');
-    if (isProblem(block)) return block;
-    const isBinary = accept === octetStreamType;
-    const body = isBinary ? block.bytes : block.toJson(query.transactions);
-    const representation = isBinary ? 'bytes' : query.transactions;
-    return httpResponse(accept, body, blockHeaders(client, path, block, representation));
-  },
-});
+/** A range ends with the block that reaches this length in JSON; `Link` has the next one. */
+const rangeBytesMax = 4 << 20;
 
-export const headerRoute = channelRoute({
-  method: 'GET',
-  path: '/blocks/{block}/header',
-  operationId: 'getHeader',
-  summary: `Header and certificate of a block, by ${blockNames}: all a light client needs`,
-  parameters: {},
-  produces: { [jsonType]: schemaRef('Header') },
-  readsNewest: ({ path }) => path['block'] === 'latest',
-  async handler({ channel, client, path, accept }) {
-    const block = await findBlock(channel, path['block'] ?? '');
-    return isProblem(block)
-      ? block
-      : httpResponse(
-          accept,
-          JSON.stringify(block.header),
-          blockHeaders(client, path, block, 'header'),
-        );
-  },
-});
+export async function blockRoutes(app: App): Promise<void> {
+  app.route({
+    method: 'GET',
+    url: '/blocks/:block',
+    schema: {
+      operationId: 'getBlock',
+      summary: `One block, by ${blockNames}; as octet-stream, common.Block`,
+      params: blockParams,
+      querystring: query({ transactions: detailParameter }),
+      response: responses({ [jsonType]: schemaRef('Block'), [octetStreamType]: binary }),
+    },
+    config: { isLarge: true, readsNewest: ({ block }) => block === 'latest' },
+    async handler({ channel: { port, blockCache }, client, params, query, accept }) {
+      const number = await resolveBlock(port, params.block);
+      if (typeof number === 'object') return number;
+      if (accept === octetStreamType) {
+        const block = await blockCache.read(number);
+        if (isProblem(block)) return block;
+        return httpResponse(accept, block.bytes, blockHeaders(client, params, block.head, 'bytes'));
+      }
+      const view = await blockCache.readView(number, query.transactions);
+      if (isProblem(view)) return view;
+      return httpResponse(
+        accept,
+        view.text(),
+        blockHeaders(client, params, view.head, query.transactions),
+      );
+    },
+  });
+
+  app.route({
+    method: 'GET',
+    url: '/blocks/:block/header',
+    schema: {
+      operationId: 'getHeader',
+      summary: `Header and certificate of a block, by ${blockNames}: all a light client needs`,
+      params: blockParams,
+      response: responses({ [jsonType]: schemaRef('Header') }),
+    },
+    config: { readsNewest: ({ block }) => block === 'latest' },
+    async handler({ channel: { port, blockCache }, client, params }) {
+      const number = await resolveBlock(port, params.block);
+      const head = typeof number === 'object' ? number : await blockCache.readHead(number);
+      if (isProblem(head)) return head;
+      return jsonResponse(head.header, blockHeaders(client, params, head, 'header'));
+    },
+  });
+
+  app.route({
+    method: 'GET',
+    url: '/blocks',
+    schema: {
+      operationId: 'listBlocks',
+      summary: 'A range of blocks; the header `Link` has the URL of the next range',
+      querystring: query({
+        from: parameter(
+          'First block, by number or time. Default: `oldest`, or `latest` in descending order',
+          blockStart,
+          undefined,
+        ),
+        limit: integerParameter('Maximum number of blocks', 1, 1000, 20),
+        order: enumParameter('Ascending or descending block numbers', ['asc', 'desc'], 'asc'),
+        transactions: detailParameter,
+      }),
+      response: responses({ [jsonType]: arrayOf(schemaRef('Block')) }, { headers: ['Link'] }),
+    },
+    config: {
+      isLarge: true,
+      readsNewest: ({ from, order }) =>
+        from === 'latest' || (from === undefined && order === 'desc'),
+    },
+    async handler({ channel, location: { basePath }, query }) {
+      const { limit, order, transactions } = query;
+      const step = order === 'asc' ? 1 : -1;
+      const first = await resolveBlock(
+        channel.port,
+        query.from ?? (order === 'asc' ? 'oldest' : 'latest'),
+        'from',
+      );
+      if (typeof first === 'object') return first;
+      const { height, oldest } = channel.port.chain();
+      const etags: string[] = [];
+      let next = first;
+      let length = 0;
+      for (; etags.length < limit && length < rangeBytesMax; next += step) {
+        if (etags.length > 0 && (next < oldest || next >= height)) break;
+        const block = await channel.blockCache.readView(next, transactions);
+        if (isProblem(block) && etags.length === 0) return block;
+        if (isProblem(block)) break;
+        etags.push(block.head.etagPrefix);
+        length += block.textLength();
+      }
+      const hasMore = next >= oldest && next < height;
+      const nextQuery = `from=${next}&limit=${limit}&order=${order}&transactions=${transactions}`;
+      const link = hasMore ? `<${basePath}/blocks?${nextQuery}>; rel="next"` : undefined;
+      // From the blocks and not from the body, which may have megabytes.
+      const tag = hex(
+        app.api.crypto.sha256(Buffer.from([transactions, link, ...etags].join())),
+      ).slice(0, 32);
+      const headers = {
+        ...noCache,
+        etag: `"${tag}"`,
+        ...(link && { link }),
+        'content-length': String(length + etags.length + 1),
+      };
+      const parts = jsonParts(channel, transactions, first, step, etags);
+      return { kind: 'parts' as const, type: jsonType, headers, parts };
+    },
+  });
+}
 
 /** Shared caches must not keep what was read with credentials. */
 const privateImmutable = {
   'cache-control': immutable['cache-control'].replace('public', 'private'),
 };
-
-/** True if the path names a block by its hash. */
-export const isNamedByHash = (path: Readonly<Record<string, string>>): boolean =>
-  hashPattern.test(path['block'] ?? '');
 
 /**
  * A block read by its hash never changes. Under its number there is another one when the network was
@@ -86,98 +161,16 @@ export const isNamedByHash = (path: Readonly<Record<string, string>>): boolean =
  */
 export function blockHeaders(
   client: Client,
-  path: Readonly<Record<string, string>>,
-  block: ParsedBlock,
+  params: { readonly block: string },
+  head: BlockHead,
   representation: string,
-): HttpResponse['headers'] {
+): ResponseHeaders {
   const forever = client.name === undefined ? immutable : privateImmutable;
   return {
-    ...(isNamedByHash(path) ? forever : noCache),
-    etag: `"${block.etagPrefix}.${representation}"`,
+    ...(isHash(params.block) ? forever : noCache),
+    etag: `"${head.etagPrefix}.${representation}"`,
   };
 }
-
-export async function findBlock(
-  { port, blockCache }: ChannelContext,
-  name: string,
-): Promise<ParsedBlock | Problem> {
-  if (hashPattern.test(name)) {
-    const number = await port.findBlockNumber(name);
-    return number === undefined
-      ? problem('no-such-block', `No block has the hash ${name}.`)
-      : blockCache.read(number);
-  }
-  const from = name === 'latest' || name === 'oldest' ? name : parseUint64(name);
-  return from === undefined
-    ? schemaProblem('block', `must be ${blockNames}`)
-    : blockCache.read(resolveBlockNumber({ port }, from));
-}
-
-/**
- * Converts `latest` and `oldest` to a number. Without any blocks, `latest` is 0, which then does
- * not exist.
- */
-export function resolveBlockNumber(
-  { port }: Pick<ChannelContext, 'port'>,
-  start: BlockStart,
-): BlockNumber {
-  if (start === 'latest') return Math.max(0, port.height - 1);
-  return start === 'oldest' ? port.chain().oldest : start;
-}
-
-/** A range ends with the block that reaches this length in JSON; `Link` has the next one. */
-const rangeBytesMax = 4 << 20;
-
-export const blockRangeRoute = channelRoute({
-  method: 'GET',
-  path: '/blocks',
-  operationId: 'listBlocks',
-  summary: 'A range of blocks; the header `Link` has the URL of the next range',
-  parameters: {
-    from: blockStartParameter(
-      'First block. Default: `oldest`, or `latest` in descending order',
-      undefined,
-    ),
-    limit: integerParameter('Maximum number of blocks', 1, 1000, 20),
-    order: enumParameter('Ascending or descending block numbers', ['asc', 'desc'], 'asc'),
-    transactions: detailParameter,
-  },
-  produces: { [jsonType]: arrayOf(schemaRef('Block')) },
-  responseHeaders: ['Link'],
-  isLarge: true,
-  readsNewest: ({ query: { from, order } }) =>
-    from === 'latest' || (from === undefined && order === 'desc'),
-  async handler({ channel, crypto, basePath, query }) {
-    const { limit, order, transactions } = query;
-    const { height, oldest } = channel.port.chain();
-    const step = order === 'asc' ? 1 : -1;
-    let next = resolveBlockNumber(channel, query.from ?? (order === 'asc' ? 'oldest' : 'latest'));
-    const etags: string[] = [];
-    const first = next;
-    let length = 0;
-    for (; etags.length < limit && length < rangeBytesMax; next += step) {
-      if (etags.length > 0 && (next < oldest || next >= height)) break;
-      const block = await channel.blockCache.read(next);
-      if (isProblem(block) && etags.length === 0) return block;
-      if (isProblem(block)) break;
-      etags.push(block.etagPrefix);
-      length += block.jsonLength(transactions);
-    }
-    const hasMore = next >= oldest && next < height;
-    const nextQuery = `from=${next}&limit=${limit}&order=${order}&transactions=${transactions}`;
-    const link = hasMore ? `<${basePath}/blocks?${nextQuery}>; rel="next"` : undefined;
-    // From the blocks and not from the body, which may have megabytes.
-    const tag = hex(crypto.sha256(Buffer.from([transactions, link, ...etags].join()))).slice(0, 32);
-    const headers = {
-      ...noCache,
-      etag: `"${tag}"`,
-      ...(link && { link }),
-      'content-length': String(length + etags.length + 1),
-    };
-    const parts = jsonParts(channel, transactions, first, step, etags);
-    return { kind: 'parts', type: jsonType, headers, parts };
-  },
-});
 
 /** Smaller parts are sent together. */
 const partLengthMin = 1 << 16;
@@ -198,12 +191,12 @@ async function* jsonParts(
   const nextPart = async (): Promise<Uint8Array> => {
     let text = index === 0 ? '[' : '';
     while (index < etags.length && text.length < partLengthMin) {
-      const block = await blockCache.read(from + index * step);
+      const block = await blockCache.readView(from + index * step, detail);
       if (isProblem(block)) throw new Error(block.detail);
-      if (block.etagPrefix !== etags[index]) {
-        throw new Error(`the copy of block ${block.number} was replaced`);
+      if (block.head.etagPrefix !== etags[index]) {
+        throw new Error(`the copy of block ${block.head.number} was replaced`);
       }
-      text += `${index === 0 ? '' : ','}${block.toJson(detail)}`;
+      text += `${index === 0 ? '' : ','}${block.text()}`;
       index++;
     }
     return Buffer.from(index === etags.length ? `${text}]` : text);

@@ -1,85 +1,94 @@
 /** Routes that describe a channel: the state of its chain, its orderers, and its last minutes. */
 
 import { jsonType } from '../../http/media-types.ts';
+import { jsonResponse, noCache, noStore } from '../../http/responses.ts';
 import type { ChainJson, ClusterJson, StatisticsJson } from '../../json-types.ts';
-import { channelRoute, httpResponse, noCache, noStore } from '../route.ts';
-import { integerParameter } from '../schemas/parameters.ts';
+import type { App } from '../context.ts';
+import { responses } from '../schemas/operations.ts';
+import { integerParameter, query } from '../schemas/parameters.ts';
 import { schemaRef } from '../schemas.ts';
 import { formatTime } from '../text.ts';
 
-export const chainRoute = channelRoute({
-  method: 'GET',
-  path: '/chain',
-  operationId: 'getChain',
-  summary: 'Height, newest block hash, genesis hash and time of the chain',
-  parameters: {},
-  produces: { [jsonType]: schemaRef('Chain') },
-  handler({ channel }) {
-    const { isCatchingUp } = channel.port;
-    const { height, oldest, lastConfigBlock, time, ...rest } = channel.port.chain();
-    const body: ChainJson = {
-      ...rest,
-      height: String(height),
-      lastConfigBlock: String(lastConfigBlock),
-      oldest: String(oldest),
-      time: time === 0 ? null : formatTime(time),
-      catchingUp: isCatchingUp,
-    };
-    return httpResponse(jsonType, JSON.stringify(body), noCache);
-  },
-});
-
-export const clusterRoute = channelRoute({
-  method: 'GET',
-  path: '/cluster',
-  operationId: 'getCluster',
-  summary: 'The orderers of the channel, as seen by this one',
-  parameters: {},
-  produces: { [jsonType]: schemaRef('Cluster') },
-  async handler({ channel }) {
-    const { view, members, disk, certificateExpiresAtMs, clientsDigest, ...rest } =
-      await channel.port.cluster();
-    const body: ClusterJson = {
-      ...rest,
-      view: String(view),
-      members: members.map(({ height, lag, view, ...member }) => ({
-        ...member,
+export async function chainRoutes(app: App): Promise<void> {
+  app.route({
+    method: 'GET',
+    url: '/chain',
+    schema: {
+      operationId: 'getChain',
+      summary: 'Height, newest block hash, genesis hash and time of the chain',
+      response: responses({ [jsonType]: schemaRef('Chain') }),
+    },
+    handler({ channel }) {
+      const { isCatchingUp } = channel.port;
+      const { height, oldest, lastConfigBlock, time, ...rest } = channel.port.chain();
+      const body: ChainJson = {
+        ...rest,
         height: String(height),
-        lag: String(lag),
-        view: String(view),
-      })),
-      ...(disk && {
-        disk: { freeBytes: String(disk.freeBytes), totalBytes: String(disk.totalBytes) },
-      }),
-      ...(certificateExpiresAtMs !== undefined && {
-        certificateExpires: new Date(certificateExpiresAtMs).toISOString(),
-      }),
-      ...(clientsDigest !== undefined && { clientsDigest }),
-    };
-    return httpResponse(jsonType, JSON.stringify(body), noCache);
-  },
-});
+        lastConfigBlock: String(lastConfigBlock),
+        oldest: String(oldest),
+        time: time === 0 ? null : formatTime(time),
+        catchingUp: isCatchingUp,
+      };
+      return jsonResponse(body, noCache);
+    },
+  });
 
-export const statisticsRoute = channelRoute({
-  method: 'GET',
-  path: '/statistics',
-  operationId: 'getStatistics',
-  summary: 'Height, view, transactions and latency at this orderer, for each of the last seconds',
-  parameters: { seconds: integerParameter('Maximum number of samples', 1, 600, 600) },
-  produces: { [jsonType]: schemaRef('Statistics') },
-  async handler({ channel, query }) {
-    const samples = (await channel.port.statistics()).slice(-query.seconds);
-    const body: StatisticsJson = {
-      samples: samples.map((sample) => ({
-        time: new Date(sample.timeMs).toISOString(),
-        height: String(sample.height),
-        view: String(sample.view),
-        transactions: sample.transactions,
-        poolTransactions: sample.poolTransactions,
-        latencyP50Ms: sample.latencyP50Ms ?? null,
-        latencyP99Ms: sample.latencyP99Ms ?? null,
-      })),
-    };
-    return httpResponse(jsonType, JSON.stringify(body), noStore);
-  },
-});
+  app.route({
+    method: 'GET',
+    url: '/cluster',
+    schema: {
+      operationId: 'getCluster',
+      summary: 'The orderers of the channel, as seen by this one',
+      response: responses({ [jsonType]: schemaRef('Cluster') }),
+    },
+    async handler({ channel }) {
+      const { view, members, disk, certificateExpiresAtMs, clientsDigest, ...rest } =
+        await channel.port.cluster();
+      const body: ClusterJson = {
+        ...rest,
+        view: String(view),
+        members: members.map(({ height, lag, view, ...member }) => ({
+          ...member,
+          height: String(height),
+          lag: String(lag),
+          view: String(view),
+        })),
+        ...(disk && {
+          disk: { freeBytes: String(disk.freeBytes), totalBytes: String(disk.totalBytes) },
+        }),
+        ...(certificateExpiresAtMs !== undefined && {
+          certificateExpires: new Date(certificateExpiresAtMs).toISOString(),
+        }),
+        ...(clientsDigest !== undefined && { clientsDigest }),
+      };
+      return jsonResponse(body, noCache);
+    },
+  });
+
+  app.route({
+    method: 'GET',
+    url: '/statistics',
+    schema: {
+      operationId: 'getStatistics',
+      summary:
+        'Height, view, transactions and latency at this orderer, for each of the last seconds',
+      querystring: query({ seconds: integerParameter('Maximum number of samples', 1, 600, 600) }),
+      response: responses({ [jsonType]: schemaRef('Statistics') }),
+    },
+    async handler({ channel, query }) {
+      const samples = (await channel.port.statistics()).slice(-query.seconds);
+      const body: StatisticsJson = {
+        samples: samples.map((sample) => ({
+          time: new Date(sample.timeMs).toISOString(),
+          height: String(sample.height),
+          view: String(sample.view),
+          transactions: sample.transactions,
+          poolTransactions: sample.poolTransactions,
+          latencyP50Ms: sample.latencyP50Ms ?? null,
+          latencyP99Ms: sample.latencyP99Ms ?? null,
+        })),
+      };
+      return jsonResponse(body, noStore);
+    },
+  });
+}

@@ -6,60 +6,72 @@ import { writeDashboard } from '../../dashboard/html.ts';
 import { writeProblem } from '../../dashboard/reference/page.ts';
 import { problem, problems } from '../../http/errors.ts';
 import { htmlType, jsonType, textType } from '../../http/media-types.ts';
+import { httpResponse, jsonResponse, noCache } from '../../http/responses.ts';
 import type { IndexJson } from '../../json-types.ts';
-import { httpResponse, noCache, type OrdererRoute } from '../route.ts';
+import { checkJoined } from '../channel-urls.ts';
+import type { App } from '../context.ts';
+import { responses } from '../schemas/operations.ts';
+import { anyText, named } from '../schemas/parameters.ts';
 import { plainText } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
-import { assetRoute, pageResponse } from './pages.ts';
+import { pageResponse } from './pages.ts';
 
-const indexRoute: OrdererRoute = {
-  scope: 'orderer',
-  method: 'GET',
-  path: '/',
-  operationId: 'getIndex',
-  summary: 'Links to the main resources; for browsers, the dashboard',
-  produces: { [jsonType]: schemaRef('Index'), [htmlType]: plainText },
-  handler({ port, prefix, accept }) {
-    if (accept === htmlType) return pageResponse(writeDashboard);
-    const links = {
-      transactions: `${prefix}/v1/transactions`,
-      blocks: `${prefix}/v1/blocks`,
-      latest: `${prefix}/v1/blocks/latest`,
-      stream: `${prefix}/v1/blocks/stream`,
-      chain: `${prefix}/v1/chain`,
-      cluster: `${prefix}/v1/cluster`,
-      ready: `${prefix}/readyz`,
-      reference: `${prefix}/openapi.json`,
-      docs: `${prefix}/docs`,
-    };
-    const body: IndexJson = {
-      name: 'verbatim',
-      version: port.version,
-      channel: port.defaultChannel ?? '',
-      links,
-    };
-    return httpResponse(jsonType, JSON.stringify(body), noCache);
-  },
-};
+export async function guideRoutes(app: App): Promise<void> {
+  app.route({
+    method: 'GET',
+    url: '/',
+    schema: {
+      operationId: 'getIndex',
+      summary: 'Links to the main resources; for browsers, the dashboard',
+      response: responses({ [jsonType]: schemaRef('Index'), [htmlType]: plainText }),
+    },
+    config: { role: 'none' },
+    handler({ client, location: { name, prefix }, accept }) {
+      const { port } = app.api;
+      if (accept === htmlType) return pageResponse(writeDashboard);
+      const unknown = checkJoined(port, name, client);
+      if (unknown !== undefined) return unknown;
+      const links = {
+        transactions: `${prefix}/v1/transactions`,
+        blocks: `${prefix}/v1/blocks`,
+        latest: `${prefix}/v1/blocks/latest`,
+        stream: `${prefix}/v1/blocks/stream`,
+        chain: `${prefix}/v1/chain`,
+        cluster: `${prefix}/v1/cluster`,
+        channels: `${prefix}/v1/channels`,
+        ready: `${prefix}/readyz`,
+        reference: `${prefix}/openapi.json`,
+        docs: `${prefix}/docs`,
+      };
+      const body: IndexJson = {
+        name: 'verbatim',
+        version: port.version,
+        channel: name ?? port.defaultChannel ?? '',
+        links,
+      };
+      return jsonResponse(body, noCache);
+    },
+  });
 
-/** The `type` of every problem document is a link to this route. */
-const problemRoute: OrdererRoute = {
-  scope: 'orderer',
-  method: 'GET',
-  path: '/problems/{code}',
-  operationId: 'getProblemType',
-  summary: 'Meaning and remedy of a problem code',
-  produces: { [textType]: plainText, [htmlType]: plainText },
-  handler({ path, accept }) {
-    const code = path['code'] ?? '';
-    const problemType = Object.entries(problems).find(([knownCode]) => knownCode === code)?.[1];
-    if (problemType === undefined) return problem('not-found', `Unknown problem code "${code}".`);
-    if (accept === htmlType)
-      return pageResponse((assets) => writeProblem(assets, code, problemType));
-    const { status, title, remedy } = problemType;
-    const body = `${status} ${code}\n\n${title}.\n${remedy}\n`;
-    return httpResponse(`${accept}; charset=utf-8`, body, noCache);
-  },
-};
-
-export const guideRoutes = [problemRoute, indexRoute, assetRoute];
+  // The `type` of every problem document is a link to this route.
+  app.route({
+    method: 'GET',
+    url: '/problems/:code',
+    schema: {
+      operationId: 'getProblemType',
+      summary: 'Meaning and remedy of a problem code',
+      params: named({ code: anyText }),
+      response: responses({ [textType]: plainText, [htmlType]: plainText }),
+    },
+    config: { role: 'none' },
+    handler({ params: { code }, accept }) {
+      const problemType = Object.entries(problems).find(([knownCode]) => knownCode === code)?.[1];
+      if (problemType === undefined) return problem('not-found', `Unknown problem code "${code}".`);
+      if (accept === htmlType)
+        return pageResponse((assets) => writeProblem(assets, code, problemType));
+      const { status, title, remedy } = problemType;
+      const body = `${status} ${code}\n\n${title}.\n${remedy}\n`;
+      return httpResponse(`${accept}; charset=utf-8`, body, noCache);
+    },
+  });
+}

@@ -1,46 +1,57 @@
 /** Liveness and readiness routes, in the style of Kubernetes. */
 
 import { jsonType } from '../../http/media-types.ts';
+import { type HttpResponse, jsonResponse, noStore } from '../../http/responses.ts';
 import type { CheckJson, HealthJson } from '../../json-types.ts';
-import { httpResponse, noStore, type OrdererRoute } from '../route.ts';
+import { checkJoined } from '../channel-urls.ts';
+import type { App } from '../context.ts';
+import { responses } from '../schemas/operations.ts';
 import { schemaRef } from '../schemas.ts';
 
-export const livenessRoute: OrdererRoute = {
-  scope: 'orderer',
-  method: 'GET',
-  path: '/livez',
-  operationId: 'getLiveness',
-  summary: 'Liveness: responds while the process works. Restart the orderer only if this fails',
-  produces: { [jsonType]: schemaRef('Health') },
-  handler: () => healthResponse({}),
-};
+export async function healthRoutes(app: App): Promise<void> {
+  app.route({
+    method: 'GET',
+    url: '/livez',
+    schema: {
+      operationId: 'getLiveness',
+      summary: 'Liveness: responds while the process works. Restart the orderer only if this fails',
+      response: responses({ [jsonType]: schemaRef('Health') }),
+    },
+    config: { role: 'none' },
+    handler: () => healthResponse({}),
+  });
 
-export const readinessRoute: OrdererRoute = {
-  scope: 'orderer',
-  method: 'GET',
-  path: '/readyz',
-  operationId: 'getReadiness',
-  summary: 'Readiness: 200 or 503, with the value and the limit of every check',
-  produces: { [jsonType]: schemaRef('Health') },
-  statusDescriptions: { 503: 'Not ready' },
-  handler({ port, client }) {
-    const checks = port
-      .checks()
-      .map(({ name, pass, ...rest }): [string, CheckJson] => [
-        name,
-        { status: pass ? 'pass' : 'fail', ...rest },
-      ]);
-    return healthResponse(Object.fromEntries(checks), client.roles.has('reader'));
-  },
-};
+  app.route({
+    method: 'GET',
+    url: '/readyz',
+    schema: {
+      operationId: 'getReadiness',
+      summary: 'Readiness: 200 or 503, with the value and the limit of every check',
+      response: responses(
+        { [jsonType]: schemaRef('Health') },
+        { statuses: { 200: 'Success', 503: 'Not ready' } },
+      ),
+    },
+    config: { role: 'none' },
+    handler({ client, location }) {
+      const { port } = app.api;
+      const unknown = checkJoined(port, location.name, client);
+      if (unknown !== undefined) return unknown;
+      const checks = port
+        .checks(location.name)
+        .map(({ name, pass, ...rest }): [string, CheckJson] => [
+          name,
+          { status: pass ? 'pass' : 'fail', ...rest },
+        ]);
+      return healthResponse(Object.fromEntries(checks), client.roles.has('reader'));
+    },
+  });
+}
 
 /** The checks name other orderers and their faults, so only readers see them. */
-function healthResponse(
-  checks: HealthJson['checks'],
-  showsChecks = true,
-): ReturnType<OrdererRoute['handler']> {
+function healthResponse(checks: HealthJson['checks'], showsChecks = true): HttpResponse {
   const passes = Object.values(checks).every(({ status }) => status === 'pass');
   const body: HealthJson = { status: passes ? 'pass' : 'fail', checks: showsChecks ? checks : {} };
   const headers = passes ? noStore : { ...noStore, 'retry-after': '1' };
-  return httpResponse(jsonType, JSON.stringify(body), headers, passes ? 200 : 503);
+  return jsonResponse(body, headers, passes ? 200 : 503);
 }

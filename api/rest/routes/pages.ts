@@ -1,20 +1,25 @@
-/** Routes for browsers: the reference page, and the scripts and styles of all pages. */
+/** Routes for the OpenAPI document, the reference page that is made from it, and the scripts and styles of all pages. */
 import { createHash } from 'node:crypto';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
+import type { FastifyRequest } from 'fastify';
 import { type Assets, type Encoded, getAssets, selectEncoding } from '../../dashboard/assets.ts';
 import { securityHeaders } from '../../dashboard/html.ts';
 import type { OpenApiDocument } from '../../dashboard/reference/document.ts';
 import { writeReference } from '../../dashboard/reference/page.ts';
 import { problem, problems } from '../../http/errors.ts';
-import { htmlType } from '../../http/media-types.ts';
+import { htmlType, jsonType } from '../../http/media-types.ts';
 import {
   type HttpResponse,
   httpResponse,
   immutable,
+  jsonResponse,
   noCache,
-  type OrdererRequest,
-  type OrdererRoute,
-} from '../route.ts';
+  type ResponseHeaders,
+} from '../../http/responses.ts';
+import type { App } from '../context.ts';
+import { readOpenApi } from '../openapi.ts';
+import { responses } from '../schemas/operations.ts';
+import { anyText, named } from '../schemas/parameters.ts';
 import { plainText } from '../schemas/values.ts';
 
 const pageType = `${htmlType}; charset=utf-8`;
@@ -27,37 +32,81 @@ export function pageResponse(write: (assets: Assets | undefined) => string): Htt
 
 /** `tag` names the content. Each encoding of it has an ETag of its own. */
 function encodedResponse(
-  { headers }: OrdererRequest,
+  { headers }: Pick<FastifyRequest, 'headers'>,
   content: Encoded,
   tag: string,
-  moreHeaders: HttpResponse['headers'],
+  moreHeaders: ResponseHeaders,
 ): HttpResponse {
   const encoding = selectEncoding(`${headers['accept-encoding'] ?? ''}`);
   return httpResponse(content.type, content[encoding], {
     ...moreHeaders,
     ...(encoding !== 'identity' && { 'content-encoding': encoding }),
     etag: `"${tag}.${encoding}"`,
-    // This replaces the dispatcher's header, which may name `origin`.
+    // This replaces the header of the hooks, which may name `origin`.
     vary: 'accept-encoding, origin',
   });
 }
 
-export const assetRoute: OrdererRoute = {
-  scope: 'orderer',
-  method: 'GET',
-  path: '/assets/{name}',
-  operationId: 'getAsset',
-  summary: 'Scripts and styles of the dashboard',
-  produces: { 'text/javascript': plainText, 'text/css': plainText },
-  handler(request) {
-    const name = request.path['name'] ?? '';
-    const file = getAssets()?.files.get(name);
-    if (file === undefined) return problem('not-found', `The dashboard has no file "${name}".`);
-    return encodedResponse(request, file, name, {
-      ...immutable,
-      'x-content-type-options': 'nosniff',
-    });
-  },
+export async function pageRoutes(app: App): Promise<void> {
+  app.route({
+    method: 'GET',
+    url: '/assets/:name',
+    schema: {
+      operationId: 'getAsset',
+      summary: 'Scripts and styles of the dashboard',
+      params: named({ name: anyText }),
+      response: responses({ 'text/javascript': plainText, 'text/css': plainText }),
+    },
+    config: { role: 'none' },
+    handler(request) {
+      const { name } = request.params;
+      const file = getAssets()?.files.get(name);
+      if (file === undefined) return problem('not-found', `The dashboard has no file "${name}".`);
+      return encodedResponse(request, file, name, {
+        ...immutable,
+        'x-content-type-options': 'nosniff',
+      });
+    },
+  });
+
+  app.route({
+    method: 'GET',
+    url: '/docs',
+    schema: {
+      operationId: 'getReference',
+      summary: 'Reference of this interface, for browsers',
+      response: responses({ [htmlType]: plainText }),
+    },
+    config: { role: 'none' },
+    handler(request) {
+      const { version } = app.api.port;
+      const assets = getAssets();
+      if (reference?.version !== version || reference.assets !== assets)
+        reference = makeReference(version, assets, readOpenApi(app, ''));
+      const headers = { ...noCache, ...securityHeaders(assets) };
+      return encodedResponse(request, reference.content, reference.tag, headers);
+    },
+  });
+
+  app.route({
+    method: 'GET',
+    url: '/openapi.json',
+    schema: {
+      operationId: 'getOpenApi',
+      summary: 'OpenAPI 3.1 document of this interface',
+      response: responses({ [jsonType]: openApiSchema }),
+    },
+    config: { role: 'none' },
+    handler: ({ location }) => jsonResponse(readOpenApi(app, location.prefix), noCache),
+  });
+}
+
+/** The schema of the document itself. Its parts are those that the standard defines. */
+const openApiSchema = {
+  description: 'An OpenAPI 3.1 document.',
+  type: 'object',
+  properties: { openapi: plainText },
+  required: ['openapi', 'info', 'paths', 'components'],
 };
 
 type Reference = {
@@ -77,21 +126,3 @@ function makeReference(version: string, assets: Assets | undefined, document: ob
   const tag = createHash('sha256').update(identity).digest('hex').slice(0, 32);
   return { version, assets, content, tag };
 }
-
-/** `getDocument` returns the OpenAPI document, which describes this route, too. */
-export const createReferenceRoute = (getDocument: (version: string) => object): OrdererRoute => ({
-  scope: 'orderer',
-  method: 'GET',
-  path: '/docs',
-  operationId: 'getReference',
-  summary: 'Reference of this interface, for browsers',
-  produces: { [htmlType]: plainText },
-  handler(request) {
-    const { version } = request.port;
-    const assets = getAssets();
-    if (reference?.version !== version || reference.assets !== assets)
-      reference = makeReference(version, assets, getDocument(version));
-    const headers = { ...noCache, ...securityHeaders(assets) };
-    return encodedResponse(request, reference.content, reference.tag, headers);
-  },
-});

@@ -3,44 +3,86 @@ import { encodeList } from '../../../ledger/envelope.ts';
 import type { BlockNumber } from '../../../ledger/types.ts';
 import { isProblem } from '../../http/errors.ts';
 import { blocksType } from '../../http/media-types.ts';
+import { type HandlerResult, httpResponse, noStore } from '../../http/responses.ts';
 import type { CancelSignal, ChannelPort } from '../../port.ts';
-import { type ChannelContext, channelRoute, httpResponse, noStore } from '../route.ts';
-import { blockStartParameter, integerParameter } from '../schemas/parameters.ts';
+import { resolveBlock } from '../block-names.ts';
+import type { ChannelContext } from '../channel-contexts.ts';
+import type { App } from '../context.ts';
+import { responses } from '../schemas/operations.ts';
+import { blockStart, integerParameter, parameter, query } from '../schemas/parameters.ts';
 import { binary } from '../schemas/values.ts';
-import { resolveBlockNumber } from './blocks.ts';
 
 /** A response ends with the block that reaches this size. */
 const responseBytesMax = 4 << 20;
 /** A part of it ends with the block that reaches this size. */
 const partBytes = 1 << 19;
 
-export const storedBlocksRoute = channelRoute({
-  method: 'GET',
-  path: '/blocks/stored',
-  operationId: 'listStoredBlocks',
-  summary:
-    'A range of blocks in stored form: common.Block, each preceded by its length as a varint',
-  parameters: {
-    from: blockStartParameter('First block', 'oldest'),
-    limit: integerParameter('Maximum number of blocks', 1, 1000, 1000),
-  },
-  produces: { [blocksType]: binary },
-  isLarge: true,
-  readsNewest: ({ query }) => query.from === 'latest',
-  async handler({ channel, query }) {
-    const from = resolveBlockNumber(channel, query.from);
-    const parts = storedParts(channel.port, from, query.limit);
-    const first = await parts.next();
-    if (!first.done) {
-      const all = prepend([first.value], parts);
-      return { kind: 'parts', type: blocksType, headers: noStore, parts: all };
-    }
-    const firstBlock = await channel.blockCache.read(from);
-    return isProblem(firstBlock)
-      ? firstBlock
-      : httpResponse(blocksType, encodeList([firstBlock.bytes]), noStore);
-  },
-});
+export async function storedBlockRoutes(app: App): Promise<void> {
+  app.route({
+    method: 'GET',
+    url: '/blocks/stored',
+    schema: {
+      operationId: 'listStoredBlocks',
+      summary:
+        'A range of blocks in stored form: common.Block, each preceded by its length as a varint',
+      querystring: query({
+        from: parameter('First block, by number or time', blockStart, 'oldest'),
+        limit: integerParameter('Maximum number of blocks', 1, 1000, 1000),
+      }),
+      response: responses({ [blocksType]: binary }),
+    },
+    config: { isLarge: true, readsNewest: ({ from }) => from === 'latest' },
+    async handler({ channel, query }) {
+      const from = await resolveBlock(channel.port, query.from, 'from');
+      if (typeof from === 'object') return from;
+      return readStored(channel, from, query.limit);
+    },
+  });
+
+  app.route({
+    method: 'GET',
+    url: '/blocks/stored/stream',
+    schema: {
+      operationId: 'streamStoredBlocks',
+      summary:
+        'Blocks in stored form, then new ones as they are certified; an empty item is a heartbeat',
+      querystring: query({
+        from: parameter(
+          'First block. The stream waits for a number that no block has yet',
+          blockStart,
+          'oldest',
+        ),
+      }),
+      response: responses({ [blocksType]: binary }),
+    },
+    config: { readsNewest: ({ from }) => from === 'latest' },
+    async handler({ channel, query, getSignal }) {
+      const from = await resolveBlock(channel.port, query.from, 'from');
+      if (typeof from === 'object') return from;
+      const first = from < channel.port.height ? await channel.blockCache.read(from) : undefined;
+      if (first !== undefined && isProblem(first)) return first;
+      const chunks = streamStored(channel, from, app.api.limits.heartbeatIntervalMs, getSignal());
+      return { kind: 'stream' as const, type: blocksType, chunks };
+    },
+  });
+}
+
+export async function readStored(
+  { port, blockCache }: Pick<ChannelContext, 'port' | 'blockCache'>,
+  from: BlockNumber,
+  countMax: number,
+): Promise<HandlerResult> {
+  const parts = storedParts(port, from, countMax);
+  const first = await parts.next();
+  if (!first.done) {
+    const all = prepend([first.value], parts);
+    return { kind: 'parts', type: blocksType, headers: noStore, parts: all };
+  }
+  const firstBlock = await blockCache.read(from);
+  return isProblem(firstBlock)
+    ? firstBlock
+    : httpResponse(blocksType, encodeList([firstBlock.bytes]), noStore);
+}
 
 /** Reads the next blocks when the client has received the previous ones, and keeps only those. */
 async function* storedParts(
@@ -70,29 +112,6 @@ async function* prepend<T>(first: T[], rest: AsyncGenerator<T, void, void>) {
   yield first.pop() as T;
   yield* rest;
 }
-
-export const storedStreamRoute = channelRoute({
-  method: 'GET',
-  path: '/blocks/stored/stream',
-  operationId: 'streamStoredBlocks',
-  summary:
-    'Blocks in stored form, then new ones as they are certified; an empty item is a heartbeat',
-  parameters: {
-    from: blockStartParameter(
-      'First block. The stream waits for a block that does not exist yet',
-      'oldest',
-    ),
-  },
-  produces: { [blocksType]: binary },
-  readsNewest: ({ query }) => query.from === 'latest',
-  async handler({ channel, query, limits, getSignal }) {
-    const from = resolveBlockNumber(channel, query.from);
-    const first = from < channel.port.height ? await channel.blockCache.read(from) : undefined;
-    if (first !== undefined && isProblem(first)) return first;
-    const chunks = streamStored(channel, from, limits.heartbeatIntervalMs, getSignal());
-    return { kind: 'stream', type: blocksType, chunks };
-  },
-});
 
 const heartbeat = encodeList([new Uint8Array(0)]);
 

@@ -1,13 +1,16 @@
 /** Routes that stream blocks, headers or transactions as server-sent events (`chain-stream.ts`). */
 
+import { isProblem } from '../../http/errors.ts';
 import { formatPosition } from '../../http/event-stream.ts';
 import { eventsType } from '../../http/media-types.ts';
-import { compactText } from '../../http/respond.ts';
+import { compactText } from '../../http/responses.ts';
 import type { HeaderEventJson } from '../../json-types.ts';
-import type { ParsedBlock, TransactionDetail } from '../block-cache.ts';
+import type { ChannelPort } from '../../port.ts';
+import type { BlockView, ParsedBlock, TransactionDetail } from '../block-cache.ts';
 import { type EventFormat, openStream } from '../chain-stream.ts';
-import { channelRoute } from '../route.ts';
-import { blockStartParameter, uint64Parameter } from '../schemas/parameters.ts';
+import type { App } from '../context.ts';
+import { lastEventIdHeader, responses } from '../schemas/operations.ts';
+import { blockStart, parameter, query, uint64Text } from '../schemas/parameters.ts';
 import { plainText } from '../schemas/values.ts';
 import type { schemas } from '../schemas.ts';
 import { base64 } from '../text.ts';
@@ -17,14 +20,16 @@ import { detailParameter } from './blocks.ts';
 import { indexParameter } from './transaction-lists.ts';
 
 const rangeParameters = {
-  from: blockStartParameter(
-    'First block. The stream waits for a block that does not exist yet',
+  from: parameter(
+    'First block, by number or time. The stream waits for a block that does not exist yet',
+    blockStart,
     'latest',
   ),
-  until: uint64Parameter('Last block. Without it, the stream follows the chain', undefined),
+  until: parameter('Last block. Without it, the stream follows the chain', uint64Text, undefined),
 };
 
-const statusDescriptions = {
+const statuses = {
+  200: 'Success',
   204: 'The client already has the block `until`. An EventSource stops reconnecting',
 };
 
@@ -38,86 +43,95 @@ const producesEvents = (name: string, schema: keyof typeof schemas) => ({
 const eventText = (id: number | string, name: string, json: string): string =>
   `id: ${id}\nevent: ${name}\ndata: ${json}\n\n`;
 
-/** One event for each block. */
-const eventPerBlock = (name: string, toJson: (block: ParsedBlock) => string): EventFormat => ({
+export const blockEvents = (detail: TransactionDetail): EventFormat<BlockView> => ({
   hasIndexes: false,
-  events: (block) => ({ chunk: compactText(eventText(block.number, name, toJson(block))) }),
+  read: (blockCache, number) => blockCache.readView(number, detail),
+  events: ({ head, text }) => ({ chunk: compactText(eventText(head.number, 'block', text())) }),
 });
 
-export const blockEvents = (detail: TransactionDetail): EventFormat =>
-  eventPerBlock('block', (block) => block.toJson(detail));
+export async function streamRoutes(app: App): Promise<void> {
+  app.route({
+    method: 'GET',
+    url: '/blocks/stream',
+    schema: {
+      operationId: 'streamBlocks',
+      summary:
+        'Certified blocks as server-sent events, in order, without gaps; `Last-Event-ID` resumes',
+      querystring: query({ ...rangeParameters, transactions: detailParameter }),
+      headers: lastEventIdHeader,
+      response: responses(producesEvents('block', 'Block'), { statuses }),
+    },
+    handler: (request) =>
+      openStream(request, request.query, blockEvents(request.query.transactions)),
+  });
 
-export const blockStreamRoute = channelRoute({
-  method: 'GET',
-  path: '/blocks/stream',
-  operationId: 'streamBlocks',
-  summary:
-    'Certified blocks as server-sent events, in order, without gaps; `Last-Event-ID` resumes',
-  parameters: { ...rangeParameters, transactions: detailParameter },
-  produces: producesEvents('block', 'Block'),
-  requestHeaders: ['Last-Event-ID'],
-  statusDescriptions,
-  handler(request) {
-    const { from, until, transactions } = request.query;
-    return openStream(request, { from, index: 0, until }, blockEvents(transactions));
-  },
-});
+  app.route({
+    method: 'GET',
+    url: '/headers/stream',
+    schema: {
+      operationId: 'streamHeaders',
+      summary:
+        'Headers with certificates as server-sent events, and config blocks: for light clients',
+      querystring: query(rangeParameters),
+      headers: lastEventIdHeader,
+      response: responses(producesEvents('header', 'HeaderEvent'), { statuses }),
+    },
+    handler: (request) => openStream(request, request.query, headerEvents),
+  });
+
+  app.route({
+    method: 'GET',
+    url: '/transactions/stream',
+    schema: {
+      operationId: 'streamTransactions',
+      summary:
+        'Certified transactions by creator or type as server-sent events; `Last-Event-ID` resumes',
+      querystring: query({
+        ...rangeParameters,
+        index: indexParameter,
+        ...filterParameters,
+        decode: decodeParameter,
+      }),
+      headers: lastEventIdHeader,
+      response: responses(producesEvents('transaction', 'ListedTransaction'), { statuses }),
+    },
+    handler(request) {
+      const { creator, type, decode } = request.query;
+      const options = { creator, type, decode, hasPlace: true };
+      const scan = new TransactionScan(app.api.crypto.sha256, options);
+      return openStream(request, request.query, transactionEvents(request.channel.port, scan));
+    },
+  });
+}
 
 /** A config block comes whole: it names the consenters that sign the following headers. */
-const headerEvents = eventPerBlock('header', ({ header, bytes }) => {
-  const event: HeaderEventJson =
-    header.kind === 'config' ? { ...header, configBlock: base64(bytes) } : header;
-  return JSON.stringify(event);
-});
-
-export const headerStreamRoute = channelRoute({
-  method: 'GET',
-  path: '/headers/stream',
-  operationId: 'streamHeaders',
-  summary: 'Headers with certificates as server-sent events, and config blocks: for light clients',
-  parameters: rangeParameters,
-  produces: producesEvents('header', 'HeaderEvent'),
-  requestHeaders: ['Last-Event-ID'],
-  statusDescriptions,
-  handler(request) {
-    const { from, until } = request.query;
-    return openStream(request, { from, index: 0, until }, headerEvents);
+const headerEvents: EventFormat<HeaderEventJson> = {
+  hasIndexes: false,
+  async read(blockCache, number) {
+    const head = await blockCache.readHead(number);
+    if (isProblem(head)) return head;
+    if (head.header.kind !== 'config') return head.header;
+    const block = await blockCache.read(number);
+    return isProblem(block) ? block : { ...block.head.header, configBlock: base64(block.bytes) };
   },
-});
+  events: (event) => ({
+    chunk: compactText(eventText(event.number, 'header', JSON.stringify(event))),
+  }),
+};
 
-/** Each block ends with its number as an id, so that a client without matches advances, too. */
-const transactionEvents = (scan: TransactionScan): EventFormat => ({
+/** A block ends with its number as an id, so that a client without matches advances, too. */
+const transactionEvents = (port: ChannelPort, scan: TransactionScan): EventFormat<ParsedBlock> => ({
   hasIndexes: true,
+  skipBlocks: (from) => scan.skipBlocks(port, from),
+  read: (blockCache, number) => blockCache.read(number),
   async events(block, from) {
+    const { number } = block.head;
     const { matches, next } = await scan.nextSlice(block, from, Number.POSITIVE_INFINITY);
     const text = matches
-      .map(({ index, text }) => eventText(`${block.number}:${index}`, 'transaction', text))
+      .map(({ index, text }) => eventText(`${number}:${index}`, 'transaction', text))
       .join('');
     return next < block.envelopes.length
       ? { chunk: compactText(text), next }
-      : { chunk: compactText(text + formatPosition(block.number)) };
-  },
-});
-
-export const transactionStreamRoute = channelRoute({
-  method: 'GET',
-  path: '/transactions/stream',
-  operationId: 'streamTransactions',
-  summary:
-    'Certified transactions by creator or type as server-sent events; `Last-Event-ID` resumes',
-  parameters: {
-    ...rangeParameters,
-    index: indexParameter,
-    ...filterParameters,
-    decode: decodeParameter,
-  },
-  produces: producesEvents('transaction', 'ListedTransaction'),
-  requestHeaders: ['Last-Event-ID'],
-  statusDescriptions,
-  handler(request) {
-    const { from, index, until, creator, type, decode } = request.query;
-    const options = { creator, type, decode, hasPlace: true };
-    const scan = new TransactionScan(request.crypto.sha256, options);
-    return openStream(request, { from, index, until }, transactionEvents(scan));
+      : { chunk: compactText(text + formatPosition(number)) };
   },
 });

@@ -1,18 +1,23 @@
 /** Route that submits one transaction or a list, and waits for the requested stage. */
 
+import type { FastifyRequest } from 'fastify';
 import { isProblem, type Problem, problem, problems, schemaProblem } from '../../http/errors.ts';
-import { envelopesType, jsonType, octetStreamType, textType } from '../../http/media-types.ts';
-import type { ItemJson, TransactionJson } from '../../json-types.ts';
-import type { ItemResult, ListResult, TransactionStage } from '../../port.ts';
-import { parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import {
-  type ChannelContext,
-  channelRoute,
-  type HttpResponse,
-  httpResponse,
-  noStore,
-} from '../route.ts';
-import { enumParameter, integerParameter } from '../schemas/parameters.ts';
+  envelopesType,
+  jsonType,
+  mediaTypeOf,
+  octetStreamType,
+  textType,
+} from '../../http/media-types.ts';
+import { type HttpResponse, httpResponse, noStore } from '../../http/responses.ts';
+import type { ItemJson, TransactionJson } from '../../json-types.ts';
+import { keepConnection } from '../../limits/connection-limit.ts';
+import type { ItemResult, ListResult, TransactionStage } from '../../port.ts';
+import type { ChannelContext } from '../channel-contexts.ts';
+import type { Api, App } from '../context.ts';
+import { parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
+import { bodyOf, idempotencyKeyHeader, responses } from '../schemas/operations.ts';
+import { enumParameter, query, timeoutParameter, type ValueOf } from '../schemas/parameters.ts';
 import { arrayOf, binary, plainText } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 import { readSubmission } from '../submission.ts';
@@ -21,70 +26,111 @@ import { placeJson, readPlaceJson } from './transactions.ts';
 type AdmittedItem = Extract<ItemResult, { kind: 'admitted' }>;
 type RejectedItem = Extract<ItemResult, { kind: 'rejected' }>;
 
-export const submitRoute = channelRoute({
-  method: 'POST',
-  path: '/transactions',
+export const submitSchema = {
   operationId: 'submitTransactions',
   summary: 'Submit one transaction or a list; `Idempotency-Key` makes it safe to repeat data',
-  parameters: {
+  querystring: query({
     wait: enumParameter('Stage to wait for', ['admitted', 'decided', 'certified'], 'admitted'),
-    timeout: integerParameter('Maximum time to wait, in seconds', 0, 120, 30),
+    timeout: timeoutParameter,
     sign: enumParameter(
       'The octet-stream is data that this orderer wraps in an envelope and signs',
       ['orderer'],
       undefined,
     ),
     results: enumParameter('Items of a list to include in the response', ['all', 'refused'], 'all'),
-  },
-  consumes: {
+  }),
+  headers: idempotencyKeyHeader,
+  body: bodyOf({
     [jsonType]: { oneOf: [schemaRef('Submission'), arrayOf(schemaRef('Submission'))] },
     [octetStreamType]: binary,
     [envelopesType]: binary,
     [textType]: plainText,
-  },
-  produces: { [jsonType]: { oneOf: [schemaRef('Transaction'), arrayOf(schemaRef('Item'))] } },
-  requestHeaders: ['Idempotency-Key'],
-  responseHeaders: ['Location', 'Link', 'Verbatim-Accepted', 'Verbatim-Rejected'],
-  statusDescriptions: { 202: 'Accepted, but the requested stage was not reached in time' },
-  async handler(request) {
-    const { channel, client, basePath, limits, query, contentType, body, getSignal } = request;
-    const { wait, sign, results } = query;
-    if (sign !== undefined && contentType !== octetStreamType) {
-      return schemaProblem('sign', `requires the content type ${octetStreamType}`);
-    }
-    const key = parseIdempotencyKey(request.headers['idempotency-key']);
-    if (typeof key === 'object') return key;
-    const { port } = channel;
-    const submission = await readSubmission(port, body, {
-      client,
-      contentType,
-      isData: sign !== undefined || contentType === textType,
-      hasKey: key !== undefined,
-      itemsMax: limits.itemsMax,
-    });
-    if (isProblem(submission)) return submission;
-    const { list, isSingle, invalidItems = noItems } = submission;
-    if (key !== undefined) {
-      const options = { wait, timeoutMs: query.timeout * 1000, signal: getSignal() };
-      const { result, refusedItems } = await submitWithKey(request, key, submission, options);
-      if (!isSingle) return listResponse(result, refusedItems, wait, results === 'refused');
-      return refusedItems.get(0) ?? singleResponse(channel, basePath, result.item(0), wait);
-    }
-    const submitted = port.submit(list, {
-      wait,
-      timeoutMs: query.timeout * 1000,
-      ...(wait !== 'admitted' && { signal: getSignal() }),
-    });
-    // The callback must not use `list`, so that it can be freed while the client waits.
-    return submitted.then((result) => {
-      if (result === undefined)
-        return problem('malformed-body', 'The list cannot be split into envelopes.');
-      return isSingle
-        ? singleResponse(channel, basePath, result.item(0), wait)
-        : listResponse(result, invalidItems, wait, results === 'refused');
-    });
-  },
-});
+  }),
+  response: responses(
+    { [jsonType]: { oneOf: [schemaRef('Transaction'), arrayOf(schemaRef('Item'))] } },
+    {
+      headers: ['Location', 'Link', 'Verbatim-Accepted', 'Verbatim-Rejected'],
+      statuses: {
+        200: 'Success',
+        202: 'Accepted, but the requested stage was not reached in time',
+      },
+    },
+  ),
+};
+
+export async function submitRoutes(app: App): Promise<void> {
+  app.route({
+    method: 'POST',
+    url: '/transactions',
+    schema: submitSchema,
+    config: { role: 'writer' },
+    handler: (request) => submit(app.api, request),
+  });
+}
+
+/** The part of fastify's request that `submission-server.ts` provides, too. */
+export type SubmitRequest = Pick<
+  FastifyRequest,
+  'channel' | 'client' | 'location' | 'headers' | 'socket' | 'getSignal'
+> & {
+  readonly query: ValueOf<typeof submitSchema.querystring>;
+  readonly body: Uint8Array;
+};
+
+export async function submit(api: Api, request: SubmitRequest): Promise<HttpResponse | Problem> {
+  const {
+    channel,
+    client,
+    location: { basePath },
+    query,
+    body,
+    socket,
+    getSignal,
+  } = request;
+  const contentType = mediaTypeOf(request.headers['content-type']);
+  const { wait, sign, results } = query;
+  if (sign !== undefined && contentType !== octetStreamType) {
+    return schemaProblem('sign', `requires the content type ${octetStreamType}`);
+  }
+  const key = parseIdempotencyKey(request.headers['idempotency-key']);
+  if (typeof key === 'object') return key;
+  const { port } = channel;
+  const submission = await readSubmission(port, body, {
+    client,
+    contentType,
+    isData: sign !== undefined || contentType === textType,
+    hasKey: key !== undefined,
+    itemsMax: api.limits.itemsMax,
+  });
+  if (isProblem(submission)) return submission;
+  const { list, isSingle, invalidItems = noItems } = submission;
+  if (key !== undefined) {
+    const options = { wait, timeoutMs: query.timeout * 1000, signal: getSignal() };
+    const { result, refusedItems } = await submitWithKey(
+      { api, channel, client },
+      key,
+      submission,
+      options,
+    );
+    if (!isSingle) return listResponse(result, refusedItems, wait, results === 'refused');
+    return refusedItems.get(0) ?? singleResponse(channel, basePath, result.item(0), wait);
+  }
+  const submitted = port.submit(list, {
+    wait,
+    timeoutMs: query.timeout * 1000,
+    ...(wait !== 'admitted' && { signal: getSignal() }),
+  });
+  // The callback must not use `list`, so that it can be freed while the client waits.
+  return submitted.then((result) => {
+    if (result === undefined)
+      return problem('malformed-body', 'The list cannot be split into envelopes.');
+    // A writer that signs its envelopes needs no other credentials to keep its connection.
+    if (result.admittedCount > 0) keepConnection(socket);
+    return isSingle
+      ? singleResponse(channel, basePath, result.item(0), wait)
+      : listResponse(result, invalidItems, wait, results === 'refused');
+  });
+}
 
 const noItems: ReadonlyMap<number, Problem> = new Map();
 

@@ -1,13 +1,23 @@
 /** Routes that list transactions in pages. */
+
 import { isProblem } from '../../http/errors.ts';
 import { jsonType } from '../../http/media-types.ts';
-import { channelRoute, httpResponse, noStore } from '../route.ts';
-import { blockStartParameter, integerParameter } from '../schemas/parameters.ts';
+import { httpResponse, noStore } from '../../http/responses.ts';
+import { isHash, resolveBlock, resolveStart } from '../block-names.ts';
+import type { App } from '../context.ts';
+import { responses } from '../schemas/operations.ts';
+import {
+  blockParams,
+  blockStart,
+  integerParameter,
+  parameter,
+  query,
+} from '../schemas/parameters.ts';
 import { arrayOf } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 import { decodeParameter } from '../transaction-content.ts';
 import { filterParameters, TransactionScan } from '../transaction-scan.ts';
-import { blockHeaders, findBlock, isNamedByHash, resolveBlockNumber } from './blocks.ts';
+import { blockHeaders } from './blocks.ts';
 
 /** A page ends soon after its JSON has reached this length; `Link` has the next one. */
 const pageLengthMax = 4 << 20;
@@ -32,101 +42,128 @@ function nextLink(
   return { link: `<${path}?${new URLSearchParams(pairs)}>; rel="next"` };
 }
 
-export const blockTransactionsRoute = channelRoute({
-  method: 'GET',
-  path: '/blocks/{block}/transactions',
-  operationId: 'listBlockTransactions',
-  summary: 'A page of the transactions of a block; the header `Link` has the URL of the next page',
-  parameters: {
-    from: integerParameter('Index of the first transaction', 0, indexMax, 0),
-    limit: limitParameter,
-    decode: decodeParameter,
-  },
-  produces: { [jsonType]: arrayOf(schemaRef('ListedTransaction')) },
-  responseHeaders: ['Link'],
-  isLarge: true,
-  readsNewest: ({ path }) => path['block'] === 'latest',
-  async handler({ channel, client, crypto, basePath, path, query: { from, limit, decode } }) {
-    const block = await findBlock(channel, path['block'] ?? '');
-    if (isProblem(block)) return block;
-    const scan = new TransactionScan(crypto.sha256, { decode, hasPlace: false });
-    const count = block.envelopes.length;
-    const texts: string[] = [];
-    let next = from;
-    for (let length = 0; next < count && texts.length < limit && length < pageLengthMax; ) {
-      const slice = await scan.nextSlice(block, next, limit - texts.length);
-      for (const { text } of slice.matches) {
-        texts.push(text);
-        length += text.length;
+export async function transactionListRoutes(app: App): Promise<void> {
+  app.route({
+    method: 'GET',
+    url: '/blocks/:block/transactions',
+    schema: {
+      operationId: 'listBlockTransactions',
+      summary:
+        'A page of the transactions of a block; the header `Link` has the URL of the next page',
+      params: blockParams,
+      querystring: query({
+        from: integerParameter('Index of the first transaction', 0, indexMax, 0),
+        limit: limitParameter,
+        decode: decodeParameter,
+      }),
+      response: responses(
+        { [jsonType]: arrayOf(schemaRef('ListedTransaction')) },
+        { headers: ['Link'] },
+      ),
+    },
+    config: { isLarge: true, readsNewest: ({ block }) => block === 'latest' },
+    async handler({
+      channel,
+      client,
+      location: { basePath },
+      params,
+      query: { from, limit, decode },
+    }) {
+      const number = await resolveBlock(channel.port, params.block);
+      const block = typeof number === 'object' ? number : await channel.blockCache.read(number);
+      if (isProblem(block)) return block;
+      const scan = new TransactionScan(app.api.crypto.sha256, { decode, hasPlace: false });
+      const count = block.envelopes.length;
+      const texts: string[] = [];
+      let next = from;
+      for (let length = 0; next < count && texts.length < limit && length < pageLengthMax; ) {
+        const slice = await scan.nextSlice(block, next, limit - texts.length);
+        for (const { text } of slice.matches) {
+          texts.push(text);
+          length += text.length;
+        }
+        next = slice.next;
       }
-      next = slice.next;
-    }
-    // Not `latest`, which may be another block by then.
-    const name = isNamedByHash(path) ? block.header.hash : block.number;
-    const nextPath = `${basePath}/blocks/${name}/transactions`;
-    return httpResponse(jsonType, `[${texts.join()}]`, {
-      ...blockHeaders(client, path, block, `${from}-${next}.${decode ?? 'plain'}`),
-      ...(next < count && nextLink(nextPath, { from: next, limit, decode })),
-    });
-  },
-});
+      // Not `latest`, which may be another block by then.
+      const name = isHash(params.block) ? params.block : block.head.number;
+      const nextPath = `${basePath}/blocks/${name}/transactions`;
+      return httpResponse(jsonType, `[${texts.join()}]`, {
+        ...blockHeaders(client, params, block.head, `${from}-${next}.${decode ?? 'plain'}`),
+        ...(next < count && nextLink(nextPath, { from: next, limit, decode })),
+      });
+    },
+  });
+
+  app.route({
+    method: 'GET',
+    url: '/transactions',
+    schema: {
+      operationId: 'listTransactions',
+      summary:
+        'Certified transactions by creator or type, in order; follow `Link` until there is none',
+      querystring: query({
+        from: parameter('First block, by number or time', blockStart, 'oldest'),
+        index: indexParameter,
+        ...filterParameters,
+        limit: limitParameter,
+        decode: decodeParameter,
+      }),
+      response: responses(
+        { [jsonType]: arrayOf(schemaRef('ListedTransaction')) },
+        { headers: ['Link'] },
+      ),
+    },
+    config: { isLarge: true, readsNewest: ({ from }) => from === 'latest' },
+    async handler({ channel, location: { basePath }, query, getSignal }) {
+      const { creator, type, limit, decode } = query;
+      const scan = new TransactionScan(app.api.crypto.sha256, {
+        creator,
+        type,
+        decode,
+        hasPlace: true,
+      });
+      const signal = getSignal();
+      const { height } = channel.port;
+      const texts: string[] = [];
+      let length = 0;
+      const isFull = (): boolean =>
+        texts.length === limit ||
+        length >= pageLengthMax ||
+        scan.cost >= pageCostMax ||
+        signal.aborted;
+      const first = (await resolveStart(channel.port, query.from)) ?? height;
+      if (typeof first === 'object') return first;
+      let [from, index] = [first, query.index];
+      while (from < height && !isFull()) {
+        const wanted = await scan.skipBlocks(channel.port, from);
+        if (wanted > from) [from, index] = [wanted, 0];
+        if (from >= height) break;
+        const block = await channel.blockCache.read(from);
+        if (isProblem(block) && from === first) return block;
+        // The next page begins with this block, and reports its problem.
+        if (isProblem(block)) break;
+        do {
+          const slice = await scan.nextSlice(block, index, limit - texts.length);
+          for (const { text } of slice.matches) {
+            texts.push(text);
+            length += text.length;
+          }
+          index = slice.next;
+        } while (index < block.envelopes.length && !isFull());
+        if (index >= block.envelopes.length) [from, index] = [from + 1, 0];
+      }
+      const next = { from, index, creator, type, limit, decode };
+      // Not cached: the same transactions may have a next page later, which their ETag would not show.
+      return httpResponse(jsonType, `[${texts.join()}]`, {
+        ...noStore,
+        ...(from < height && nextLink(`${basePath}/transactions`, next)),
+      });
+    },
+  });
+}
 
 /**
  * The work of one request, in the units of `TransactionScan`: about 3,500 small blocks, 25,000
  * small transactions, or 16 MiB.
  */
 const pageCostMax = 16 << 20;
-
-export const transactionListRoute = channelRoute({
-  method: 'GET',
-  path: '/transactions',
-  operationId: 'listTransactions',
-  summary: 'Certified transactions by creator or type, in order; follow `Link` until there is none',
-  parameters: {
-    from: blockStartParameter('First block', 'oldest'),
-    index: indexParameter,
-    ...filterParameters,
-    limit: limitParameter,
-    decode: decodeParameter,
-  },
-  produces: { [jsonType]: arrayOf(schemaRef('ListedTransaction')) },
-  responseHeaders: ['Link'],
-  isLarge: true,
-  readsNewest: ({ query }) => query.from === 'latest',
-  async handler({ channel, crypto, basePath, query, getSignal }) {
-    const { creator, type, limit, decode } = query;
-    const scan = new TransactionScan(crypto.sha256, { creator, type, decode, hasPlace: true });
-    const signal = getSignal();
-    const { height } = channel.port;
-    const texts: string[] = [];
-    let length = 0;
-    const isFull = (): boolean =>
-      texts.length === limit ||
-      length >= pageLengthMax ||
-      scan.cost >= pageCostMax ||
-      signal.aborted;
-    const first = resolveBlockNumber(channel, query.from);
-    let [from, index] = [first, query.index];
-    while (from < height && !isFull()) {
-      const block = await channel.blockCache.read(from);
-      if (isProblem(block) && from === first) return block;
-      // The next page begins with this block, and reports its problem.
-      if (isProblem(block)) break;
-      do {
-        const slice = await scan.nextSlice(block, index, limit - texts.length);
-        for (const { text } of slice.matches) {
-          texts.push(text);
-          length += text.length;
-        }
-        index = slice.next;
-      } while (index < block.envelopes.length && !isFull());
-      if (index >= block.envelopes.length) [from, index] = [from + 1, 0];
-    }
-    const next = { from, index, creator, type, limit, decode };
-    // Not cached: the same transactions may have a next page later, which their ETag would not show.
-    return httpResponse(jsonType, `[${texts.join()}]`, {
-      ...noStore,
-      ...(from < height && nextLink(`${basePath}/transactions`, next)),
-    });
-  },
-});

@@ -5,19 +5,23 @@ import type { Place } from '../../../ledger/types.ts';
 import { makeReceipt } from '../../../ledger/verify/receipt.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
-import type { PlaceJson, TransactionJson } from '../../json-types.ts';
-import type { TransactionStage } from '../../port.ts';
-import { ParsedBlock } from '../block-cache.ts';
-import { readConfigBlocksBelow } from '../config-blocks.ts';
 import {
-  type ChannelContext,
-  channelRoute,
   type HttpResponse,
   httpResponse,
+  jsonResponse,
   noCache,
   noStore,
-} from '../route.ts';
-import { binary } from '../schemas/values.ts';
+} from '../../http/responses.ts';
+import type { PlaceJson, TransactionJson } from '../../json-types.ts';
+import type { TransactionStage } from '../../port.ts';
+import type { ParsedBlock } from '../block-cache.ts';
+import { placeIn } from '../block-head.ts';
+import type { ChannelContext } from '../channel-contexts.ts';
+import { readConfigBlocksBelow } from '../config-blocks.ts';
+import type { App } from '../context.ts';
+import { responses } from '../schemas/operations.ts';
+import { matching, named, query } from '../schemas/parameters.ts';
+import { binary, digest } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 import {
   contentAt,
@@ -39,11 +43,13 @@ export async function readPlaceJson(
   place: Place | undefined,
 ): Promise<PlaceJson | undefined> {
   if (place === undefined) return undefined;
-  const block = status === 'certified' ? await blockCache.read(place.block) : undefined;
-  return block instanceof ParsedBlock ? block.place(place.index) : placeJson(place);
+  const head = status === 'certified' ? await blockCache.readHead(place.block) : undefined;
+  return head === undefined || isProblem(head) ? placeJson(place) : placeIn(head, place.index);
 }
 
-const digestPattern = /^[0-9a-f]{64}$/;
+const idParams = named({
+  id: { description: 'The id of the transaction', ...matching(digest.pattern) },
+});
 
 type CertifiedTransaction = {
   readonly block: ParsedBlock;
@@ -56,7 +62,6 @@ async function findCertified(
   { port, blockCache }: ChannelContext,
   id: string,
 ): Promise<CertifiedTransaction | Problem> {
-  if (!digestPattern.test(id)) return invalidIdProblem;
   const status = await port.transaction(id);
   if (status?.status !== 'certified' || status.place === undefined) {
     const state = status === undefined ? 'unknown' : `${status.status}, not certified`;
@@ -70,42 +75,70 @@ async function findCertified(
   return { block, index, envelope };
 }
 
-const invalidIdProblem = schemaProblem('id', 'must be 64 lowercase hex digits');
+export async function transactionRoutes(app: App): Promise<void> {
+  app.route({
+    method: 'GET',
+    url: '/transactions/:id',
+    schema: {
+      operationId: 'getTransaction',
+      summary:
+        'Status and position of a transaction, with `decode` its data; as octet-stream, its envelope',
+      params: idParams,
+      querystring: query({ decode: decodeParameter }),
+      response: responses({ [jsonType]: schemaRef('Transaction'), [octetStreamType]: binary }),
+    },
+    async handler({ channel, params: { id }, query: { decode }, accept }) {
+      if (accept === octetStreamType) {
+        if (decode !== undefined)
+          return schemaProblem('decode', `requires \`Accept: ${jsonType}\``);
+        const transaction = await findCertified(channel, id);
+        if (isProblem(transaction)) return transaction;
+        return httpResponse(octetStreamType, transaction.envelope, noCache);
+      }
+      const status = await channel.port.transaction(id);
+      if (!status) return problem('no-such-transaction', `Transaction ${id} is unknown.`, { id });
+      if (decode !== undefined && status.status === 'certified') {
+        const transaction = await findCertified(channel, id);
+        return isProblem(transaction)
+          ? transaction
+          : decodedResponse(app.api.crypto, id, transaction, decode);
+      }
+      const block = await readPlaceJson(channel, status.status, status.place);
+      const body: TransactionJson = { id, status: status.status, ...(block && { block }) };
+      return jsonResponse(body, block?.hash === undefined ? noStore : noCache);
+    },
+  });
 
-export const transactionRoute = channelRoute({
-  method: 'GET',
-  path: '/transactions/{id}',
-  operationId: 'getTransaction',
-  summary:
-    'Status and position of a transaction, with `decode` its data; as octet-stream, its envelope',
-  parameters: { decode: decodeParameter },
-  produces: { [jsonType]: schemaRef('Transaction'), [octetStreamType]: binary },
-  async handler({ channel, crypto, path, query: { decode }, accept }) {
-    const id = path['id'] ?? '';
-    if (accept === octetStreamType) {
-      if (decode !== undefined) return schemaProblem('decode', `requires \`Accept: ${jsonType}\``);
-      const transaction = await findCertified(channel, id);
+  app.route({
+    method: 'GET',
+    url: '/transactions/:id/receipt',
+    schema: {
+      operationId: 'getReceipt',
+      summary: 'Proof that a transaction is in the chain, verifiable offline; 404 until certified',
+      params: idParams,
+      response: responses({ [jsonType]: schemaRef('Receipt') }),
+    },
+    config: { isLarge: true },
+    async handler({ channel, params }) {
+      const transaction = await findCertified(channel, params.id);
       if (isProblem(transaction)) return transaction;
-      return httpResponse(octetStreamType, transaction.envelope, noCache);
-    }
-    if (!digestPattern.test(id)) return invalidIdProblem;
-    const status = await channel.port.transaction(id);
-    if (!status) return problem('no-such-transaction', `Transaction ${id} is unknown.`, { id });
-    if (decode !== undefined && status.status === 'certified') {
-      const transaction = await findCertified(channel, id);
-      return isProblem(transaction)
-        ? transaction
-        : decodedResponse(crypto, id, transaction, decode);
-    }
-    const block = await readPlaceJson(channel, status.status, status.place);
-    const body: TransactionJson = { id, status: status.status, ...(block && { block }) };
-    return httpResponse(
-      jsonType,
-      JSON.stringify(body),
-      block?.hash === undefined ? noStore : noCache,
-    );
-  },
-});
+      // Not from the previous block, which may be pruned unless this is a config block.
+      const { number, lastConfig, etagPrefix } = transaction.block.head;
+      const configBlocks = await readConfigBlocksBelow(channel, Math.min(number, lastConfig + 1));
+      if (isProblem(configBlocks)) return configBlocks;
+      const { channel: name, genesis } = channel.port.chain();
+      const source = { channel: name, genesisHash: genesis, blockBytes: transaction.block.bytes };
+      const body = makeReceipt(app.api.crypto, {
+        ...source,
+        index: transaction.index,
+        configBlocks,
+      });
+      assert(body !== undefined, 'a block that has been parsed gives a receipt');
+      const headers = { ...noCache, etag: `"${etagPrefix}.${transaction.index}.receipt"` };
+      return jsonResponse(body, headers);
+    },
+  });
+}
 
 function decodedResponse(
   { sha256 }: Crypto,
@@ -116,30 +149,11 @@ function decodedResponse(
   const { content, data } = contentAt(sha256, block, index);
   const decoded = decodeData(data, decode);
   if (decoded.kind === 'undecodable') return problem('undecodable-data', decoded.why, { id });
-  const body: TransactionJson = { id, status: 'certified', block: block.place(index), ...content };
+  const body: TransactionJson = {
+    id,
+    status: 'certified',
+    block: placeIn(block.head, index),
+    ...content,
+  };
   return httpResponse(jsonType, withData(body, decoded.json), noCache);
 }
-
-export const receiptRoute = channelRoute({
-  method: 'GET',
-  path: '/transactions/{id}/receipt',
-  operationId: 'getReceipt',
-  summary: 'Proof that a transaction is in the chain, verifiable offline; 404 until certified',
-  parameters: {},
-  produces: { [jsonType]: schemaRef('Receipt') },
-  isLarge: true,
-  async handler({ channel, crypto, path }) {
-    const transaction = await findCertified(channel, path['id'] ?? '');
-    if (isProblem(transaction)) return transaction;
-    // Not from the previous block, which may be pruned unless this is a config block.
-    const { number, lastConfig } = transaction.block;
-    const configBlocks = await readConfigBlocksBelow(channel, Math.min(number, lastConfig + 1));
-    if (isProblem(configBlocks)) return configBlocks;
-    const { channel: name, genesis } = channel.port.chain();
-    const source = { channel: name, genesisHash: genesis, blockBytes: transaction.block.bytes };
-    const body = makeReceipt(crypto, { ...source, index: transaction.index, configBlocks });
-    const { etagPrefix } = transaction.block;
-    const headers = { ...noCache, etag: `"${etagPrefix}.${transaction.index}.receipt"` };
-    return httpResponse(jsonType, JSON.stringify(body), headers);
-  },
-});

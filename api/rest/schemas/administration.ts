@@ -1,6 +1,6 @@
 /** Schemas of the responses to the administrator's commands. */
-import type { InstallationJson, KeyProofJson, RestartJson } from '../../json-types.ts';
-import { arrayOf, base64, described, enumOf, object, text, uint, uint64 } from './values.ts';
+import type { ChannelJson, InstallationJson, KeyProofJson, RestartJson } from '../../json-types.ts';
+import { arrayOf, base64, bool, described, enumOf, object, text, uint, uint64 } from './values.ts';
 
 const addressById = { type: 'object', additionalProperties: text };
 
@@ -21,6 +21,16 @@ export const installation = object<InstallationJson>({
   ),
   keyErrors: arrayOf(text),
   restartChallenge: text,
+});
+
+export const channel = object<ChannelJson>({
+  name: text,
+  default: described(bool, 'True if the paths that name no channel serve this one.'),
+  status: enumOf('inactive', 'onboarding', 'active', 'failed'),
+  height: uint64,
+  ready: bool,
+  notReady: described(arrayOf(text), 'The readiness checks that fail, each with its cause.'),
+  url: described(text, 'The path below which the whole interface serves this channel.'),
 });
 
 export const restart = object<RestartJson>({ height: uint64 });

@@ -1,117 +1,83 @@
 /**
- * Query parameters. Each definition has the description, the schema for OpenAPI and the parser.
- * Unknown, repeated and invalid parameters are rejected, so that a typo is never ignored.
+ * Builds the schemas of parameters. `validation.ts` checks requests against them, and the OpenAPI
+ * document is made from them. Each schema has the type of its value, so that handlers are typed.
  */
-import { parse } from 'node:querystring';
-import type { BlockNumber } from '../../../ledger/types.ts';
-import { type Problem, schemaProblem } from '../../http/errors.ts';
-import type { Schema } from '../schemas.ts';
+import { type Schema, text, uint64 } from './values.ts';
 
-export type QueryParameter<T> = {
-  readonly description: string;
-  readonly schema: Schema;
-  /** Undefined if the text is not a valid value. */
-  readonly parse: (text: string) => T | undefined;
-  /** The value if the parameter is absent. */
-  readonly defaultValue: T;
+/** A schema whose valid values have the type `T`. The member `valueType` exists only as a type. */
+export type Typed<T> = Schema & { readonly valueType?: [T] };
+export type ValueOf<S> = S extends { readonly valueType?: [infer T] } ? T : unknown;
+
+type Members = Readonly<Record<string, Schema>>;
+export type Parameters<M extends Members> = Typed<{ readonly [K in keyof M]: ValueOf<M[K]> }> & {
+  readonly properties: M;
 };
 
-// biome-ignore lint/suspicious/noExplicitAny: a table of parameters of any type; `ParameterValues` has the types
-export type QueryParameters = Readonly<Record<string, QueryParameter<any>>>;
-export type ParameterValues<P extends QueryParameters> = {
-  readonly [Name in keyof P]: P[Name] extends QueryParameter<infer T> ? T : never;
-};
+/** The parameters of a query. Others are rejected, so that a typo is never ignored. */
+export function query<M extends Members>(properties: M): Parameters<M> {
+  return { type: 'object', properties, additionalProperties: false };
+}
 
-/** One of several fixed strings. */
-export function enumParameter<const T extends string, A extends T | undefined>(
+/** The parameters in a path, or the headers that a handler reads. */
+export function named<M extends Members>(properties: M): Parameters<M> {
+  return { type: 'object', properties };
+}
+
+/** Without a default, the value of an absent parameter is undefined. */
+export function parameter<T, D extends T | undefined>(
   description: string,
-  values: readonly T[],
-  defaultValue: A,
-): QueryParameter<T | A> {
-  const schema = { type: 'string', enum: values, ...(defaultValue && { default: defaultValue }) };
+  schema: Typed<T>,
+  defaultValue: D,
+): Typed<T | D> {
   return {
     description,
-    schema,
-    parse: (text) => values.find((value) => value === text),
-    defaultValue,
+    ...(schema as Schema),
+    ...(defaultValue !== undefined && { default: defaultValue }),
   };
 }
 
-/** An integer within a range. */
-export function integerParameter(
+/** One of several fixed strings. */
+export const enumParameter = <const T extends string, D extends T | undefined>(
   description: string,
-  min: number,
-  max: number,
+  values: readonly T[],
+  defaultValue: D,
+): Typed<T | D> => parameter<T, D>(description, { type: 'string', enum: values }, defaultValue);
+
+export const integerParameter = (
+  description: string,
+  minimum: number,
+  maximum: number,
   defaultValue: number,
-): QueryParameter<number> {
-  const parse = (text: string): number | undefined => {
-    const value = parseUint64(text);
-    return value !== undefined && value >= min && value <= max ? value : undefined;
-  };
-  const schema = { type: 'integer', minimum: min, maximum: max, default: defaultValue };
-  return { description, schema, parse, defaultValue };
-}
+): Typed<number> => parameter(description, { type: 'integer', minimum, maximum }, defaultValue);
 
-const uint64Schema = { type: 'string', pattern: '^(0|[1-9][0-9]{0,19})$' };
+export const matching = (pattern: string): Typed<string> => ({ type: 'string', pattern });
 
-/** A block number or a height. */
-export function uint64Parameter<A extends number | undefined>(
-  description: string,
-  defaultValue: A,
-): QueryParameter<number | A> {
-  return { description, schema: uint64Schema, parse: parseUint64, defaultValue };
-}
+/** JSON's numbers cannot hold 64 bits, so such values are strings, and `x-maximum` limits them. */
+const uint64Limit = { 'x-maximum': '18446744073709551615' };
+
+/** A block number or a height. `Number` rounds it above 2^53, far above every possible height. */
+export const uint64Text: Typed<string> = { ...uint64, ...uint64Limit };
+
+export const anyText: Typed<string> = text;
+
+/** RFC 3339. It names the first block whose time is this one or later. */
+const time =
+  '[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?(Z|[+-][0-9]{2}:[0-9]{2})';
+const starts = `oldest|latest|0|[1-9][0-9]{0,19}|${time}`;
 
 /** The first block of a range or stream. */
-export type BlockStart = BlockNumber | 'oldest' | 'latest';
+export const blockStart: Typed<string> = { ...matching(`^(${starts})$`), ...uint64Limit };
 
-export function blockStartParameter<A extends BlockStart | undefined>(
-  description: string,
-  defaultValue: A,
-): QueryParameter<BlockStart | A> {
-  const parse = (text: string): BlockStart | undefined =>
-    text === 'oldest' || text === 'latest' ? text : parseUint64(text);
-  const schema = { type: 'string', pattern: '^(oldest|latest|0|[1-9][0-9]{0,19})$' };
-  return { description, schema, parse, defaultValue };
-}
+export const channelParams = named({
+  channel: { description: 'The name of the channel', ...anyText },
+});
 
-/**
- * Parses a uint64 in canonical decimal form; undefined for anything else. Values above 2^53 are
- * rounded, but stay above every possible height.
- */
-export function parseUint64(text: string): number | undefined {
-  if (!/^(0|[1-9]\d{0,19})$/.test(text)) return undefined;
-  return text.length === 20 && text > '18446744073709551615' ? undefined : Number(text);
-}
+export const blockParams = named({
+  block: {
+    description: 'A block number, a block hash, `latest`, `oldest`, or a time in RFC 3339',
+    ...matching(`^(${starts}|[0-9a-f]{64})$`),
+    ...uint64Limit,
+  },
+});
 
-/** A block number or height for a message. Above 2^53 only its order of magnitude is known. */
-export const formatNumber = (value: number): string =>
-  Number.isSafeInteger(value) ? String(value) : `above ${Number.MAX_SAFE_INTEGER}`;
-
-/** `search`: what follows the question mark in the URL. */
-export function readQuery<P extends QueryParameters>(
-  search: string,
-  parameters: P,
-): ParameterValues<P> | Problem {
-  const query = parse(search);
-  const values: Record<string, unknown> = {};
-  for (const name in parameters) values[name] = parameters[name]?.defaultValue;
-  for (const name in query) {
-    const text = query[name];
-    const parameter = Object.hasOwn(parameters, name) ? parameters[name] : undefined;
-    if (parameter === undefined) {
-      const known = Object.keys(parameters).join(', ') || 'none';
-      return schemaProblem(name, `unknown parameter; this path supports: ${known}`);
-    }
-    if (typeof text !== 'string') return schemaProblem(name, 'given more than once');
-    const value = parameter.parse(text);
-    if (value === undefined) {
-      return schemaProblem(
-        name,
-        `invalid value; it must match ${JSON.stringify(parameter.schema)}`,
-      );
-    }
-    values[name] = value;
-  }
-  return values as ParameterValues<P>;
-}
+export const timeoutParameter = integerParameter('Maximum time to wait, in seconds', 0, 120, 30);

@@ -11,7 +11,9 @@ import { forwardedPrefix } from '../../../api/http/respond.ts';
 import { ResponseBufferLimit } from '../../../api/http/response-buffers.ts';
 import { parseSimpleHead } from '../../../api/http/simple-head.ts';
 import { SubmissionConnection } from '../../../api/http/submission-connection.ts';
-import { integerParameter, readQuery } from '../../../api/rest/schemas/parameters.ts';
+import { locateChannel, withoutBaseUrl } from '../../../api/rest/channel-urls.ts';
+import { blockStart, integerParameter, query } from '../../../api/rest/schemas/parameters.ts';
+import { createValidator } from '../../../api/rest/validation.ts';
 import { readForm } from '../../../fabric/participation/multipart.ts';
 import type { SeededRandom } from '../../simulation/seeded-random.ts';
 import { anyCount, inPieces, repeated } from '../inputs.ts';
@@ -77,7 +79,7 @@ async function runConnection(input: Buffer, random: SeededRandom): Promise<void>
 }
 
 const browsers = new BrowserAccess({ hosts: ['example.com'] });
-const parameters = { a: integerParameter('', 0, 9, 0) };
+const validate = createValidator(query({ a: integerParameter('', 0, 9, 0), b: blockStart }));
 
 function runHeaderReaders(value: string): void {
   negotiateMediaType(value, ['application/json', 'text/html']);
@@ -88,7 +90,9 @@ function runHeaderReaders(value: string): void {
   browsers.check({ headers: { host: value, origin: value } });
   const headers = { origin: 'http://example.com', 'access-control-request-headers': value };
   browsers.corsHeaders({ method: 'OPTIONS', headers });
-  readQuery(value, parameters);
+  validate({ a: value });
+  validate({ b: value });
+  locateChannel(withoutBaseUrl(`/channels/${value}`), undefined, '');
 }
 
 function runForm(contentType: string, body: Buffer): void {

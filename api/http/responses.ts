@@ -1,0 +1,103 @@
+/** What a handler returns: a response, a long response in parts, a stream, or a problem. */
+import type { IncomingHttpHeaders } from 'node:http';
+import { isRetryable, type Problem, problemBody, problems } from './errors.ts';
+import { eventStreamHeaders, formatEvent, parsePosition, retryText } from './event-stream.ts';
+import { eventsType, jsonType, problemType } from './media-types.ts';
+
+export type ResponseHeaders = Readonly<Record<string, string>>;
+
+export type HttpResponse = {
+  readonly kind: 'response';
+  readonly status: number;
+  readonly type: string;
+  readonly body: string | Uint8Array;
+  readonly headers: ResponseHeaders;
+};
+
+/**
+ * A response of several megabytes. The next part is made when the client has read the previous one.
+ */
+export type PartsResponse = {
+  readonly kind: 'parts';
+  readonly type: string;
+  readonly headers: ResponseHeaders;
+  readonly parts: AsyncGenerator<Uint8Array, void, void>;
+};
+
+/**
+ * A stream of text, long parts as bytes. Each `yield` sends a chunk and returns true if the client
+ * read it in time. After false, the generator may yield one final chunk.
+ */
+export type StreamResponse = {
+  readonly kind: 'stream';
+  /** Default: server-sent events. */
+  readonly type?: string;
+  readonly chunks: AsyncGenerator<string | Uint8Array, void, boolean>;
+};
+
+export type HandlerResult = HttpResponse | PartsResponse | StreamResponse | Problem;
+
+/** `Cache-Control` for content that never changes: only what the URL names by its hash. */
+export const immutable = { 'cache-control': 'public, max-age=31536000, immutable' };
+/** For content that may change: caches must revalidate it. It is sent with an ETag. */
+export const noCache = { 'cache-control': 'no-cache' };
+/** For content that is valid only at the moment of the request. */
+export const noStore = { 'cache-control': 'no-store' };
+
+export function httpResponse(
+  type: string,
+  body: string | Uint8Array,
+  headers: ResponseHeaders,
+  status = 200,
+): HttpResponse {
+  return { kind: 'response', status, type, body, headers };
+}
+
+export const jsonResponse = (value: object, headers: ResponseHeaders, status = 200): HttpResponse =>
+  httpResponse(jsonType, JSON.stringify(value), headers, status);
+
+export const noContent = httpResponse('', '', noStore, 204);
+
+const retryAfterSeconds = 1;
+
+/** The problem document. `prefix`: the path before all links. */
+export function problemResponse(
+  problem: Problem,
+  requestId: string,
+  requestHeaders: IncomingHttpHeaders = {},
+  prefix = '',
+): HttpResponse {
+  const { code, extensions } = problem;
+  const { status } = problems[code];
+  const position = parsePosition(String(requestHeaders['last-event-id']));
+  if (position !== undefined && (status >= 500 || code === 'rate-limited')) {
+    // An EventSource that reconnects gives up for good when it gets an error. So it gets a stream
+    // that ends at once, and connects again.
+    const resume = formatEvent('resume', { from: String(position + 1), reason: code });
+    return httpResponse(eventsType, retryText + resume, eventStreamHeaders);
+  }
+  const headers = {
+    'cache-control': noStore['cache-control'],
+    ...(isRetryable(code) && {
+      'retry-after': String(extensions['retryAfter'] ?? retryAfterSeconds),
+    }),
+    ...(code === 'method-not-allowed' && { allow: String(extensions['allow']) }),
+    ...(status === 401 && { 'www-authenticate': challenge(problem) }),
+  };
+  return httpResponse(problemType, problemBody(problem, requestId, prefix), headers, status);
+}
+
+/** RFC 6750 §3. */
+function challenge({ code, extensions: { error } }: Problem): string {
+  if (code === 'bad-signature') return 'Envelope-Signature';
+  return `Bearer realm="verbatim"${error === undefined ? '' : `, error="${error}"`}`;
+}
+
+const longTextLength = 1 << 14;
+
+/**
+ * Returns a long text as bytes. Node would copy it into a buffer of three times its length, until the
+ * client has read it.
+ */
+export const compactText = (text: string): string | Uint8Array =>
+  text.length > longTextLength ? Buffer.from(text) : text;

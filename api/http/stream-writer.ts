@@ -1,0 +1,92 @@
+/** Writes the bodies of streams and of long responses, at the speed of their clients. */
+import type { ServerResponse } from 'node:http';
+import type { ResponseBufferLimit } from './response-buffers.ts';
+import type { PartsResponse, StreamResponse } from './responses.ts';
+
+/** The longest time of a timer. */
+const forever = 2 ** 31 - 1;
+
+/**
+ * Throws if a part cannot be made; the caller then closes the connection, so that the client notices
+ * that the body is incomplete.
+ */
+export async function writeParts(
+  response: ServerResponse,
+  { parts }: PartsResponse,
+  buffers: ResponseBufferLimit,
+): Promise<void> {
+  if (response.req.method !== 'HEAD') {
+    for await (const part of parts) {
+      if (!response.write(part)) await waitForDrain(response, forever, buffers);
+      if (response.destroyed) break;
+    }
+  }
+  response.end();
+}
+
+type StreamOptions = {
+  readonly slowReaderTimeoutMs: number;
+  readonly buffers: ResponseBufferLimit;
+  /** False ends the stream: its client has lost its role. */
+  readonly mayRead: () => boolean;
+};
+
+/**
+ * Writes a stream at the speed of its client: the next chunk is generated only when the previous
+ * one has left the send buffer. If that takes longer than `slowReaderTimeoutMs`, the generator
+ * receives `false` and ends the stream; the client has the same time again to read the last chunk.
+ */
+export async function writeStream(
+  response: ServerResponse,
+  { chunks }: StreamResponse,
+  { slowReaderTimeoutMs, buffers, mayRead }: StreamOptions,
+): Promise<void> {
+  response.flushHeaders();
+  if (response.req.method !== 'HEAD') {
+    let chunk = await chunks.next();
+    while (!chunk.done && !response.destroyed && mayRead()) {
+      const inTime =
+        response.write(chunk.value) || (await waitForDrain(response, slowReaderTimeoutMs, buffers));
+      chunk = await chunks.next(inTime);
+    }
+  }
+  await chunks.return();
+  response.end();
+  if (
+    !response.writableFinished &&
+    !(await waitForEvent(response, 'finish', slowReaderTimeoutMs))
+  ) {
+    response.destroy();
+  }
+}
+
+/** Counts the unread part of the response towards the limit of `buffers` until the client has read it. */
+async function waitForDrain(
+  response: ServerResponse,
+  ms: number,
+  buffers: ResponseBufferLimit,
+): Promise<boolean> {
+  buffers.add(response);
+  const inTime = await waitForEvent(response, 'drain', ms);
+  buffers.remove(response);
+  return inTime;
+}
+
+/** Resolves to true on the event or when the response closes, and to false after `ms`. */
+function waitForEvent(
+  response: ServerResponse,
+  event: 'drain' | 'finish',
+  ms: number,
+): Promise<boolean> {
+  if (response.destroyed) return Promise.resolve(true);
+  return new Promise((resolve) => {
+    const settle = (inTime: boolean): void => {
+      clearTimeout(timer);
+      response.off(event, onEvent).off('close', onEvent);
+      resolve(inTime);
+    };
+    const onEvent = (): void => settle(true);
+    const timer = setTimeout(() => settle(false), ms);
+    response.on(event, onEvent).on('close', onEvent);
+  });
+}

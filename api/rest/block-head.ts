@@ -1,0 +1,74 @@
+/** What the API says about a block apart from its transactions. The block's record suffices for it. */
+import type { BlockRecord } from '../../ledger/block-record.ts';
+import {
+  type Certificate,
+  parseCertificate,
+  parseConsenterMetadata,
+} from '../../ledger/certificate.ts';
+import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { BlockNumber } from '../../ledger/types.ts';
+import type { BlockJson, CertificateJson, HeaderJson, PlaceJson } from '../json-types.ts';
+import { base64, formatTime, hex } from './text.ts';
+
+export type BlockHead = {
+  readonly number: BlockNumber;
+  /** Number of the newest config block up to and including this one. */
+  readonly lastConfig: BlockNumber;
+  readonly header: HeaderJson;
+  /** Number of envelopes, and length of the encoded block. */
+  readonly count: number;
+  readonly size: number;
+  /**
+   * Depends on the signatures, too: orderers may store different, equally valid certificates of the
+   * same block.
+   */
+  readonly etagPrefix: string;
+};
+
+/** Undefined if the certificate cannot be parsed. */
+export function toBlockHead(
+  sha256: Crypto['sha256'],
+  { number, hash, header, metadata, count, size }: Omit<BlockRecord, 'timeMs'>,
+  writers: 'listed' | 'anyone',
+): BlockHead | undefined {
+  const certificate = parseCertificate(metadata);
+  if (certificate === undefined) return undefined;
+  const { lastConfig } = certificate;
+  const agreed = parseConsenterMetadata(certificate.consenterMetadata);
+  const json: HeaderJson = {
+    number: String(number),
+    hash,
+    previousHash: hex(header.previousHash),
+    dataHash: hex(header.dataHash),
+    time: agreed ? formatTime(agreed.timeMs) : null,
+    sequence: agreed ? String(agreed.sequence) : null,
+    kind: lastConfig === number ? 'config' : 'transactions',
+    writers,
+    certificate: certificateJson(certificate),
+  };
+  const etagPrefix = `${hash.slice(0, 16)}.${hex(sha256(...metadata)).slice(0, 16)}`;
+  return { number, lastConfig, header: json, count, size, etagPrefix };
+}
+
+export function placeIn({ header: { number, hash, time } }: BlockHead, index: number): PlaceJson {
+  return { number, index, hash, ...(time !== null && { time }) };
+}
+
+/** `BlockJson` as text. */
+export function blockText(head: BlockHead, transactions?: BlockJson['transactions']): string {
+  const { certificate, ...header } = head.header;
+  const sizes = { bytes: String(head.size), count: head.count };
+  return JSON.stringify({ ...header, ...sizes, transactions, certificate });
+}
+
+function certificateJson(certificate: Certificate): CertificateJson {
+  return {
+    lastConfig: String(certificate.lastConfig),
+    metadataValue: base64(certificate.value),
+    signatures: certificate.signatures.map(({ consenter, identifierHeader, signature }) => ({
+      consenter,
+      identifierHeader: base64(identifierHeader),
+      signature: base64(signature),
+    })),
+  };
+}

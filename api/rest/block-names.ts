@@ -1,0 +1,49 @@
+/** Finds the block that a request names: by number, hash or time, or as `latest` or `oldest`. */
+import type { BlockNumber } from '../../ledger/types.ts';
+import { type Problem, problem, schemaProblem } from '../http/errors.ts';
+import type { ChannelPort } from '../port.ts';
+
+export const isHash = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
+/** Among the names that the schemas accept, only a time has a colon. */
+export const isTime = (name: string): boolean => name.includes(':');
+
+/** `name`: valid for the schema `blockName`. A block of the resulting number need not exist. */
+export async function resolveBlock(
+  port: ChannelPort,
+  name: string,
+  parameterName = 'block',
+): Promise<BlockNumber | Problem> {
+  const number = isHash(name)
+    ? await port.findBlockNumber(name)
+    : await resolveStart(port, name, parameterName);
+  const missing = isHash(name) ? `the hash ${name}` : `the time ${name} or a later one`;
+  return number ?? problem('no-such-block', `No block has ${missing}.`);
+}
+
+/**
+ * `start`: valid for the schema `blockStart`. Undefined for a time that no block has reached yet.
+ * Without any blocks, `latest` is 0, which then does not exist.
+ */
+export async function resolveStart(
+  port: ChannelPort,
+  start: string,
+  parameterName = 'from',
+): Promise<BlockNumber | Problem | undefined> {
+  if (start === 'latest') return Math.max(0, port.height - 1);
+  if (start === 'oldest') return port.chain().oldest;
+  if (!isTime(start)) return Number(start);
+  const timeMs = parseTime(start);
+  if (timeMs === undefined) return schemaProblem(parameterName, 'this date or time does not exist');
+  const number = await port.findBlockByTime(timeMs);
+  const { oldest, height } = port.chain();
+  if (number === undefined || number > oldest || oldest === 0) return number;
+  // A client that reads from this time on would miss transactions without noticing it.
+  const detail = `The first block from ${start} on may have been pruned; the oldest block is ${oldest}.`;
+  return problem('pruned', detail, { height: String(height), oldest: String(oldest) });
+}
+
+/** `Date.parse` alone would take 30 February for a day in March. */
+function parseTime(text: string): number | undefined {
+  const [timeMs, day] = [Date.parse(text), text.slice(0, 10)];
+  return !Number.isNaN(timeMs) && new Date(day).toISOString().startsWith(day) ? timeMs : undefined;
+}

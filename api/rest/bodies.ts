@@ -1,0 +1,35 @@
+/** Reads request bodies for fastify: as bytes, and within the memory limits of `body-reader.ts`. */
+import type { FastifyRequest } from 'fastify';
+import { isProblem, type Problem } from '../http/errors.ts';
+import { envelopesType, jsonType, octetStreamType, textType } from '../http/media-types.ts';
+import { BodyReader } from './body-reader.ts';
+import type { App } from './context.ts';
+import { rejectIf } from './hooks.ts';
+import { checkBodyType, checkPool } from './request-checks.ts';
+import { bodyTypesOf } from './schemas/operations.ts';
+
+export function addBodyParser(app: App): void {
+  const reader = new BodyReader(app.api.limits);
+  const types = [jsonType, octetStreamType, envelopesType, textType];
+  app.addContentTypeParser(types, (request, _payload, done) => {
+    // A problem takes the place of the body: after the error of a parser, fastify would close the
+    // connection, and a client that is still sending would not see the response.
+    void reader.read(request.raw, request.response).then((body) => body && done(null, body));
+  });
+  app.addHook('onRoute', (route) => {
+    if (route.method !== 'POST') return;
+    const supported = bodyTypesOf(route.schema?.body);
+    const checkRoom = (request: FastifyRequest): Problem | undefined =>
+      route.config?.role === 'writer'
+        ? checkPool(app.api, request.channel.port, request.headers)
+        : undefined;
+    // The pool is checked before the body is read or even sent, too: that is most of the cost of a
+    // request under overload.
+    route.onRequest = rejectIf(
+      (request) => checkBodyType(request.headers, supported) ?? checkRoom(request),
+    );
+    route.preValidation = rejectIf((request) =>
+      isProblem(request.body as object) ? (request.body as Problem) : checkRoom(request),
+    );
+  });
+}

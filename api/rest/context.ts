@@ -1,0 +1,83 @@
+/** What handlers and hooks find on the fastify instance, on a route and on a request. */
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { FastifyBaseLogger, FastifyInstance, FastifyTypeProvider } from 'fastify';
+import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { AccessControl } from '../access/access-control.ts';
+import type { Client, Role } from '../access/roles.ts';
+import type { BrowserAccess } from '../http/browser-access.ts';
+import type { Limits } from '../http/limits.ts';
+import type { ConcurrencyLimit, ResponseBufferLimit } from '../http/response-buffers.ts';
+import type { HandlerResult, StreamResponse } from '../http/responses.ts';
+import type { CancelSignal, Port } from '../port.ts';
+import type { ChannelContext, ChannelContexts } from './channel-contexts.ts';
+import type { ChannelLocation } from './channel-urls.ts';
+import type { RetryAfterScheduler } from './retry-after.ts';
+import type { ValueOf } from './schemas/parameters.ts';
+
+export type Logger = { error(fields: object, message: string): void };
+
+/** The state that all requests share. */
+export type Api = {
+  readonly port: Port;
+  readonly crypto: Crypto;
+  readonly limits: Limits;
+  readonly logger: Logger | undefined;
+  readonly access: AccessControl;
+  readonly browsers: BrowserAccess;
+  readonly channels: ChannelContexts;
+  /** Unread responses of all connections. */
+  readonly responseBuffers: ResponseBufferLimit;
+  readonly largeResponses: ConcurrencyLimit;
+  /** The streams that are being sent. */
+  readonly streams: Set<StreamResponse>;
+  readonly retryAfter: RetryAfterScheduler;
+  /** True if clients should not keep their connections: a request could meet the closing port. */
+  readonly isClosing: () => boolean;
+};
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    readonly api: Api;
+  }
+
+  interface FastifyContextConfig {
+    /** The role that a client needs. Default: `reader`. */
+    readonly role?: Role | 'none';
+    /** True for the routes below `/v1` and `/v1/channels/{channel}` that serve a channel. */
+    readonly isOfChannel?: true;
+    /** True if a response may have megabytes. Few of them are built at a time. */
+    readonly isLarge?: true;
+    /** True if the response depends on the newest block. An orderer that lags behind catches up first. */
+    readonly readsNewest?: (parameters: Readonly<Record<string, unknown>>) => boolean;
+  }
+
+  interface FastifyRequest {
+    response: ServerResponse;
+    /** It has no roles until the access check has passed. */
+    client: Client;
+    /** The negotiated media type of the response. */
+    accept: string;
+    location: ChannelLocation;
+    /** Set for the routes of a channel only. */
+    channel: ChannelContext;
+    /**
+     * Returns a signal that aborts when the client disconnects, or the channel or the orderer stops.
+     * Handlers pass it to everything that waits.
+     */
+    getSignal: () => CancelSignal;
+  }
+}
+
+/** Gives parameters the types of their schemas, and lets handlers return a `HandlerResult`. */
+interface SchemaTypes extends FastifyTypeProvider {
+  readonly validator: ValueOf<this['schema']>;
+  readonly serializer: HandlerResult;
+}
+
+export type App = FastifyInstance<
+  Server,
+  IncomingMessage,
+  ServerResponse,
+  FastifyBaseLogger,
+  SchemaTypes
+>;

@@ -1,0 +1,116 @@
+/**
+ * The hooks through which a request passes before its body is read, cheapest first. A hook rejects a
+ * request by returning a problem, which fastify passes to the error handler (`replies.ts`).
+ */
+import type { FastifyReply, FastifyRequest, HookHandlerDoneFunction } from 'fastify';
+import { ClientSignal } from '../http/client-signal.ts';
+import { isProblem, type Problem } from '../http/errors.ts';
+import { forwardedPrefix } from '../http/respond.ts';
+import { locateChannel, missingChannelProblem } from './channel-urls.ts';
+import type { App } from './context.ts';
+import { authorise, checkRequest, clientWithoutRoles, negotiate } from './request-checks.ts';
+import { responseTypesOf } from './schemas/operations.ts';
+import { type Validator, validationProblem } from './validation.ts';
+
+type RequestCheck = (request: FastifyRequest, reply: FastifyReply) => Problem | undefined;
+
+/** Makes a hook that costs no promise. */
+export const rejectIf =
+  (check: RequestCheck) =>
+  (request: FastifyRequest, reply: FastifyReply, done: HookHandlerDoneFunction): void =>
+    done(check(request, reply) as Error | undefined);
+
+/** For all requests, also those that match no route. */
+export function addRequestHooks(app: App): void {
+  for (const name of ['response', 'client', 'accept', 'location', 'channel', 'getSignal']) {
+    app.decorateRequest(name);
+  }
+  app.addHook('onRequest', rejectIf(beginRequest));
+  app.addHook('onSend', (request, reply, payload, done) => {
+    addCurrentHeaders(request, reply);
+    done(null, payload);
+  });
+}
+
+export function addRouteHooks(app: App): void {
+  app.addHook('onRequest', rejectIf(checkAccess));
+  app.addHook('onRequest', rejectIf(checkAccept));
+  app.addHook('onRequest', rejectIf(checkQuery));
+}
+
+export function addChannelHooks(app: App): void {
+  app.addHook('onRequest', rejectIf(findChannel));
+}
+
+function beginRequest(request: FastifyRequest, reply: FastifyReply): Problem | undefined {
+  const { browsers } = request.server.api;
+  const { channel } = request.params as { channel?: string };
+  request.response = reply.raw;
+  request.client = clientWithoutRoles;
+  request.location = locateChannel(request.originalUrl, channel, forwardedPrefix(request.raw));
+  reply.headers(browsers.corsHeaders(request.raw)).header('x-request-id', request.id);
+  return checkRequest(request.raw, browsers);
+}
+
+/** Adds the headers that depend on the moment of the response. */
+export function addCurrentHeaders(request: FastifyRequest, reply: FastifyReply): void {
+  const { channels, isClosing } = request.server.api;
+  if (isClosing()) reply.header('connection', 'close');
+  if (!request.routeOptions.config.isOfChannel || !request.client.roles.has('reader')) return;
+  const channel = request.channel ?? channels.find(request.location.name);
+  if (channel !== undefined) reply.header('verbatim-height', String(channel.port.height));
+}
+
+function checkAccess(request: FastifyRequest, reply: FastifyReply): Problem | undefined {
+  const { access, channels } = request.server.api;
+  const { config } = request.routeOptions;
+  const channel = channels.find(request.location.name)?.port;
+  const rateLimitHeaders = {};
+  const client = authorise(access, config.role ?? 'reader', channel, request.raw, rateLimitHeaders);
+  reply.headers(rateLimitHeaders);
+  if (isProblem(client)) return client;
+  request.client = client;
+  return undefined;
+}
+
+function checkAccept(request: FastifyRequest, reply: FastifyReply): Problem | undefined {
+  const available = responseTypesOf(request.routeOptions.schema?.response);
+  if (available.length > 1) {
+    reply.header('vary', reply.hasHeader('vary') ? `accept, ${reply.getHeader('vary')}` : 'accept');
+  }
+  const accept = negotiate(request.headers, available);
+  if (typeof accept !== 'string') return accept;
+  request.accept = accept;
+  return undefined;
+}
+
+/** fastify would validate the query only after a body has been read, or a read has waited. */
+function checkQuery(request: FastifyRequest): Problem | undefined {
+  const validate = request.getValidationFunction('querystring') as unknown as Validator;
+  const result = validate(request.query as Record<string, unknown>);
+  return result === true ? undefined : validationProblem(result.error);
+}
+
+function findChannel(request: FastifyRequest): Problem | undefined {
+  const { port, channels } = request.server.api;
+  const { response, location } = request;
+  const channel = channels.find(location.name);
+  if (channel === undefined) return missingChannelProblem(port, location.name, request.client);
+  let signal: ClientSignal | undefined;
+  const createSignal = (): ClientSignal => {
+    const signal = new ClientSignal();
+    if (response.destroyed) {
+      signal.abort();
+      return signal;
+    }
+    channels.beginWait(signal, channel.port);
+    response.once('close', () => {
+      channels.endWait(signal);
+      if (!response.writableEnded) signal.abort();
+    });
+    return signal;
+  };
+  request.channel = channel;
+  request.getSignal = () => (signal ??= createSignal());
+  return undefined;
+}

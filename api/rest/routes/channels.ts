@@ -1,0 +1,117 @@
+/** Routes that list, join and remove the channels of this orderer. */
+
+import { type Problem, problem } from '../../http/errors.ts';
+import { jsonType, octetStreamType } from '../../http/media-types.ts';
+import { jsonResponse, noCache, noContent, noStore } from '../../http/responses.ts';
+import type { ChannelJson, ChannelsJson } from '../../json-types.ts';
+import { type ChannelSummary, ParticipationError } from '../../port.ts';
+import type { ChannelLocation } from '../channel-urls.ts';
+import type { App } from '../context.ts';
+import { bodyOf, responses } from '../schemas/operations.ts';
+import { channelParams } from '../schemas/parameters.ts';
+import { binary } from '../schemas/values.ts';
+import { schemaRef } from '../schemas.ts';
+
+const notAdministered = problem(
+  'not-found',
+  'The channels of a Fabric orderer are joined and removed with `osnadmin channel`.',
+);
+
+const problemCodes = {
+  exists: 'channel-conflict',
+  'pending-removal': 'channel-conflict',
+  'too-many': 'channel-conflict',
+  invalid: 'config-invalid',
+  missing: 'no-such-channel',
+  failed: 'internal',
+} as const;
+
+function participationProblem(event: string, error: unknown): Problem {
+  if (!(error instanceof ParticipationError)) throw error;
+  return problem(problemCodes[error.kind], `The channel was not ${event}: ${error.message}.`);
+}
+
+export async function channelListRoutes(app: App): Promise<void> {
+  const { port } = app.api;
+  const toJson = (channel: ChannelSummary, { proxyPrefix }: ChannelLocation): ChannelJson => {
+    const { name, status, height, checks } = channel;
+    const notReady = checks
+      .filter(({ pass }) => !pass)
+      .map(({ name, hint, observed }) => `${name}: ${hint ?? observed}`);
+    const [ready, url] = [notReady.length === 0, `${proxyPrefix}/channels/${name}`];
+    return {
+      name,
+      default: name === port.defaultChannel,
+      status,
+      height: String(height),
+      ready,
+      notReady,
+      url,
+    };
+  };
+
+  app.route({
+    method: 'GET',
+    url: '/v1/channels',
+    schema: {
+      operationId: 'listChannels',
+      summary: 'The channels of this orderer, with their state and base URL',
+      response: responses({ [jsonType]: schemaRef('Channels') }),
+    },
+    handler({ location }) {
+      const body: ChannelsJson = {
+        channels: port.channels().map((channel) => toJson(channel, location)),
+      };
+      return jsonResponse(body, noCache);
+    },
+  });
+
+  app.route({
+    method: 'POST',
+    url: '/v1/channels',
+    schema: {
+      operationId: 'joinChannel',
+      summary: 'For administrators: join the channel that begins with this block 0',
+      body: bodyOf({ [octetStreamType]: binary }),
+      response: responses(
+        { [jsonType]: schemaRef('Channel') },
+        {
+          headers: ['Location'],
+          statuses: { 200: 'The channel was joined before', 201: 'Joined' },
+        },
+      ),
+    },
+    config: { role: 'administrator' },
+    async handler({ body, location }) {
+      if (port.participation === undefined) return notAdministered;
+      try {
+        const { channel, isNew } = await port.participation.join(Uint8Array.from(body));
+        const json = toJson(channel, location);
+        return jsonResponse(json, { ...noStore, location: json.url }, isNew ? 201 : 200);
+      } catch (error) {
+        return participationProblem('joined', error);
+      }
+    },
+  });
+
+  app.route({
+    method: 'DELETE',
+    url: '/v1/channels/:channel',
+    schema: {
+      operationId: 'removeChannel',
+      summary: 'For administrators: stop a channel on this orderer, and delete its ledger there',
+      params: channelParams,
+      response: responses({}, { statuses: { 204: 'Removed' } }),
+    },
+    config: { role: 'administrator' },
+    async handler({ params }) {
+      if (port.participation === undefined) return notAdministered;
+      try {
+        await port.participation.remove(params.channel);
+        return noContent;
+      } catch (error) {
+        return participationProblem('removed', error);
+      }
+    },
+  });
+}

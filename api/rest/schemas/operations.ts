@@ -1,0 +1,71 @@
+/** Builds the schemas of bodies, responses and headers, which describe a route in `/openapi.json`. */
+import { problemType } from '../../http/media-types.ts';
+import { named, type Typed } from './parameters.ts';
+import { described, type Schema, text, uint, uint64 } from './values.ts';
+
+/** Schemas by media type. The first is the default. */
+type Content = Readonly<Record<string, Schema>>;
+type MediaTypes = { readonly content: Readonly<Record<string, { readonly schema: Schema }>> };
+
+const mediaTypes = (content: Content): MediaTypes => ({
+  content: Object.fromEntries(Object.entries(content).map(([type, schema]) => [type, { schema }])),
+});
+
+/** A request body in one of these media types. The handler gets its bytes. */
+export const bodyOf = (content: Content): Typed<Uint8Array> => mediaTypes(content);
+
+export const idempotencyKeyHeader = named({
+  'Idempotency-Key': described(
+    { ...text, minLength: 1, maxLength: 256 },
+    'Makes it safe to repeat data that the orderer signs',
+  ),
+});
+
+export const lastEventIdHeader = named({
+  'Last-Event-ID': described(
+    text,
+    'The last `id` that the client received. The stream continues after it',
+  ),
+});
+
+export const responseHeaders = {
+  'Verbatim-Height': described(uint64, 'The number of blocks on this orderer'),
+  'Verbatim-Accepted': described(uint, 'Accepted items of a list'),
+  'Verbatim-Rejected': described(uint, 'Rejected items of a list'),
+  Location: described(text, 'The path of a single transaction, or the base URL of a channel'),
+  Link: described(text, 'The next page (`rel="next"`), or the receipt (`rel="receipt"`)'),
+};
+
+const problemResponse = {
+  description: 'A problem document; `code` identifies the problem',
+  headers: { 'Retry-After': described(uint, 'Seconds after which the same request may succeed') },
+  ...mediaTypes({ [problemType]: { $ref: '#/components/schemas/Problem' } }),
+};
+
+type ResponseOptions = {
+  /** Headers that the handler may add. */
+  readonly headers?: readonly (keyof typeof responseHeaders)[];
+  /** The meaning of each status code that is no problem. */
+  readonly statuses?: Readonly<Record<number, string>>;
+};
+
+export function responses(
+  content: Content,
+  { headers: names = [], statuses = { 200: 'Success' } }: ResponseOptions = {},
+): Readonly<Record<string, Schema>> {
+  const headers = Object.fromEntries(names.map((name) => [name, responseHeaders[name]]));
+  const entries = Object.entries(statuses).map(([status, description]) => [
+    status,
+    { description, headers, ...(status === '204' ? { type: 'null' } : mediaTypes(content)) },
+  ]);
+  return { ...Object.fromEntries(entries), default: problemResponse };
+}
+
+/** The media types in a result of `bodyOf`. */
+export const bodyTypesOf = (body: unknown): string[] => Object.keys((body as MediaTypes).content);
+
+/** The media types of status 200 in a result of `responses`; none if the route has no such status. */
+export function responseTypesOf(response: unknown): string[] {
+  const success = (response as Record<number, MediaTypes>)[200];
+  return success === undefined ? [] : bodyTypesOf(success);
+}
