@@ -1,7 +1,8 @@
-# The image of an orderer and of the command line: Node, Verbatim, the libraries for RDMA and BusyBox.
-# docs/containers.md describes it.
+# Two images with the same files: Node, Verbatim, the libraries for RDMA and BusyBox.
+# docs/containers.md describes them.
 #
 #     docker build --tag verbatim:0.3.0 .
+#     docker build --tag verbatim-fabric-orderer:0.3.0 --target fabric-orderer .
 
 # Any image of Debian 12 with Node.js 20.19 or newer, and npm.
 ARG BUILD_IMAGE=docker.io/library/node:24-bookworm-slim
@@ -16,22 +17,35 @@ RUN npm ci --ignore-scripts --include=dev
 COPY . .
 RUN node deploy/setup.mjs native javascript && sh deploy/container/add-verbatim.sh /application
 
-FROM scratch
+FROM scratch AS system
 LABEL org.opencontainers.image.title="Verbatim" \
       org.opencontainers.image.description="A Byzantine fault-tolerant ordering service" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /image /
-ENV PATH=/usr/local/bin:/usr/bin:/bin:/sbin \
-    HOME=/home/verbatim \
-    VERBATIM_HOME=/home/verbatim/network \
-    VERBATIM_ORDERER_HOME=/var/lib/verbatim/orderer
-# A new volume gets the owner of its mount point. For with-ipc-lock, see add-system.sh.
-RUN mkdir -p /var/lib/verbatim /etc/verbatim /run/verbatim /home/verbatim \
-    && chown 10001:10001 /var/lib/verbatim /etc/verbatim /run/verbatim /home/verbatim \
-    && setcap cap_ipc_lock=ep /usr/local/bin/with-ipc-lock
+ENV PATH=/usr/local/bin:/usr/bin:/bin:/sbin
+# For with-ipc-lock, see add-system.sh.
+RUN setcap cap_ipc_lock=ep /usr/local/bin/with-ipc-lock
 COPY --from=build /application /opt/verbatim
 # Fails if Node needs a library that the image lacks.
-RUN verbatim --version
+RUN verbatim --version && orderer version
+
+# Stands in for hyperledger/fabric-orderer. Like that image, it runs as root: compose files for it
+# mount keys that only their owner on the host may read.
+FROM system AS fabric-orderer
+ENV FABRIC_CFG_PATH=/etc/hyperledger/fabric
+COPY deploy/container/orderer.yaml /etc/hyperledger/fabric/orderer.yaml
+VOLUME ["/etc/hyperledger/fabric", "/var/hyperledger"]
+EXPOSE 7050
+CMD ["orderer", "start"]
+
+# The default: an orderer with the REST interface, and the command line.
+FROM system AS verbatim
+ENV HOME=/home/verbatim \
+    VERBATIM_HOME=/home/verbatim/network \
+    VERBATIM_ORDERER_HOME=/var/lib/verbatim/orderer
+# A new volume gets the owner of its mount point.
+RUN mkdir -p /var/lib/verbatim /etc/verbatim /run/verbatim /home/verbatim \
+    && chown 10001:10001 /var/lib/verbatim /etc/verbatim /run/verbatim /home/verbatim
 USER 10001:10001
 WORKDIR /home/verbatim
 # API, other orderers, metrics

@@ -24,7 +24,9 @@ done
 
 cp "$(command -v node)" "$image/usr/local/bin/node"
 strip "$image/usr/local/bin/node"
-ln -s /opt/verbatim/deploy/container/verbatim.sh "$image/usr/local/bin/verbatim"
+for name in verbatim orderer; do
+  ln -s "/opt/verbatim/deploy/container/$name.sh" "$image/usr/local/bin/$name"
+done
 # A container's capabilities are lost when a user other than root starts a program, unless the file
 # of the program has them, too. Node with IPC_LOCK would not start in containers without it. So this
 # copy of setpriv has it, and passes it on.

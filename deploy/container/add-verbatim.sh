@@ -11,7 +11,7 @@ packages=$(node -p '
     .map(([path]) => path)
     .join(" ")')
 # shellcheck disable=SC2086
-cp --parents -R $packages LICENSE package.json deploy/container/verbatim.sh \
+cp --parents -R $packages LICENSE package.json deploy/container/verbatim.sh deploy/container/orderer.sh \
   out/api out/bench out/cli out/coordination out/deploy out/fabric out/ledger out/orderer \
   out/package out/rdma-binding rdma-binding/build/rdma.node ledger/bulk/build/bulk.node "$target"
 
@@ -21,4 +21,4 @@ rm -rf node_modules/classic-level/deps
 find node_modules -path '*/prebuilds/*' -prune ! -name "linux-$(node -p process.arch)" -exec rm -rf {} +
 find node_modules -type f \( -name '*.ts' -o -name '*.map' -o -name '*.musl.node' -o -name '*.bare' \) -delete
 chmod -R u=rwX,go=rX .
-chmod 755 deploy/container/verbatim.sh
+chmod 755 deploy/container/*.sh

@@ -11,25 +11,38 @@ import type { Host } from '../support/network-namespaces.ts';
 import { root } from '../support/sources.ts';
 import { readProjectFile, run } from './tools.ts';
 
-/** The instructions of the Dockerfile's last stage. */
-function readImage() {
-  const stage = readProjectFile('Dockerfile')
-    .split(/^FROM /m)
-    .at(-1)!
-    .replaceAll('\\\n', '');
-  const argument = (name: string): string => new RegExp(`^${name} (.*)`, 'm').exec(stage)![1]!;
-  const variables = argument('ENV').split(/\s+/);
+/** The instructions of a stage of the Dockerfile, with those of the stage `system` that it extends. */
+function readImage(target: string) {
+  const stages = readProjectFile('Dockerfile')
+    .replaceAll('\\\n', '')
+    .split(/^FROM \S+ AS /m);
+  const text = ['system', target].map((name) => stages.find((one) => one.startsWith(`${name}\n`)));
+  const all = (name: string): string[] =>
+    text.join('').match(new RegExp(`(?<=^${name} ).*`, 'gm')) ?? [];
+  const variables = all('ENV').join(' ').split(/\s+/);
   return {
     environment: Object.fromEntries(variables.map((item) => item.split('='))) as Variables,
-    user: Number(argument('USER').split(':')[0]),
-    command: JSON.parse(argument('CMD')) as string[],
-    healthCheck: JSON.parse(argument('HEALTHCHECK').split(' CMD ')[1]!) as string[],
+    user: Number(all('USER')[0]?.split(':')[0] ?? 0),
+    command: JSON.parse(all('CMD')[0]!) as string[],
+    healthCheck: JSON.parse(all('HEALTHCHECK')[0]?.split(' CMD ')[1] ?? '[]') as string[],
     /** Mount points that belong to the user. */
-    ownFolders: /chown \S+ ([^&]*)/.exec(argument('RUN'))![1]!.trim().split(' '),
+    ownFolders: /chown \S+ ([^&]*)/.exec(all('RUN').join('&'))?.[1]?.trim().split(' ') ?? [],
+    /** The files that are copied from the checkout. */
+    files: all('COPY')
+      .filter((line) => !line.startsWith('--from'))
+      .map((line) => line.split(' '))
+      .map(
+        ([source, target]): Mount => ({
+          source: join(root, source!),
+          target: target!,
+          isReadOnly: true,
+        }),
+      ),
   };
 }
 
-export const image = readImage();
+export const image = readImage('verbatim');
+export const fabricImage = readImage('fabric-orderer');
 
 export type Variables = Readonly<Record<string, string>>;
 export type Mount = {
@@ -48,14 +61,20 @@ export type Container = {
   readonly application?: string;
   /** Default: that of the image. */
   readonly user?: number | undefined;
+  /** Default: `image`. */
+  readonly image?: typeof image;
 };
 
 function toCommand(container: Container): string[] {
-  const { host, command, environment, mounts, user = image.user, application = root } = container;
+  const { environment: imageVariables, user: imageUser, files } = container.image ?? image;
+  const { host, command, environment, mounts, user = imageUser, application = root } = container;
+  // An engine lets root read and write the files of other users.
+  const capabilities = user === 0 ? '-all,+dac_override' : '-all';
   const system = ['/usr', '/bin', '/lib', '/lib64', '/etc/ld.so.cache'];
   const all: Mount[] = [
     { source: realpathSync(process.execPath), target: '/usr/local/bin/node', isReadOnly: true },
     { source: application, target: '/opt/verbatim', isReadOnly: true },
+    ...files,
     ...mounts.toSorted((a, b) => a.target.length - b.target.length),
   ];
   return [
@@ -69,13 +88,17 @@ function toCommand(container: Container): string[] {
       ...[isReadOnly ? '--ro-bind' : '--bind', source, target],
     ]),
     ...'--chmod 755 /etc --remount-ro / --chdir /'.split(' '),
-    ...['--symlink', '/opt/verbatim/deploy/container/verbatim.sh', '/usr/local/bin/verbatim'],
-    ...Object.entries({ ...image.environment, ...environment }).flatMap((pair) => [
+    ...['verbatim', 'orderer'].flatMap((name) => [
+      '--symlink',
+      `/opt/verbatim/deploy/container/${name}.sh`,
+      `/usr/local/bin/${name}`,
+    ]),
+    ...Object.entries({ ...imageVariables, ...environment }).flatMap((pair) => [
       '--setenv',
       ...pair,
     ]),
     ...['setpriv', `--reuid=${user}`, `--regid=${user}`, '--clear-groups', '--no-new-privs'],
-    ...['--inh-caps=-all', '--bounding-set=-all', ...command],
+    ...['--inh-caps=-all', `--bounding-set=${capabilities}`, ...command],
   ];
 }
 

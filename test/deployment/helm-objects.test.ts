@@ -68,6 +68,8 @@ t.test('chart: invalid values are rejected', { skip: skipReason('helm') }, async
     'gateways.enabled=true,gateways.clientCaSecret=clients': /needs gateways.tlsSecret/,
     'gateways.enabled=true,gateways.replicas=null': /--reset-then-reuse-values/,
     'settings.copiedFolder=vote': /cannot be set/,
+    'fabric.enabled=true,settings.Verbatim.CopiedFolder=vote': /cannot be set/,
+    'fabric.enabled=true,gateways.enabled=true': /exclude each other/,
   };
   for (const [value, stderr] of Object.entries(cases))
     t.match(await run(template([value])), { code: 1, stderr }, value);

@@ -14,13 +14,17 @@ import { readProjectFile, run, skipReason, until } from './tools.ts';
 import { commandOf } from './unit-file.ts';
 
 const unit = readProjectFile('deploy/systemd/verbatim-orderer@.service');
+const fabricUnit = readProjectFile('deploy/systemd/verbatim-fabric-orderer@.service');
 
 t.test('unit and image: they start Node with the options of launch.ts', async (t) => {
   const shell = image.command.slice(0, 4);
   const options = nodeOptions.filter((option) => option !== '--disable-sigusr1');
   t.strictSame(image.command, [...shell, ...options, '/opt/verbatim/out/orderer/main.js']);
   t.strictSame(commandOf(unit).slice(1, -2), image.command.slice(1));
+  t.strictSame(commandOf(fabricUnit).slice(1, -2), image.command.slice(1, -1));
   t.match(readProjectFile('deploy/container/verbatim.sh'), shell[2]);
+  for (const part of [shell[2], options.join(' ')])
+    t.match(readProjectFile('deploy/container/orderer.sh'), part);
 });
 
 t.test('unit and image: Node gets --disable-sigusr1 if it knows that option', async (t) => {
@@ -44,14 +48,15 @@ t.test('chart and compose file: they name this version', async (t) => {
 
 t.test('units: they are valid and confined', { skip: skipReason('systemd-analyze') }, async (t) => {
   const folder = await makeTempFolder(t);
-  const [orderer, gateway] = ['orderer@2', 'gateway'].map((name) =>
+  const [orderer, fabric, gateway] = ['orderer@2', 'fabric-orderer@o2', 'gateway'].map((name) =>
     join(folder, `verbatim-${name}.service`),
-  ) as [string, string];
+  ) as [string, string, string];
+  writeFileSync(fabric, fabricUnit);
   writeFileSync(orderer, unit);
   mkdirSync(`${orderer}.d`);
   writeFileSync(`${orderer}.d/log-file.conf`, readProjectFile('deploy/systemd/log-file.conf'));
   writeFileSync(gateway, readProjectFile('deploy/systemd/verbatim-gateway.service'));
-  for (const file of [orderer, gateway]) {
+  for (const file of [orderer, fabric, gateway]) {
     const verified = await run(['systemd-analyze', 'verify', '--man=no', file]);
     t.equal(verified.code, 0);
     t.notMatch(verified.stderr, folder);

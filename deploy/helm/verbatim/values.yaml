@@ -89,6 +89,17 @@ monitoring:
     # The rules cover all networks in a Prometheus: enable them in one release.
     enabled: false
 
+# Orderers for Hyperledger Fabric, with the ports 7050 (clients, peers, orderers) and 7150 (osnadmin).
+# The Secret of keys then has orderer1.tgz, orderer2.tgz, …, each with the folders msp and tls, and the
+# Secret of the network only clients.json. `settings` has the keys of orderer.yaml, and `rdma.addresses`
+# is not needed. `tls` and `access` apply to the REST interface and the metrics.
+fabric:
+  enabled: false
+  mspId: OrdererMSP
+  # Peers of a NetworkPolicy that may reach the port 7050, and that of osnadmin. Empty: all.
+  clientsFrom: []
+  adminFrom: []
+
 # Gateways for ZooKeeper's clients. docs/coordination-deployment.md describes them.
 gateways:
   enabled: false

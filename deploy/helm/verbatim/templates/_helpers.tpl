@@ -31,6 +31,11 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ .Values.secrets.network | default (printf "%s-network" (include "verbatim.name" .)) | quote }}
 {{- end }}
 
+{{/* The port at which the orderers reach each other. */}}
+{{- define "verbatim.ordererPort" -}}
+{{ include "verbatim.isFabric" . | empty | ternary 7001 7050 }}
+{{- end }}
+
 {{/* f: the number of orderers that may fail. */}}
 {{- define "verbatim.faults" -}}
 {{ div (sub .Values.replicas 1) 3 }}
@@ -46,15 +51,20 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
 {{- end }}
 
-{{/* orderer.json of all orderers. Each has its id in VERBATIM_ID. */}}
+{{/* The file of settings that all orderers share. */}}
 {{- define "verbatim.settings" -}}
+{{- if and .Values.tls.clientCaSecret (or (not .Values.tls.secret) (ne .Values.access "clients")) }}
+{{- fail "tls.clientCaSecret needs tls.secret, and access: clients." }}
+{{- end }}
+{{- include (include "verbatim.isFabric" . | empty | ternary "verbatim.restSettings" "verbatim.fabricSettings") . }}
+{{- end }}
+
+{{/* orderer.json. Each orderer has its id in VERBATIM_ID. */}}
+{{- define "verbatim.restSettings" -}}
 {{- $values := .Values }}
 {{- $name := include "verbatim.name" . }}
 {{- if and $values.rdma.enabled (ne (len $values.rdma.addresses) (int $values.replicas)) }}
 {{- fail "rdma.addresses must have one address for each orderer." }}
-{{- end }}
-{{- if and $values.tls.clientCaSecret (or (not $values.tls.secret) (ne $values.access "clients")) }}
-{{- fail "tls.clientCaSecret needs tls.secret, and access: clients." }}
 {{- end }}
 {{- $endpoints := dict }}
 {{- $tcp := dict }}
@@ -106,11 +116,17 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
   valueFrom:
     fieldRef:
       fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+{{- if include "verbatim.isFabric" . }}
+- {name: FABRIC_CFG_PATH, value: /etc/verbatim/settings}
+# For `verbatim backup`.
+- {name: VERBATIM_ORDERER_HOME, value: /etc/verbatim/settings}
+{{- end }}
 {{- end }}
 
+{{/* An orderer for Fabric answers at its operations port, also before it has joined a channel. */}}
 {{- define "verbatim.probe" -}}
 httpGet:
   path: {{ .path }}
-  port: api
+  port: {{ include "verbatim.isFabric" . | empty | ternary "api" "metrics" }}
   scheme: {{ empty .Values.tls.secret | ternary "HTTP" "HTTPS" }}
 {{- end }}

@@ -5,4 +5,4 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "verbatim.labels" . | nindent 4 }}
 data:
-  orderer.json: | {{- include "verbatim.settings" . | nindent 4 }}
+  orderer.{{ include "verbatim.isFabric" . | empty | ternary "json" "yaml" }}: | {{- include "verbatim.settings" . | nindent 4 }}

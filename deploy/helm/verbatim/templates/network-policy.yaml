@@ -10,10 +10,20 @@ spec:
     matchLabels: {{- include "verbatim.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 7001}, {port: 8001}]
+    - ports: [{port: {{ include "verbatim.ordererPort" . }}}, {port: 8001}]
       from:
         - podSelector:
             matchLabels: {{- include "verbatim.selector" . | nindent 14 }}
+    {{- if include "verbatim.isFabric" . }}
+    - ports: [{port: 7050}]
+      {{- with .Values.fabric.clientsFrom }}
+      from: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    - ports: [{port: 7150}]
+      {{- with .Values.fabric.adminFrom }}
+      from: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
     {{- if include "verbatim.gateway.enabled" . }}
     - ports: [{port: 8001}]
       from:

@@ -6,6 +6,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "verbatim.labels" . | nindent 4 }}
 automountServiceAccountToken: false
+{{- if not (include "verbatim.isFabric" .) }}
 ---
 # `verbatim seed` records that an orderer has had a folder. It cannot change or delete a record.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -26,3 +27,4 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-seed}
 subjects:
   - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace }}}
+{{- end }}

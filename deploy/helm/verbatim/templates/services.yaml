@@ -34,5 +34,8 @@ spec:
   selector: {{- include "verbatim.selector" . | nindent 4 }}
   ports:
     - {name: api, port: 8001, targetPort: api}
-    - {name: orderers, port: 7001, targetPort: orderers}
+    - {name: orderers, port: {{ include "verbatim.ordererPort" . }}, targetPort: orderers}
+    {{- if include "verbatim.isFabric" . }}
+    - {name: admin, port: 7150, targetPort: admin}
+    {{- end }}
     - {name: metrics, port: 8101, targetPort: metrics}

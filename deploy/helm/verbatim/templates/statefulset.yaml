@@ -1,4 +1,5 @@
 {{- $name := include "verbatim.name" . }}
+{{- $isFabric := include "verbatim.isFabric" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -93,11 +94,22 @@ spec:
           image: {{ include "verbatim.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command:
+            {{- if $isFabric }}
+            # Only the key: a channel gets its folder when it is joined.
+            - tar
+            - -xzf
+            - /etc/verbatim/keys/orderer$(VERBATIM_ID).tgz
+            - -C
+            - /run/verbatim
+            - msp
+            - tls
+            {{- else }}
             - verbatim
             - seed
             - --settings=/etc/verbatim/settings/orderer.json
             - --records=kubernetes
             - --key=/etc/verbatim/keys/orderer$(VERBATIM_ID).pem
+            {{- end }}
           env: {{- include "verbatim.environment" . | nindent 12 }}
           terminationMessagePolicy: FallbackToLogsOnError
           resources: {{- toYaml .Values.resources | nindent 12 }}
@@ -111,7 +123,9 @@ spec:
             - {name: settings, mountPath: /etc/verbatim/settings, readOnly: true}
             - {name: network, mountPath: /etc/verbatim/network, readOnly: true}
             - {name: keys, mountPath: /etc/verbatim/keys, readOnly: true}
+            {{- if not $isFabric }}
             - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+            {{- end }}
       containers:
         - name: orderer
           image: {{ include "verbatim.image" . }}
@@ -123,6 +137,9 @@ spec:
             - --inh-caps=+ipc_lock
             - --ambient-caps=+ipc_lock
             {{- end }}
+            {{- if $isFabric }}
+            - orderer
+            {{- else }}
             # Node 20 does not start with this option. The shell replaces itself by Node.
             - sh
             - -c
@@ -132,11 +149,15 @@ spec:
             - --max-semi-space-size=4
             - --v8-pool-size=1
             - /opt/verbatim/out/orderer/main.js
+            {{- end }}
           env: {{- include "verbatim.environment" . | nindent 12 }}
           terminationMessagePolicy: FallbackToLogsOnError
           ports:
             - {name: api, containerPort: 8001}
-            - {name: orderers, containerPort: 7001}
+            - {name: orderers, containerPort: {{ include "verbatim.ordererPort" . }}}
+            {{- if $isFabric }}
+            - {name: admin, containerPort: 7150}
+            {{- end }}
             - {name: metrics, containerPort: 8101}
           # /livez needs no quorum. A start may read a long ledger after a crash: up to 30 minutes.
           startupProbe:
