@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import { findFreeBasePort } from '../cli/machine/ports.ts';
 import { findRunningPid } from '../cli/machine/processes.ts';
-import { startStoppedOrderers, stopAllOrderers, waitUntilReady } from '../cli/network/cluster.ts';
+import { initNetwork, type NetworkOptions } from '../cli/network/create-network.ts';
 import { type Network, ordererHome } from '../cli/network/home.ts';
-import { initNetwork, type NetworkOptions } from '../cli/network/network.ts';
+import { startStoppedOrderers, stopAllOrderers, waitUntilReady } from '../cli/network/orderers.ts';
 import { Failure } from '../cli/terminal/failure.ts';
 import { initOtherNetwork, type OtherBuild } from './other-build.ts';
 import type { Profiler } from './profile/profiler.ts';

@@ -13,10 +13,10 @@ import {
   peerOrganisation,
 } from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
+import { portsOf } from '../../cli/fabric/orderers.ts';
 import { identityFolder } from '../../cli/fabric/organisation.ts';
-import { portsOf } from '../../cli/fabric/run-orderers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { idsUpTo } from '../../cli/network/network.ts';
+import { idsUpTo } from '../../cli/network/create-network.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

@@ -8,8 +8,8 @@ import {
   type FabricNetwork,
   ordererFolder,
 } from '../../cli/fabric/home.ts';
+import { ordererProgram } from '../../cli/fabric/orderers.ts';
 import { ParticipationClient, readAdminTls } from '../../cli/fabric/participation.ts';
-import { ordererProgram } from '../../cli/fabric/run-orderers.ts';
 import { nodeOptions, pidFileIn, stopTimeoutMs } from '../../cli/machine/launch.ts';
 import { stopProcess } from '../../cli/machine/processes.ts';
 import { exitCodes, Failure } from '../../cli/terminal/failure.ts';

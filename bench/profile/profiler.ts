@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { LaunchOptions } from '../../cli/network/cluster.ts';
+import type { LaunchOptions } from '../../cli/network/orderers.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { readThreads, type ThreadUsage } from '../usage.ts';
 import { type AgentCommand, type AgentHello, type AgentMessage, socketVariable } from './agent.ts';

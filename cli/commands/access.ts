@@ -9,9 +9,6 @@ import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { fetchReport } from '../client/installations.ts';
 import { withLock } from '../machine/processes.ts';
 import { unitHome } from '../machine/unit.ts';
-import { createToken, hasOrderersEntry, readClients, writeClients } from '../network/clients.ts';
-import { apiUrl, clientsFile, type Network, networkHome, openNetwork } from '../network/home.ts';
-import { readSettings } from '../network/network.ts';
 import {
   type Access,
   findConfigured,
@@ -19,7 +16,10 @@ import {
   setAccess,
   setTls,
   type TlsFlags,
-} from '../network/network-settings.ts';
+} from '../network/access-and-tls.ts';
+import { createToken, hasOrderersEntry, readClients, writeClients } from '../network/clients.ts';
+import { readSettings } from '../network/create-network.ts';
+import { apiUrl, clientsFile, type Network, networkHome, openNetwork } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 

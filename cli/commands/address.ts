@@ -6,8 +6,8 @@ import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { findInstalledFolders } from '../machine/unit.ts';
 import { findConfiguredFolders, recordAddresses, setAddresses } from '../members/addresses.ts';
 import type { Addresses } from '../members/remote-steps.ts';
+import { readSettingsFile, settingsFile } from '../network/create-network.ts';
 import { findNetwork, networkHome, openNetwork } from '../network/home.ts';
-import { readSettingsFile, settingsFile } from '../network/network.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser } from '../terminal/output.ts';
 

@@ -6,13 +6,13 @@ import { Command } from 'commander';
 import { formatAddress } from '../fabric/consenters.ts';
 import { administratorFolder, fabricHome, openFabricNetwork } from '../fabric/home.ts';
 import { parseAddress, parseMspFolder, requireChannelName } from '../fabric/options.ts';
+import { participationClient, startOrderers } from '../fabric/orderers.ts';
 import { ParticipationClient, readAdminTls } from '../fabric/participation.ts';
 import type { PeerAccess } from '../fabric/peer-blocks.ts';
 import { createdOrganisations, peerEnvironment } from '../fabric/peer-environment.ts';
 import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
-import { participationClient, startOrderers } from '../fabric/run-orderers.ts';
 import { withLock } from '../machine/processes.ts';
-import { throwFailures } from '../network/cluster.ts';
+import { throwFailures } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 

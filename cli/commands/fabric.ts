@@ -18,22 +18,17 @@ import {
   requireSameNetwork,
 } from '../fabric/options.ts';
 import { fetchOrdererState, waitUntilOrdering } from '../fabric/orderer-states.ts';
+import { killOrderer, requireFreePorts, startOrderers, stopOrderers } from '../fabric/orderers.ts';
 import {
   createdOrganisations,
   exportLines,
   findOrganisation,
   peerEnvironment,
 } from '../fabric/peer-environment.ts';
-import {
-  killOrderer,
-  requireFreePorts,
-  startOrderers,
-  stopOrderers,
-} from '../fabric/run-orderers.ts';
 import { logFileIn } from '../machine/launch.ts';
-import { throwFailures } from '../network/cluster.ts';
+import { idsUpTo, orderersMax } from '../network/create-network.ts';
 import { networkBasePort } from '../network/home.ts';
-import { idsUpTo, orderersMax } from '../network/network.ts';
+import { throwFailures } from '../network/orderers.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import {
   exampleHelp,

@@ -1,14 +1,14 @@
 /** `verbatim network …`: creates and runs a local network, for evaluation and development. */
 import { Command, Option } from 'commander';
+import { initNetwork, type NetworkOptions, orderersMax } from '../network/create-network.ts';
+import { prepareNetwork, runNetwork } from '../network/foreground.ts';
+import { networkBasePort, networkHome, openNetwork } from '../network/home.ts';
 import {
   findUnfinishedOrderers,
   requireFreePorts,
   startNetwork,
   throwFailures,
-} from '../network/cluster.ts';
-import { prepareNetwork, runNetwork } from '../network/foreground.ts';
-import { networkBasePort, networkHome, openNetwork } from '../network/home.ts';
-import { initNetwork, type NetworkOptions, orderersMax } from '../network/network.ts';
+} from '../network/orderers.ts';
 import { assignToThisMachine, describeInstallation } from '../network/other-machines.ts';
 import { Failure } from '../terminal/failure.ts';
 import {

@@ -4,13 +4,6 @@ import { findResponders, urlsOf } from '../client/installations.ts';
 import { findLedgerProcess } from '../machine/orderer-folder.ts';
 import { unitName } from '../machine/unit.ts';
 import { fetchConfig } from '../members/channel-config.ts';
-import {
-  exitReason,
-  isRunning,
-  killOrderer,
-  logFile,
-  stopAllOrderers,
-} from '../network/cluster.ts';
 import { fetchHealth, notReadyReasons } from '../network/health.ts';
 import {
   apiUrl,
@@ -20,6 +13,13 @@ import {
   openNetwork,
   ordererHome,
 } from '../network/home.ts';
+import {
+  exitReason,
+  isRunning,
+  killOrderer,
+  logFile,
+  stopAllOrderers,
+} from '../network/orderers.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import {
   exampleHelp,

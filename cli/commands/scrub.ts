@@ -8,7 +8,6 @@ import { findLedgerProcess, ownApiUrl, readFolderConfig } from '../machine/order
 import { findInstalledFolders } from '../machine/unit.ts';
 import { fetchConfig } from '../members/channel-config.ts';
 import { remoteAccess } from '../members/remote-members.ts';
-import { isRunning, throwFailures } from '../network/cluster.ts';
 import {
   apiUrl,
   findNetwork,
@@ -17,6 +16,7 @@ import {
   openNetwork,
   ordererHome,
 } from '../network/home.ts';
+import { isRunning, throwFailures } from '../network/orderers.ts';
 import { findOtherMachine, requireThisMachine } from '../network/other-machines.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';

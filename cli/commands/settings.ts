@@ -3,7 +3,7 @@ import { type ChannelSettings, defaultSettings } from '../../ledger/config/setti
 import { findResponders } from '../client/installations.ts';
 import { type ChannelAccess, changeConfig, fetchConfig } from '../members/channel-config.ts';
 import { fetchLastListedConfig, writersAfterAnyone } from '../members/writers.ts';
-import { unverifiedSettings } from '../network/network.ts';
+import { unverifiedSettings } from '../network/create-network.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, printTable } from '../terminal/output.ts';
 import { changeCommand, type KeyOption, withAccess } from './change-command.ts';

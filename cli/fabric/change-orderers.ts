@@ -10,8 +10,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { Consenter } from '../../ledger/fabric/values.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
-import { throwFailures } from '../network/cluster.ts';
-import { idsUpTo, orderersMax } from '../network/network.ts';
+import { idsUpTo, orderersMax } from '../network/create-network.ts';
+import { throwFailures } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import {
@@ -36,7 +36,7 @@ import {
   settingsFile,
 } from './home.ts';
 import { fetchOrdererState, findReadyOrderer, type OrdererState } from './orderer-states.ts';
-import { startOrderers, stopOrderers } from './run-orderers.ts';
+import { startOrderers, stopOrderers } from './orderers.ts';
 
 /** Maximum time without a new block while an orderer copies the chain. */
 const copyTimeoutMs = 60_000;

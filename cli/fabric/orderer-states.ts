@@ -5,8 +5,8 @@ import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { exitReasonIn } from '../machine/launch.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type FabricNetwork, ordererAddress, ordererFolder } from './home.ts';
+import { isOrdererRunning, participationClient } from './orderers.ts';
 import type { ChannelState } from './participation.ts';
-import { isOrdererRunning, participationClient } from './run-orderers.ts';
 
 export type OrdererState = {
   readonly id: number;

@@ -13,17 +13,6 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { loadKey } from '../client/envelopes.ts';
 import { requireKeyProof } from '../client/installations.ts';
 import {
-  exitReason,
-  findPortConflict,
-  isRunning,
-  joiningFile,
-  startStoppedOrderers,
-  stopOrderer,
-  waitUntilReady,
-} from '../network/cluster.ts';
-import { fetchHeight } from '../network/health.ts';
-import { apiUrl, type Network, ordererHome, readGenesisFile } from '../network/home.ts';
-import {
   createConsenter,
   createOrdererFolder,
   createSettings,
@@ -33,7 +22,18 @@ import {
   orderersMax,
   readSettings,
   writeNetwork,
-} from '../network/network.ts';
+} from '../network/create-network.ts';
+import { fetchHeight } from '../network/health.ts';
+import { apiUrl, type Network, ordererHome, readGenesisFile } from '../network/home.ts';
+import {
+  exitReason,
+  findPortConflict,
+  isRunning,
+  joiningFile,
+  startStoppedOrderers,
+  stopOrderer,
+  waitUntilReady,
+} from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import {

@@ -3,15 +3,15 @@ import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'nod
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
 import { loadKey } from '../client/envelopes.ts';
-import { joiningFile } from '../network/cluster.ts';
-import { ordererHome, ordererMsp, readGenesisFile } from '../network/home.ts';
 import {
   createOrdererFolder,
   makeKey,
   ordererKeyFile,
   readSettingsFile,
   settingsFile,
-} from '../network/network.ts';
+} from '../network/create-network.ts';
+import { ordererHome, ordererMsp, readGenesisFile } from '../network/home.ts';
+import { joiningFile } from '../network/orderers.ts';
 import { createRemoteSettings, mostFrequent, type RemoteOptions } from './remote-settings.ts';
 import type { Addresses } from './remote-steps.ts';
 

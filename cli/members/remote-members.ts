@@ -17,9 +17,9 @@ import {
   urlsOf,
 } from '../client/installations.ts';
 import { unitName } from '../machine/unit.ts';
-import { isRunning } from '../network/cluster.ts';
 import { fetchHealth, fetchHeight, notReadyReasons } from '../network/health.ts';
 import { apiUrl, findNetwork, networkHome } from '../network/home.ts';
+import { isRunning } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { recordMembers } from './addresses.ts';

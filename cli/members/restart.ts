@@ -14,15 +14,15 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { fetchJson } from '../client/installations.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { fetchHealth } from '../network/health.ts';
+import { apiUrl, type Network, ordererHome } from '../network/home.ts';
 import {
   isRunning,
   joiningFile,
   startStoppedOrderers,
   stopAllOrderers,
   waitUntilReady,
-} from '../network/cluster.ts';
-import { fetchHealth } from '../network/health.ts';
-import { apiUrl, type Network, ordererHome } from '../network/home.ts';
+} from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { fetchConfig, findAdministrator } from './channel-config.ts';

@@ -10,8 +10,8 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity, serializedIdentity } from '../../ledger/envelope.ts';
 import { empty, equalBytes, fromUtf8 } from '../../ledger/protobuf.ts';
 import { loadKey } from '../client/envelopes.ts';
+import { listedWriters } from '../network/create-network.ts';
 import { keyFile, networkHome } from '../network/home.ts';
-import { listedWriters } from '../network/network.ts';
 import { Failure } from '../terminal/failure.ts';
 import { fetchConfigBlock, hasDataOfHeader } from './channel-config.ts';
 

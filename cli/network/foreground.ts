@@ -10,22 +10,22 @@ import { acquireLock } from '../machine/processes.ts';
 import { describeInstalled } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
-  exitReason,
-  isRunning,
-  requireFreePorts,
-  startNetwork,
-  stopAllOrderers,
-  throwFailures,
-} from './cluster.ts';
-import { apiUrl, caFile, findNetwork, type Network, openNetwork, tokenFile } from './home.ts';
-import {
   changeEndpoints,
   idsUpTo,
   initNetwork,
   type NetworkOptions,
   readSettings,
   replaceLostSockets,
-} from './network.ts';
+} from './create-network.ts';
+import { apiUrl, caFile, findNetwork, type Network, openNetwork, tokenFile } from './home.ts';
+import {
+  exitReason,
+  isRunning,
+  requireFreePorts,
+  startNetwork,
+  stopAllOrderers,
+  throwFailures,
+} from './orderers.ts';
 
 /** How often to check for orderers that exited or were started by another command. */
 const pollIntervalMs = 300;

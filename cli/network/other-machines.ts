@@ -9,6 +9,7 @@ import { readIncarnation } from '../../orderer/recovery/incarnation.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import { unitName } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
+import { type OrdererSettings, readSettings, writeNetwork } from './create-network.ts';
 import {
   apiHost,
   findOrdererFolders,
@@ -17,7 +18,6 @@ import {
   ordererHome,
   sharedFiles,
 } from './home.ts';
-import { type OrdererSettings, readSettings, writeNetwork } from './network.ts';
 
 type Transport = OrdererSettings['transport'];
 

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import t from 'tap';
+import { initNetwork, readSettings, settingsFile } from '../../cli/network/create-network.ts';
 import { networkFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
-import { initNetwork, readSettings, settingsFile } from '../../cli/network/network.ts';
 import {
   assignToThisMachine,
   findOtherMachine,

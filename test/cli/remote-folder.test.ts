@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import t from 'tap';
 import type { InstallationJson } from '../../api/json-types.ts';
 import { createRemoteFolder } from '../../cli/members/remote-folder.ts';
+import { initNetwork } from '../../cli/network/create-network.ts';
 import { ordererHome } from '../../cli/network/home.ts';
-import { initNetwork } from '../../cli/network/network.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test('network add: without an orderer folder, settings are those of the others', async (t) => {

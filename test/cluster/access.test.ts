@@ -10,7 +10,7 @@ import { Client } from '../../api/client/client.ts';
 import { type Credentials, createFetch } from '../../api/client/credentials.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { findRunningPid } from '../../cli/machine/processes.ts';
-import { isRunning, logFile } from '../../cli/network/cluster.ts';
+import { readSettings, settingsFile, writeJson } from '../../cli/network/create-network.ts';
 import {
   apiPort,
   apiUrl,
@@ -19,7 +19,7 @@ import {
   operationsPort,
   ordererHome,
 } from '../../cli/network/home.ts';
-import { readSettings, settingsFile, writeJson } from '../../cli/network/network.ts';
+import { isRunning, logFile } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 

@@ -5,8 +5,8 @@ import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/audit.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
-import { stopAllOrderers, stopOrderer } from '../../cli/network/cluster.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
+import { stopAllOrderers, stopOrderer } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

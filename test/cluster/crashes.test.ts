@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { ordererPids, startBenchNetwork } from '../../bench/bench-network.ts';
 import { waitUntilAllVote } from '../../bench/failover.ts';
-import { isRunning, killOrderer, startStoppedOrderers } from '../../cli/network/cluster.ts';
 import { ordererHome } from '../../cli/network/home.ts';
+import { isRunning, killOrderer, startStoppedOrderers } from '../../cli/network/orderers.ts';
 import { ClientLoad } from './client-load.ts';
 import { ServedChains } from './served-chains.ts';
 

@@ -2,8 +2,8 @@
 import t from 'tap';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { waitUntilAllVote } from '../../bench/failover.ts';
-import { killOrderer } from '../../cli/network/cluster.ts';
 import { apiUrl, readGenesisFile } from '../../cli/network/home.ts';
+import { killOrderer } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';

@@ -21,6 +21,7 @@ import { Client } from '../../api/client/client.ts';
 import { ProblemError, request } from '../../api/client/request.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { writePidFile } from '../../cli/machine/processes.ts';
+import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import {
   isRunning,
   killOrderer,
@@ -28,8 +29,7 @@ import {
   ordererProgram,
   startStoppedOrderers,
   waitUntilReady,
-} from '../../cli/network/cluster.ts';
-import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
+} from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { Auditor } from '../../ledger/verify/audit.ts';
 import { verbatim } from '../support/command-line.ts';

@@ -15,8 +15,8 @@ import {
   ordererFolder,
   restUrl,
 } from '../../cli/fabric/home.ts';
+import { portsOf } from '../../cli/fabric/orderers.ts';
 import { readAdminTls } from '../../cli/fabric/participation.ts';
-import { portsOf } from '../../cli/fabric/run-orderers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { DeliverClient } from '../../fabric/grpc/deliver-client.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';

@@ -12,7 +12,7 @@ import {
   ordererAddress,
   ordererTlsRoot,
 } from '../../cli/fabric/home.ts';
-import { portsOf } from '../../cli/fabric/run-orderers.ts';
+import { portsOf } from '../../cli/fabric/orderers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { connect, Responses, signedEnvelope } from '../fabric/support/grpc-fixture.ts';

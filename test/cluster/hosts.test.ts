@@ -4,7 +4,7 @@ import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { ordererProgram } from '../../cli/network/cluster.ts';
+import { ordererProgram } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

@@ -14,6 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { apiPort, apiUrl, ordererHome } from '../../cli/network/home.ts';
 import {
   isRunning,
   joiningFile,
@@ -21,8 +22,7 @@ import {
   startStoppedOrderers,
   stopOrderer,
   waitUntilReady,
-} from '../../cli/network/cluster.ts';
-import { apiPort, apiUrl, ordererHome } from '../../cli/network/home.ts';
+} from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });

@@ -6,9 +6,9 @@ import { Client } from '../../api/client/client.ts';
 import { request } from '../../api/client/request.ts';
 import { createBenchNetwork } from '../../bench/bench-network.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
-import { startStoppedOrderers, stopOrderer, waitUntilReady } from '../../cli/network/cluster.ts';
+import { readSettingsFile, settingsFile } from '../../cli/network/create-network.ts';
 import { apiUrl, clientMsp, genesisFile, keyFile, ordererHome } from '../../cli/network/home.ts';
-import { readSettingsFile, settingsFile } from '../../cli/network/network.ts';
+import { startStoppedOrderers, stopOrderer, waitUntilReady } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verbatim } from '../support/command-line.ts';
 

@@ -5,14 +5,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { auditNetwork } from '../../bench/audit.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { openNetwork, ordererHome } from '../../cli/network/home.ts';
 import {
   isRunning,
   killOrderer,
   signalOrderer,
   startStoppedOrderers,
   waitUntilReady,
-} from '../../cli/network/cluster.ts';
-import { openNetwork, ordererHome } from '../../cli/network/home.ts';
+} from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { ordererProgram } from '../../cli/network/cluster.ts';
+import { initNetwork } from '../../cli/network/create-network.ts';
 import { fetchHealth } from '../../cli/network/health.ts';
 import { apiPort, apiUrl, ordererHome } from '../../cli/network/home.ts';
-import { initNetwork } from '../../cli/network/network.ts';
+import { ordererProgram } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

@@ -6,9 +6,9 @@ import t, { type Test } from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/audit.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
-import { startStoppedOrderers, stopAllOrderers } from '../../cli/network/cluster.ts';
 import { fetchHealth } from '../../cli/network/health.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
+import { startStoppedOrderers, stopAllOrderers } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });

@@ -4,8 +4,8 @@ import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { createBenchNetwork } from '../../bench/bench-network.ts';
 import { waitUntilAllVote } from '../../bench/failover.ts';
-import { startStoppedOrderers } from '../../cli/network/cluster.ts';
 import { apiUrl, ordererHome, transportAddresses } from '../../cli/network/home.ts';
+import { startStoppedOrderers } from '../../cli/network/orderers.ts';
 
 t.test('fallback: an orderer that shm does not reach is connected by tcp (X23)', async (t) => {
   const own = await createBenchNetwork({

@@ -5,8 +5,8 @@ import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/audit.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
-import { isRunning, stopAllOrderers } from '../../cli/network/cluster.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
+import { isRunning, stopAllOrderers } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });

@@ -4,13 +4,13 @@ import t from 'tap';
 import type { ClusterJson } from '../../api/json-types.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { waitUntilAllVote } from '../../bench/failover.ts';
+import { apiUrl, operationsPort } from '../../cli/network/home.ts';
 import {
   logFile,
   ordererProgram,
   startStoppedOrderers,
   stopOrderer,
-} from '../../cli/network/cluster.ts';
-import { apiUrl, operationsPort } from '../../cli/network/home.ts';
+} from '../../cli/network/orderers.ts';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
 import { buildNextVersion, greetingText, nextProtocol } from '../support/next-version.ts';
 import { ClientLoad } from './client-load.ts';

@@ -16,7 +16,7 @@ import { loadKey } from '../../cli/client/envelopes.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { writePidFile } from '../../cli/machine/processes.ts';
-import { stopOrderer } from '../../cli/network/cluster.ts';
+import { ordererKeyFile, settingsFile } from '../../cli/network/create-network.ts';
 import {
   apiPort,
   networkHome,
@@ -24,7 +24,7 @@ import {
   ordererHome,
   ordererMsp,
 } from '../../cli/network/home.ts';
-import { ordererKeyFile, settingsFile } from '../../cli/network/network.ts';
+import { stopOrderer } from '../../cli/network/orderers.ts';
 import { writeBundleHeader, writeOperation } from '../../coordination/state/operations.ts';
 import { opcodes } from '../../coordination/wire/protocol.ts';
 import { parseBlock } from '../../ledger/block.ts';

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { initNetwork } from '../../cli/network/network.ts';
+import { initNetwork } from '../../cli/network/create-network.ts';
 import { type SeedOptions, seedOrderer } from '../../cli/volume/seed.ts';
 import { folderRecords, kubernetesRecords } from '../../cli/volume/seed-records.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';

@@ -12,8 +12,8 @@ import {
   ordererFolder,
 } from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
+import { portsOf } from '../../cli/fabric/orderers.ts';
 import { ParticipationClient, readAdminTls } from '../../cli/fabric/participation.ts';
-import { portsOf } from '../../cli/fabric/run-orderers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { ordererProgram } from '../../cli/network/cluster.ts';
+import { initNetwork } from '../../cli/network/create-network.ts';
 import { ordererHome } from '../../cli/network/home.ts';
-import { initNetwork } from '../../cli/network/network.ts';
+import { ordererProgram } from '../../cli/network/orderers.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test('signals: SIGHUP opens the log again, SIGUSR1 and SIGUSR2 do nothing', async (t) => {

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import t from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { ordererProgram } from '../../cli/network/cluster.ts';
+import { initNetwork } from '../../cli/network/create-network.ts';
 import { genesisFile, ordererHome } from '../../cli/network/home.ts';
-import { initNetwork } from '../../cli/network/network.ts';
+import { ordererProgram } from '../../cli/network/orderers.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test(

@@ -21,7 +21,7 @@ import {
   restPort,
 } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
-import { portsOf } from '../../../cli/fabric/run-orderers.ts';
+import { portsOf } from '../../../cli/fabric/orderers.ts';
 import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import type { Readiness } from '../../../fabric/operations/readiness.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';

@@ -19,8 +19,8 @@ import {
   ordererPort,
 } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
+import { portsOf } from '../../../cli/fabric/orderers.ts';
 import { createIdentity, identityFolder } from '../../../cli/fabric/organisation.ts';
-import { portsOf } from '../../../cli/fabric/run-orderers.ts';
 import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import type { LocalIdentity } from '../../../fabric/channels/channel.ts';
 import {

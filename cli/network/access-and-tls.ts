@@ -13,15 +13,15 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { findLedgerProcess } from '../machine/orderer-folder.ts';
 import { Failure } from '../terminal/failure.ts';
 import { createOwnClients } from './clients.ts';
-import { isRunning } from './cluster.ts';
-import { caFile, findOrdererFolders, type Network, ordererHome } from './home.ts';
 import {
   type OrdererSettings,
   readSettings,
   settingsFile,
   writeJson,
   writeNetwork,
-} from './network.ts';
+} from './create-network.ts';
+import { caFile, findOrdererFolders, type Network, ordererHome } from './home.ts';
+import { isRunning } from './orderers.ts';
 
 export type Access = OrdererConfig['api']['access'];
 

@@ -16,6 +16,7 @@ import { findFreeBasePort, portError } from '../machine/ports.ts';
 import { findRunningPid, signalProcess, stopProcess, withLock } from '../machine/processes.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
+import { orderersMax } from './create-network.ts';
 import { fetchHealth, fetchHeight, isRestartNeeded, notReadyReasons } from './health.ts';
 import {
   apiPort,
@@ -25,7 +26,6 @@ import {
   operationsPort,
   ordererHome,
 } from './home.ts';
-import { orderersMax } from './network.ts';
 import { findOtherMachine, requireThisMachine } from './other-machines.ts';
 
 /** The program of an orderer. */

@@ -7,6 +7,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { findNodeProcesses } from '../../cli/machine/processes.ts';
+import { fetchHealth, notReadyReasons } from '../../cli/network/health.ts';
+import {
+  apiPort,
+  apiUrl,
+  type Network,
+  networkFile,
+  openNetwork,
+  ordererHome,
+} from '../../cli/network/home.ts';
 import {
   exitReason,
   isRunning,
@@ -17,16 +26,7 @@ import {
   stopAllOrderers,
   throwFailures,
   waitUntilReady,
-} from '../../cli/network/cluster.ts';
-import { fetchHealth, notReadyReasons } from '../../cli/network/health.ts';
-import {
-  apiPort,
-  apiUrl,
-  type Network,
-  networkFile,
-  openNetwork,
-  ordererHome,
-} from '../../cli/network/home.ts';
+} from '../../cli/network/orderers.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const launchOptions = { detached: true, program: join(import.meta.dirname, 'fake-orderer.js') };
