@@ -1,10 +1,11 @@
 /** The network that a bench measures: a new one in a temporary folder, on free ports. */
+
 import { join } from 'node:path';
 import { findFreeBasePort } from '../cli/machine/ports.ts';
 import { findRunningPid } from '../cli/machine/processes.ts';
 import { initNetwork, type NetworkOptions } from '../cli/network/create-network.ts';
 import { type Network, ordererHome } from '../cli/network/home.ts';
-import { startStoppedOrderers, stopAllOrderers, waitUntilReady } from '../cli/network/orderers.ts';
+import { supervise } from '../cli/network/orderers.ts';
 import { Failure } from '../cli/terminal/failure.ts';
 import { initOtherNetwork, type OtherBuild } from './other-build.ts';
 import type { Profiler } from './profile/profiler.ts';
@@ -31,12 +32,12 @@ export async function startBenchNetwork(options: BenchNetworkOptions): Promise<B
   const benchNetwork = await createBenchNetwork(options);
   try {
     const program = options.build?.ordererProgram;
-    await startStoppedOrderers(benchNetwork.network, {
+    await supervise(benchNetwork.network).launch(benchNetwork.network.orderers, {
       detached: false,
       ...(program !== undefined && { program }),
       ...options.profiler?.launchOptions,
     });
-    await waitUntilReady(benchNetwork.network, benchNetwork.network.orderers);
+    await supervise(benchNetwork.network).waitUntilReady();
     return benchNetwork;
   } catch (error) {
     await benchNetwork.close();
@@ -65,7 +66,7 @@ export async function createBenchNetwork(options: BenchNetworkOptions): Promise<
       ? initNetwork(home, networkOptions)
       : initOtherNetwork(build, home, networkOptions));
     const close = async (): Promise<void> => {
-      if (keep) await stopAllOrderers(network);
+      if (keep) await supervise(network).stop();
       await cleanUp();
     };
     return { network, close };

@@ -2,6 +2,7 @@
  * `verbatim bench catch-up`: measures how fast an orderer with an empty ledger fetches a long chain
  * from the others, compared with writing the same blocks from memory to the disk.
  */
+
 import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +11,7 @@ import { Command } from 'commander';
 import { Client } from '../api/client/client.ts';
 import { RemoteChain } from '../api/client/remote-chain.ts';
 import { apiUrl, type Network } from '../cli/network/home.ts';
-import { killOrderer, startStoppedOrderers, waitUntilReady } from '../cli/network/orderers.ts';
+import { supervise } from '../cli/network/orderers.ts';
 import { exampleHelp, integerParser, printJson } from '../cli/terminal/output.ts';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
 import { diskFolder } from '../ledger/io/disk.ts';
@@ -141,14 +142,14 @@ async function measureCatchUp(
 ): Promise<{ readonly fetched: FetchMeasurement; readonly votedAfterSeconds: number }> {
   const { network } = benchNetwork;
   showProgress('Starting the orderers that have the chain …');
-  await startStoppedOrderers({ ...network, orderers: sourceIds }, { detached: false });
-  await waitUntilReady(network, sourceIds);
+  await supervise(network).launch(sourceIds, { detached: false });
+  await supervise(network).waitUntilReady(sourceIds);
   const startMs = performance.now();
-  await startStoppedOrderers(network, { detached: false });
+  await supervise(network).launch(network.orderers, { detached: false });
   const fetched = await measureFetch(benchNetwork, height);
-  await waitUntilReady(network, [joiningId]);
+  await supervise(network).waitUntilReady([joiningId]);
   // Three of four orderers must sign a block, so the next one needs the joining orderer.
-  killOrderer(network, sourceIds[0]!);
+  supervise(network).signal(sourceIds[0]!, 'SIGKILL');
   const client = new Client({ orderers: [apiUrl(network, sourceIds[1]!)] });
   await client.submitData(new TextEncoder().encode('here'), { timeoutSeconds: 60 });
   return { fetched, votedAfterSeconds: Math.round((performance.now() - startMs) / 100) / 10 };

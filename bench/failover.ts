@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../api/client/client.ts';
 import type { ClusterJson } from '../api/json-types.ts';
 import { apiPort, apiUrl, clientMsp, keyFile, type Network } from '../cli/network/home.ts';
-import { signalOrderer, startStoppedOrderers, waitUntilReady } from '../cli/network/orderers.ts';
+import { supervise } from '../cli/network/orderers.ts';
 import { Failure } from '../cli/terminal/failure.ts';
 import { signerFromPem } from '../ledger/crypto/node.ts';
 import { serializedIdentity } from '../ledger/envelope.ts';
@@ -65,8 +65,8 @@ export async function failPrimaries(
     certifiedNumbers.push(envelopes.renewList(submission.body));
     for (const id of victims) injectFault(network, id, fault);
     durationsMs.push(await measureFailover(network, victims, submission, durationsMs.length));
-    if (fault === 'kill') await startStoppedOrderers(network, { detached: false });
-    else for (const id of victims) signalOrderer(network, id, 'SIGCONT');
+    if (fault === 'kill') await supervise(network).launch(network.orderers, { detached: false });
+    else for (const id of victims) supervise(network).signal(id, 'SIGCONT');
   }
   await waitUntilAllVote(network);
   return { durationsMs, certifiedLists: envelopes.certifiedLists(certifiedNumbers) };
@@ -82,7 +82,7 @@ function selectVictims({ orderers }: Network, primary: number): number[] {
 }
 
 function injectFault(network: Network, id: number, fault: Fault): void {
-  if (signalOrderer(network, id, fault === 'kill' ? 'SIGKILL' : 'SIGSTOP')) return;
+  if (supervise(network).signal(id, fault === 'kill' ? 'SIGKILL' : 'SIGSTOP')) return;
   throw new Failure('failed', `Orderer ${id} exited unexpectedly.`);
 }
 
@@ -109,7 +109,7 @@ export async function waitUntilAllVote(network: Network): Promise<number> {
   const ids = network.orderers;
   const clients = ids.map((id) => new Client({ orderers: [apiUrl(network, id)] }));
   const deadline = performance.now() + readyTimeoutMs;
-  await waitUntilReady(network, ids, readyTimeoutMs);
+  await supervise(network).waitUntilReady(ids, readyTimeoutMs);
   for (;;) {
     const clusters = await Promise.all(clients.map((client) => client.cluster()));
     const heights = clusters.map(heightOf);

@@ -94,7 +94,7 @@ export async function request(
 }
 
 /** Undefined if the response is not a problem document. */
-async function readProblem(response: Response): Promise<ProblemJson | undefined> {
+export async function readProblem(response: Response): Promise<ProblemJson | undefined> {
   try {
     const problem = JSON.parse(fromUtf8(await readBody(response, problemBytesMax)));
     const isProblem = typeof problem?.code === 'string' && typeof problem.status === 'number';

@@ -2,6 +2,7 @@
  * The files that all executables in a bench share: certificates, `orderer.yaml` and config blocks in
  * Fabric's formats.
  */
+
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,8 +16,8 @@ import {
 import { parseOrganisations } from '../../cli/fabric/options.ts';
 import { portsOf } from '../../cli/fabric/orderers.ts';
 import { identityFolder } from '../../cli/fabric/organisation.ts';
+import { idsUpTo } from '../../cli/machine/orderer-ids.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { idsUpTo } from '../../cli/network/create-network.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

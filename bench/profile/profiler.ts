@@ -2,12 +2,13 @@
  * Measures on what the orderers of a bench spend their CPU time. V8 samples the threads with
  * JavaScript, and the kernel counts the time of each thread.
  */
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { LaunchOptions } from '../../cli/network/orderers.ts';
+import type { LaunchOptions } from '../../cli/supervisor/supervisor.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { readThreads, type ThreadUsage } from '../usage.ts';
 import { type AgentCommand, type AgentHello, type AgentMessage, socketVariable } from './agent.ts';

@@ -1,17 +1,13 @@
 /** Finds the orderers of a channel by their APIs, and requests what each has on its machine. */
 import { randomBytes } from 'node:crypto';
-import { ProblemError, readBody, request } from '../../api/client/request.ts';
+import { ProblemError } from '../../api/client/request.ts';
 import type { ChainJson, ClusterJson, InstallationJson } from '../../api/json-types.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { keyProofMessage } from '../../ledger/key-proof.ts';
-import { fromUtf8 } from '../../ledger/protobuf.ts';
+import { fetchJson } from '../network/health.ts';
 import { Failure } from '../terminal/failure.ts';
-
-/** After this time, an orderer counts as unreachable. */
-const requestTimeoutMs = 2_000;
-const responseBytesMax = 1 << 20;
 
 /** An orderer that responds as a member of the channel. */
 export type Responder = {
@@ -26,15 +22,6 @@ export type Report =
   /** It responds, but has no such route, or does not open it to this client. */
   | { readonly kind: 'unsupported'; readonly why: string }
   | { readonly kind: 'silent' };
-
-/** Control characters in its texts are replaced, because commands print them. */
-export async function fetchJson<T>(url: string): Promise<T> {
-  const signal = AbortSignal.timeout(requestTimeoutMs);
-  const body = await readBody(await request(url, { signal }), responseBytesMax);
-  return JSON.parse(fromUtf8(body), (_, value) =>
-    typeof value === 'string' ? value.replace(/[^\P{Cc}\r\n]/gu, '?') : value,
-  );
-}
 
 const areTexts = (list: unknown): boolean =>
   list instanceof Object && Object.values(list).every((value) => typeof value === 'string');

@@ -1,20 +1,19 @@
-/** The output of `verbatim status`: a table of the orderers, and sentences about what needs attention. */
-import type { OrdererState } from '../network/health.ts';
+import type { OrdererStatus } from '../network/health.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
-type Reachable = Extract<OrdererState, { readonly role: unknown }>;
+type Reachable = Extract<OrdererStatus, { readonly role: unknown }>;
 
 const dayMs = 86_400_000;
 const expiryWarningDays = 14;
 const freeShareMin = 0.05;
 
-const isReachable = (state: OrdererState): state is Reachable => 'role' in state;
+const isReachable = (state: OrdererStatus): state is Reachable => 'role' in state;
 
 /** A ready orderer sees a quorum that votes. */
-export const isOrdering = (states: readonly OrdererState[]): boolean =>
+export const isOrdering = (states: readonly OrdererStatus[]): boolean =>
   states.some(({ readiness }) => readiness === 'ready');
 
-export function statusRows(states: readonly OrdererState[]): object[] {
+export function statusRows(states: readonly OrdererStatus[]): object[] {
   const reachable = states.filter(isReachable);
   const hasDisks = reachable.some(({ disk }) => disk !== undefined);
   const hasTls = reachable.some(({ certificateExpires }) => certificateExpires !== undefined);
@@ -40,7 +39,7 @@ export function statusRows(states: readonly OrdererState[]): object[] {
 }
 
 /** Empty if all is well, or the table says everything. */
-export function statusNotes(states: readonly OrdererState[], nowMs: number): string[] {
+export function statusNotes(states: readonly OrdererStatus[], nowMs: number): string[] {
   const reachable = states.filter(isReachable);
   const notes = [
     ...(isOrdering(states) ? [] : ['Ordering has stopped: no orderer that responds is ready.']),

@@ -18,8 +18,8 @@ import {
   type TlsFlags,
 } from '../network/access-and-tls.ts';
 import { createToken, hasOrderersEntry, readClients, writeClients } from '../network/clients.ts';
-import { readSettings } from '../network/create-network.ts';
 import { apiUrl, clientsFile, type Network, networkHome, openNetwork } from '../network/home.ts';
+import { readSettings } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 

@@ -1,4 +1,3 @@
-/** `verbatim network address`: sets the addresses of an orderer in the files of this machine. */
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
@@ -6,8 +5,8 @@ import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { findInstalledFolders } from '../machine/unit.ts';
 import { findConfiguredFolders, recordAddresses, setAddresses } from '../members/addresses.ts';
 import type { Addresses } from '../members/remote-steps.ts';
-import { readSettingsFile, settingsFile } from '../network/create-network.ts';
 import { findNetwork, networkHome, openNetwork } from '../network/home.ts';
+import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser } from '../terminal/output.ts';
 

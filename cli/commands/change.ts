@@ -1,7 +1,3 @@
-/**
- * `verbatim network add | remove | replace | rekey | restart`: changes the consenters while the
- * orderers are running. `changeCommands` has all commands that change the channel config.
- */
 import type { Command } from 'commander';
 import { addOrderer, rekeyOrderer, removeOrderer, replaceOrderer } from '../members/members.ts';
 import { joinRemote, type TypedOptions } from '../members/remote-join.ts';
@@ -14,10 +10,11 @@ import {
 import { restartRemote } from '../members/remote-restart.ts';
 import type { RemoteResult } from '../members/remote-steps.ts';
 import { restartNetwork } from '../members/restart.ts';
-import { findNetwork, keyFile, type Network, networkHome } from '../network/home.ts';
+import { findNetwork, keyFile, type Network, networkHome, openNetwork } from '../network/home.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
-import { exampleHelp, integerParser, parseOrdererId } from '../terminal/output.ts';
+import { exampleHelp, integerParser } from '../terminal/output.ts';
 import { changeCommand, type KeyOption, runChange } from './change-command.ts';
+import { parseOrdererId } from './processes.ts';
 import { settingsCommand } from './settings.ts';
 import { allowCommand, writersCommand } from './writers.ts';
 
@@ -44,7 +41,9 @@ function withAddresses(command: Command): Command {
 /** Parses the number of an orderer. Those of another machine are checked with the channel config. */
 function parseMember(text: string): number {
   const isRemote = process.env['VERBATIM_API'] || findNetwork(networkHome())?.hosts !== undefined;
-  return isRemote ? integerParser(1, 2 ** 32 - 1)(text) : parseOrdererId(text);
+  return isRemote
+    ? integerParser(1, 2 ** 32 - 1)(text)
+    : parseOrdererId(text, openNetwork(networkHome()).orderers);
 }
 
 function requireLocal({ orderers }: Network, id: number): void {

@@ -6,14 +6,13 @@ import { Command } from 'commander';
 import { formatAddress } from '../fabric/consenters.ts';
 import { administratorFolder, fabricHome, openFabricNetwork } from '../fabric/home.ts';
 import { parseAddress, parseMspFolder, requireChannelName } from '../fabric/options.ts';
-import { participationClient, startOrderers } from '../fabric/orderers.ts';
+import { participationClient, superviseFabric } from '../fabric/orderers.ts';
 import { ParticipationClient, readAdminTls } from '../fabric/participation.ts';
 import type { PeerAccess } from '../fabric/peer-blocks.ts';
 import { createdOrganisations, peerEnvironment } from '../fabric/peer-environment.ts';
 import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
 import { withLock } from '../machine/processes.ts';
-import { throwFailures } from '../network/orderers.ts';
-import { Failure } from '../terminal/failure.ts';
+import { Failure, throwFailures } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 
 type Flags = {
@@ -80,7 +79,7 @@ async function restartChannels(flags: Flags): Promise<void> {
       failures.push(error);
     }
   }
-  throwFailures(new Map(failures.entries()));
+  throwFailures(failures);
   if (!isNeeded) throw new Failure('failed', 'There is nothing to restart.');
 }
 
@@ -120,10 +119,12 @@ async function accessToOwnNetwork(flags: Flags): Promise<Access> {
     return { address: CORE_PEER_ADDRESS!, reader, isNamed: false };
   });
   const peers = flags.peer ? namedPeers(flags, ownPeers[0]?.reader) : ownPeers;
-  const failures = await startOrderers({ ...network, orderers: ids });
+  const { failures } = await superviseFabric(network).start(ids, {
+    isReached: ({ height, isOpening }) => height !== undefined && !isOpening,
+  });
   if (failures.size > 0) {
     const advice = `An orderer that is missing may have the newest blocks. To continue without it: --without ${[...without, ...failures.keys()].join(' ')}`;
-    throwFailures(new Map([...failures.values(), new Failure('failed', advice)].entries()));
+    throwFailures([...failures.values(), new Failure('failed', advice)]);
   }
   const tls = readAdminTls(join(administratorFolder(network.home), 'tls'));
   return { orderers: ids.map((id) => participationClient(network, id)), tls, peers };

@@ -1,5 +1,5 @@
 /** `verbatim fabric …`: orderers for the peers and clients of Hyperledger Fabric. */
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, Option } from 'commander';
 import { createFabricNetwork } from '../fabric/create-network.ts';
 import {
   blockFile,
@@ -17,28 +17,22 @@ import {
   requireHosts,
   requireSameNetwork,
 } from '../fabric/options.ts';
-import { fetchOrdererState, waitUntilOrdering } from '../fabric/orderer-states.ts';
-import { killOrderer, requireFreePorts, startOrderers, stopOrderers } from '../fabric/orderers.ts';
+import { portsOf, superviseFabric } from '../fabric/orderers.ts';
 import {
   createdOrganisations,
   exportLines,
   findOrganisation,
   peerEnvironment,
 } from '../fabric/peer-environment.ts';
-import { logFileIn } from '../machine/launch.ts';
-import { idsUpTo, orderersMax } from '../network/create-network.ts';
+import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { requireFreePorts } from '../machine/ports.ts';
 import { networkBasePort } from '../network/home.ts';
-import { throwFailures } from '../network/orderers.ts';
-import { exitCodes, Failure } from '../terminal/failure.ts';
-import {
-  exampleHelp,
-  integerParser,
-  printJson,
-  printLogs,
-  printTable,
-} from '../terminal/output.ts';
+import { hasQuorum } from '../supervisor/supervisor.ts';
+import { throwFailures } from '../terminal/failure.ts';
+import { exampleHelp, integerParser } from '../terminal/output.ts';
 import { orderer } from './fabric-orderer.ts';
 import { restart } from './fabric-restart.ts';
+import { processCommands } from './processes.ts';
 
 type CreationFlags = {
   readonly channel?: string;
@@ -120,11 +114,16 @@ const up = creatingCommand('up')
     if (existing) requireSameNetwork(existing, options);
     const network = existing ?? (await create(home, options));
     if (!existing && network.hosts) return console.log(hostsMessage(network));
-    const failures = await startOrderers(network);
-    const running = network.orderers.filter((id) => !failures.has(id));
-    const standstill = running.length > 0 ? await waitUntilOrdering(network, running) : undefined;
-    if (standstill === undefined && running.length > 0) console.log(readyMessage(network, running));
-    throwFailures(new Map([...failures.values(), ...(standstill ? [standstill] : [])].entries()));
+    const { failures } = await superviseFabric(network).start();
+    if (hasQuorum(network.orderers, failures))
+      console.log(
+        readyMessage(
+          network,
+          network.orderers.filter((id) => !failures.has(id)),
+        ),
+      );
+    else console.error(`Channel "${network.channel}" has no quorum of ready orderers.`);
+    throwFailures(failures.values());
   });
 
 async function create(
@@ -139,7 +138,7 @@ async function create(
     organisations: parseOrganisations(['Org1']),
     ...options,
   } as const;
-  if (!complete.hosts) await requireFreePorts(complete.basePort, complete.orderers.length);
+  if (!complete.hosts) await requireFreePorts({ ...complete, ports: portsOf }, complete.orderers);
   console.log(`Creating a network in ${home} …`);
   return createFabricNetwork(home, complete);
 }
@@ -179,36 +178,20 @@ ${
 
 const openNetwork = (): FabricNetwork => openFabricNetwork(fabricHome());
 
-/** Throws a Failure if the orderers are not on this machine. */
-function openLocalNetwork(): FabricNetwork {
+function fetchRows() {
   const network = openNetwork();
-  if (network.hosts === undefined) return network;
-  throw new Failure(
-    'configuration',
-    `The orderers of this network run on other machines: ${network.hosts.join(', ')}.`,
-  );
+  const fetchRow = async (id: number) => {
+    const { state, height = '', why } = await superviseFabric(network).state(id);
+    return { id, state, height, address: ordererAddress(network, id), why };
+  };
+  return Promise.all(network.orderers.map(fetchRow));
 }
 
-const down = new Command('down')
-  .description('stop the orderers; the chain is kept')
-  .addHelpText('after', exampleHelp('verbatim fabric network down'))
-  .action(async () => {
-    const killed = await stopOrderers(openLocalNetwork());
-    const note = killed.length > 0 ? ` Killed after a timeout: ${killed.join(', ')}.` : '';
-    console.log(`All orderers are stopped.${note}`);
-  });
-
-const status = new Command('status')
-  .description('show which orderers are running, and whether they can order')
-  .option('--json', 'print JSON')
-  .addHelpText('after', exampleHelp('verbatim fabric network status'))
-  .action(async ({ json }: { readonly json?: boolean }) => {
-    const network = openNetwork();
-    const rows = await Promise.all(network.orderers.map((id) => fetchOrdererState(network, id)));
-    if (json) printJson(rows);
-    else printTable(rows);
-    if (!rows.every(({ state }) => state === 'ready')) process.exitCode = exitCodes.failed;
-  });
+const processes = processCommands({
+  command: 'verbatim fabric network',
+  open: () => superviseFabric(openNetwork()),
+  fetchRows,
+});
 
 const env = new Command('env')
   .description("print the variables with which Fabric's program `peer` uses the network")
@@ -224,40 +207,10 @@ const env = new Command('env')
     console.log(exportLines(peerEnvironment(network, organisation, peer ? 'peer' : 'admin')));
   });
 
-function parseOrderer(text: string): number {
-  const { orderers } = openNetwork();
-  if (orderers.includes(Number(text))) return Number(text);
-  throw new InvalidArgumentError(`Orderers of this network: ${orderers.join(', ')}.`);
-}
-
-const kill = new Command('kill')
-  .description('end one orderer with SIGKILL, like a power failure')
-  .argument('<orderer>', 'number of the orderer', parseOrderer)
-  .addHelpText('after', exampleHelp('verbatim fabric network kill 1'))
-  .action((id: number) => {
-    if (!killOrderer(openLocalNetwork(), id))
-      throw new Failure('failed', `Orderer ${id} is not running.`);
-    console.log(`Orderer ${id} was killed. Start it again with \`verbatim fabric network\`.`);
-  });
-
-const logs = new Command('logs')
-  .description('show the last lines of the logs')
-  .argument('[orderer]', 'number of the orderer (default: all)', parseOrderer)
-  .option('-f, --follow', 'continue with new lines')
-  .addHelpText('after', exampleHelp('verbatim fabric network logs 2 --follow'))
-  .action(async (id: number | undefined, { follow }: { readonly follow?: boolean }) => {
-    const { home, orderers } = openLocalNetwork();
-    const ids = id === undefined ? orderers : [id];
-    await printLogs(
-      ids.map((id) => logFileIn(ordererFolder(home, id))),
-      follow,
-    );
-  });
-
 const network = new Command('network')
   .description('create and run a network of orderers for Fabric on this machine')
   .addCommand(up, { isDefault: true });
-for (const command of [init, down, status, env, kill, logs, restart]) network.addCommand(command);
+for (const command of [init, ...processes, env, restart]) network.addCommand(command);
 
 const fabric = new Command('fabric')
   .description('orderers for the peers and clients of Hyperledger Fabric')

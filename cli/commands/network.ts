@@ -1,16 +1,25 @@
-/** `verbatim network …`: creates and runs a local network, for evaluation and development. */
+import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
-import { initNetwork, type NetworkOptions, orderersMax } from '../network/create-network.ts';
+import { findResponders, urlsOf } from '../client/installations.ts';
+import { orderersMax } from '../machine/orderer-ids.ts';
+import { requireFreePorts } from '../machine/ports.ts';
+import { unitName } from '../machine/unit.ts';
+import { fetchConfig } from '../members/channel-config.ts';
+import { initNetwork, type NetworkOptions } from '../network/create-network.ts';
 import { prepareNetwork, runNetwork } from '../network/foreground.ts';
-import { networkBasePort, networkHome, openNetwork } from '../network/home.ts';
 import {
-  findUnfinishedOrderers,
-  requireFreePorts,
-  startNetwork,
-  throwFailures,
-} from '../network/orderers.ts';
+  apiUrl,
+  findOrdererFolders,
+  joiningFile,
+  type Network,
+  networkBasePort,
+  networkHome,
+  openNetwork,
+  ordererHome,
+} from '../network/home.ts';
+import { fetchNetworkState, supervise } from '../network/orderers.ts';
 import { assignToThisMachine, describeInstallation } from '../network/other-machines.ts';
-import { Failure } from '../terminal/failure.ts';
+import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   durabilityOption,
   exampleHelp,
@@ -20,7 +29,7 @@ import {
 import { accessCommands } from './access.ts';
 import { addressCommand } from './address.ts';
 import { changeCommands } from './change.ts';
-import { processCommands } from './processes.ts';
+import { type NetworkKind, processCommands } from './processes.ts';
 
 const defaults: Omit<NetworkOptions, 'basePort'> = {
   channel: 'main',
@@ -77,7 +86,8 @@ const init = new Command('init')
     const network = await initNetwork(networkHome(), networkOptions({ ...flags, ...count }));
     const { home } = network;
     // A warning only: the other program may be a network that is stopped before this one starts.
-    if (!hosts) await requireFreePorts(network, network.orderers).catch(printWarning);
+    if (!hosts)
+      await requireFreePorts(supervise(network).network, network.orderers).catch(printWarning);
     console.log(
       hosts
         ? `Created a network in ${home}. ${describeInstallation(home)}\nThe API is not encrypted: to change that, run \`verbatim network tls\` first.`
@@ -123,14 +133,54 @@ const up = new Command('up')
   .action(async ({ here }: { readonly here?: true }) => {
     if (here) await assignToThisMachine(openNetwork(networkHome()));
     const network = await prepareNetwork(networkHome(), networkOptions());
-    const { started, failures } = await startNetwork(network, { detached: true });
+    const { started, failures } = await supervise(network).start();
     if (started.length > 0) console.log(`Ready: ${started.join(', ')}`);
     else if (failures.size === 0) console.log('All orderers are running already.');
     console.log(`The chain is kept in ${network.home}`);
-    for (const id of findUnfinishedOrderers(network))
+    const isUnfinished = (id: number): boolean =>
+      !network.orderers.includes(id) && existsSync(joiningFile(ordererHome(network.home, id)));
+    for (const id of findOrdererFolders(network.home).filter(isUnfinished))
       console.error(`Orderer ${id} was not added completely. Run \`verbatim network add\` again.`);
-    throwFailures(failures);
+    throwFailures(failures.values());
   });
+
+async function fetchRows() {
+  const network = openNetwork(networkHome());
+  const fetchRow = async ({ id, url }: { readonly id: number; readonly url: string }) => {
+    const { state, why } = await (network.hosts === undefined
+      ? supervise(network).state(id)
+      : fetchNetworkState(network.home, id, url));
+    return {
+      id,
+      state: state === 'ready' || state === 'stopped' ? state : 'not ready',
+      url,
+      why,
+    } as const;
+  };
+  return Promise.all((await findMembers(network)).map(fetchRow));
+}
+
+/** On several machines, another machine may have changed the members or moved one. */
+async function findMembers(network: Network): Promise<{ id: number; url: string }[]> {
+  const recorded = network.orderers.map((id) => ({ id, url: apiUrl(network, id) }));
+  const urls = recorded.map(({ url }) => url);
+  const config = network.hosts && (await fetchConfig(urls).catch(() => undefined));
+  if (config === undefined) return recorded;
+  const responders = await findResponders(urls, config.consenters);
+  return config.consenters.map((member) => {
+    const found = [...responders, ...recorded].find(({ id }) => id === member.id);
+    return { id: member.id, url: found?.url ?? urlsOf(member, responders)[0] ?? '' };
+  });
+}
+
+const adviseElsewhere: NonNullable<NetworkKind['adviseElsewhere']> = (name, id) => {
+  const advice = {
+    down: `\`systemctl stop ${unitName(id)}\`, or end \`verbatim start\``,
+    kill: `\`systemctl kill --signal=KILL ${unitName(id)}\`, or send SIGKILL to the process of the orderer`,
+    logs: `\`journalctl --unit ${unitName(id)} --output cat\`, or read the output of \`verbatim start\``,
+  };
+  return `On the machine of each, use ${advice[name]}.`;
+};
 
 const network = new Command('network').description(
   'create, run and change a network of orderers on this machine',
@@ -139,7 +189,12 @@ for (const command of [
   init,
   start,
   up,
-  ...processCommands,
+  ...processCommands({
+    command: 'verbatim network',
+    open: () => supervise(openNetwork(networkHome())),
+    fetchRows,
+    adviseElsewhere,
+  }),
   ...changeCommands,
   addressCommand,
   ...accessCommands,

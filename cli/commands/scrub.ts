@@ -16,9 +16,9 @@ import {
   openNetwork,
   ordererHome,
 } from '../network/home.ts';
-import { isRunning, throwFailures } from '../network/orderers.ts';
+import { supervise } from '../network/orderers.ts';
 import { findOtherMachine, requireThisMachine } from '../network/other-machines.ts';
-import { exitCodes, Failure } from '../terminal/failure.ts';
+import { exitCodes, Failure, throwFailures } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { type ScrubResult, scrubRunning, scrubStopped } from '../volume/scrub.ts';
 
@@ -60,7 +60,7 @@ function localTarget(network: Network, id: number): Target {
   return {
     id,
     async scrub(onMessage) {
-      if (isRunning(network, id) || findLedgerProcess(folder) !== undefined)
+      if (supervise(network).isRunning(id) || findLedgerProcess(folder) !== undefined)
         return scrubRunning(apiUrl(network, id), onMessage);
       const address = await findOtherMachine(network, id);
       if (address === undefined) return scrubStopped(folder, onMessage);
@@ -107,5 +107,5 @@ export const scrubCommand = new Command('scrub')
         failures.set(id, new Failure('failed', `Orderer ${id} was not checked: ${message}`));
       }
     }
-    throwFailures(failures);
+    throwFailures(failures.values());
   });

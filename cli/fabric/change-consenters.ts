@@ -6,7 +6,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { proposeUpdate } from '../../ledger/fabric/update.ts';
 import type { Consenter } from '../../ledger/fabric/values.ts';
-import { orderersMin } from '../members/members.ts';
+import { orderersMin } from '../machine/orderer-ids.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';
 import { formatAddress } from './consenters.ts';

@@ -10,9 +10,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { Consenter } from '../../ledger/fabric/values.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
-import { idsUpTo, orderersMax } from '../network/create-network.ts';
-import { throwFailures } from '../network/orderers.ts';
-import { Failure } from '../terminal/failure.ts';
+import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { describeState, isReady, type OrdererState } from '../supervisor/orderer-state.ts';
+import { Failure, throwFailures } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import {
   addConsenter,
@@ -35,11 +35,12 @@ import {
   ordererTlsRoot,
   settingsFile,
 } from './home.ts';
-import { fetchOrdererState, findReadyOrderer, type OrdererState } from './orderer-states.ts';
-import { startOrderers, stopOrderers } from './orderers.ts';
+import { superviseFabric } from './orderers.ts';
 
 /** Maximum time without a new block while an orderer copies the chain. */
 const copyTimeoutMs = 60_000;
+/** After a config block or the loss of the primary, no orderer is ready for a moment. */
+const settleTimeoutMs = 10_000;
 const pollIntervalMs = 200;
 
 /** Creates another orderer and adds it to the channel. Returns its number. */
@@ -51,7 +52,7 @@ export async function addOrderer(network: FabricNetwork, host?: string): Promise
   await changeConsenters(access, (config) => addConsenter(config, consenter));
   const orderers = [...network.orderers, id].sort((a, b) => a - b);
   await save({ ...extended, orderers });
-  await waitUntilReady(extended, id);
+  await superviseFabric(extended).waitUntilReady([id]);
   return id;
 }
 
@@ -90,7 +91,7 @@ export async function removeOrderer(network: FabricNetwork, id: number): Promise
     removeConsenter(config, findConsenter(network, id, config)?.id ?? 0),
   );
   await save({ ...network, orderers: network.orderers.filter((other) => other !== id) });
-  await stopOrderers({ ...network, orderers: [id] });
+  await superviseFabric(network).stop([id]);
   keepOldFolder(ordererFolder(network.home, id));
 }
 
@@ -106,7 +107,7 @@ export async function replaceOrderer(network: FabricNetwork, id: number): Promis
     existsSync(settingsFile(network.home, id)) &&
     readOrderer(network.home, network, id).identity !== listed?.identity;
   if (!isNew) {
-    await stopOrderers({ ...network, orderers: [id] });
+    await superviseFabric(network).stop([id]);
     keepOldFolder(ordererFolder(network.home, id));
   }
   const consenter = await prepareOrderer(network, id);
@@ -114,7 +115,7 @@ export async function replaceOrderer(network: FabricNetwork, id: number): Promis
   await changeConsenters(access, (config) =>
     replaceConsenter(config, findConsenter(network, id, config)?.id ?? 0, consenter),
   );
-  await waitUntilReady(network, id);
+  await superviseFabric(network).waitUntilReady([id]);
 }
 
 /**
@@ -171,7 +172,7 @@ async function openAccess(network: FabricNetwork, id: number): Promise<ChannelAc
   const ready = await findReadyOrderer(network, others);
   const folder = administratorMspFolder(network.home);
   return {
-    address: ordererAddress(network, ready.id),
+    address: ordererAddress(network, ready),
     tlsRoot: readFileSync(ordererTlsRoot(network.home)),
     channel: network.channel,
     administrators: [loadAdministrator(ordererMsp, folder)],
@@ -184,23 +185,35 @@ async function startOrderer(
   id: number,
   orderers: readonly number[],
 ): Promise<void> {
-  if (network.hosts && (await fetchOrdererState(network, id)).state === 'unreachable') {
+  if (network.hosts && (await superviseFabric(network).state(id)).state === 'unreachable') {
     throw new Failure(
       'failed',
       `Copy ${ordererFolder(network.home, id)} to ${ordererHost(network, id)}, start \`orderer\` there with FABRIC_CFG_PATH set to the folder, and run the same command again.`,
     );
   }
-  throwFailures(await startOrderers({ ...network, orderers: [id] }));
+  const isReached = ({ height }: OrdererState): boolean => height !== undefined;
+  throwFailures((await superviseFabric(network).start([id], { isReached })).failures.values());
   const others = orderers.filter((other) => other !== id);
-  const states = await Promise.all(others.map((other) => fetchOrdererState(network, other)));
-  const target = Math.max(...states.map(({ height }) => Number(height)));
+  const states = await Promise.all(others.map((other) => superviseFabric(network).state(other)));
+  const target = Math.max(...states.map(({ height = 0 }) => height));
   await waitFor(network, id, `copies the chain of ${target} blocks`, ({ height }) => {
     return Number(height) >= target;
   });
 }
 
-const waitUntilReady = (network: FabricNetwork, id: number): Promise<void> =>
-  waitFor(network, id, 'takes part in the channel', ({ state }) => state === 'ready');
+/** One of these orderers that is ready. Throws a Failure with the states if there is none. */
+async function findReadyOrderer(network: FabricNetwork, ids: readonly number[]): Promise<number> {
+  for (const deadline = performance.now() + settleTimeoutMs; ; await sleep(100)) {
+    const states = await Promise.all(ids.map((id) => superviseFabric(network).state(id)));
+    if (states.some(isReady)) return ids[states.findIndex(isReady)]!;
+    const running = states.flatMap((state, index) =>
+      state.height === undefined ? [] : describeState(ids[index]!, state),
+    );
+    if (running.length > 0 && performance.now() < deadline) continue;
+    const advice = 'No orderer is ready. Start them with `verbatim fabric network`.';
+    throw new Failure('failed', [advice, ...running].join('\n'));
+  }
+}
 
 async function waitFor(
   network: FabricNetwork,
@@ -210,7 +223,7 @@ async function waitFor(
 ): Promise<void> {
   const progress = new Progress(copyTimeoutMs);
   for (;;) {
-    const state = await fetchOrdererState(network, id);
+    const state = await superviseFabric(network).state(id);
     if (isReached(state)) return;
     const reason = state.why || state.state;
     if (state.state === 'stopped') {

@@ -1,8 +1,3 @@
-/**
- * Continues a channel in which too many consenters have lost their votes, as after a restore or a
- * move of all orderers (`docs/backup.md`). The orderers first get the blocks that only peers have kept.
- * Then a quorum of them signs a config block that changes nothing, and it begins a new epoch.
- */
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { countSignatures } from '../../ledger/config/fabric-restart-block.ts';
@@ -12,7 +7,7 @@ import { empty } from '../../ledger/protobuf.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
-import { describeFailedChecks } from './orderer-states.ts';
+import { describeFailedChecks } from './orderers.ts';
 import type { AdminTls, ChannelState, ParticipationClient } from './participation.ts';
 import { type PeerAccess, PeerChain } from './peer-blocks.ts';
 

@@ -2,14 +2,14 @@
 import { existsSync } from 'node:fs';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
+import { findNetwork, findOrdererFolders, ordererHome } from '../network/home.ts';
 import {
   type OrdererSettings,
   readSettingsFile,
   settingsFile,
   writeJson,
   writeNetwork,
-} from '../network/create-network.ts';
-import { findNetwork, findOrdererFolders, ordererHome } from '../network/home.ts';
+} from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { Addresses } from './remote-steps.ts';
 

@@ -1,12 +1,7 @@
-/**
- * Changes the channel config: signs a config update as administrator, submits it, and waits until
- * the orderers use it.
- */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
 import { ProblemError } from '../../api/client/request.ts';
-import type { ChainJson } from '../../api/json-types.ts';
 import { hashData, parseBlock } from '../../ledger/block.ts';
 import { identityPem } from '../../ledger/config/approval.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
@@ -16,9 +11,9 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { loadKey } from '../client/envelopes.ts';
-import { fetchJson } from '../client/installations.ts';
+import { fetchChain } from '../network/health.ts';
 import { apiUrl, keyFile, type Network } from '../network/home.ts';
-import { isRunning } from '../network/orderers.ts';
+import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { requireQuorum } from './quorum-check.ts';
@@ -41,7 +36,7 @@ export type CreateChange = (config: ChannelConfig) => ConfigChange | undefined;
 
 /** The running orderers of a local network. Throws a Failure if there are none. */
 export function localAccess(network: Network): ChannelAccess {
-  const running = network.orderers.filter((id) => isRunning(network, id));
+  const running = network.orderers.filter((id) => supervise(network).isRunning(id));
   const adminKey = keyFile(network.home, 'admin');
   if (running.length > 0) return { urls: running.map((id) => apiUrl(network, id)), adminKey };
   throw new Failure(
@@ -49,8 +44,6 @@ export function localAccess(network: Network): ChannelAccess {
     `No orderer of the network in ${network.home} is running on this machine. Start them with \`verbatim network up\`. If they run on other machines, set VERBATIM_API to the URL of one of them.`,
   );
 }
-
-const fetchChain = (url: string): Promise<ChainJson> => fetchJson(`${url}/v1/chain`);
 
 /**
  * Fetches the newest config block that one of the orderers has. Its certificate is not verified: an

@@ -12,28 +12,24 @@ import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { loadKey } from '../client/envelopes.ts';
 import { requireKeyProof } from '../client/installations.ts';
+import { idsUpTo, orderersMax, orderersMin } from '../machine/orderer-ids.ts';
+import { findPortConflict } from '../machine/ports.ts';
 import {
   createConsenter,
   createOrdererFolder,
-  createSettings,
-  idsUpTo,
   makeConsenter,
   ordererKeyFile,
-  orderersMax,
-  readSettings,
-  writeNetwork,
 } from '../network/create-network.ts';
 import { fetchHeight } from '../network/health.ts';
-import { apiUrl, type Network, ordererHome, readGenesisFile } from '../network/home.ts';
 import {
-  exitReason,
-  findPortConflict,
-  isRunning,
+  apiUrl,
   joiningFile,
-  startStoppedOrderers,
-  stopOrderer,
-  waitUntilReady,
-} from '../network/orderers.ts';
+  type Network,
+  ordererHome,
+  readGenesisFile,
+} from '../network/home.ts';
+import { createSettings, readSettings, writeNetwork } from '../network/orderer-settings.ts';
+import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import {
@@ -45,8 +41,6 @@ import {
   localAccess,
 } from './channel-config.ts';
 
-/** Fewer orderers tolerate no fault. */
-export const orderersMin = 4;
 /** Maximum time without a new block while an orderer copies the chain. */
 const copyTimeoutMs = 60_000;
 /** An orderer that reaches the others' height within this time keeps up with them. */
@@ -78,7 +72,7 @@ export async function removeOrderer(
   await removeMember(access, id);
   const orderers = network.orderers.filter((ordererId) => ordererId !== id);
   await writeNetwork(network.home, { ...network, orderers });
-  await stopOrderer(network, id);
+  await supervise(network).stop([id]);
 }
 
 /** Removes an orderer from the channel config, unless it was removed before. */
@@ -123,7 +117,7 @@ export async function rekeyOrderer(
   const member = isEmpty(nextKeyFile)
     ? await makeConsenter(nextKeyFile, network, id)
     : readConsenter(nextKeyFile, network, id);
-  if (isRunning(network, id)) await requireKeyProof(apiUrl(network, id), member);
+  if (supervise(network).isRunning(id)) await requireKeyProof(apiUrl(network, id), member);
   await changeConfig(access, createMemberChange(member));
   renameSync(nextKeyFile, keyFile);
   await syncEntry(folder);
@@ -165,11 +159,14 @@ async function joinChannel(network: Network, id: number, adminKey: string): Prom
   const member = await prepareMember(network, id, (member) =>
     checkChange(access, createMemberChange(member), id),
   );
-  await startStoppedOrderers({ ...network, orderers: [id] }, { detached: true });
+  await supervise(network).launch([id]);
   if (!isListed(await fetchConfig(access.urls), member)) {
     await waitUntilCopied(apiUrl(network, id), access.urls, `Orderer ${id}`, () => {
-      if (isRunning(network, id)) return;
-      throw new Failure('failed', `Orderer ${id} has exited:\n${exitReason(network, id)}`);
+      if (supervise(network).isRunning(id)) return;
+      throw new Failure(
+        'failed',
+        `Orderer ${id} has exited:\n${supervise(network).exitReason(id)}`,
+      );
     });
   }
   await changeConfig(access, createMemberChange(member));
@@ -178,7 +175,7 @@ async function joinChannel(network: Network, id: number, adminKey: string): Prom
     orderers: [...orderers, id].sort((a, b) => a - b),
   });
   rmSync(joiningFile(folder), { force: true });
-  await waitUntilReady(network, [id]);
+  await supervise(network).waitUntilReady([id]);
 }
 
 /**
@@ -206,7 +203,9 @@ async function createJoiningFolder(
 ): Promise<void> {
   const folder = ordererHome(network.home, id);
   const [newFolder, oldFolder] = [`${folder}.new`, `${folder}.old`];
-  const portConflict = isRunning(network, id) ? undefined : await findPortConflict(network, id);
+  const portConflict = supervise(network).isRunning(id)
+    ? undefined
+    : await findPortConflict(supervise(network).network, id, true);
   if (portConflict !== undefined) throw portConflict;
   // Copy the settings of another orderer.
   const otherId = network.orderers.find((other) => existsSync(ordererHome(network.home, other)))!;
@@ -222,7 +221,7 @@ async function createJoiningFolder(
     rmSync(newFolder, { recursive: true, force: true });
     throw error;
   }
-  await stopOrderer(network, id);
+  await supervise(network).stop([id]);
   if (existsSync(folder)) {
     rmSync(oldFolder, { recursive: true, force: true });
     renameSync(folder, oldFolder);

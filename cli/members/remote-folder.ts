@@ -1,17 +1,10 @@
-/** The folder of a new orderer for another machine, from its creation until the orderer has joined. */
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
 import { loadKey } from '../client/envelopes.ts';
-import {
-  createOrdererFolder,
-  makeKey,
-  ordererKeyFile,
-  readSettingsFile,
-  settingsFile,
-} from '../network/create-network.ts';
-import { ordererHome, ordererMsp, readGenesisFile } from '../network/home.ts';
-import { joiningFile } from '../network/orderers.ts';
+import { createOrdererFolder, makeKey, ordererKeyFile } from '../network/create-network.ts';
+import { joiningFile, ordererHome, ordererMsp, readGenesisFile } from '../network/home.ts';
+import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { createRemoteSettings, mostFrequent, type RemoteOptions } from './remote-settings.ts';
 import type { Addresses } from './remote-steps.ts';
 

@@ -19,7 +19,7 @@ import {
 import { unitName } from '../machine/unit.ts';
 import { fetchHealth, fetchHeight, notReadyReasons } from '../network/health.ts';
 import { apiUrl, findNetwork, networkHome } from '../network/home.ts';
-import { isRunning } from '../network/orderers.ts';
+import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { recordMembers } from './addresses.ts';
@@ -55,7 +55,7 @@ export async function remoteAccess(adminKey = ''): Promise<ChannelAccess | undef
   const localUrls = network?.orderers.map((id) => withAddress(apiUrl(network, id))) ?? [];
   const isLocal = urls.every((url) => localUrls.includes(withAddress(url)));
   if (network === undefined || network.hosts !== undefined || !isLocal) return access;
-  if (network.orderers.some((id) => isRunning(network, id))) return undefined;
+  if (network.orderers.some((id) => supervise(network).isRunning(id))) return undefined;
   // A service may run them, or a tunnel may lead to another machine.
   const heights = await Promise.all(urls.map(fetchHeight));
   return heights.some((height) => height !== undefined) ? access : undefined;

@@ -3,18 +3,18 @@ import { existsSync } from 'node:fs';
 import type { ClusterJson, InstallationJson } from '../../api/json-types.ts';
 import { byFrequency } from '../client/installations.ts';
 import {
-  createSettings,
-  type OrdererSettings,
-  readSettingsFile,
-  settingsFile,
-} from '../network/create-network.ts';
-import {
   clientsFile,
   findNetwork,
   findOrdererFolders,
   metricsAddress,
   ordererHome,
 } from '../network/home.ts';
+import {
+  createSettings,
+  type OrdererSettings,
+  readSettingsFile,
+  settingsFile,
+} from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
 import { requireValidAddresses } from './addresses.ts';
 import type { Addresses } from './remote-steps.ts';

@@ -2,7 +2,6 @@
  * `verbatim network restart`: restarts ordering in a local network after orderers are lost, or have
  * lost their votes, and the others are not a quorum.
  */
-
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,17 +11,10 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import { fetchJson } from '../client/installations.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { fetchHealth } from '../network/health.ts';
-import { apiUrl, type Network, ordererHome } from '../network/home.ts';
-import {
-  isRunning,
-  joiningFile,
-  startStoppedOrderers,
-  stopAllOrderers,
-  waitUntilReady,
-} from '../network/orderers.ts';
+import { fetchHealth, fetchJson } from '../network/health.ts';
+import { apiUrl, joiningFile, type Network, ordererHome } from '../network/home.ts';
+import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { fetchConfig, findAdministrator } from './channel-config.ts';
@@ -66,23 +58,23 @@ export async function restartNetwork(
     );
   }
   const remaining = { ...network, orderers: left };
-  await startStoppedOrderers(remaining, { detached: true });
+  await supervise(remaining).launch();
   const survivors = left.map((id) => ({ id, url: apiUrl(network, id) }));
   const urls = survivors.map(({ url }) => url);
   const number = await waitForCommonHeight(survivors, orderers.length);
   findAdministrator(await fetchConfig(urls), adminKey);
-  const running = lost.filter((id) => isRunning(network, id));
+  const running = lost.filter((id) => supervise(network).isRunning(id));
   console.error(describeRisks(number, lost, running));
   if (isDryRun) return number;
   const members = await Promise.all(lost.map((id) => prepareMember(network, id, async () => {})));
   const block = await createRestartBlock(urls, number, adminKey, members);
-  await stopAllOrderers(network);
+  await supervise(network).stop();
   await Promise.all(
     left.map((id) => writeDurably(join(ordererHome(home, id), restartFile), block)),
   );
   for (const id of lost) rmSync(joiningFile(ordererHome(home, id)), { force: true });
-  await startStoppedOrderers(network, { detached: true });
-  await waitUntilReady(network, orderers);
+  await supervise(network).launch();
+  await supervise(network).waitUntilReady(orderers);
   return number;
 }
 

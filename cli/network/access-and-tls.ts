@@ -13,15 +13,15 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { findLedgerProcess } from '../machine/orderer-folder.ts';
 import { Failure } from '../terminal/failure.ts';
 import { createOwnClients } from './clients.ts';
+import { caFile, findOrdererFolders, type Network, ordererHome } from './home.ts';
 import {
   type OrdererSettings,
   readSettings,
   settingsFile,
   writeJson,
   writeNetwork,
-} from './create-network.ts';
-import { caFile, findOrdererFolders, type Network, ordererHome } from './home.ts';
-import { isRunning } from './orderers.ts';
+} from './orderer-settings.ts';
+import { supervise } from './orderers.ts';
 
 export type Access = OrdererConfig['api']['access'];
 
@@ -88,7 +88,7 @@ export async function setTls(network: Network, flags: TlsFlags | undefined): Pro
   const ca = flags?.ca === undefined ? undefined : readCertificates(flags.ca);
   const tls = flags && (await describeTls(network, flags, ca));
   const isInUse = (id: number): boolean =>
-    isRunning(network, id) ||
+    supervise(network).isRunning(id) ||
     (network.hosts === undefined && findLedgerProcess(ordererHome(network.home, id)) !== undefined);
   if (findConfigured(network).some(isInUse)) {
     throw new Failure(

@@ -1,31 +1,19 @@
 /**
  * `npm start` and `verbatim network start`: runs a local network in the foreground until Ctrl-C.
  */
-
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { lockedMemoryWarning } from '../machine/locked-memory.ts';
+import { idsUpTo } from '../machine/orderer-ids.ts';
+import { requireFreePorts, restPorts } from '../machine/ports.ts';
 import { acquireLock } from '../machine/processes.ts';
 import { describeInstalled } from '../machine/unit.ts';
-import { Failure } from '../terminal/failure.ts';
-import {
-  changeEndpoints,
-  idsUpTo,
-  initNetwork,
-  type NetworkOptions,
-  readSettings,
-  replaceLostSockets,
-} from './create-network.ts';
+import { hasQuorum } from '../supervisor/supervisor.ts';
+import { Failure, throwFailures } from '../terminal/failure.ts';
+import { initNetwork, type NetworkOptions } from './create-network.ts';
 import { apiUrl, caFile, findNetwork, type Network, openNetwork, tokenFile } from './home.ts';
-import {
-  exitReason,
-  isRunning,
-  requireFreePorts,
-  startNetwork,
-  stopAllOrderers,
-  throwFailures,
-} from './orderers.ts';
+import { changeEndpoints, readSettings, replaceLostSockets } from './orderer-settings.ts';
+import { supervise } from './orderers.ts';
 
 /** How often to check for orderers that exited or were started by another command. */
 const pollIntervalMs = 300;
@@ -56,18 +44,20 @@ export async function runNetwork(
   const begin = performance.now();
   const network = await prepareNetwork(home, options);
   try {
-    const starting = startNetwork(network, { detached: false, ...(program && { program }) });
+    const starting = supervise(network).start(network.orderers, {
+      detached: false,
+      ...(program && { program }),
+    });
     const failures = (await Promise.race([starting, stopped]))?.failures ?? new Map();
     if (!stop.signal.aborted) {
-      const running = network.orderers.length - failures.size;
-      if (running < byzantineFaultModel(network.orderers.length).quorum) throwFailures(failures);
+      if (!hasQuorum(network.orderers, failures)) throwFailures(failures.values());
       for (const { message } of failures.values()) console.error(message);
       console.log(readyMessage(network, (performance.now() - begin) / 1000));
       await Promise.race([watchUntilStopped(network, stop.signal), stopped]);
     }
     console.log(stop.signal.aborted ? '\nStopping …' : 'All orderers have exited.');
   } finally {
-    const killed = await stopAllOrderers(openNetwork(home));
+    const killed = await supervise(network).stop();
     if (killed.length > 0) console.log(`Killed after a timeout: ${killed.join(', ')}.`);
     release();
   }
@@ -84,13 +74,13 @@ export async function prepareNetwork(home: string, options: NetworkOptions): Pro
   if (network === undefined) {
     const installed = describeInstalled(home);
     if (installed) throw new Failure('configuration', `No network was created. ${installed}`);
-    await requireFreePorts(options, idsUpTo(options.orderers));
+    await requireFreePorts({ ...options, ports: restPorts }, idsUpTo(options.orderers));
     console.log(`Creating a network in ${home} …`);
     return initNetwork(home, options);
   }
   if (network.hosts !== undefined) return network;
   await requireSameTls(network);
-  const isStopped = !network.orderers.some((id) => isRunning(network, id));
+  const isStopped = !network.orderers.some((id) => supervise(network).isRunning(id));
   if (isStopped) await replaceLostSockets(network);
   const basePort = process.env['VERBATIM_BASE_PORT'] ? options.basePort : network.basePort;
   if (basePort === network.basePort && options.provider === undefined) return network;
@@ -98,7 +88,7 @@ export async function prepareNetwork(home: string, options: NetworkOptions): Pro
   const { provider = currentProvider } = options;
   if (basePort === network.basePort && provider === currentProvider) return network;
   if (isStopped) {
-    await requireFreePorts({ basePort }, network.orderers);
+    await requireFreePorts({ basePort, ports: restPorts }, network.orderers);
     return changeEndpoints(network, basePort, provider);
   }
   if (provider === currentProvider) return network;
@@ -129,9 +119,9 @@ async function watchUntilStopped(network: Network, stop: AbortSignal): Promise<v
     if (stop.aborted) return;
     // Orderers may have been added or removed.
     const { orderers } = openNetwork(home);
-    const running = orderers.filter((id) => isRunning(network, id));
+    const running = orderers.filter((id) => supervise(network).isRunning(id));
     for (const id of previous.filter((id) => orderers.includes(id) && !running.includes(id))) {
-      const reason = exitReason(network, id);
+      const reason = supervise(network).exitReason(id);
       console.log(`Orderer ${id} has exited. Start it again with \`npx verbatim network up\`.`);
       if (reason) console.log(reason);
     }

@@ -1,5 +1,5 @@
 /** Queries the status and readiness of orderers, as they report it themselves. */
-import { request } from '../../api/client/request.ts';
+import { readBody, request } from '../../api/client/request.ts';
 import type {
   ChainJson,
   ClusterJson,
@@ -7,9 +7,11 @@ import type {
   MemberJson,
   ProblemJson,
 } from '../../api/json-types.ts';
+import { fromUtf8 } from '../../ledger/protobuf.ts';
 
 /** After this time, an orderer counts as unreachable. */
 const requestTimeoutMs = 2_000;
+const responseBytesMax = 1 << 20;
 
 /** Readiness shown for a failed check of `/readyz`. The first failed one of this list counts. */
 const readinessByCheck = {
@@ -41,7 +43,7 @@ type ReachableOrderer = Pick<ClusterJson, 'role' | 'view' | 'transactionsPerSeco
   };
 
 /** `lag`: number of blocks behind the highest orderer that responds. */
-export type OrdererState =
+export type OrdererStatus =
   | (ReachableOrderer & { readonly lag: string })
   | { readonly id: number; readonly readiness: 'unreachable' };
 
@@ -51,11 +53,11 @@ export type OrdererState =
 export async function fetchOrdererStates(
   urls: readonly string[],
   { withReasons = false } = {},
-): Promise<OrdererState[]> {
+): Promise<OrdererStatus[]> {
   const { members } = await Promise.any(urls.map(fetchCluster));
   const endpoints = new Set([...urls, ...members.map(({ endpoint }) => endpoint)]);
   const reachable = (
-    await Promise.all([...endpoints].map((url) => fetchOrdererState(url, withReasons)))
+    await Promise.all([...endpoints].map((url) => fetchOrdererStatus(url, withReasons)))
   ).filter((state) => !!state);
   const highest = Math.max(...reachable.map(({ height }) => Number(height)));
   return members.map(({ id }) => {
@@ -65,12 +67,19 @@ export async function fetchOrdererStates(
   });
 }
 
-export async function fetchCluster(url: string): Promise<ClusterJson> {
+/** Control characters in its texts are replaced, because commands print them. */
+export async function fetchJson<T>(url: string): Promise<T> {
   const signal = AbortSignal.timeout(requestTimeoutMs);
-  return (await (await request(`${url}/v1/cluster`, { signal })).json()) as ClusterJson;
+  const body = await readBody(await request(url, { signal }), responseBytesMax);
+  return JSON.parse(fromUtf8(body), (_, value) =>
+    typeof value === 'string' ? value.replace(/[^\P{Cc}\r\n]/gu, '?') : value,
+  );
 }
 
-async function fetchOrdererState(
+export const fetchCluster = (url: string): Promise<ClusterJson> => fetchJson(`${url}/v1/cluster`);
+export const fetchChain = (url: string): Promise<ChainJson> => fetchJson(`${url}/v1/chain`);
+
+async function fetchOrdererStatus(
   url: string,
   withReasons: boolean,
 ): Promise<ReachableOrderer | undefined> {
@@ -98,15 +107,8 @@ async function fetchOrdererState(
 
 /** Empty if the response does not contain it. */
 async function fetchVersion(url: string): Promise<string> {
-  try {
-    const signal = AbortSignal.timeout(requestTimeoutMs);
-    const { version } = (await (await request(`${url}/`, { signal })).json()) as {
-      readonly version?: unknown;
-    };
-    return typeof version === 'string' ? version : '';
-  } catch {
-    return '';
-  }
+  const root = await fetchJson<{ readonly version?: unknown }>(`${url}/`).catch(() => undefined);
+  return typeof root?.version === 'string' ? root.version : '';
 }
 
 function readinessOf({ status, checks }: HealthJson): ReachableOrderer['readiness'] {
@@ -131,20 +133,8 @@ export async function fetchHealth(url: string): Promise<HealthJson | undefined> 
 
 /** Number of blocks that the orderer has; undefined if it does not respond. */
 export async function fetchHeight(url: string): Promise<number | undefined> {
-  try {
-    const signal = AbortSignal.timeout(requestTimeoutMs);
-    const { height } = (await (await request(`${url}/v1/chain`, { signal })).json()) as ChainJson;
-    return height === undefined ? undefined : Number(height);
-  } catch {
-    return undefined;
-  }
-}
-
-/**
- * True if so many orderers may have lost votes that only the administrators can restart ordering.
- */
-export function isRestartNeeded(health: HealthJson | undefined): boolean {
-  return health?.checks['recovering']?.hint?.includes('network restart') === true;
+  const chain = await fetchChain(url).catch(() => undefined);
+  return chain?.height === undefined ? undefined : Number(chain.height);
 }
 
 /** Lists the failed checks, and the hints of checks that pass but may soon fail. */

@@ -1,4 +1,3 @@
-/** Paths, ports and addresses of a local network, and its description in `network.json`. */
 import { createHash } from 'node:crypto';
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { homedir, networkInterfaces, tmpdir } from 'node:os';
@@ -7,6 +6,7 @@ import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { findNicAddress } from '../machine/nics.ts';
+import { operationsPortOffset } from '../machine/ports.ts';
 import { describeInstalled } from '../machine/unit.ts';
 import { errorCode, Failure, fileFailure } from '../terminal/failure.ts';
 
@@ -69,6 +69,14 @@ export const networkFile = (home: string): string => join(home, 'network.json');
 export const genesisFile = (home: string): string => join(home, 'genesis.block');
 export const readGenesisFile = (home: string): Uint8Array =>
   readStoredFile(genesisFile(home), 'copy it from any machine of the network');
+/** Block 0 of a channel that `verbatim network channels add` has created. */
+export const channelFile = (home: string, name: string): string =>
+  join(home, 'channels', `${name}.block`);
+/** The names of the channels with such a file. */
+export const findAddedChannels = (home: string): string[] =>
+  (existsSync(join(home, 'channels')) ? readdirSync(join(home, 'channels')) : [])
+    .flatMap((name) => /^(.+)\.block$/.exec(name)?.[1] ?? [])
+    .sort();
 export const keyFile = (home: string, owner: 'client' | 'admin'): string =>
   join(home, owner, 'key.pem');
 /** The token of the command line. */
@@ -83,6 +91,8 @@ export const sharedFiles = (home: string): string[] => [
   ...[clientsFile, orderersTokenFile, caFile].map((file) => file(home)).filter(existsSync),
 ];
 export const ordererHome = (home: string, id: number): string => join(home, `orderer${id}`);
+/** Exists in the folder of an orderer until the configs of all channels list the orderer. */
+export const joiningFile = (folder: string): string => join(folder, 'joining');
 /** Ids of the orderers with a folder, in ascending order. They need not be members of the channel. */
 export const findOrdererFolders = (home: string): number[] =>
   readdirSync(home)
@@ -91,7 +101,6 @@ export const findOrdererFolders = (home: string): number[] =>
     .sort((a, b) => a - b);
 export const apiPort = ({ basePort, hosts, addresses }: Endpoints, id: number): number =>
   hosts === undefined ? basePort + id - 1 : Number(addresses?.[id]?.split(':').at(-1) ?? basePort);
-const operationsPortOffset = 100;
 /** The port of `GET /metrics` in a local network. */
 export const operationsPort = (network: Endpoints, id: number): number =>
   apiPort(network, id) + operationsPortOffset;

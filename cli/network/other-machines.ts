@@ -1,7 +1,3 @@
-/**
- * Recognises orderers whose folders are here but run on other machines. Started from here, too, they
- * would begin a second chain with the same keys.
- */
 import { lookup } from 'node:dns/promises';
 import { basename } from 'node:path';
 import { diskFolder } from '../../ledger/io/disk.ts';
@@ -9,7 +5,6 @@ import { readIncarnation } from '../../orderer/recovery/incarnation.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import { unitName } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
-import { type OrdererSettings, readSettings, writeNetwork } from './create-network.ts';
 import {
   apiHost,
   findOrdererFolders,
@@ -18,6 +13,7 @@ import {
   ordererHome,
   sharedFiles,
 } from './home.ts';
+import { type OrdererSettings, readSettings, writeNetwork } from './orderer-settings.ts';
 
 type Transport = OrdererSettings['transport'];
 

@@ -40,3 +40,13 @@ export function fileFailure(error: unknown): unknown {
   const reason = message.replace(/^\w+: |, \w+( '.*')?$/g, '');
   return new Failure('configuration', path === undefined ? reason : `${path}: ${reason}`);
 }
+
+/** Throws one Failure with all messages and the exit code of the first, if there are any. */
+export function throwFailures(failures: Iterable<Failure>): void {
+  const [first, ...others] = failures;
+  if (first === undefined) return;
+  const messages = new Set([first, ...others].map(({ message }) => message));
+  throw Object.assign(new Failure('failed', [...messages].join('\n')), {
+    exitCode: first.exitCode,
+  });
+}

@@ -1,8 +1,4 @@
-/** Output formats, and options that several commands share. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { InvalidArgumentError, Option } from 'commander';
-import { networkHome, openNetwork, type Provider } from '../network/home.ts';
 
 /** The section `Example` at the end of a command's help. */
 export function exampleHelp(...lines: readonly string[]): string {
@@ -25,12 +21,6 @@ export function printTable(rows: readonly object[]): void {
   }
 }
 
-/** Prints the last lines of log files, and with `follow` also new ones until it is interrupted. */
-export async function printLogs(files: readonly string[], follow = false): Promise<void> {
-  const args = ['-n', '20', ...(follow ? ['-F'] : []), ...files];
-  await once(spawn('tail', args, { stdio: 'inherit' }), 'close');
-}
-
 /** Returns a parser for an option that is a whole number within a range. */
 export function integerParser(min: number, max: number): (text: string) => number {
   return (text) => {
@@ -41,24 +31,15 @@ export function integerParser(min: number, max: number): (text: string) => numbe
 }
 
 /** The option `--provider`. */
-export function providerOption(): Option {
-  const choices: readonly Provider[] = ['shm', 'tcp', 'verbs'];
+export function providerOption(usual = 'shm'): Option {
   return new Option(
     '--provider <name>',
-    'transport between orderers: shared memory (shm, default for a new network), tcp, or RDMA (verbs)',
-  ).choices(choices);
+    `transport between orderers: shared memory (shm), tcp, or RDMA (verbs); default for a new network: ${usual}`,
+  ).choices(['shm', 'tcp', 'verbs']);
 }
 
 /** The option `--durability`. */
 export function durabilityOption(): Option {
   const about = 'send votes after writing them to disk (sync), or at once (memory)';
   return new Option('--durability <mode>', about).choices(['sync', 'memory']).default('sync');
-}
-
-/** Parses the number of an orderer of the local network. */
-export function parseOrdererId(text: string): number {
-  const id = Number(text);
-  const { orderers } = openNetwork(networkHome());
-  if (orderers.includes(id)) return id;
-  throw new InvalidArgumentError(`Orderers of this network: ${orderers.join(', ')}.`);
 }

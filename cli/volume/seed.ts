@@ -16,7 +16,8 @@ import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { readTrustedGenesis } from '../client/connection.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { createOrdererFolder, settingsFile } from '../network/create-network.ts';
+import { createOrdererFolder } from '../network/create-network.ts';
+import { settingsFile } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { SeedRecords } from './seed-records.ts';
 

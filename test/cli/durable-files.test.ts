@@ -10,7 +10,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { writeDurably } from '../../cli/machine/durable-files.ts';
-import { changeEndpoints, initNetwork } from '../../cli/network/create-network.ts';
+import { initNetwork } from '../../cli/network/create-network.ts';
+import { changeEndpoints } from '../../cli/network/orderer-settings.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const identify = ({ ino, size, mtimeMs }: fs.Stats): string => `${ino} ${size} ${mtimeMs}`;

@@ -12,15 +12,15 @@ import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { initNetwork } from '../../cli/network/create-network.ts';
+import { prepareNetwork } from '../../cli/network/foreground.ts';
+import { apiPort, findNetwork, networkFile, ordererHome } from '../../cli/network/home.ts';
 import {
   changeEndpoints,
   createSettings,
-  initNetwork,
   readSettings,
   replaceLostSockets,
-} from '../../cli/network/create-network.ts';
-import { prepareNetwork } from '../../cli/network/foreground.ts';
-import { apiPort, findNetwork, networkFile, ordererHome } from '../../cli/network/home.ts';
+} from '../../cli/network/orderer-settings.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';

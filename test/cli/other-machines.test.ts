@@ -1,7 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import t from 'tap';
-import { initNetwork, readSettings, settingsFile } from '../../cli/network/create-network.ts';
+import { initNetwork } from '../../cli/network/create-network.ts';
 import { networkFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
+import { readSettings, settingsFile } from '../../cli/network/orderer-settings.ts';
 import {
   assignToThisMachine,
   findOtherMachine,

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { statusNotes, statusRows } from '../../cli/client/status-report.ts';
-import type { OrdererState } from '../../cli/network/health.ts';
+import type { OrdererStatus } from '../../cli/network/health.ts';
 import { verbatim } from '../support/command-line.ts';
 import { startTestApi } from '../support/test-api.ts';
 
@@ -18,7 +18,7 @@ const earlier = {
 const ready = { ...earlier, warnings: [], clientsDigest: 'a'.repeat(64) };
 
 t.test('status: says nothing more if all is well, also during an upgrade', async (t) => {
-  const states: OrdererState[] = [
+  const states: OrdererStatus[] = [
     { id: 1, ...ready },
     { id: 2, ...earlier },
     { id: 3, readiness: 'unreachable' },
@@ -29,7 +29,7 @@ t.test('status: says nothing more if all is well, also during an upgrade', async
 t.test('status: names warnings, scarce space, a near expiry and different clients', async (t) => {
   const warning = { code: 'file-rejected', subject: 'f', detail: 'It is\u001b[2J bad.' } as const;
   const disk = { freeBytes: '1000000000', totalBytes: '50000000000' };
-  const states: OrdererState[] = [
+  const states: OrdererStatus[] = [
     { id: 1, ...ready, warnings: [warning], disk },
     { id: 2, ...ready, certificateExpires: '2030-01-06T00:00:00.000Z' },
     { id: 3, ...ready, clientsDigest: 'b'.repeat(64) },

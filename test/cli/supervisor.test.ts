@@ -16,17 +16,8 @@ import {
   openNetwork,
   ordererHome,
 } from '../../cli/network/home.ts';
-import {
-  exitReason,
-  isRunning,
-  killOrderer,
-  logFile,
-  startNetwork,
-  startStoppedOrderers,
-  stopAllOrderers,
-  throwFailures,
-  waitUntilReady,
-} from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
+import { throwFailures } from '../../cli/terminal/failure.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const launchOptions = { detached: true, program: join(import.meta.dirname, 'fake-orderer.js') };
@@ -50,17 +41,18 @@ async function createFakeNetwork(
     writeFileSync(join(ordererHome(home, id), 'fault'), faults[id] ?? '');
   }
   t.teardown(() => {
-    for (const id of network.orderers) killOrderer(network, id);
+    for (const id of network.orderers) supervise(network).signal(id, 'SIGKILL');
   });
   return network;
 }
 
-const running = (network: Network) => network.orderers.filter((id) => isRunning(network, id));
+const running = (network: Network) =>
+  network.orderers.filter((id) => supervise(network).isRunning(id));
 
 t.test('start: reports an orderer without a folder, and starts the others', async (t) => {
   const network = await createFakeNetwork(t);
   rmSync(ordererHome(network.home, 3), { recursive: true });
-  await t.rejects(startStoppedOrderers(network, launchOptions), {
+  await t.rejects(supervise(network).launch(network.orderers, launchOptions), {
     message:
       'The folder of orderer 3 is missing. Replace the orderer with `verbatim network replace 3`.',
   });
@@ -70,38 +62,38 @@ t.test('start: reports an orderer without a folder, and starts the others', asyn
 t.test('start and stop: starts each stopped orderer once, and stops all', async (t) => {
   const network = await createFakeNetwork(t);
   const both = await Promise.all([
-    startStoppedOrderers(network, launchOptions),
-    startStoppedOrderers(network, launchOptions),
+    supervise(network).launch(network.orderers, launchOptions),
+    supervise(network).launch(network.orderers, launchOptions),
   ]);
   t.strictSame(both.flat(), [1, 2, 3, 4], 'two concurrent calls start each orderer once');
-  await waitUntilReady(network, [1, 2, 3, 4]);
-  t.ok(killOrderer(network, 2));
-  while (isRunning(network, 2)) await sleep(5);
-  t.notOk(killOrderer(network, 2));
+  await supervise(network).waitUntilReady([1, 2, 3, 4]);
+  t.ok(supervise(network).signal(2, 'SIGKILL'));
+  while (supervise(network).isRunning(2)) await sleep(5);
+  t.notOk(supervise(network).signal(2, 'SIGKILL'));
   t.strictSame(running(network), [1, 3, 4]);
-  t.strictSame(await startStoppedOrderers(network, launchOptions), [2]);
-  await waitUntilReady(network, [2]);
-  t.strictSame(await stopAllOrderers(network), [], 'no orderer had to be killed');
+  t.strictSame(await supervise(network).launch(network.orderers, launchOptions), [2]);
+  await supervise(network).waitUntilReady([2]);
+  t.strictSame(await supervise(network).stop(), [], 'no orderer had to be killed');
   t.strictSame(running(network), []);
 });
 
 t.test('start: shows the error output of an orderer that exits during its start', async (t) => {
   const network = await createFakeNetwork(t, { 3: 'fail' });
-  await startStoppedOrderers(network, launchOptions);
-  while (isRunning(network, 3)) await sleep(5);
-  await startStoppedOrderers(network, launchOptions);
+  await supervise(network).launch(network.orderers, launchOptions);
+  while (supervise(network).isRunning(3)) await sleep(5);
+  await supervise(network).launch(network.orderers, launchOptions);
   await t.rejects(
-    waitUntilReady(network, [3]),
+    supervise(network).waitUntilReady([3]),
     /Orderer 3 exited during its start:\ncannot open the journal$/,
   );
 });
 
 t.test('start: reports why an orderer is not ready in time', async (t) => {
   const network = await createFakeNetwork(t, { 1: 'unready' });
-  await startStoppedOrderers(network, launchOptions);
+  await supervise(network).launch(network.orderers, launchOptions);
   while ((await fetchHealth(apiUrl(network, 1))) === undefined) await sleep(5);
   await t.rejects(
-    waitUntilReady(network, [1], 0),
+    supervise(network).waitUntilReady([1], 0),
     /not ready after 0 s: quorum: no connection to 2/,
   );
   t.equal(notReadyReasons(undefined), 'no response');
@@ -120,47 +112,47 @@ t.test('start: reports a port in use, and starts the others', async (t) => {
   const network = await createFakeNetwork(t);
   await occupyPorts(t, network, [2]);
   const message = new RegExp(`^Port ${apiPort(network, 2)} is in use by another program`);
-  await t.rejects(startStoppedOrderers(network, launchOptions), { message });
+  await t.rejects(supervise(network).launch(network.orderers, launchOptions), { message });
   t.strictSame(running(network), [1, 3, 4]);
 });
 
 t.test('start: starts nothing if ports in use leave no quorum', async (t) => {
   const network = await createFakeNetwork(t);
   await occupyPorts(t, network, [2, 3]);
-  await t.rejects(startStoppedOrderers(network, launchOptions), /^Port \d+ is in use/);
+  await t.rejects(
+    supervise(network).launch(network.orderers, launchOptions),
+    /^Port \d+ is in use/,
+  );
   t.strictSame(running(network), [], 'so that other ports can be chosen');
 });
 
 t.test('start: an orderer that cannot write to its disk does not stop the others', async (t) => {
   const network = await createFakeNetwork(t, { 3: 'fail' });
-  mkdirSync(logFile(network, 1));
-  const { failures } = await startNetwork(network, launchOptions);
+  mkdirSync(supervise(network).logFile(1));
+  const { failures } = await supervise(network).start(network.orderers, launchOptions);
   t.match(failures.get(1), { message: /^Orderer 1 was not started: EISDIR/, exitCode: 3 });
   t.match(failures.get(3), { message: /Orderer 3 exited during its start:\ncannot open/ });
-  rmdirSync(logFile(network, 1));
-  const next = await startNetwork(network, launchOptions);
+  rmdirSync(supervise(network).logFile(1));
+  const next = await supervise(network).start(network.orderers, launchOptions);
   t.strictSame([next.started, [...next.failures.keys()]], [[1], [3]]);
   t.strictSame(running(network), [1, 2, 4]);
-  t.throws(() => throwFailures(next.failures), /Orderer 3 exited/);
-  t.equal(exitReason(network, 3), 'cannot open the journal');
-  t.equal(
-    exitReason({ ...network, orderers: [9] }, 9).slice(0, 31),
-    'The folder of orderer 9 is miss',
-  );
+  t.throws(() => throwFailures(next.failures.values()), /Orderer 3 exited/);
+  t.equal(supervise(network).exitReason(3), 'cannot open the journal');
+  t.equal(supervise(network).exitReason(9).slice(0, 31), 'The folder of orderer 9 is miss');
 });
 
 t.test('start: kills an orderer if its pid file cannot be written', async (t) => {
   const network = await createFakeNetwork(t);
   const { home } = network;
   mkdirSync(join(ordererHome(home, 1), 'pid.new'));
-  await t.rejects(startStoppedOrderers(network, launchOptions), {
+  await t.rejects(supervise(network).launch(network.orderers, launchOptions), {
     message: /^Orderer 1 was not started: EISDIR/,
   });
   // A killed process needs a moment to exit.
   while (findNodeProcesses(ordererHome(home, 1)).length > 0) await sleep(5);
   rmdirSync(join(ordererHome(home, 1), 'pid.new'));
-  t.strictSame(await startStoppedOrderers(network, launchOptions), [1]);
-  await waitUntilReady(network, network.orderers);
+  t.strictSame(await supervise(network).launch(network.orderers, launchOptions), [1]);
+  await supervise(network).waitUntilReady();
 });
 
 /** Runs a network in the foreground of another process. `until` waits for text in its output. */
@@ -197,11 +189,11 @@ t.test('foreground: creates, starts and watches a network, and stops it on Ctrl-
   await second.until('is already running in another terminal');
   t.equal(await second.ended, 1);
 
-  appendFileSync(logFile(network, 4), '{"message":"busy"}\ndisk failure\n');
-  killOrderer(network, 4);
+  appendFileSync(supervise(network).logFile(4), '{"message":"busy"}\ndisk failure\n');
+  supervise(network).signal(4, 'SIGKILL');
   await first.until('Orderer 4 has exited');
   await first.until('disk failure');
-  await startStoppedOrderers(network, launchOptions);
+  await supervise(network).launch(network.orderers, launchOptions);
   await first.until('Orderer 4 is running');
   first.child.kill('SIGINT');
   t.equal(await first.ended, 0);
@@ -210,10 +202,10 @@ t.test('foreground: creates, starts and watches a network, and stops it on Ctrl-
 
 t.test('foreground: uses running orderers, and ends when they are stopped elsewhere', async (t) => {
   const network = await createFakeNetwork(t);
-  await startStoppedOrderers(network, launchOptions);
+  await supervise(network).launch(network.orderers, launchOptions);
   const { until, ended } = startForeground(t, network.home, network.basePort);
   await until('4 orderers are ready');
-  await stopAllOrderers(network);
+  await supervise(network).stop();
   await until('All orderers have exited');
   t.equal(await ended, 0);
 });

@@ -1,4 +1,5 @@
 /** An operator turns on access control and TLS for four orderers, renews, replaces and drains. */
+
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,7 +11,6 @@ import { Client } from '../../api/client/client.ts';
 import { type Credentials, createFetch } from '../../api/client/credentials.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { findRunningPid } from '../../cli/machine/processes.ts';
-import { readSettings, settingsFile, writeJson } from '../../cli/network/create-network.ts';
 import {
   apiPort,
   apiUrl,
@@ -19,7 +19,8 @@ import {
   operationsPort,
   ordererHome,
 } from '../../cli/network/home.ts';
-import { isRunning, logFile } from '../../cli/network/orderers.ts';
+import { readSettings, settingsFile, writeJson } from '../../cli/network/orderer-settings.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 
@@ -38,7 +39,7 @@ const save = (name: string, content: string): string => {
   writeFileSync(join(home, name), content);
   return join(home, name);
 };
-const logOf = (id: number): string => readFileSync(logFile(network, id), 'utf8');
+const logOf = (id: number): string => readFileSync(supervise(network).logFile(id), 'utf8');
 async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await condition())) await sleep(20);
 }
@@ -179,5 +180,5 @@ t.test('drain: after SIGTERM, an orderer is not ready and serves on', async (t) 
   const { status, headers } = await createFetch({ ca })(`${urlOf(4)}/livez`, {});
   t.strictSame([status, headers.get('connection')], [200, 'close']);
   t.match(await run('network down'), { stdout: /^All orderers are stopped.\n$/ });
-  t.notOk(isRunning(network, 4));
+  t.notOk(supervise(network).isRunning(4));
 });

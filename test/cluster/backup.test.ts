@@ -1,4 +1,5 @@
 /** Backups of a running orderer under load, and a network that continues after all were restored. */
+
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -6,7 +7,7 @@ import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/audit.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
-import { stopAllOrderers, stopOrderer } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
@@ -36,7 +37,7 @@ t.test('backup: under load it is a verified chain, and the orderer is unharmed',
 
 t.test('restore: one orderer that has lost its folder votes again by itself', async (t) => {
   const later = await submit();
-  await stopOrderer(network, 2);
+  await supervise(network).stop([2]);
   rmSync(ordererHome(network.home, 2), { recursive: true });
   t.match(await run('restore', file), { code: 0 });
   t.match(await run('network', 'up'), { code: 0 });
@@ -44,7 +45,7 @@ t.test('restore: one orderer that has lost its folder votes again by itself', as
 });
 
 t.test('restore: after all were restored, nothing is ordered before the restart', async (t) => {
-  await stopAllOrderers(network);
+  await supervise(network).stop();
   t.match(await run('restore', file, '--orderer', '1', '2', '3', '4'), {
     code: 0,
     stdout: /goes on for \d+ blocks after the backup.*verbatim network restart/s,

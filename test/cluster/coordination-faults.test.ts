@@ -1,4 +1,5 @@
 /** The promises of the coordination service, with real processes that are killed, cut off, or lie. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -7,7 +8,7 @@ import t, { type Test } from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { apiPort, apiUrl } from '../../cli/network/home.ts';
-import { killOrderer, signalOrderer } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { toBlob } from '../../coordination/wire/jute.ts';
 import { type GatewayProcess, startNetwork } from '../coordination/processes.ts';
 import { connectClient } from '../coordination/service.ts';
@@ -65,18 +66,18 @@ t.test('coordination: histories are linearizable under kills, pauses and partiti
   direct.process.kill('SIGCONT');
 
   t.comment('the primary is killed');
-  killOrderer(network, 1);
+  supervise(network).signal(1, 'SIGKILL');
   await workload.progress();
   await service.run('network', 'up');
 
   t.comment('all orderers pause for longer than the timeout of the sessions');
-  for (const id of network.orderers) signalOrderer(network, id, 'SIGSTOP');
+  for (const id of network.orderers) supervise(network).signal(id, 'SIGSTOP');
   await sleep(1.25 * sessionTimeoutMs);
-  for (const id of network.orderers) signalOrderer(network, id, 'SIGCONT');
+  for (const id of network.orderers) supervise(network).signal(id, 'SIGCONT');
   await workload.progress();
 
   t.comment('all orderers are killed');
-  for (const id of network.orderers) killOrderer(network, id);
+  for (const id of network.orderers) supervise(network).signal(id, 'SIGKILL');
   await service.run('network', 'down');
   await service.run('network', 'up');
   await workload.progress();

@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import { ordererPids, startBenchNetwork } from '../../bench/bench-network.ts';
 import { waitUntilAllVote } from '../../bench/failover.ts';
 import { ordererHome } from '../../cli/network/home.ts';
-import { isRunning, killOrderer, startStoppedOrderers } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { ClientLoad } from './client-load.ts';
 import { ServedChains } from './served-chains.ts';
 
@@ -17,8 +17,8 @@ const chains = new ServedChains(network);
 const load = new ClientLoad(network, chains.onSent);
 
 async function kill(ids: readonly number[]): Promise<void> {
-  for (const id of ids) killOrderer(network, id);
-  while (ids.some((id) => isRunning(network, id))) await sleep(5);
+  for (const id of ids) supervise(network).signal(id, 'SIGKILL');
+  while (ids.some((id) => supervise(network).isRunning(id))) await sleep(5);
 }
 
 /**
@@ -26,7 +26,7 @@ async function kill(ids: readonly number[]): Promise<void> {
  * envelopes.
  */
 async function recover(t: Test): Promise<void> {
-  await startStoppedOrderers(network, { detached: false });
+  await supervise(network).launch(network.orderers, { detached: false });
   await waitUntilAllVote(network);
   await load.waitForProgress();
   t.strictSame(await chains.findViolations(load.certified), []);

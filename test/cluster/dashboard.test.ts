@@ -1,9 +1,10 @@
 /** Tests the dashboard in Chromium with four real orderers. */
+
 import t from 'tap';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { waitUntilAllVote } from '../../bench/failover.ts';
 import { apiUrl, readGenesisFile } from '../../cli/network/home.ts';
-import { killOrderer } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
@@ -28,7 +29,7 @@ t.test('dashboard: shows how a killed primary is replaced', { skip: skipReason()
   await page.goto(`${url}/#/orderers`);
   await see(page, '4 of 4 orderers take part');
 
-  killOrderer(network, primary);
+  supervise(network).signal(primary, 'SIGKILL');
   const submission = { method: 'POST', body: 'after the crash' };
   const response = await fetch(`${url}/v1/transactions?wait=certified`, submission);
   const { id } = (await response.json()) as { id: string };
@@ -50,7 +51,7 @@ t.test('dashboard: shows how a killed primary is replaced', { skip: skipReason()
   await page.getByRole('img', { name: /^Transactions per second.* to 1,/ }).waitFor();
   await see(page, /B free/);
 
-  killOrderer(network, ((primary + 1) % 4) + 1);
+  supervise(network).signal(((primary + 1) % 4) + 1, 'SIGKILL');
   await see(page, 'There is no quorum: 3 of 4 orderers are needed', '.stopped');
   t.equal(await page.locator('.good').count(), 0);
   t.strictSame(errors, []);

@@ -2,6 +2,7 @@
  * Damages files of an orderer while it is stopped. The restarted orderer must log the damage, serve
  * no invalid block, and recover the lost data from the others.
  */
+
 import { strict as assert } from 'node:assert';
 import { spawn } from 'node:child_process';
 import {
@@ -22,14 +23,7 @@ import { ProblemError, request } from '../../api/client/request.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { writePidFile } from '../../cli/machine/processes.ts';
 import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
-import {
-  isRunning,
-  killOrderer,
-  logFile,
-  ordererProgram,
-  startStoppedOrderers,
-  waitUntilReady,
-} from '../../cli/network/orderers.ts';
+import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { Auditor } from '../../ledger/verify/audit.ts';
 import { verbatim } from '../support/command-line.ts';
@@ -85,13 +79,13 @@ async function waitUntilWritten(text: string): Promise<void> {
 }
 
 async function stopOrderer(): Promise<void> {
-  killOrderer(network, id);
-  while (isRunning(network, id)) await sleep(5);
+  supervise(network).signal(id, 'SIGKILL');
+  while (supervise(network).isRunning(id)) await sleep(5);
 }
 
 async function startOrderer(): Promise<void> {
-  await startStoppedOrderers(network, { detached: false });
-  await waitUntilReady(network, [id]);
+  await supervise(network).launch(network.orderers, { detached: false });
+  await supervise(network).waitUntilReady([id]);
 }
 
 /**
@@ -101,11 +95,12 @@ async function startOrderer(): Promise<void> {
 async function damageAndRestart(t: Test, damage: () => void, last = ''): Promise<string> {
   await stopOrderer();
   damage();
-  const before = readFileSync(logFile(network, id)).length;
+  const before = readFileSync(supervise(network).logFile(id)).length;
   await startOrderer();
   await submit(2);
   await checkChain(t);
-  const newLog = (): string => readFileSync(logFile(network, id)).subarray(before).toString();
+  const newLog = (): string =>
+    readFileSync(supervise(network).logFile(id)).subarray(before).toString();
   while (!newLog().includes(last)) await sleep(5);
   return newLog();
 }
@@ -207,9 +202,9 @@ t.test('LevelDB: damage at which it aborts the process does so only once', async
   change(tables()[0]!, (bytes) => (bytes[1] = 1));
   // The last process has read the block, so that it would be checked at the next start.
   rmSync(pathOf('ledger/reads'));
-  await startStoppedOrderers(network, { detached: false });
+  await supervise(network).launch(network.orderers, { detached: false });
   // The process aborts during its start, or when the block is read.
-  while (isRunning(network, id)) {
+  while (supervise(network).isRunning(id)) {
     await readBlock(0).catch(() => {});
     await sleep(20);
   }
@@ -258,7 +253,7 @@ t.test('log: the orderer runs without it if the disk is full', async (t) => {
   const args = [ordererProgram, '--home', pathOf()];
   const orderer = spawn(process.execPath, args, { stdio: ['ignore', log, 'inherit'] });
   writePidFile(pathOf('pid'), orderer.pid!);
-  await waitUntilReady(network, [id]);
+  await supervise(network).waitUntilReady([id]);
   await submit(2);
   await checkChain(t);
 });

@@ -1,4 +1,5 @@
 /** Changes of the members that fail, or are interrupted, and are repeated. */
+
 import {
   copyFileSync,
   existsSync,
@@ -14,15 +15,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
-import { apiPort, apiUrl, ordererHome } from '../../cli/network/home.ts';
-import {
-  isRunning,
-  joiningFile,
-  killOrderer,
-  startStoppedOrderers,
-  stopOrderer,
-  waitUntilReady,
-} from '../../cli/network/orderers.ts';
+import { apiPort, apiUrl, joiningFile, ordererHome } from '../../cli/network/home.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
@@ -35,9 +29,9 @@ const keyOf = (id: number): string => join(ordererHome(home, id), 'key.pem');
 const read = (file: string): string => readFileSync(file, 'utf8');
 
 async function restart(id: number): Promise<void> {
-  await stopOrderer(network, id);
-  await startStoppedOrderers(network, { detached: false });
-  await waitUntilReady(network, [id]);
+  await supervise(network).stop([id]);
+  await supervise(network).launch(network.orderers, { detached: false });
+  await supervise(network).waitUntilReady([id]);
 }
 
 t.test('network add: checks the ports before it changes the channel', async (t) => {
@@ -76,7 +70,7 @@ t.test('network replace: continues with the orderer that it has created', async 
   const key = read(keyOf(4));
   // As if the command had ended when the config was ordered.
   writeFileSync(joiningFile(ordererHome(home, 4)), '');
-  await stopOrderer(network, 4);
+  await supervise(network).stop([4]);
   t.match(await run('replace 4'), { code: 0 });
   t.equal(read(keyOf(4)), key);
   t.notOk(existsSync(joiningFile(ordererHome(home, 4))));
@@ -84,13 +78,13 @@ t.test('network replace: continues with the orderer that it has created', async 
 
 t.test('network rekey, replace: change nothing without a quorum', async (t) => {
   const { lastConfigBlock } = await client.chain();
-  for (const id of [3, 4]) killOrderer(network, id);
-  while (isRunning(network, 3) || isRunning(network, 4)) await sleep(5);
+  for (const id of [3, 4]) supervise(network).signal(id, 'SIGKILL');
+  while (supervise(network).isRunning(3) || supervise(network).isRunning(4)) await sleep(5);
   const refusal = { code: 1, stderr: /2 of 4 orderers can vote.*3 are needed. Start 3, 4 first/ };
   t.match(await run('rekey 1'), refusal);
   t.match(await run('replace 4'), refusal);
-  await startStoppedOrderers(network, { detached: false });
-  await waitUntilReady(network, network.orderers);
+  await supervise(network).launch(network.orderers, { detached: false });
+  await supervise(network).waitUntilReady();
   t.equal((await client.chain()).lastConfigBlock, lastConfigBlock);
   t.match(await run('rekey 1'), { code: 0 });
   await restart(1);

@@ -1,11 +1,12 @@
 /** Two of four orderers are lost for good: the administrator replaces them with a restart. */
+
 import { rmSync } from 'node:fs';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/audit.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
-import { stopOrderer } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
@@ -17,7 +18,7 @@ const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: network.home 
 t.test('network restart: replaces lost orderers when the others are no quorum', async (t) => {
   const before = await client.submitData(Buffer.from('before'));
   for (const id of [3, 4]) {
-    await stopOrderer(network, id);
+    await supervise(network).stop([id]);
     rmSync(ordererHome(network.home, id), { recursive: true });
   }
   const command = /verbatim network restart --replace 3 4/;

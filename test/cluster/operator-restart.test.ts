@@ -1,4 +1,5 @@
 /** A power failure of all orderers while votes are kept in memory only. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -7,13 +8,7 @@ import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/audit.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
-import {
-  isRunning,
-  killOrderer,
-  ordererProgram,
-  startStoppedOrderers,
-  stopOrderer,
-} from '../../cli/network/orderers.ts';
+import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'anyone', durability: 'memory', keep: false });
@@ -23,19 +18,19 @@ const client = new Client({ orderers: network.orderers.map((id) => apiUrl(networ
 const restart = () => verbatim(['network', 'restart'], { VERBATIM_HOME: network.home });
 
 t.test('stop: an orderer that is stopped during its start loses no votes', async (t) => {
-  await stopOrderer(network, 4);
+  await supervise(network).stop([4]);
   const args = [ordererProgram, '--home', ordererHome(network.home, 4)];
   const starting = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   await once(starting.stdout, 'data');
   starting.kill();
   t.strictSame(await once(starting, 'exit'), [0, null]);
-  await startStoppedOrderers(network, { detached: false });
+  await supervise(network).launch(network.orderers, { detached: false });
 });
 
 t.test('network restart: restarts a channel in which all orderers lost their votes', async (t) => {
   await client.submitData(Buffer.from('before'));
-  for (const id of network.orderers) killOrderer(network, id);
-  while (network.orderers.some((id) => isRunning(network, id))) await sleep(5);
+  for (const id of network.orderers) supervise(network).signal(id, 'SIGKILL');
+  while (network.orderers.some((id) => supervise(network).isRunning(id))) await sleep(5);
   // In this mode, a certified block can be lost if no ledger has written it yet.
   t.match(await restart(), { code: 0, stdout: /continues with block [12]/ });
   const { id } = await client.submitData(Buffer.from('after'));

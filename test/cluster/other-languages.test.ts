@@ -1,4 +1,5 @@
 /** Uses four real orderers as a client in another language does: by the example and by OpenAPI. */
+
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { apiUrl, genesisFile, keyFile } from '../../cli/network/home.ts';
-import { isRunning, killOrderer } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import type { Receipt } from '../../ledger/verify/receipt.ts';
 import { examples, python, skipReason } from '../examples/python.ts';
 import { verbatim } from '../support/command-line.ts';
@@ -57,8 +58,8 @@ t.test(
     t.match(await command('network', 'writers', 'add', key), { code: 0 });
     t.equal((await submit(key)).members.blocks.length, 1);
 
-    for (const id of network.orderers) killOrderer(network, id);
-    while (network.orderers.some((id) => isRunning(network, id))) await sleep(5);
+    for (const id of network.orderers) supervise(network).signal(id, 'SIGKILL');
+    while (network.orderers.some((id) => supervise(network).isRunning(id))) await sleep(5);
     t.match(await command('network', 'restart'), {
       code: 0,
       stdout: /signed by the administrator/,

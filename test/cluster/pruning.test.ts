@@ -1,4 +1,5 @@
 /** All four orderers prune. Clients, an orderer that was down and a new one go on without the blocks. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
@@ -6,9 +7,9 @@ import { Client } from '../../api/client/client.ts';
 import { request } from '../../api/client/request.ts';
 import { createBenchNetwork } from '../../bench/bench-network.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
-import { readSettingsFile, settingsFile } from '../../cli/network/create-network.ts';
 import { apiUrl, clientMsp, genesisFile, keyFile, ordererHome } from '../../cli/network/home.ts';
-import { startStoppedOrderers, stopOrderer, waitUntilReady } from '../../cli/network/orderers.ts';
+import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settings.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verbatim } from '../support/command-line.ts';
 
@@ -30,8 +31,8 @@ const sign = createEnvelopeSigner({ key: keyFile(home, 'client'), msp: clientMsp
 const oldestAt = async (id: number) => Number((await clientOf(id).chain()).oldest);
 
 async function start(...ids: readonly number[]): Promise<void> {
-  await startStoppedOrderers({ ...network, orderers: ids }, { detached: false });
-  await waitUntilReady(network, ids);
+  await supervise(network).launch(ids, { detached: false });
+  await supervise(network).waitUntilReady(ids);
 }
 
 /** Orders one block for each envelope. */
@@ -53,10 +54,10 @@ await run(
   'batchEnvelopesMax=10',
 );
 await submit(3);
-await stopOrderer(network, 4);
+await supervise(network).stop([4]);
 await submit(30);
 // Each start begins a segment.
-await Promise.all([1, 2, 3].map((id) => stopOrderer(network, id)));
+await Promise.all([1, 2, 3].map((id) => supervise(network).stop([id])));
 await start(1, 2, 3);
 const recent = await submit(50);
 for (const id of [1, 2, 3]) while ((await oldestAt(id)) === 0) await sleep(20);
@@ -95,7 +96,7 @@ t.test('pruning: the channel cannot come to need the blocks again', async (t) =>
 t.test('pruning: an orderer that was down skips the blocks, and votes', async (t) => {
   await start(4);
   t.ok((await oldestAt(4)) > 30);
-  await stopOrderer(network, 3);
+  await supervise(network).stop([3]);
   t.match(await clientOf(4).submit(sign(Buffer.from('with 4'))), { status: 'certified' });
   t.match(await clientOf(4).submit(recent.at(-1)!), { duplicate: true });
 });
@@ -103,7 +104,7 @@ t.test('pruning: an orderer that was down skips the blocks, and votes', async (t
 t.test('pruning: a new orderer begins at the oldest block of the others', async (t) => {
   t.match(await run('network', 'replace', '3'), { code: 0 });
   t.ok((await oldestAt(3)) > 30);
-  await stopOrderer(network, 1);
+  await supervise(network).stop([1]);
   const { id } = await clientOf(3).submit(sign(Buffer.from('with 3')));
   t.match(await clientOf(3).receipt(id), { members: { blocks: { length: 2 } } });
   t.match(await run('scrub'), { code: 0 });

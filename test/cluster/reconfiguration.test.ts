@@ -1,4 +1,5 @@
 /** Orderers are added, removed, replaced and deleted under load. */
+
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -6,13 +7,7 @@ import t, { type Test } from 'tap';
 import { auditNetwork } from '../../bench/audit.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { openNetwork, ordererHome } from '../../cli/network/home.ts';
-import {
-  isRunning,
-  killOrderer,
-  signalOrderer,
-  startStoppedOrderers,
-  waitUntilReady,
-} from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';
@@ -33,8 +28,8 @@ async function changeMembers(t: Test, args: string): Promise<void> {
 }
 
 async function kill(id: number): Promise<void> {
-  killOrderer(own.network, id);
-  while (isRunning(own.network, id)) await sleep(5);
+  supervise(own.network).signal(id, 'SIGKILL');
+  while (supervise(own.network).isRunning(id)) await sleep(5);
 }
 
 t.test('reconfiguration: orderers join, leave and are replaced (S12, U4)', async (t) => {
@@ -43,7 +38,7 @@ t.test('reconfiguration: orderers join, leave and are replaced (S12, U4)', async
   rmSync(ordererHome(home, 4), { recursive: true });
   await changeMembers(t, 'add');
   await changeMembers(t, 'replace 4');
-  signalOrderer(own.network, 2, 'SIGSTOP');
+  supervise(own.network).signal(2, 'SIGSTOP');
   await changeMembers(t, 'remove 2');
   t.strictSame(openNetwork(home).orderers, [1, 3, 4, 5]);
   await changeMembers(t, 'rekey 1');
@@ -54,12 +49,12 @@ t.test('recovery: an orderer that lost all files but its key votes again', async
   for (const name of ['ledger', 'journal', 'tip', 'boot'])
     rmSync(join(ordererHome(home, 3), name), { recursive: true });
   const network = openNetwork(home);
-  await startStoppedOrderers(network, { detached: false });
-  await waitUntilReady(network, network.orderers);
+  await supervise(network).launch(network.orderers, { detached: false });
+  await supervise(network).waitUntilReady();
   await kill(5);
   await load.waitForProgress();
-  t.ok(isRunning(network, 3), 'orderer 3 is needed for a quorum');
-  await startStoppedOrderers(network, { detached: false });
+  t.ok(supervise(network).isRunning(3), 'orderer 3 is needed for a quorum');
+  await supervise(network).launch(network.orderers, { detached: false });
 });
 
 t.test('chain: all orderers have the same chain with all certified envelopes', async (t) => {
@@ -68,6 +63,6 @@ t.test('chain: all orderers have the same chain with all certified envelopes', a
     toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)),
   );
   const network = openNetwork(home);
-  await waitUntilReady(network, network.orderers);
+  await supervise(network).waitUntilReady();
   t.match(await auditNetwork(network, expected), { blocks: Number });
 });

@@ -1,4 +1,5 @@
 /** Folders of orderers that were copied while the network ran, and are put back later. */
+
 import { execFileSync } from 'node:child_process';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,7 +9,7 @@ import { auditNetwork } from '../../bench/audit.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { fetchHealth } from '../../cli/network/health.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
-import { startStoppedOrderers, stopAllOrderers } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });
@@ -55,7 +56,7 @@ t.test('restore: with one intact orderer, no certified transaction is lost', asy
   const before = await submit(5);
   for (const id of [1, 2, 3]) copyFolder(id);
   const after = await submit(20);
-  await stopAllOrderers(network);
+  await supervise(network).stop();
   for (const id of [1, 2, 3]) putBack(id);
   await restartAfterRestore(t);
   t.strictSame(await placesOf([...before, ...after]), [...before, ...after]);
@@ -75,7 +76,7 @@ t.test('restore: copies of all orderers, taken one after the other', async (t) =
     copyFolder(id);
   }
   await submit(10);
-  await stopAllOrderers(network);
+  await supervise(network).stop();
   for (const id of network.orderers) putBack(id);
   await restartAfterRestore(t);
   t.strictSame(await placesOf(before), before);
@@ -91,14 +92,14 @@ t.test(
   async (t) => {
     for (const id of [1, 2, 3]) copyFolder(id);
     const after = await submit(5);
-    await stopAllOrderers(network);
+    await supervise(network).stop();
     for (const id of [1, 2, 3]) {
       execFileSync('cp', ['-a', `${copyOf(id)}/.`, ordererHome(network.home, id)]);
       rmSync(copyOf(id), { recursive: true });
     }
     // The only orderer with the later blocks is down, so its chain cannot expose the copies.
     const restored = { ...network, orderers: [1, 2, 3] };
-    await startStoppedOrderers(restored, { detached: true });
+    await supervise(restored).launch();
     for (const id of restored.orderers) {
       const url = apiUrl(network, id);
       while ((await fetchHealth(url)) === undefined) await sleep(50);
@@ -113,7 +114,7 @@ t.test('restore: snapshots of the disks of three orderers', async (t) => {
   const before = await submit(5);
   for (const id of [1, 2, 3]) copyFolder(id);
   const after = await submit(10);
-  await stopAllOrderers(network);
+  await supervise(network).stop();
   for (const id of [1, 2, 3]) putBack(id);
   // With this setting, the orderers know as little of the copy as after a snapshot of a volume.
   const environment = { VERBATIM_HOME: network.home, VERBATIM_COPIED_FOLDER: 'vote' };

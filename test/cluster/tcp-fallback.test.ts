@@ -5,7 +5,7 @@ import { Client } from '../../api/client/client.ts';
 import { createBenchNetwork } from '../../bench/bench-network.ts';
 import { waitUntilAllVote } from '../../bench/failover.ts';
 import { apiUrl, ordererHome, transportAddresses } from '../../cli/network/home.ts';
-import { startStoppedOrderers } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 
 t.test('fallback: an orderer that shm does not reach is connected by tcp (X23)', async (t) => {
   const own = await createBenchNetwork({
@@ -25,7 +25,7 @@ t.test('fallback: an orderer that shm does not reach is connected by tcp (X23)',
     if (id === 1) settings.transport.addresses[2] += '-elsewhere';
     writeFileSync(file, JSON.stringify(settings));
   }
-  await startStoppedOrderers(network, { detached: false });
+  await supervise(network).launch(network.orderers, { detached: false });
   await waitUntilAllVote(network);
   const client = new Client({ orderers: network.orderers.map((id) => apiUrl(network, id)) });
   t.match(await client.submitData(Buffer.from('by shm and tcp'), { wait: 'certified' }), {

@@ -1,4 +1,5 @@
 /** Old copies of three orderers vote again while the intact one is down: there are two chains. */
+
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
@@ -6,7 +7,7 @@ import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/audit.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
-import { isRunning, stopAllOrderers } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });
@@ -28,7 +29,7 @@ t.test('two chains: the intact orderer reports the conflict, and serves its bloc
   const folders = [1, 2, 3].map((id) => ordererHome(network.home, id));
   for (const folder of folders) cpSync(folder, `${folder}.copy`, { recursive: true });
   const lost = await submit(1, 3);
-  await stopAllOrderers(network);
+  await supervise(network).stop();
   const intact = ordererHome(network.home, 4);
   renameSync(intact, `${intact}.away`);
   for (const folder of folders) {
@@ -46,7 +47,7 @@ t.test('two chains: the intact orderer reports the conflict, and serves its bloc
   )
     await sleep(200);
   t.match(await run('network', 'status'), { stdout: /certified another block \d+/ });
-  t.ok(isRunning(network, 4));
+  t.ok(supervise(network).isRunning(4));
   t.match(await clientOf(4).transaction(lost[0]!), { status: 'certified' });
   t.match(await run('network', 'replace', '4'), { code: 0 });
   await auditNetwork(network, [...before, ...after]);

@@ -1,16 +1,12 @@
 /** Orderers are replaced by a made-up next version one by one, while clients submit transactions. */
+
 import { readFileSync, rmSync } from 'node:fs';
 import t from 'tap';
 import type { ClusterJson } from '../../api/json-types.ts';
 import { startBenchNetwork } from '../../bench/bench-network.ts';
 import { waitUntilAllVote } from '../../bench/failover.ts';
 import { apiUrl, operationsPort } from '../../cli/network/home.ts';
-import {
-  logFile,
-  ordererProgram,
-  startStoppedOrderers,
-  stopOrderer,
-} from '../../cli/network/orderers.ts';
+import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
 import { buildNextVersion, greetingText, nextProtocol } from '../support/next-version.ts';
 import { ClientLoad } from './client-load.ts';
@@ -26,8 +22,8 @@ const next = buildNextVersion();
 t.teardown(() => rmSync(next.folder, { recursive: true }));
 
 async function restart(id: number, program: string): Promise<void> {
-  await stopOrderer(network, id);
-  await startStoppedOrderers(network, { detached: false, program });
+  await supervise(network).stop([id]);
+  await supervise(network).launch(network.orderers, { detached: false, program });
   await waitUntilAllVote(network);
   await load.waitForProgress();
 }
@@ -75,7 +71,11 @@ t.test('upgrade: each pair speaks the newest protocol that both know', async (t)
     t.strictSame(await offences(), []);
   }
   for (const id of ids)
-    t.match(readFileSync(logFile(network, id), 'utf8'), greetingText, 'the new message is sent');
+    t.match(
+      readFileSync(supervise(network).logFile(id), 'utf8'),
+      greetingText,
+      'the new message is sent',
+    );
 });
 
 t.test('upgrade: it can be undone', async (t) => {

@@ -8,7 +8,7 @@ import { createBenchNetwork } from '../../bench/bench-network.ts';
 import { waitUntilAllVote } from '../../bench/failover.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, keyFile, type Provider } from '../../cli/network/home.ts';
-import { isRunning, killOrderer, startStoppedOrderers } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { exitCodes, Failure } from '../../cli/terminal/failure.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
@@ -38,7 +38,7 @@ export function networkSuite(provider: Provider): void {
       t.teardown(() => ownNetwork.close());
       const { network } = ownNetwork;
       const { home, channel, orderers } = network;
-      const launch = () => startStoppedOrderers(network, { detached: false });
+      const launch = () => supervise(network).launch(network.orderers, { detached: false });
       const client = new Client({ orderers: orderers.map((id) => apiUrl(network, id)) });
       const makeEnvelope = createEnvelopeSigner({
         key: keyFile(home, 'client'),
@@ -56,8 +56,8 @@ export function networkSuite(provider: Provider): void {
       const primary = await retryOnTimeout(() => waitUntilAllVote(network));
       t.match(await client.cluster(), { provider });
       await certify('one');
-      killOrderer(network, primary);
-      while (isRunning(network, primary)) await sleep(5);
+      supervise(network).signal(primary, 'SIGKILL');
+      while (supervise(network).isRunning(primary)) await sleep(5);
       await certify('two');
       t.strictSame(await launch(), [primary]);
       await retryOnTimeout(() => waitUntilAllVote(network));

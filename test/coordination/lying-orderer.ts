@@ -6,6 +6,7 @@
  * - To gateways it sends forged blocks, old blocks or none, and it drops their writes.
  * - It writes into the chain as if it were a gateway.
  */
+
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream';
@@ -16,7 +17,7 @@ import { loadKey } from '../../cli/client/envelopes.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { writePidFile } from '../../cli/machine/processes.ts';
-import { ordererKeyFile, settingsFile } from '../../cli/network/create-network.ts';
+import { ordererKeyFile } from '../../cli/network/create-network.ts';
 import {
   apiPort,
   networkHome,
@@ -24,7 +25,8 @@ import {
   ordererHome,
   ordererMsp,
 } from '../../cli/network/home.ts';
-import { stopOrderer } from '../../cli/network/orderers.ts';
+import { settingsFile } from '../../cli/network/orderer-settings.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { writeBundleHeader, writeOperation } from '../../coordination/state/operations.ts';
 import { opcodes } from '../../coordination/wire/protocol.ts';
 import { parseBlock } from '../../ledger/block.ts';
@@ -124,7 +126,7 @@ async function actAsGateway(): Promise<void> {
   await inner.submit(forgeBundle(await innerChain.height(0), Math.floor(Math.random() * 20)));
 }
 
-await stopOrderer(network, id);
+await supervise(network).stop([id]);
 lieToOrderers();
 writePidFile(pidFileIn(home), process.pid);
 const file = readTextFile(settingsFile(home), 'create the network again');

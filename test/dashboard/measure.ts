@@ -4,6 +4,7 @@
  *
  *     npm run bench:dashboard -- [--blocks 1000000]
  */
+
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -15,7 +16,7 @@ import { EnvelopeGenerator } from '../../bench/envelope-generator.ts';
 import { writeLongChain } from '../../bench/long-chain.ts';
 import { cpuMicros, describeMachine } from '../../bench/usage.ts';
 import { apiUrl } from '../../cli/network/home.ts';
-import { startStoppedOrderers, waitUntilReady } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { printTable } from '../../cli/terminal/output.ts';
 import { Writer } from '../support/fake-port.ts';
 import { launchBrowser, skipReason, verify } from './browser.ts';
@@ -117,8 +118,8 @@ let browser: Browser | undefined;
 try {
   const { network } = own;
   await writeLongChain(network, network.orderers, { blocks, perBlock: 1, envelopeBytes: 300 });
-  await startStoppedOrderers(network, { detached: false });
-  await waitUntilReady(network, network.orderers);
+  await supervise(network).launch(network.orderers, { detached: false });
+  await supervise(network).waitUntilReady();
   const url = apiUrl(network, 1);
   const [pid = 0] = ordererPids(own);
   const { genesis } = await getJson<ChainJson>(`${url}/v1/chain`);

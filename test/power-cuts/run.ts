@@ -4,12 +4,13 @@
  *
  * run.js FOLDER FILE-SYSTEM SCENARIO SEED CUTS      exits with 0 if nothing was lost
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { findNetwork, genesisFile, type Network, openNetwork } from '../../cli/network/home.ts';
-import { killOrderer } from '../../cli/network/orderers.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { Random } from '../consensus/core-simulation/random.ts';
 import { verbatim } from '../support/command-line.ts';
 import { checkReported, type ReportedTransaction } from './reported-transactions.ts';
@@ -73,7 +74,7 @@ async function killAll(network: Network | undefined): Promise<void> {
   const folders = network === undefined ? [] : readdirSync(network.home);
   const ids = folders.flatMap((name) => /^orderer(\d+)$/.exec(name)?.[1] ?? []).map(Number);
   // The process is there until the last of its threads has ended.
-  while (ids.filter((id) => killOrderer(network!, id)).length > 0) await sleep(10);
+  while (ids.filter((id) => supervise(network!).signal(id, 'SIGKILL')).length > 0) await sleep(10);
 }
 
 /** Cuts the power again and again until the scenario ends. */

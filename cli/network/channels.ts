@@ -1,0 +1,60 @@
+/** Lists, joins and leaves the channels of one REST orderer. */
+import { type FetchInit, readProblem } from '../../api/client/request.ts';
+import { channelNameError } from '../../ledger/fabric/config-map.ts';
+import { Failure } from '../terminal/failure.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import { fetchJson } from './health.ts';
+
+/** Opening a channel creates its ledger, and leaving one deletes it. */
+const changeTimeoutMs = 60_000;
+
+export type ChannelItem = {
+  readonly name: string;
+  /** True for the first channel, which the orderer also serves without its name. */
+  readonly default: boolean;
+  readonly height: string;
+  readonly ready: boolean;
+  readonly notReady: readonly string[];
+};
+
+/** The base URL of a channel at an orderer. Undefined stands for the first channel. */
+export const channelUrl = (url: string, name: string | undefined): string =>
+  name === undefined ? url : `${url}/channels/${name}`;
+
+/** Throws if the orderer does not respond with such a list. Earlier versions have none. */
+export async function listChannels(url: string): Promise<readonly ChannelItem[]> {
+  const { channels } = await fetchJson<{ channels: ChannelItem[] }>(`${url}/v1/channels`);
+  // The names become parts of paths and URLs.
+  return channels.filter(
+    ({ name, notReady }) =>
+      typeof name === 'string' && channelNameError(name) === undefined && Array.isArray(notReady),
+  );
+}
+
+/** Succeeds also if orderer `id` has joined with this block before. */
+export function joinChannel(url: string, id: number, genesis: Uint8Array): Promise<void> {
+  const headers = { 'content-type': 'application/octet-stream' };
+  return changeChannels(id, `${url}/v1/channels`, { method: 'POST', headers, body: genesis });
+}
+
+/** Deletes the ledger of the channel at orderer `id`. */
+export function leaveChannel(url: string, id: number, name: string): Promise<void> {
+  return changeChannels(id, `${url}/v1/channels/${name}`, { method: 'DELETE' });
+}
+
+async function changeChannels(id: number, url: string, init: FetchInit): Promise<void> {
+  const signal = AbortSignal.timeout(changeTimeoutMs);
+  const response = await fetch(url, { ...init, signal } as RequestInit).catch(() => {
+    throw new Failure('unreachable', `Orderer ${id} does not respond at ${new URL(url).origin}.`);
+  });
+  if (response.ok) return void (await response.body?.cancel());
+  const detail = (await readProblem(response))?.detail ?? `HTTP status ${response.status}.`;
+  const advice =
+    response.status === 403
+      ? ' `verbatim network clients add command-line --replace --role reader,writer,operator,administrator` prints a token for client/token that has the role.'
+      : '';
+  throw new Failure(
+    'rejected',
+    `Orderer ${id}: ${escapeForTerminal(Buffer.from(detail))}${advice}`,
+  );
+}

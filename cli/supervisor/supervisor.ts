@@ -1,0 +1,241 @@
+/**
+ * Starts, watches and stops the orderer processes of a network on this machine. What differs between
+ * REST orderers and those for Fabric is in the `SupervisedNetwork` that each of them provides.
+ */
+import { existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import {
+  exitReasonIn,
+  type LaunchedProgram,
+  launchFailure,
+  launchProgram,
+  logFileIn,
+  pidFileIn,
+  stopTimeoutMs,
+} from '../machine/launch.ts';
+import { findLedgerProcess } from '../machine/orderer-folder.ts';
+import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { findPortConflict } from '../machine/ports.ts';
+import { findRunningPid, signalProcess, stopProcess, withLock } from '../machine/processes.ts';
+import { Failure, throwFailures } from '../terminal/failure.ts';
+import { Progress } from '../terminal/progress.ts';
+import {
+  describeState,
+  isReady,
+  type OrdererState,
+  requireProgress,
+  stateTimeoutMs,
+} from './orderer-state.ts';
+
+export type SupervisedNetwork = {
+  readonly home: string;
+  readonly basePort: number;
+  readonly orderers: readonly number[];
+  /** Defined if the orderers run on other machines: they are watched, and not launched. */
+  readonly hosts?: readonly string[];
+  /** The command that replaces an orderer, for messages. */
+  readonly replaceCommand: string;
+  /** True if a stopped network can be started with another `VERBATIM_BASE_PORT`. */
+  readonly hasMovablePorts: boolean;
+  /** If defined, a quorum of ready orderers is enough after this time. */
+  readonly allReadyTimeoutMs?: number;
+  /** Has the pid file and the log. */
+  folder(id: number): string;
+  ports(basePort: number, id: number): readonly number[];
+  /** The JavaScript file with its arguments. `environment`: the one that the caller asks for. */
+  program(
+    id: number,
+    environment: NodeJS.ProcessEnv,
+  ): Pick<LaunchedProgram, 'args' | 'environment'>;
+  /** A reason not to launch this orderer, other than a missing folder or a port in use. */
+  findLaunchFailure?(id: number): Promise<Failure | undefined>;
+  /** The state of an orderer that may be running. */
+  fetchState(id: number): Promise<OrdererState>;
+  /** Joins the channels of the network at an orderer that is `not joined`. */
+  join(id: number): Promise<void>;
+  /** Why nothing is ordered until an operator acts, given the orderers that are not ready. */
+  findStandstill(states: ReadonlyMap<number, OrdererState>): string | undefined;
+};
+
+export type LaunchOptions = Partial<
+  Pick<LaunchedProgram, 'detached' | 'environment' | 'moreNodeOptions'>
+> & {
+  /** Replaces the JavaScript file of an orderer, for tests and benchmarks. */
+  readonly program?: string;
+};
+
+export type StartResult = {
+  /** Orderers that did not run before. */
+  readonly started: readonly number[];
+  /** Why others did not start, by id. */
+  readonly failures: ReadonlyMap<number, Failure>;
+};
+
+type Goal = { readonly isReached?: (state: OrdererState) => boolean; readonly timeoutMs?: number };
+
+/** True if the orderers `ids` are a quorum of themselves without the failed ones. */
+export const hasQuorum = (ids: readonly number[], failures: StartResult['failures']): boolean =>
+  ids.length - failures.size >= byzantineFaultModel(ids.length).quorum;
+
+export class Supervisor {
+  readonly network: SupervisedNetwork;
+
+  constructor(network: SupervisedNetwork) {
+    this.network = network;
+  }
+
+  folder = (id: number): string => this.network.folder(id);
+  logFile = (id: number): string => logFileIn(this.folder(id));
+  pid = (id: number): number | undefined => findRunningPid(pidFileIn(this.folder(id)));
+  isRunning = (id: number): boolean => this.pid(id) !== undefined;
+
+  /** The process of an orderer that another program has started, such as a service. */
+  findOtherProcess(id: number): number | undefined {
+    return this.isRunning(id) ? undefined : findLedgerProcess(this.folder(id));
+  }
+
+  /** Why an orderer exited, as `exitReasonIn` says, or that its folder is missing. */
+  exitReason(id: number): string {
+    return this.#findMissingFolder(id)?.message ?? exitReasonIn(this.folder(id));
+  }
+
+  /** `isRunning`: by default true also if another program runs the orderer. */
+  async state(
+    id: number,
+    isRunning = this.isRunning(id) || this.findOtherProcess(id) !== undefined,
+  ): Promise<OrdererState> {
+    if (isRunning || this.network.hosts !== undefined) return this.network.fetchState(id);
+    return { state: 'stopped', why: this.exitReason(id) };
+  }
+
+  /** Launches those that are not running. Returns their ids, and throws if one was not launched. */
+  async launch(
+    ids = this.network.orderers,
+    options: LaunchOptions = {},
+  ): Promise<readonly number[]> {
+    const { started, failures } = await this.#launch(ids, options);
+    throwFailures(failures.values());
+    return started;
+  }
+
+  /** Launches orderers, and waits until they are ready. One that fails does not stop the others. */
+  async start(
+    ids = this.network.orderers,
+    options: LaunchOptions & Goal = {},
+  ): Promise<StartResult> {
+    const { started, failures } = await this.#launch(ids, options);
+    const reached = await this.#watch(ids, failures, options);
+    return { started: started.filter((id) => reached.has(id)), failures };
+  }
+
+  /** `timeoutMs`: maximum time without a new block at an orderer that is not ready. */
+  async waitUntilReady(ids = this.network.orderers, timeoutMs = stateTimeoutMs): Promise<void> {
+    const failures = new Map<number, Failure>();
+    await this.#watch(ids, failures, { timeoutMs });
+    throwFailures(failures.values());
+  }
+
+  /**
+   * Returns the ids of those that had to be killed. By default it also stops orderers that are not
+   * members yet, or no more.
+   */
+  async stop(ids: readonly number[] = idsUpTo(orderersMax)): Promise<number[]> {
+    // After SIGTERM, an orderer would serve on for `drainSeconds`.
+    const stop = (id: number) => stopProcess(pidFileIn(this.folder(id)), stopTimeoutMs, 'SIGINT');
+    const wereKilled = await Promise.all(ids.map(stop));
+    return ids.filter((_, index) => wereKilled[index]);
+  }
+
+  /** Returns false if the orderer is not running. */
+  signal(id: number, signal: NodeJS.Signals): boolean {
+    return signalProcess(pidFileIn(this.folder(id)), signal);
+  }
+
+  #launch(ids: readonly number[], options: LaunchOptions) {
+    const { network } = this;
+    return withLock(`launch ${network.home}`, async () => {
+      const failures = new Map<number, Failure>();
+      const stopped = ids.filter((id) => !this.isRunning(id));
+      let hasPortConflict = false;
+      for (const id of stopped) {
+        let failure = await network.findLaunchFailure?.(id);
+        if (network.hosts === undefined) failure ??= this.#findMissingFolder(id);
+        if (network.hosts === undefined && failure === undefined) {
+          failure = await findPortConflict(network, id, network.hasMovablePorts);
+          hasPortConflict ||= failure !== undefined;
+        }
+        if (failure !== undefined) failures.set(id, failure);
+      }
+      const started: number[] = [];
+      // Other ports can be chosen only while no orderer is running.
+      const needsOtherPorts = hasPortConflict && !hasQuorum(ids, failures);
+      if (network.hosts !== undefined || needsOtherPorts) return { started, failures };
+      for (const id of stopped.filter((id) => !failures.has(id))) {
+        const [folder, name] = [this.folder(id), `Orderer ${id}`];
+        const { args, environment } = network.program(id, options.environment ?? process.env);
+        const command = { args: args.with(0, options.program ?? args[0]!), environment };
+        try {
+          launchProgram({ detached: true, ...options, folder, name, ...command });
+          started.push(id);
+        } catch (error) {
+          failures.set(id, launchFailure(folder, name, error));
+        }
+      }
+      return { started, failures };
+    });
+  }
+
+  #findMissingFolder(id: number): Failure | undefined {
+    if (existsSync(this.folder(id))) return undefined;
+    return new Failure(
+      'configuration',
+      `The folder of orderer ${id} is missing. Replace the orderer with \`${this.network.replaceCommand} ${id}\`.`,
+    );
+  }
+
+  /** Returns the orderers that have reached the goal, and adds those that cannot to `failures`. */
+  async #watch(
+    ids: readonly number[],
+    failures: Map<number, Failure>,
+    { isReached = isReady, timeoutMs = stateTimeoutMs }: Goal,
+  ): Promise<Set<number>> {
+    const { orderers, findStandstill, allReadyTimeoutMs = Infinity } = this.network;
+    const lateAt = performance.now() + allReadyTimeoutMs;
+    const progress = new Map(ids.map((id) => [id, new Progress(timeoutMs)]));
+    const reached = new Set<number>();
+    for (; ; await sleep(50)) {
+      const waiting = new Map<number, OrdererState>();
+      const poll = async (id: number): Promise<void> => {
+        const state = await this.#fetchAndJoin(id);
+        if (isReached(state)) return void reached.add(id);
+        requireProgress(id, state, progress.get(id)!, 'ready');
+        waiting.set(id, state);
+      };
+      const open = ids.filter((id) => !reached.has(id) && !failures.has(id));
+      await Promise.all(open.map((id) => poll(id).catch((error) => failures.set(id, error))));
+      // Without a quorum the others never become ready.
+      if (waiting.size === 0 || !hasQuorum(ids, failures)) return reached;
+      // The restart that a standstill calls for needs an answer of each orderer that runs.
+      const areListening = [...waiting.values()].every(({ state }) => state !== 'unreachable');
+      const standstill = areListening ? findStandstill(waiting) : undefined;
+      if (standstill !== undefined) {
+        for (const id of waiting.keys()) failures.set(id, new Failure('failed', standstill));
+        return reached;
+      }
+      const isOrdering = reached.size >= byzantineFaultModel(orderers.length).quorum;
+      if (isOrdering && areListening && performance.now() > lateAt) {
+        for (const [id, state] of waiting) console.error(describeState(id, state));
+        return reached;
+      }
+    }
+  }
+
+  async #fetchAndJoin(id: number): Promise<OrdererState> {
+    const state = await this.state(id, this.isRunning(id));
+    if (state.state === 'not joined') await this.network.join(id);
+    // An orderer on this machine listens soon after its launch.
+    if (state.state !== 'unreachable' || this.network.hosts === undefined) return state;
+    throw new Failure('unreachable', state.why);
+  }
+}
