@@ -3,6 +3,7 @@
  * `orderer version`. Reads `orderer.yaml` and writes the log to standard error.
  */
 import type { Socket } from 'node:net';
+import { Metrics } from '../orderer/host/operations/metric-registry.ts';
 import type { LogLevel } from '../orderer/observability/log.ts';
 import { describeError, LogOutput } from '../orderer/observability/log-output.ts';
 import { prepareEarlyOptimisation } from '../orderer/runtime/optimise-early.ts';
@@ -11,7 +12,6 @@ import { openRegistrar } from './channels/registrar.ts';
 import { createLogs } from './operations/log.ts';
 import { createLogFormat, type LogFormat } from './operations/log-format.ts';
 import { LogLevels } from './operations/log-levels.ts';
-import { Metrics } from './operations/metrics.ts';
 import { describeVersion, readVersion } from './operations/version.ts';
 import { type OpenChannels, startOrderer } from './orderer.ts';
 import { loadOrdererSettings } from './settings/orderer-settings.ts';

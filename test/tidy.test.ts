@@ -113,7 +113,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'orderer/host/api-servers.ts': {
     imports: [
-      'orderer/host/operations-server.ts',
+      'orderer/host/operations/operations-server.ts',
       'api/access/',
       'api/rest/server.ts',
       'ledger/crypto/sodium.ts',
@@ -134,7 +134,7 @@ const layers: Readonly<Record<string, Rule>> = {
 
   // Interfaces
   'api/': { imports: pureLedger },
-  'orderer/host/operations-server.ts': {
+  'orderer/host/operations/operations-server.ts': {
     imports: ['api/rest/', '!api/rest/server.ts', 'node:crypto', 'node:http'],
     types: ['api/port.ts'],
   },
@@ -176,7 +176,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'api/client/',
       'api/dashboard/build.mjs',
       'api/hidden-characters.ts',
-      'orderer/host/operations-server.ts',
+      'orderer/host/operations/operations-server.ts',
       'api/http/http-server.ts',
       'api/http/limits.ts',
       'api/access/client-list.ts',
@@ -315,7 +315,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'api/rest/',
       'orderer/api-adapter/',
       'fabric/channels/envelope-filters.ts',
-      'fabric/operations/http-server.ts',
+      'orderer/host/operations/management-server.ts',
       'node:',
     ],
     types: ['fabric/channels/', 'fabric/settings/', 'orderer/observability/log.ts'],

@@ -8,7 +8,7 @@ import { defaultLimits } from '../../api/http/limits.ts';
 import type { Metric } from '../../api/port.ts';
 import { escapeControls } from '../../coordination/chain/log.ts';
 import type { Address } from '../../coordination/client/link.ts';
-import { formatMetrics } from '../../orderer/host/operations-server.ts';
+import { formatMetrics } from '../../orderer/host/operations/operations-server.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { withVariables } from './chain-options.ts';

@@ -1,5 +1,5 @@
 /** Metrics of Broadcast, with Fabric's names. */
-import type { Counter, Histogram, Metrics } from '../operations/metrics.ts';
+import type { Counter, Histogram, Metrics } from '../../orderer/host/operations/metric-registry.ts';
 import { type Status, statusName } from './responses.ts';
 
 type Series = {

@@ -3,8 +3,8 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type PeerCertificate, type SecureContextOptions, TLSSocket } from 'node:tls';
 import { ConnectionLimit } from '../../api/limits/connection-limit.ts';
+import type { Counter, Metrics } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
-import type { Counter, Metrics } from '../operations/metrics.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
 import { TlsTrust } from '../tls/peer-certificate.ts';
 

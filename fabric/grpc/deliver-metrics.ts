@@ -1,5 +1,5 @@
 /** Metrics of Deliver, with Fabric's names. Only peers have filtered blocks and private data. */
-import type { Counter, Labelled, Metrics } from '../operations/metrics.ts';
+import type { Counter, Labelled, Metrics } from '../../orderer/host/operations/metric-registry.ts';
 
 const labelNames = ['channel', 'filtered', 'data_type'];
 const labelValues = ['false', 'block'];

@@ -1,8 +1,8 @@
 /** What the gRPC server is given: settings, limits and dependencies. */
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { LocalIdentity, Registrar } from '../channels/channel.ts';
-import type { Metrics } from '../operations/metrics.ts';
 import type { OrdererSettings } from '../settings/orderer-settings.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
 import type { CallCounts } from './http2/call-limit.ts';

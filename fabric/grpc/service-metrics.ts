@@ -1,5 +1,10 @@
 /** Counts the calls and messages of gRPC methods, with Fabric's names. */
-import type { Counter, Histogram, Labelled, Metrics } from '../operations/metrics.ts';
+import type {
+  Counter,
+  Histogram,
+  Labelled,
+  Metrics,
+} from '../../orderer/host/operations/metric-registry.ts';
 import type { Call, CallHandler, Method } from './http2/call.ts';
 
 const labelNames = ['service', 'method'];

@@ -1,7 +1,8 @@
 /** Metrics of the channels, with the names that dashboards for Fabric's orderers use. */
+
+import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
 import type { DurationName } from '../../orderer/observability/metrics.ts';
 import type { Channel, Registrar } from '../channels/channel.ts';
-import type { Metrics } from './metrics.ts';
 import { isReady } from './readiness.ts';
 
 const relations = { consenter: 1, follower: 2 } as const;

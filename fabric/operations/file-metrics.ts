@@ -1,7 +1,7 @@
 /** Metrics of the identity and the TLS files, under the names that Verbatim's alerts use. */
 import { earliestExpiryMs } from '../../orderer/files/certificate-check.ts';
+import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
 import type { OrdererFiles } from '../settings/orderer-files.ts';
-import type { Metrics } from './metrics.ts';
 
 export function addFileMetrics(metrics: Metrics, files: OrdererFiles): void {
   metrics.gauge(

@@ -1,8 +1,9 @@
 /** The log of the executable `orderer`, with the levels and formats of Fabric. */
+
+import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
 import { createLog, type Log } from '../../orderer/observability/log.ts';
 import type { LogFormat } from './log-format.ts';
 import type { LogLevels } from './log-levels.ts';
-import type { Metrics } from './metrics.ts';
 
 export type LogOptions = {
   readonly levels: LogLevels;

@@ -1,7 +1,7 @@
 /** Metrics of the process, with the names that Prometheus clients share, and Fabric's of the version. */
 import { readdirSync } from 'node:fs';
 import { PerformanceObserver } from 'node:perf_hooks';
-import type { Metrics } from './metrics.ts';
+import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
 import type { Version } from './version.ts';
 
 export function addProcessMetrics(metrics: Metrics, { version }: Version): void {

@@ -1,5 +1,5 @@
 /** The metrics as lines for a statsd server, with the names and formats of Fabric's orderers. */
-import type { Metrics } from './metrics.ts';
+import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
 
 /** Fabric's namespaces. In statsd names they end with a dot, as in `grpc.server.`. */
 const namespace = /^(?:consensus_[^_]+|go_mem|grpc_[^_]+|(?!fabric_)[^_]+)_/;

@@ -1,7 +1,8 @@
 /** Sends the metrics to a statsd server at regular intervals. */
+
+import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { StatsdSettings } from '../settings/statsd-settings.ts';
-import type { Metrics } from './metrics.ts';
 import { sendByTcp, sendByUdp } from './statsd-connection.ts';
 import { StatsdReporter } from './statsd-report.ts';
 

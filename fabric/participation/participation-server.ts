@@ -4,8 +4,12 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { BrowserAccess } from '../../api/http/browser-access.ts';
+import {
+  createHttpServer,
+  sendJson,
+  sendNotFound,
+} from '../../orderer/host/operations/management-server.ts';
 import type { Log } from '../../orderer/observability/log.ts';
-import { createHttpServer, sendJson, sendNotFound } from '../operations/http-server.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
 import { ApiError } from './api-error.ts';
 import {

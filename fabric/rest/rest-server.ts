@@ -17,10 +17,10 @@ import { defaultLimits } from '../../api/http/limits.ts';
 import { forwardedPrefix, sendProblem } from '../../api/http/respond.ts';
 import { keepConnection } from '../../api/limits/connection-limit.ts';
 import { descriptorsMax } from '../../api/limits/descriptors.ts';
+import { tlsOptions } from '../../orderer/host/operations/management-server.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { Channel, Registrar } from '../channels/channel.ts';
 import type { RestOptions } from '../channels/thread-messages.ts';
-import { tlsOptions } from '../operations/http-server.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
 import { forwardRequest } from './forward-request.ts';
 

@@ -9,7 +9,7 @@ import type { Log } from '../observability/log.ts';
 import type { OrdererConfig } from '../settings/config.ts';
 import { isLoopback } from '../settings/host-settings.ts';
 import type { ServerTls } from './api-access.ts';
-import { createOperationsServer } from './operations-server.ts';
+import { createOperationsServer } from './operations/operations-server.ts';
 
 export type ApiServers = {
   /** Base URL of the REST API. */

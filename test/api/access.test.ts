@@ -13,7 +13,7 @@ import {
 import { Client } from '../../api/client/client.ts';
 import { NodeConnection } from '../../api/client/node-connection.ts';
 import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
-import { createOperationsServer } from '../../orderer/host/operations-server.ts';
+import { createOperationsServer } from '../../orderer/host/operations/operations-server.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { damage } from '../support/damage.ts';
 import { Writer } from '../support/fake-port.ts';

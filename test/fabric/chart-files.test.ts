@@ -7,9 +7,9 @@ import { connect } from 'node:tls';
 import t, { type Test } from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
-import { Metrics } from '../../fabric/operations/metrics.ts';
 import { startOrderer } from '../../fabric/orderer.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
+import { Metrics } from '../../orderer/host/operations/metric-registry.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
 import {
   type CertificateOptions,

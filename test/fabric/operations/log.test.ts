@@ -2,7 +2,7 @@ import t from 'tap';
 import { createLogs } from '../../../fabric/operations/log.ts';
 import { createLogFormat } from '../../../fabric/operations/log-format.ts';
 import { LogLevels } from '../../../fabric/operations/log-levels.ts';
-import { Metrics } from '../../../fabric/operations/metrics.ts';
+import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
 
 t.test('log levels: a specification selects levels by component', async (t) => {
   const levels = new LogLevels();

@@ -1,11 +1,11 @@
 import t from 'tap';
 import { addChannelMetrics } from '../../../fabric/operations/channel-metrics.ts';
 import { LogLevels } from '../../../fabric/operations/log-levels.ts';
-import { Metrics } from '../../../fabric/operations/metrics.ts';
 import {
   createOperationsServer,
   type OperationsOptions,
-} from '../../../fabric/operations/operations-server.ts';
+} from '../../../fabric/operations/routes.ts';
+import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
 import { serverTls, TestAuthority } from '../support/certificates.ts';
 import { startServer } from '../support/http.ts';
 import { MemoryChannel, MemoryRegistrar } from '../support/memory-channels.ts';

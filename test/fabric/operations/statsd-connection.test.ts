@@ -2,8 +2,8 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import t from 'tap';
-import { listen } from '../../../fabric/operations/listen.ts';
 import { sendByTcp, sendByUdp } from '../../../fabric/operations/statsd-connection.ts';
+import { listen } from '../../../orderer/host/listen.ts';
 
 const host = '127.0.0.1';
 const { signal } = new AbortController();

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { Metrics } from '../../../fabric/operations/metrics.ts';
 import { StatsdReporter } from '../../../fabric/operations/statsd-report.ts';
+import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
 
 t.test('statsd report: lines have the names and formats of Fabric’s orderers', async (t) => {
   const metrics = new Metrics();

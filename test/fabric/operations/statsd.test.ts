@@ -2,9 +2,9 @@ import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
 import { EventEmitter, once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
-import { listen } from '../../../fabric/operations/listen.ts';
-import { Metrics } from '../../../fabric/operations/metrics.ts';
 import { startStatsd } from '../../../fabric/operations/statsd.ts';
+import { listen } from '../../../orderer/host/listen.ts';
+import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
 import type { LogEntry } from '../../../orderer/observability/log.ts';
 
 const host = '127.0.0.1';

@@ -4,11 +4,11 @@ import { common, orderer } from '@hyperledger/fabric-protos';
 import type { Test } from 'tap';
 import type { GrpcServerOptions, GrpcSettings } from '../../../fabric/grpc/options.ts';
 import { createGrpcServer, type GrpcServer } from '../../../fabric/grpc/server.ts';
-import { Metrics } from '../../../fabric/operations/metrics.ts';
 import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodePayload, type Headers, headerTypes } from '../../../ledger/envelope.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
+import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
 import { MemoryChannel, type MemoryChannelOptions, MemoryRegistrar } from './memory-channels.ts';
 import { memoryConfig, type TestIdentity, TestOrganisation } from './organisation.ts';
 

@@ -4,7 +4,7 @@ import { request as requestTls } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { SecureContextOptions } from 'node:tls';
 import type { Test } from 'tap';
-import { closeHttpServer } from '../../../fabric/operations/http-server.ts';
+import { closeHttpServer } from '../../../orderer/host/operations/management-server.ts';
 
 export type HttpResponse = {
   readonly status: number;

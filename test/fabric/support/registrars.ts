@@ -29,7 +29,6 @@ import {
   type ThreadRegistrar,
 } from '../../../fabric/channels/registrar.ts';
 import { createGrpcServer, type GrpcServer } from '../../../fabric/grpc/server.ts';
-import { Metrics } from '../../../fabric/operations/metrics.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { certificateMetadata, metadataValue } from '../../../ledger/certificate.ts';
@@ -37,6 +36,7 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodePayload, parseHeaders } from '../../../ledger/envelope.ts';
 import { encodeConfig, parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { bytesField, empty, getBytes, messageField } from '../../../ledger/protobuf.ts';
+import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
 import type { LogEntry } from '../../../orderer/observability/log.ts';
 import { SharedPorts } from '../../../orderer/transport/shared-port.ts';
 import { changed, policy } from '../../ledger/fabric/test-channel.ts';

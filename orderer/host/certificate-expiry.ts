@@ -1,6 +1,6 @@
 /** Warns in time of certificates that expire: at the start, and once a day. */
 import { X509Certificate } from 'node:crypto';
-import type { Log } from '../../orderer/observability/log.ts';
+import type { Log } from '../observability/log.ts';
 
 /** `name` identifies the certificate in the log. */
 export type NamedCertificate = { readonly name: string; readonly pem: string | Buffer };

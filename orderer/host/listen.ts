@@ -1,8 +1,8 @@
 /** Opens the ports of the orderer. */
 import { once } from 'node:events';
 import type { AddressInfo, Server } from 'node:net';
-import type { Log } from '../../orderer/observability/log.ts';
-import type { Address } from '../settings/settings-file.ts';
+import type { Address } from '../../fabric/settings/settings-file.ts';
+import type { Log } from '../observability/log.ts';
 
 /**
  * Resolves with the address in use. `key` names the setting in errors. As in Fabric, `0.0.0.0` stands

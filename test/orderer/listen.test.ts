@@ -1,6 +1,6 @@
 import { createServer } from 'node:net';
 import t from 'tap';
-import { listen } from '../../../fabric/operations/listen.ts';
+import { listen } from '../../orderer/host/listen.ts';
 
 const address = { host: '127.0.0.1', port: 0 };
 

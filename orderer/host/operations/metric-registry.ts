@@ -1,5 +1,5 @@
 /** Counters, gauges and histograms, in the text format of Prometheus. */
-import { ValueSample } from './value-sample.ts';
+import { ValueSample } from '../../../fabric/operations/value-sample.ts';
 
 /**
  * Series of one metric. Label values can come from clients: all beyond this number share the series

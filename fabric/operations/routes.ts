@@ -1,12 +1,17 @@
 /** The operations API of a Fabric orderer: health, readiness, version, log levels and metrics. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import {
+  createHttpServer,
+  hasClientCertificate,
+  sendJson,
+  sendNotFound,
+} from '../../orderer/host/operations/management-server.ts';
+import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { Channel } from '../channels/channel.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
 import { serveHealth } from './health.ts';
-import { createHttpServer, hasClientCertificate, sendJson, sendNotFound } from './http-server.ts';
 import type { LogLevels } from './log-levels.ts';
-import type { Metrics } from './metrics.ts';
 import { findChannelFailures, readinessOf } from './readiness.ts';
 import { readBody } from './request-body.ts';
 import type { Version } from './version.ts';

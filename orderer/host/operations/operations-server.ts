@@ -4,14 +4,14 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import { AccessControl } from '../../api/access/access-control.ts';
-import { checkRole } from '../../api/access/roles.ts';
-import { BrowserAccess, type BrowserAccessOptions } from '../../api/http/browser-access.ts';
-import { isProblem } from '../../api/http/errors.ts';
-import { createHttpServer, type HttpServerOptions } from '../../api/http/http-server.ts';
-import { defaultLimits } from '../../api/http/limits.ts';
-import { sendProblem } from '../../api/http/respond.ts';
-import type { Metric, Port } from '../../api/port.ts';
+import { AccessControl } from '../../../api/access/access-control.ts';
+import { checkRole } from '../../../api/access/roles.ts';
+import { BrowserAccess, type BrowserAccessOptions } from '../../../api/http/browser-access.ts';
+import { isProblem } from '../../../api/http/errors.ts';
+import { createHttpServer, type HttpServerOptions } from '../../../api/http/http-server.ts';
+import { defaultLimits } from '../../../api/http/limits.ts';
+import { sendProblem } from '../../../api/http/respond.ts';
+import type { Metric, Port } from '../../../api/port.ts';
 
 const metricPrefix = 'verbatim_';
 const contentType = 'text/plain; version=0.0.4; charset=utf-8';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { Metrics } from '../../../fabric/operations/metrics.ts';
+import { Metrics } from '../../orderer/host/operations/metric-registry.ts';
 
 t.test('metrics: counters, gauges and histograms have the text format of Prometheus', async (t) => {
   const metrics = new Metrics();

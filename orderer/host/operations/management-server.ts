@@ -10,10 +10,10 @@ import {
   type ServerOptions,
 } from 'node:https';
 import type { TLSSocket } from 'node:tls';
-import { ConnectionLimit, keepConnection } from '../../api/limits/connection-limit.ts';
-import type { Log } from '../../orderer/observability/log.ts';
-import type { TlsFiles } from '../settings/tls-files.ts';
-import { TlsTrust } from '../tls/peer-certificate.ts';
+import { ConnectionLimit, keepConnection } from '../../../api/limits/connection-limit.ts';
+import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
+import { TlsTrust } from '../../../fabric/tls/peer-certificate.ts';
+import type { Log } from '../../observability/log.ts';
 
 export type Handler = (
   request: IncomingMessage,

@@ -3,7 +3,10 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import t from 'tap';
 import type { Metric } from '../../api/port.ts';
-import { createOperationsServer, formatMetrics } from '../../orderer/host/operations-server.ts';
+import {
+  createOperationsServer,
+  formatMetrics,
+} from '../../orderer/host/operations/operations-server.ts';
 
 const metrics: Metric[] = [
   { name: 'height', help: 'Certified blocks.', kind: 'gauge', values: [{ value: 7 }] },

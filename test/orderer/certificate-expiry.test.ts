@@ -1,6 +1,6 @@
 import t from 'tap';
-import { findExpiring, watchExpiry } from '../../../fabric/operations/certificate-expiry.ts';
-import { TestAuthority } from '../support/certificates.ts';
+import { findExpiring, watchExpiry } from '../../orderer/host/certificate-expiry.ts';
+import { TestAuthority } from '../fabric/support/certificates.ts';
 
 const day = 86_400_000;
 
