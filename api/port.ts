@@ -264,20 +264,6 @@ export interface ChannelPort {
   evidence(): Promise<readonly Evidence[]>;
 }
 
-/** A Prometheus metric; `name` is without the prefix `verbatim_`. */
-export type Metric = {
-  readonly name: string;
-  /** One sentence or phrase, ending with a full stop. */
-  readonly help: string;
-  readonly kind: 'gauge' | 'counter' | 'histogram';
-  readonly values: readonly {
-    /** Appended to the name: `_bucket`, `_sum` or `_count` of a histogram. */
-    readonly suffix?: string;
-    readonly labels?: Readonly<Record<string, string | number>>;
-    readonly value: number;
-  }[];
-};
-
 /** What an orderer has on its machine. */
 export type Installation = {
   readonly id: number;
@@ -351,5 +337,5 @@ export interface Port {
    * ready if all pass.
    */
   checks(channel?: ChannelId): readonly Check[];
-  metrics(): readonly Metric[];
+  metrics?(): unknown;
 }

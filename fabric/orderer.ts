@@ -3,10 +3,12 @@ import type { Server as HttpServer } from 'node:http';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
-import { watchExpiry } from '../orderer/host/certificate-expiry.ts';
+import { Host } from '../orderer/host/host.ts';
 import { listen } from '../orderer/host/listen.ts';
-import { closeHttpServer, setHttpTls } from '../orderer/host/operations/management-server.ts';
-import { Metrics } from '../orderer/host/operations/metric-registry.ts';
+import { channelMetrics } from '../orderer/host/operations/host-metrics.ts';
+import { closeHttpServer } from '../orderer/host/operations/management-server.ts';
+import { MetricRegistry } from '../orderer/host/operations/metric-registry.ts';
+import type { RunningOrderer } from '../orderer/host/process.ts';
 import type { Log } from '../orderer/observability/log.ts';
 import type { HostSettings } from '../orderer/settings/host-settings.ts';
 import type { LocalIdentity, Registrar } from './channels/channel.ts';
@@ -14,19 +16,17 @@ import { submitConfigUpdate } from './channels/config-update.ts';
 import type { Credentials, RestOptions } from './channels/thread-messages.ts';
 import { createGrpcServer, type GrpcServer } from './grpc/server.ts';
 import { addChannelMetrics, addDurations, addStorageTimes } from './operations/channel-metrics.ts';
-import { addFileMetrics } from './operations/file-metrics.ts';
 import type { LogLevels } from './operations/log-levels.ts';
-import { addCollectionCount, addProcessMetrics } from './operations/process-metrics.ts';
-import { createOperationsServer } from './operations/routes.ts';
+import { addCollectionCount, addVersionMetric } from './operations/process-metrics.ts';
+import { createFabricOperations } from './operations/routes.ts';
 import { startStatsd } from './operations/statsd.ts';
 import type { Version } from './operations/version.ts';
 import { createParticipationServer } from './participation/participation-server.ts';
 import { createRestServer } from './rest/rest-server.ts';
-import { OrdererFiles } from './settings/orderer-files.ts';
 import type { OrdererSettings } from './settings/orderer-settings.ts';
-import { RenewableIdentity } from './settings/renewable-identity.ts';
 import type { Address } from './settings/settings-file.ts';
-import type { TlsFiles } from './settings/tls-files.ts';
+import { spellKey } from './settings/verbatim-settings.ts';
+import { openCredentials } from './tls/credentials.ts';
 
 /** The channels of this orderer, and the port that they share with the clients. */
 export interface OrdererChannels extends Registrar {
@@ -58,25 +58,21 @@ export type OpenChannels = (
 
 export type OrdererOptions = {
   readonly settings: OrdererSettings;
+  /** Reads the section `Verbatim` again. Default: it does not change. */
+  readonly readSettings?: (previous: HostSettings) => HostSettings;
   readonly openChannels: OpenChannels;
   /** The log of a component. */
   readonly logs: (component: string) => Log;
   readonly levels: LogLevels;
-  readonly metrics: Metrics;
+  readonly metrics: MetricRegistry;
   readonly version: Version;
 };
 
-export interface Orderer {
+export interface Orderer extends RunningOrderer {
   readonly addresses: Readonly<Record<'general' | 'admin' | 'operations', AddressInfo>> & {
     /** Undefined if the REST interface is off. */
     readonly rest?: AddressInfo;
   };
-  /**
-   * Reads the local MSP folder and the TLS files again. Throws an error and changes nothing if one is
-   * wrong.
-   */
-  reload(): Promise<void>;
-  close(): Promise<void>;
 }
 
 type Closers = (() => void | Promise<void>)[];
@@ -97,39 +93,54 @@ export async function startOrderer(options: OrdererOptions): Promise<Orderer> {
 
 /** `closers` gets a function for each part that is open. */
 async function open(
-  { settings, openChannels, logs, levels, metrics, version }: OrdererOptions,
+  {
+    settings,
+    readSettings = (previous) => previous,
+    openChannels,
+    logs,
+    levels,
+    metrics,
+    version,
+  }: OrdererOptions,
   closers: Closers,
 ): Promise<Omit<Orderer, 'close'>> {
   const { general, admin, cluster, participation } = settings;
   const crypto = fastestCrypto;
   const log = logs('orderer.common.server');
-  addProcessMetrics(metrics, version);
-  const files = new OrdererFiles(settings);
-  const { servers: tls, clientTls, warnings } = files.current;
-  const identity = new RenewableIdentity(files.current.identity);
-  for (const message of [...settings.warnings, ...warnings]) log({ level: 'warn', message });
-  closers.push(watchExpiry(() => files.current.certificates, log));
-  addFileMetrics(metrics, files);
-
+  for (const message of settings.warnings) log({ level: 'warn', message });
+  const host = new Host({
+    settingsFile: settings.file,
+    settings: settings.host,
+    readSettings,
+    spell: spellKey,
+    folder: settings.ledgerFolder,
+    metrics,
+    log,
+  });
+  addVersionMetric(metrics, version);
   /** Set when all servers listen. */
-  let serving: Registrar | undefined;
-  const operationsServer = createOperationsServer({
-    tls: tls.operations,
+  let serving: OrdererChannels | undefined;
+  const credentials = openCredentials(host, settings, () => serving, log);
+  closers.push(credentials.close);
+  const { identity } = credentials;
+  /** As in Fabric, `0.0.0.0` stands for all addresses of the machine, IPv6 included. */
+  const listenAt = (server: Server, { host, port }: Address, key: string) =>
+    listen(server, { host: host === '0.0.0.0' ? '' : host, port }, key, log);
+
+  const operationsServer = createFabricOperations(host, {
+    getTls: credentials.ofHttpServer('operations', logs('orderer.operations')),
     log: logs('orderer.operations'),
     levels,
     version,
-    metrics: settings.hasMetrics ? metrics : undefined,
+    hasMetrics: settings.hasMetrics,
     channels: () => serving?.channels,
-    warnings: () =>
-      files.rejection ? [`renewed files are not in force: ${files.rejection.message}`] : [],
     standstillMs: settings.standstillMs,
   });
   closers.push(() => closeHttpServer(operationsServer));
-  const operationsAddress = await listen(
+  const operationsAddress = await listenAt(
     operationsServer,
     settings.operations.listen,
     'Operations.ListenAddress',
-    log,
   );
 
   // Closed after the channels, which tell the clients of streams where to continue.
@@ -143,7 +154,7 @@ async function open(
     standstillMs: settings.standstillMs,
     honoursBatchTimeout: settings.honoursBatchTimeout,
     identity,
-    clientTls,
+    clientTls: credentials.clientTls,
     log: logs('orderer.consensus'),
     logs,
     onStored: addStorageTimes(metrics),
@@ -151,17 +162,18 @@ async function open(
   });
   closers.push(() => registrar.close());
   addChannelMetrics(metrics, registrar);
+  metrics.add(() => channelMetrics(registrar.channels));
   if (settings.statsd !== undefined) {
     closers.push(addCollectionCount(metrics));
     closers.push(startStatsd(metrics, settings.statsd, logs('orderer.operations')));
   }
 
-  const openGrpc = (serverTls: TlsFiles | undefined, serverMetrics: Metrics): GrpcServer => {
+  const openGrpc = (name: 'general' | 'cluster', serverMetrics: MetricRegistry): GrpcServer => {
     const server = createGrpcServer({
       registrar,
       identity,
       crypto,
-      tls: serverTls,
+      getTls: credentials.filesOf(name),
       settings: general,
       metrics: serverMetrics,
       log: logs('comm.grpc.server'),
@@ -169,9 +181,11 @@ async function open(
     closers.push(() => server.close());
     return server;
   };
-  const grpc = openGrpc(tls.general, metrics);
+  const grpc = openGrpc('general', metrics);
   // The metrics count the calls of clients, and not those at a port for other orderers.
-  const clusterGrpc = tls.cluster === undefined ? grpc : openGrpc(tls.cluster, new Metrics());
+  const clusterGrpc = credentials.filesOf('cluster')
+    ? openGrpc('cluster', new MetricRegistry())
+    : grpc;
 
   const { hasExpirationChecks } = general;
   const adminServer = createParticipationServer({
@@ -189,11 +203,11 @@ async function open(
     },
     ...participation,
     names: [admin.listen.host, hostname()],
-    tls: tls.admin,
+    getTls: credentials.ofHttpServer('admin', logs('orderer.admin')),
     log: logs('orderer.admin'),
   });
   closers.push(() => closeHttpServer(adminServer));
-  const adminAddress = await listen(adminServer, admin.listen, 'Admin.ListenAddress', log);
+  const adminAddress = await listenAt(adminServer, admin.listen, 'Admin.ListenAddress');
 
   let restAddress: AddressInfo | undefined;
   if (settings.rest !== undefined) {
@@ -203,10 +217,10 @@ async function open(
       version: version.version,
       browsers: { names: [address.host, hostname()], hosts: settings.host.api.hosts },
       hasExpirationChecks,
-      tls: tls.rest,
+      getTls: credentials.ofHttpServer('rest', logs('orderer.rest')),
       log: logs('orderer.rest'),
     });
-    restAddress = await listen(restServer, address, 'Verbatim.ListenAddress', log);
+    restAddress = await listenAt(restServer, address, 'Verbatim.ListenAddress');
   }
 
   const openPort = (address: Address, key: string, server: GrpcServer): Promise<AddressInfo> => {
@@ -216,13 +230,14 @@ async function open(
     );
     // Its connections end with the gRPC server and the channels.
     closers.push(() => void port.close());
-    return listen(port, address, key, log);
+    return listenAt(port, address, key);
   };
   // The addresses of consenters in a channel config have this port, if it is set.
   if (cluster.listen.port !== 0)
     await openPort(cluster.listen, 'General.Cluster.ListenAddress', clusterGrpc);
   const generalAddress = await openPort(general.listen, 'General.ListenAddress', grpc);
   serving = registrar;
+  credentials.passToChannels();
 
   return {
     addresses: {
@@ -231,17 +246,7 @@ async function open(
       operations: operationsAddress,
       ...(restAddress && { rest: restAddress }),
     },
-    async reload() {
-      const roots = registrar.channels.flatMap(({ config }) => config.tlsRoots);
-      const channelRoots = new Set(roots.map((root) => Buffer.from(root).toString()));
-      const { identity: next, servers, clientTls } = files.reload([...channelRoots]);
-      if (servers.general) grpc.setTls(servers.general);
-      if (servers.cluster && clusterGrpc !== grpc) clusterGrpc.setTls(servers.cluster);
-      if (servers.admin) setHttpTls(adminServer, servers.admin);
-      if (servers.operations) setHttpTls(operationsServer, servers.operations);
-      if (restServer && servers.rest) setHttpTls(restServer, servers.rest);
-      identity.renew(next);
-      await registrar.addCredentials({ identity: next, clientTls });
-    },
+    drain: () => host.drain(),
+    reload: () => host.reload(),
   };
 }

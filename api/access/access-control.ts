@@ -75,6 +75,16 @@ export class AccessControl {
     return this.#identify(request, this.#getPolicy()?.rule);
   }
 
+  /**
+   * Like `identify`, but only a connection with credentials is kept. Others give way to new ones, so
+   * that idle clients cannot lock out the probes at the operations port.
+   */
+  identifyAtOperationsPort(request: AccessRequest): Client | Problem {
+    const client = this.#findClient(request, this.#getPolicy()?.rule);
+    if (!isProblem(client) && client.name !== undefined) keepConnection(request.socket);
+    return client;
+  }
+
   #identify(request: AccessRequest, rule: AccessRule | undefined): Client | Problem {
     const client = this.#findClient(request, rule);
     // Where clients need no credentials, each of them has roles.

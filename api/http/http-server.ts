@@ -5,7 +5,6 @@
 import { randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import type { Http2Stream } from 'node:http2';
-import { createServer as createTlsServer, type ServerOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import { ConnectionLimit, isExcessConnection } from '../limits/connection-limit.ts';
 import { type Problem, problem } from './errors.ts';
@@ -72,23 +71,6 @@ export function createHttpServer(
     return close.call(server, callback);
   };
   return server.on('connection', (socket: Socket) => handshakes.accept(socket));
-}
-
-/** HTTP/1.1 with Node's options for TLS, which Fabric's settings map to. */
-export function createHttpsServer(
-  limits: Limits,
-  serve: RequestListener,
-  tls: ServerOptions,
-  { descriptorsEach }: Pick<HttpServerOptions, 'descriptorsEach'> = {},
-): Server {
-  const server = createTlsServer({
-    ...nodeOptionsOf(limits),
-    handshakeTimeout: limits.headersTimeoutMs,
-    ...tls,
-  });
-  onRequest(server, guard(onePerConnection(serve)));
-  limitConnections(server, limits, descriptorsEach);
-  return server.on('secureConnection', (socket) => socket.disableRenegotiation());
 }
 
 function onRequest(server: Server, serve: RequestListener): void {

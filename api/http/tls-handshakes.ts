@@ -1,10 +1,15 @@
 /**
- * Makes TLS connections of the connections of a server. Certificates may change at any time, and
- * apply to the next connection.
+ * Performs the TLS handshake on accepted sockets, for all servers of an orderer. Certificates may
+ * change at any time, and apply to the next connection.
  */
 import { randomUUID } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { createServer, type Server, type TLSSocket } from 'node:tls';
+import {
+  createServer,
+  type TlsOptions as NodeTlsOptions,
+  type Server,
+  type TLSSocket,
+} from 'node:tls';
 import { problem } from './errors.ts';
 import { rawProblemResponse } from './respond.ts';
 
@@ -15,6 +20,16 @@ export type TlsCredentials = {
   readonly key: string;
   /** The CAs of client certificates. Undefined: clients are not asked for one. */
   readonly clientCa: string | undefined;
+  readonly rules?: TlsRules;
+};
+
+/** Other rules than those of the REST interface, such as Fabric's. */
+export type TlsRules = {
+  /** They override those that follow from the credentials. */
+  readonly options: NodeTlsOptions;
+  /** Called after the handshake. False: the connection is closed. */
+  readonly admit: (socket: TLSSocket) => boolean;
+  readonly onFailure: (socket: Socket, why: string) => void;
 };
 
 export type TlsOptions = {
@@ -42,12 +57,17 @@ export class TlsHandshakes {
 
   accept(socket: Socket): void {
     const close = (): void => void socket.destroy();
+    const report = (why: string) => this.#options.getCredentials().rules?.onFailure(socket, why);
     // Not the timeout of the socket, which a client could put off with a byte now and then.
-    const timer = setTimeout(close, this.#options.timeoutMs);
+    const timer = setTimeout(() => {
+      if (!socket.writableEnded) report('TLS handshake timeout');
+      close();
+    }, this.#options.timeoutMs);
     socket.on('error', close).once('end', close);
     socket.once('close', () => clearTimeout(timer));
     socket.once('data', (chunk: Buffer) => {
       if (chunk[0] !== handshakeRecord) {
+        report('the client does not use TLS');
         socket.end(rawProblemResponse(plainHttpProblem, randomUUID()));
         return;
       }
@@ -57,6 +77,8 @@ export class TlsHandshakes {
       socket.allowHalfOpen = false;
       this.#getServer().emit('connection', socket);
     });
+    // A port that was shared with other orderers has paused it.
+    socket.resume();
   }
 
   /** A server that never listens. A new one does not resume the sessions of the previous one. */
@@ -64,25 +86,31 @@ export class TlsHandshakes {
     const { getCredentials, timeoutMs, onConnection } = this.#options;
     const credentials = getCredentials();
     if (this.#current?.credentials === credentials) return this.#current.server;
-    const { certificate: cert, key, clientCa: ca } = credentials;
+    const { certificate: cert, key, clientCa: ca, rules } = credentials;
     const server = createServer(
       {
         cert,
         key,
+        ...(ca !== undefined && { ca, requestCert: true }),
         // A client without a valid certificate may have a token, or gets a problem that names the cause.
-        ...(ca !== undefined && { ca, requestCert: true, rejectUnauthorized: false }),
+        rejectUnauthorized: false,
         minVersion: 'TLSv1.2',
         ALPNProtocols: ['h2', 'http/1.1'],
         handshakeTimeout: timeoutMs,
+        ...rules?.options,
       },
       (socket) => {
         // It would replace the certificate of a client after it was read.
         socket.disableRenegotiation();
         socket.allowHalfOpen = true;
-        onConnection(socket);
+        if (rules?.admit(socket) === false) socket.destroy();
+        else onConnection(socket);
       },
     );
-    server.on('tlsClientError', (_error, socket) => socket.destroy());
+    server.on('tlsClientError', (error: Error & { readonly reason?: string }, socket) => {
+      rules?.onFailure(socket, error.reason ?? error.message);
+      socket.destroy();
+    });
     this.#current = { credentials, server };
     return server;
   }

@@ -1,11 +1,10 @@
 /** `verbatim coordination start`: runs a gateway. */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
-import type { Log } from '../../coordination/chain/log.ts';
 import type { Address } from '../../coordination/client/link.ts';
 import { Gateway, type GatewayOptions } from '../../coordination/gateway/gateway.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { jsonLog } from '../../orderer/observability/log.ts';
+import { jsonLog, type Log } from '../../orderer/observability/log.ts';
 import { optimiseEarly } from '../../orderer/runtime/optimise-early.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import { readCredentials } from '../client/credentials.ts';
@@ -69,7 +68,7 @@ const explainListen =
   };
 
 async function openOperations(address: Address, port: OperationsPort, log: Log): Promise<void> {
-  const server = createGatewayOperations(port).listen(address);
+  const server = createGatewayOperations(port, log).listen(address);
   await once(server, 'listening').catch(explainListen(address, '--operations-listen'));
   server.on('error', ({ message }) =>
     log({ level: 'warn', message: 'connection not accepted', why: message }),

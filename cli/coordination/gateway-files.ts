@@ -1,11 +1,11 @@
 /** The files of a gateway that are read again when they change: its certificate and its users. */
 import { readFileSync } from 'node:fs';
-import { createSecureContext } from 'node:tls';
 import { describeError, type Log } from '../../coordination/chain/log.ts';
 import type { GatewayTls } from '../../coordination/gateway/listener.ts';
 import { findCertificateFault } from '../../orderer/files/certificate-check.ts';
 import { LiveFiles } from '../../orderer/files/live-files.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
+import { readCertificates, readKeyPair } from '../../orderer/files/tls-files.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { StartFlags } from './gateway-flags.ts';
 import { type JaasUsers, parseJaasUsers } from './jaas.ts';
@@ -63,23 +63,10 @@ function readUsers(file: string): JaasUsers {
 }
 
 function readTls(certFile: string, keyFile: string, caFile: string | undefined): GatewayTls {
-  const tls = {
-    cert: readFileSync(certFile),
-    key: readFileSync(keyFile),
-    ...(caFile && { ca: readFileSync(caFile) }),
+  const { certificate, key } = readKeyPair(certFile, keyFile);
+  return {
+    cert: Buffer.from(certificate),
+    key: Buffer.from(key),
+    ...(caFile && { ca: Buffer.from(readCertificates(caFile)) }),
   };
-  if (tls.ca?.includes('BEGIN CERTIFICATE') === false)
-    throw new Failure('configuration', `${caFile} has no certificate in PEM.`);
-  try {
-    // Node takes an empty file for a missing option.
-    if (tls.cert.length === 0 || tls.key.length === 0) throw new Error('a file is empty');
-    createSecureContext(tls);
-  } catch (error) {
-    const why = describeError(error);
-    throw new Failure(
-      'configuration',
-      `${certFile} and ${keyFile} are not a certificate and its key in PEM: ${why}.`,
-    );
-  }
-  return tls;
 }

@@ -1,50 +1,44 @@
 /** The metrics of a gateway. */
-import type { Metric } from '../../api/port.ts';
+
 import { latencyBoundsMs, type Totals } from '../../coordination/gateway/statistics.ts';
 import { type GatewayView, outstandingOf } from '../../coordination/gateway/view.ts';
 import { earliestExpiryMs } from '../../orderer/files/certificate-check.ts';
+import { fileReloadMetric } from '../../orderer/host/operations/host-metrics.ts';
+import { counter, gauge, histogram, type Metric } from '../../orderer/observability/metric.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import type { GatewayFiles } from './gateway-files.ts';
-
-const metricOf =
-  (kind: Metric['kind']) =>
-  (name: string, value: number | boolean | Metric['values'], help: string): Metric => ({
-    name: `gateway_${name}`,
-    help,
-    kind,
-    values: typeof value === 'object' ? value : [{ value: Number(value) }],
-  });
-const [gauge, counter, histogram] = [metricOf('gauge'), metricOf('counter'), metricOf('histogram')];
 
 /** `view`: undefined while the gateway reads its snapshot. */
 export function gatewayMetrics(view: GatewayView | undefined, files: GatewayFiles): Metric[] {
   const isServing = view !== undefined && view.readiness.whyNotServing === undefined;
   return [
-    gauge('info', [{ labels: { version }, value: 1 }], 'The version of the program.'),
+    gauge('verbatim_gateway_info', 'The version of the program.', [
+      { labels: { version }, value: 1 },
+    ]),
     gauge(
-      'serving',
-      isServing,
+      'verbatim_gateway_serving',
       '1 while the gateway is ready for clients, and can have writes ordered.',
+      isServing,
     ),
-    gauge('resident_memory_bytes', process.memoryUsage.rss(), 'Memory of the process.'),
+    gauge(
+      'verbatim_gateway_resident_memory_bytes',
+      'Memory of the process.',
+      process.memoryUsage.rss(),
+    ),
     ...fileMetrics(files),
     ...(view === undefined ? [] : [...clientMetrics(view), ...chainMetrics(view)]),
   ];
 }
 
 function fileMetrics({ tls, users }: GatewayFiles): Metric[] {
-  const expiry = tls ? [{ value: earliestExpiryMs(tls.live.get().cert.toString()) / 1000 }] : [];
-  const values = [tls, users]
-    .filter((each) => each !== undefined)
-    .map(({ file, live }) => ({ labels: { file }, value: Number(live.rejection !== undefined) }));
-  const help = '1 while a changed file is rejected, and its previous content stays in force.';
+  const files = [tls, users].filter((each) => each !== undefined);
   return [
     gauge(
-      'certificate_expiry_timestamp_seconds',
-      expiry,
+      'verbatim_gateway_certificate_expiry_timestamp_seconds',
       'The earliest expiry in the chain of --tls-cert.',
+      tls && earliestExpiryMs(tls.live.get().cert.toString()) / 1000,
     ),
-    { name: 'file_reload_failed', help, kind: 'gauge', values },
+    fileReloadMetric(files.map(({ file, live }) => [file, live.rejection !== undefined])),
   ];
 }
 
@@ -53,81 +47,104 @@ function clientMetrics(view: GatewayView): Metric[] {
   const reached = Array.from(limitLog.counts, ([limit, value]) => ({ labels: { limit }, value }));
   buffers.recount();
   return [
-    gauge('connections', connections.size, 'Connections of clients.'),
-    gauge('connections_max', admission.limits.all, 'The limit for them.'),
-    gauge('watches', watches.count, 'Watches of the clients.'),
-    gauge('watch_bytes', watches.bytes, 'Memory of these watches.'),
-    gauge('watch_bytes_max', watches.bytesMax, 'The limit for it.'),
-    gauge('buffered_bytes', buffers.bytes, 'Memory of requests, and of replies that are unread.'),
-    gauge('buffered_bytes_max', buffers.bytesMax, 'The limit for it.'),
-    gauge('outstanding_requests', outstandingOf(view), 'Requests without a reply.'),
-    counter('requests_total', totals.requests, 'Requests of clients, with pings.'),
-    histogram(
-      'request_duration_seconds',
-      durations(totals),
-      'Time from a request to its reply, without pings.',
+    gauge('verbatim_gateway_connections', 'Connections of clients.', connections.size),
+    gauge('verbatim_gateway_connections_max', 'The limit for them.', admission.limits.all),
+    gauge('verbatim_gateway_watches', 'Watches of the clients.', watches.count),
+    gauge('verbatim_gateway_watch_bytes', 'Memory of these watches.', watches.bytes),
+    gauge('verbatim_gateway_watch_bytes_max', 'The limit for it.', watches.bytesMax),
+    gauge(
+      'verbatim_gateway_buffered_bytes',
+      'Memory of requests, and of replies that are unread.',
+      buffers.bytes,
     ),
-    counter('limit_reached_total', reached, 'Connections and requests that a limit has ended.'),
+    gauge('verbatim_gateway_buffered_bytes_max', 'The limit for it.', buffers.bytesMax),
+    gauge(
+      'verbatim_gateway_outstanding_requests',
+      'Requests without a reply.',
+      outstandingOf(view),
+    ),
+    counter('verbatim_gateway_requests_total', 'Requests of clients, with pings.', totals.requests),
+    durationMetric(totals),
     counter(
-      'authentication_failures_total',
-      totals.authenticationFailures,
+      'verbatim_gateway_limit_reached_total',
+      'Connections and requests that a limit has ended.',
+      reached,
+    ),
+    counter(
+      'verbatim_gateway_authentication_failures_total',
       'Failed authentications of clients.',
+      totals.authenticationFailures,
     ),
   ];
 }
 
-function durations({ replies, latencyMs }: Totals): Metric['values'] {
-  let count = 0;
-  const buckets = Array.from(replies, (inBucket, index) => {
-    const boundMs = latencyBoundsMs[index];
-    count += inBucket;
-    return { suffix: '_bucket', labels: { le: boundMs ? boundMs / 1000 : '+Inf' }, value: count };
-  });
-  return [
-    ...buckets,
-    { suffix: '_sum', value: latencyMs / 1000 },
-    { suffix: '_count', value: count },
-  ];
+function durationMetric({ replies: counts, latencyMs }: Totals): Metric {
+  return histogram(
+    'verbatim_gateway_request_duration_seconds',
+    'Time from a request to its reply, without pings.',
+    latencyBoundsMs.map((boundMs) => boundMs / 1000),
+    [{ counts, sum: latencyMs / 1000 }],
+  );
 }
 
 function chainMetrics({ follower, readiness }: GatewayView): Metric[] {
   const { replica, sequencer, selector, snapshots } = follower;
   const { sessions, tree, limits } = replica.state;
   return [
-    gauge('sessions', sessions.size, 'Sessions of all gateways.'),
-    gauge('nodes', tree.size, 'Nodes of the tree.'),
-    gauge('tree_bytes', tree.bytes, 'Size of the tree.'),
-    gauge('tree_bytes_max', limits.treeBytes, 'The limit for it.'),
-    gauge('height', replica.head.height, 'Blocks that the gateway has applied.'),
+    gauge('verbatim_gateway_sessions', 'Sessions of all gateways.', sessions.size),
+    gauge('verbatim_gateway_nodes', 'Nodes of the tree.', tree.size),
+    gauge('verbatim_gateway_tree_bytes', 'Size of the tree.', tree.bytes),
+    gauge('verbatim_gateway_tree_bytes_max', 'The limit for it.', limits.treeBytes),
+    gauge('verbatim_gateway_height', 'Blocks that the gateway has applied.', replica.head.height),
     gauge(
-      'unconfirmed_seconds',
-      sequencer.waitingMs / 1000,
+      'verbatim_gateway_unconfirmed_seconds',
       'How long the bundle under way has waited.',
+      sequencer.waitingMs / 1000,
     ),
-    gauge('orderers', readiness.ordererCount, 'Orderers that the gateway was given.'),
-    gauge('orderers_ready', readiness.readyOrderers, 'Those that say that they are ready.'),
     gauge(
-      'orderers_oldest_block',
-      readiness.oldestBlock,
+      'verbatim_gateway_orderers',
+      'Orderers that the gateway was given.',
+      readiness.ordererCount,
+    ),
+    gauge(
+      'verbatim_gateway_orderers_ready',
+      'Those that say that they are ready.',
+      readiness.readyOrderers,
+    ),
+    gauge(
+      'verbatim_gateway_orderers_oldest_block',
       'The first block that they have not pruned.',
+      readiness.oldestBlock,
     ),
     gauge(
-      'snapshot_height',
-      snapshots.newest?.height ?? 0,
+      'verbatim_gateway_snapshot_height',
       'The first block that the newest snapshot lacks.',
+      snapshots.newest?.height ?? 0,
     ),
-    gauge('snapshot_outdated', snapshots.isOutdated, '1 if the orderers may prune that block.'),
-    counter('snapshot_failures_total', snapshots.failures, 'Snapshots that could not be written.'),
-    counter('heartbeats_total', sequencer.heartbeats, 'Bundles without operations.'),
+    gauge(
+      'verbatim_gateway_snapshot_outdated',
+      '1 if the orderers may prune that block.',
+      snapshots.isOutdated,
+    ),
     counter(
-      'invalid_blocks_total',
-      selector.invalidBlocks,
+      'verbatim_gateway_snapshot_failures_total',
+      'Snapshots that could not be written.',
+      snapshots.failures,
+    ),
+    counter(
+      'verbatim_gateway_heartbeats_total',
+      'Bundles without operations.',
+      sequencer.heartbeats,
+    ),
+    counter(
+      'verbatim_gateway_invalid_blocks_total',
       'Invalid blocks that orderers have sent.',
+      selector.invalidBlocks,
     ),
     counter(
-      'outdated_bundles_total',
-      follower.outdatedBundles,
+      'verbatim_gateway_outdated_bundles_total',
       'Bundles of gateways that do not know the raised limits.',
+      follower.outdatedBundles,
     ),
   ];
 }

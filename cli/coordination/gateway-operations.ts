@@ -3,47 +3,49 @@ import { once } from 'node:events';
 import { get, type IncomingMessage, type Server } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
-import { createHttpServer } from '../../api/http/http-server.ts';
-import { defaultLimits } from '../../api/http/limits.ts';
-import type { Metric } from '../../api/port.ts';
 import { escapeControls } from '../../coordination/chain/log.ts';
 import type { Address } from '../../coordination/client/link.ts';
-import { formatMetrics } from '../../orderer/host/operations/operations-server.ts';
+import { sendText } from '../../orderer/host/operations/management-server.ts';
+import {
+  MetricRegistry,
+  type MetricSource,
+} from '../../orderer/host/operations/metric-registry.ts';
+import {
+  createOperationsServer,
+  metricsRoute,
+  type OperationsRoutes,
+} from '../../orderer/host/operations/operations-server.ts';
+import type { Log } from '../../orderer/observability/log.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { withVariables } from './chain-options.ts';
 import { parseOperationsListen } from './gateway-flags.ts';
 
 export type OperationsPort = {
-  metrics(): readonly Metric[];
+  readonly metrics: MetricSource;
   /** Undefined if the gateway serves. */
   whyNotServing(): string | undefined;
 };
 
-const limits = {
-  ...defaultLimits,
-  headersTimeoutMs: 5_000,
-  requestTimeoutMs: 5_000,
-  connectionsMax: 200,
-};
 const probeTimeoutMs = 4_000;
 
-function answer(port: OperationsPort, path: string): readonly [status: number, body: string] {
-  if (path === '/metrics') return [200, formatMetrics(port.metrics())];
-  if (path === '/livez') return [200, 'running\n'];
-  if (path !== '/readyz') return [404, 'Not found. Use GET /metrics, /livez or /readyz.\n'];
-  const why = port.whyNotServing();
-  return why === undefined ? [200, 'ready\n'] : [503, `${why}\n`];
-}
-
 /** The caller calls `listen`. */
-export const createGatewayOperations = (port: OperationsPort): Server =>
-  createHttpServer(limits, ({ method, url = '' }, response) => {
-    const path = method === 'GET' || method === 'HEAD' ? url.split('?', 1)[0]! : '';
-    const [status, body] = answer(port, path);
-    const type = `text/plain; ${path === '/metrics' ? 'version=0.0.4; ' : ''}charset=utf-8`;
-    response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' }).end(body);
-  });
+export function createGatewayOperations(port: OperationsPort, log: Log): Server {
+  const metrics = new MetricRegistry();
+  metrics.add(port.metrics);
+  const routes: OperationsRoutes = {
+    'GET /metrics': metricsRoute(metrics),
+    'GET /livez': { serve: (_request, response) => sendText(response, 200, 'running') },
+    'GET /readyz': {
+      serve(_request, response) {
+        const why = port.whyNotServing();
+        sendText(response, why === undefined ? 200 : 503, why ?? 'ready');
+      },
+    },
+  };
+  const notFoundText = 'Not found. Use GET /metrics, /livez or /readyz.';
+  return createOperationsServer({ routes, notFoundText, log });
+}
 
 type ProbeFlags = { readonly operationsListen: Address; readonly live?: true };
 

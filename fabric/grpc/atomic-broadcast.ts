@@ -25,11 +25,11 @@ export class AtomicBroadcast {
   readonly #isTlsMutual: boolean;
 
   constructor(options: GrpcServerOptions & { readonly limits: GrpcLimits }) {
-    const { registrar, settings, metrics, tls, log, limits, now = Date.now } = options;
+    const { registrar, settings, metrics, getTls, log, limits, now = Date.now } = options;
     const { throttling, timeWindowMs, hasExpirationChecks } = settings;
     this.#feeds = new BlockFeeds(registrar);
     this.#rates = throttling.rate > 0 ? new ClientRates(throttling, now) : undefined;
-    this.#isTlsMutual = tls?.clientAuthRequired === true;
+    this.#isTlsMutual = getTls?.().clientAuthRequired === true;
     const broadcastMetrics = new BroadcastMetrics(metrics);
     const recent = new RecentEnvelopes();
     this.#submission = { ...options, now, hasExpirationChecks, recent, metrics: broadcastMetrics };

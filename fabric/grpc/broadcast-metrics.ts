@@ -1,21 +1,22 @@
 /** Metrics of Broadcast, with Fabric's names. */
-import type { Counter, Histogram, Metrics } from '../../orderer/host/operations/metric-registry.ts';
+import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
+import type { CounterSeries, HistogramSeries } from '../../orderer/host/operations/series.ts';
 import { type Status, statusName } from './responses.ts';
 
 type Series = {
-  readonly validation: Histogram;
-  readonly ordering: Histogram;
-  readonly count: Counter;
+  readonly validation: HistogramSeries;
+  readonly ordering: HistogramSeries;
+  readonly count: CounterSeries;
 };
 
 const labelNames = ['channel', 'type', 'status'];
 
 export class BroadcastMetrics {
-  /** The series of each combination of labels. `Metrics` limits their number. */
+  /** The series of each combination of labels. `MetricRegistry` limits their number. */
   readonly #series = new Map<string, Series>();
   readonly #create: (...labels: readonly string[]) => Series;
 
-  constructor(metrics: Metrics) {
+  constructor(metrics: MetricRegistry) {
     const validation = metrics.histogram(
       'broadcast_validate_duration',
       'The time to validate a transaction in seconds.',

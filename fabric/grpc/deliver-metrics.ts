@@ -1,17 +1,18 @@
 /** Metrics of Deliver, with Fabric's names. Only peers have filtered blocks and private data. */
-import type { Counter, Labelled, Metrics } from '../../orderer/host/operations/metric-registry.ts';
+import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
+import type { CounterSeries, SeriesTable } from '../../orderer/host/operations/series.ts';
 
 const labelNames = ['channel', 'filtered', 'data_type'];
 const labelValues = ['false', 'block'];
 
 export class DeliverMetrics {
-  readonly #opened: Counter;
-  readonly #closed: Counter;
-  readonly #received: Labelled<Counter>;
-  readonly #completed: Labelled<Counter>;
-  readonly #blocks: Labelled<Counter>;
+  readonly #opened: CounterSeries;
+  readonly #closed: CounterSeries;
+  readonly #received: SeriesTable<CounterSeries>;
+  readonly #completed: SeriesTable<CounterSeries>;
+  readonly #blocks: SeriesTable<CounterSeries>;
 
-  constructor(metrics: Metrics) {
+  constructor(metrics: MetricRegistry) {
     this.#opened = metrics
       .counter(
         'deliver_streams_opened',

@@ -1,6 +1,6 @@
 /** What the gRPC server is given: settings, limits and dependencies. */
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
-import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
+import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { LocalIdentity, Registrar } from '../channels/channel.ts';
 import type { OrdererSettings } from '../settings/orderer-settings.ts';
@@ -49,11 +49,11 @@ export type GrpcServerOptions = {
   /** Signs configs. */
   readonly identity: LocalIdentity;
   readonly crypto: Crypto;
-  /** Undefined: without TLS. */
-  readonly tls: TlsFiles | undefined;
+  /** Returns the same object until the files change. Undefined: without TLS. */
+  readonly getTls: (() => TlsFiles) | undefined;
   readonly settings: GrpcSettings;
   readonly limits?: Partial<GrpcLimits>;
-  readonly metrics: Metrics;
+  readonly metrics: MetricRegistry;
   readonly log: Log;
   readonly now?: () => number;
 };

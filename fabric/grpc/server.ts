@@ -1,11 +1,10 @@
 /**
  * The gRPC server of a Fabric orderer: Broadcast, Deliver and health. It reads no settings and files;
- * `fabric/main.ts` does.
+ * `fabric/orderer.ts` does.
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import type { Log } from '../../orderer/observability/log.ts';
-import type { TlsFiles } from '../settings/tls-files.ts';
+import { serverCredentials } from '../tls/server-credentials.ts';
 import { AtomicBroadcast } from './atomic-broadcast.ts';
 import { ByteBudget } from './byte-budget.ts';
 import { watchClientRoots } from './client-roots.ts';
@@ -22,8 +21,6 @@ export interface GrpcServer {
   listen(port: number, host: string): Promise<AddressInfo>;
   /** Serves a connection that was accepted elsewhere. Bytes that were read from it are unshifted. */
   accept(socket: Socket): void;
-  /** Uses another certificate, key and client roots for new connections. */
-  setTls(tls: TlsFiles): void;
   /** Refuses new connections, lets pending responses be sent, and closes all connections. */
   close(): Promise<void>;
 }
@@ -44,16 +41,12 @@ class FabricGrpcServer implements GrpcServer {
   readonly #unwatchRoots: () => void;
   readonly #keepaliveTimer: NodeJS.Timeout;
   readonly #listeners: Server[] = [];
-  readonly #log: Log;
-  #tls: TlsFiles | undefined;
   #channelRoots: readonly string[] = [];
   #isClosed = false;
 
   constructor(options: GrpcServerOptions) {
-    const { registrar, settings, metrics, tls, log, now = Date.now } = options;
+    const { registrar, settings, metrics, getTls, log, now = Date.now } = options;
     const limits = { ...defaultLimits, ...options.limits };
-    this.#tls = tls;
-    this.#log = log;
     this.#atomicBroadcast = new AtomicBroadcast({ ...options, limits });
     const dependencies: ConnectionDependencies = {
       limits: { ...limits, ...settings },
@@ -65,7 +58,7 @@ class FabricGrpcServer implements GrpcServer {
       now,
     };
     this.#sockets = new Connections({
-      tls,
+      getCredentials: getTls && serverCredentials('grpc', getTls, log, () => this.#channelRoots),
       connectionTimeoutMs: settings.connectionTimeoutMs,
       connectionsMax: limits.connectionsMax,
       metrics,
@@ -82,7 +75,6 @@ class FabricGrpcServer implements GrpcServer {
     }, settings.keepalive.timeoutMs).unref();
     this.#unwatchRoots = watchClientRoots(registrar, (roots) => {
       this.#channelRoots = roots;
-      this.#updateTls();
     });
   }
 
@@ -99,11 +91,6 @@ class FabricGrpcServer implements GrpcServer {
     else this.#sockets.accept(socket);
   }
 
-  setTls(tls: TlsFiles): void {
-    this.#tls = tls;
-    this.#updateTls();
-  }
-
   async close(): Promise<void> {
     this.#isClosed = true;
     const closed = this.#listeners.map((listener) => {
@@ -118,20 +105,6 @@ class FabricGrpcServer implements GrpcServer {
     await this.#sockets.idle();
     clearTimeout(timer);
     await Promise.all(closed);
-  }
-
-  #updateTls(): void {
-    if (this.#tls === undefined) return;
-    try {
-      this.#sockets.setTls(this.#tls, this.#channelRoots);
-    } catch (error) {
-      const why = (error as Error).message;
-      this.#log({
-        level: 'error',
-        message: 'TLS not updated: the previous certificates stay',
-        why,
-      });
-    }
   }
 }
 

@@ -1,26 +1,26 @@
 /** Counts the calls and messages of gRPC methods, with Fabric's names. */
+import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type {
-  Counter,
-  Histogram,
-  Labelled,
-  Metrics,
-} from '../../orderer/host/operations/metric-registry.ts';
+  CounterSeries,
+  HistogramSeries,
+  SeriesTable,
+} from '../../orderer/host/operations/series.ts';
 import type { Call, CallHandler, Method } from './http2/call.ts';
 
 const labelNames = ['service', 'method'];
 
 type CallMetrics = {
-  readonly received: Labelled<Counter>;
-  readonly completed: Labelled<Counter>;
-  readonly duration: Labelled<Histogram>;
+  readonly received: SeriesTable<CounterSeries>;
+  readonly completed: SeriesTable<CounterSeries>;
+  readonly duration: SeriesTable<HistogramSeries>;
 };
 
 export class ServiceMetrics {
   readonly #calls: Readonly<Record<'stream' | 'unary', CallMetrics>>;
-  readonly #messagesReceived: Labelled<Counter>;
-  readonly #messagesSent: Labelled<Counter>;
+  readonly #messagesReceived: SeriesTable<CounterSeries>;
+  readonly #messagesSent: SeriesTable<CounterSeries>;
 
-  constructor(metrics: Metrics) {
+  constructor(metrics: MetricRegistry) {
     const callMetrics = (kind: string): CallMetrics => ({
       received: metrics.counter(
         `grpc_server_${kind}_requests_received`,
@@ -63,7 +63,10 @@ export class ServiceMetrics {
     const started = received.with(...labels);
     const messagesReceived = this.#messagesReceived.with(...labels);
     const messagesSent = this.#messagesSent.with(...labels);
-    const ended = new Map<string, { readonly count: Counter; readonly seconds: Histogram }>();
+    const ended = new Map<
+      string,
+      { readonly count: CounterSeries; readonly seconds: HistogramSeries }
+    >();
     const isStream = kind === 'stream';
     const method: Method = {
       serve,

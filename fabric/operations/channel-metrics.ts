@@ -1,16 +1,16 @@
 /** Metrics of the channels, with the names that dashboards for Fabric's orderers use. */
 
-import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
+import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
+import { counter, gauge } from '../../orderer/observability/metric.ts';
 import type { DurationName } from '../../orderer/observability/metrics.ts';
 import type { Channel, Registrar } from '../channels/channel.ts';
-import { isReady } from './readiness.ts';
 
 const relations = { consenter: 1, follower: 2 } as const;
 const statuses = { inactive: 0, active: 1, onboarding: 2, failed: 3 } as const;
 
 /** Returns the function that records the times of new blocks. */
 export function addStorageTimes(
-  metrics: Metrics,
+  metrics: MetricRegistry,
 ): (channel: string, seconds: readonly number[]) => void {
   const times = metrics.histogram(
     'ledger_blockstorage_commit_time',
@@ -26,7 +26,7 @@ export function addStorageTimes(
 
 /** Returns the function that records durations. `find` returns a channel by its name. */
 export function addDurations(
-  metrics: Metrics,
+  metrics: MetricRegistry,
   find: (channel: string) => Channel | undefined,
 ): (channel: string, name: DurationName, seconds: readonly number[]) => void {
   const histograms = {
@@ -72,24 +72,23 @@ const raftCounters: readonly (readonly [string, string, (channel: Channel) => nu
   ],
 ];
 
-export function addChannelMetrics(metrics: Metrics, registrar: Pick<Registrar, 'channels'>): void {
+export function addChannelMetrics(
+  metrics: MetricRegistry,
+  registrar: Pick<Registrar, 'channels'>,
+): void {
   const perChannel = (
     name: string,
     help: string,
     read: (channel: Channel) => number,
     isIncluded: (channel: Channel) => boolean = () => true,
-    kind: 'gauge' | 'counter' = 'gauge',
+    create = gauge,
   ): void =>
-    metrics.gauge(
-      name,
-      help,
-      ['channel'],
-      () =>
-        registrar.channels
-          .filter(isIncluded)
-          .map((channel) => ({ labels: [channel.name], value: read(channel) })),
-      kind,
-    );
+    metrics.add(() => {
+      const values = registrar.channels
+        .filter(isIncluded)
+        .map((channel) => ({ labels: { channel: channel.name }, value: read(channel) }));
+      return [create(name, help, values)];
+    });
   perChannel('ledger_blockchain_height', 'Blocks in the ledger.', ({ height }) => height);
   perChannel(
     'participation_consensus_relation',
@@ -100,18 +99,6 @@ export function addChannelMetrics(metrics: Metrics, registrar: Pick<Registrar, '
     'participation_status',
     'Status of the channel here: 0 inactive, 1 active, 2 onboarding, 3 failed.',
     ({ status }) => statuses[status],
-  );
-  perChannel(
-    'verbatim_channel_ready',
-    '1 if all checks of /readyz pass for a channel of which this orderer is a consenter.',
-    (channel) => Number(isReady(channel)),
-    ({ relation }) => relation === 'consenter',
-  );
-  perChannel(
-    'verbatim_channel_standstill_seconds',
-    'For how long the channel has not been ready and has got no block.',
-    ({ health }) => Math.floor(health.standstillMs / 1000),
-    ({ relation }) => relation === 'consenter',
   );
   for (const type of ['BFT', 'etcdraft']) {
     const isConsenter = ({ relation, config }: Channel): boolean =>
@@ -136,7 +123,7 @@ export function addChannelMetrics(metrics: Metrics, registrar: Pick<Registrar, '
     );
     if (type === 'etcdraft') {
       for (const [name, help, read] of raftCounters)
-        perChannel(`consensus_etcdraft_${name}`, help, read, isConsenter, 'counter');
+        perChannel(`consensus_etcdraft_${name}`, help, read, isConsenter, counter);
       perChannel(
         'consensus_etcdraft_active_nodes',
         'Consenters that this orderer reaches, itself included.',

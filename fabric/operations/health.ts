@@ -1,27 +1,57 @@
-/** `GET /healthz`, as liveness probes and monitoring read it. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+/** What `/readyz` and Fabric's `/healthz` say about the channels of an orderer. */
+import type { Channel } from '../channels/channel.ts';
 
 export type FailedCheck = { readonly component: string; readonly reason: string };
 
 /** The sender of a request. The kubelet of Kubernetes names itself in the header `User-Agent`. */
 export type Prober = 'kubelet' | 'other';
 
-export function serveHealth(
-  { method, headers }: IncomingMessage,
-  response: ServerResponse,
-  findFailures: (prober: Prober) => readonly FailedCheck[],
-): void {
-  if (method !== 'GET') {
-    response.writeHead(405).end();
-    return;
-  }
-  const failed = findFailures(
-    headers['user-agent']?.startsWith('kube-probe/') ? 'kubelet' : 'other',
-  );
-  const time = new Date().toISOString();
-  const [status, body] =
-    failed.length === 0
-      ? [200, { status: 'OK', time }]
-      : [503, { status: 'Service Unavailable', time, failed_checks: failed }];
-  response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(body));
+/**
+ * Longer than the ten minutes after which Kubernetes forgets the restarts of a container. Otherwise
+ * its pauses would grow, and a quorum of the orderers might never run at the same time.
+ */
+const kubeletStandstillMs = 15 * 60_000;
+
+export function isReady({ health }: Channel): boolean {
+  return health.checks.every(({ pass }) => pass);
+}
+
+/** `channels` is undefined while the orderer starts. Followed channels count if it has no others. */
+export function readinessOf(channels: readonly Channel[] | undefined) {
+  if (channels === undefined) return { ready: false, channels: [] };
+  const ordered = channels.filter(({ relation }) => relation === 'consenter');
+  return {
+    ready: (ordered.length > 0 ? ordered : channels).every(isReady),
+    channels: channels.map((channel) => {
+      const { name, relation, height, health } = channel;
+      return { name, relation, ready: isReady(channel), height, checks: health.checks };
+    }),
+  };
+}
+
+/**
+ * The failed checks of `/healthz`: the channels that have stood still for `standstillMs`.
+ *
+ * Fabric's charts use that path for the kubelet's probes. After a failed probe, the kubelet takes
+ * the orderer out of its service and restarts it. That interrupts the other channels, and keeps the
+ * consenters from connecting. So it learns only of a long standstill of all channels.
+ */
+export function findChannelFailures(
+  channels: readonly Channel[],
+  standstillMs: number,
+  prober: Prober,
+): FailedCheck[] {
+  if (channels.length > 0 && channels.every(({ status }) => status === 'failed'))
+    return [{ component: 'channels', reason: 'all channels have failed' }];
+  const limitMs = prober === 'kubelet' ? Math.max(standstillMs, kubeletStandstillMs) : standstillMs;
+  const ordered = channels.filter(({ relation }) => relation === 'consenter');
+  const still = ordered.filter(({ health }) => health.standstillMs >= limitMs);
+  if (prober === 'kubelet' && still.length < ordered.length) return [];
+  return still.map(({ name, health }) => {
+    const failures = health.checks.filter(({ pass }) => !pass);
+    const causes = failures.map(({ name, observed, hint }) => `${name}: ${hint || observed}`);
+    const seconds = Math.floor(health.standstillMs / 1000);
+    const reason = `channel ${name} has stood still for ${seconds} s: ${causes.join('; ')}`;
+    return { component: 'channels', reason };
+  });
 }

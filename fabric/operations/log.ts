@@ -1,6 +1,6 @@
 /** The log of the executable `orderer`, with the levels and formats of Fabric. */
 
-import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
+import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import { createLog, type Log } from '../../orderer/observability/log.ts';
 import type { LogFormat } from './log-format.ts';
 import type { LogLevels } from './log-levels.ts';
@@ -9,7 +9,7 @@ export type LogOptions = {
   readonly levels: LogLevels;
   readonly format: LogFormat;
   readonly write: (line: string) => void;
-  readonly metrics: Metrics;
+  readonly metrics: MetricRegistry;
   readonly clock?: () => number;
 };
 

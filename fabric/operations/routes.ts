@@ -1,75 +1,83 @@
-/** The operations API of a Fabric orderer: health, readiness, version, log levels and metrics. */
+/** Fabric's routes at the operations port: health, version, log levels and metrics. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { TLSSocket } from 'node:tls';
+import type { Host } from '../../orderer/host/host.ts';
 import {
-  createHttpServer,
-  hasClientCertificate,
+  type ManagementOptions,
   sendJson,
-  sendNotFound,
 } from '../../orderer/host/operations/management-server.ts';
-import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
-import type { Log } from '../../orderer/observability/log.ts';
+import {
+  metricsRoute,
+  type OperationsRoute,
+} from '../../orderer/host/operations/operations-server.ts';
 import type { Channel } from '../channels/channel.ts';
-import type { TlsFiles } from '../settings/tls-files.ts';
-import { serveHealth } from './health.ts';
+import { findChannelFailures, readinessOf } from './health.ts';
 import type { LogLevels } from './log-levels.ts';
-import { findChannelFailures, readinessOf } from './readiness.ts';
 import { readBody } from './request-body.ts';
 import type { Version } from './version.ts';
 
-export type OperationsOptions = {
-  readonly tls: TlsFiles | undefined;
-  readonly log: Log;
+export type RoutesOptions = ManagementOptions & {
   readonly levels: LogLevels;
   readonly version: Version;
-  /** Undefined: `/metrics` does not exist. */
-  readonly metrics: Metrics | undefined;
+  /** False: `/metrics` does not exist. */
+  readonly hasMetrics: boolean;
   /** Undefined while the orderer starts. */
   readonly channels: () => readonly Channel[] | undefined;
-  /** For `/readyz`. */
-  readonly warnings?: () => readonly string[];
   /** `/healthz` fails when a channel has stood still for this long. */
   readonly standstillMs: number;
 };
 
+/** The text of Go's HTTP server. */
+export const notFoundText = '404 page not found';
 const specBytesMax = 100_000;
-const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
 
 /** The caller calls `listen`. */
-export function createOperationsServer(options: OperationsOptions): Server {
-  const { tls, log, levels, version, metrics, channels, standstillMs } = options;
-  return createHttpServer(tls, log, async (request, response, path) => {
-    if (path === '/healthz') {
-      return serveHealth(request, response, (prober) =>
-        findChannelFailures(channels() ?? [], standstillMs, prober),
-      );
-    }
-    if (path === '/readyz')
-      return serveReadiness(request, response, channels(), options.warnings?.() ?? []);
-    if (path === '/version') return serveVersion(request, response, version);
-    const isKnown = path === '/logspec' || (path === '/metrics' && metrics !== undefined);
-    if (!isKnown) return sendNotFound(response);
-    if (tls !== undefined && !hasClientCertificate(request)) {
-      response.writeHead(401).end();
-      return;
-    }
-    if (path === '/logspec') return serveLogSpec(request, response, levels);
-    response.writeHead(200, { 'Content-Type': metricsType }).end(metrics?.write());
+export function createFabricOperations(host: Host, options: RoutesOptions): Server {
+  const { getTls, log, levels, version, hasMetrics, channels } = options;
+  /** With TLS, Fabric requires a client certificate for these. A list of clients decides instead. */
+  const restricted = (serve: OperationsRoute['serve']): OperationsRoute => ({
+    serve(request, response, client) {
+      const needsCertificate = getTls !== undefined && host.clients === undefined;
+      if (needsCertificate && !(request.socket as TLSSocket).authorized)
+        return response.writeHead(401).end();
+      return serve(request, response, client);
+    },
   });
+  const open = (serve: OperationsRoute['serve']): OperationsRoute => ({ isOpen: true, serve });
+  const routes = {
+    '/healthz': open((request, response, client) =>
+      serveHealth(request, response, options, client?.roles.has('reader') === true),
+    ),
+    '/readyz': open((_request, response) => response.writeHead(405).end()),
+    '/version': open((request, response) => serveVersion(request, response, version)),
+    '/logspec': restricted((request, response) => serveLogSpec(request, response, levels)),
+    ...(hasMetrics && { '/metrics': restricted(metricsRoute(host.metrics).serve) }),
+  };
+  return host.createOperationsServer({ getTls, log, routes, notFoundText }, () =>
+    readinessOf(channels()),
+  );
 }
 
-function serveReadiness(
-  { method }: IncomingMessage,
+/** The reasons name channels and other orderers, so only readers see them. */
+function serveHealth(
+  { method, headers }: IncomingMessage,
   response: ServerResponse,
-  channels: readonly Channel[] | undefined,
-  warnings: readonly string[],
+  { channels, standstillMs }: RoutesOptions,
+  isReader: boolean,
 ): void {
-  const readiness = channels === undefined ? { ready: false, channels: [] } : readinessOf(channels);
-  if (method === 'GET' || method === 'HEAD')
-    sendJson(response, readiness.ready ? 200 : 503, {
-      ...readiness,
-      ...(warnings.length > 0 && { warnings }),
-    });
-  else response.writeHead(405).end();
+  if (method !== 'GET') {
+    response.writeHead(405).end();
+    return;
+  }
+  const prober = headers['user-agent']?.startsWith('kube-probe/') ? 'kubelet' : 'other';
+  const failed = findChannelFailures(channels() ?? [], standstillMs, prober);
+  const shown = isReader ? failed : [{ component: 'channels', reason: 'a check has failed' }];
+  const time = new Date().toISOString();
+  const [status, body] =
+    failed.length === 0
+      ? [200, { status: 'OK', time }]
+      : [503, { status: 'Service Unavailable', time, failed_checks: shown }];
+  response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(body));
 }
 
 function serveVersion(

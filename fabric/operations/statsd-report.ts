@@ -1,5 +1,6 @@
 /** The metrics as lines for a statsd server, with the names and formats of Fabric's orderers. */
-import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
+import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
+import type { Labels } from '../../orderer/observability/metric.ts';
 
 /** Fabric's namespaces. In statsd names they end with a dot, as in `grpc.server.`. */
 const namespace = /^(?:consensus_[^_]+|go_mem|grpc_[^_]+|(?!fabric_)[^_]+)_/;
@@ -13,13 +14,13 @@ export type Report = {
 };
 
 export class StatsdReporter {
-  readonly #metrics: Metrics;
+  readonly #metrics: MetricRegistry;
   readonly #prefix: string;
   /** What the server has of each counter. */
-  #sent: ReadonlyMap<string, number> = new Map();
+  readonly #sent = new Map<string, number>();
 
   /** `prefix`: of all names, with or without a dot at its end. */
-  constructor(metrics: Metrics, prefix: string) {
+  constructor(metrics: MetricRegistry, prefix: string) {
     this.#metrics = metrics;
     this.#prefix = prefix === '' || prefix.endsWith('.') ? prefix : `${prefix}.`;
     metrics.keepSamples();
@@ -29,43 +30,48 @@ export class StatsdReporter {
    * Counts since the last confirmed report, the present gauges, and the times since the last report.
    * Times are not repeated: a server takes them for times of the moment when they arrive.
    */
-  take(): Report {
+  async take(): Promise<Report> {
     const lines: string[] = [];
     const totals = new Map<string, number>();
-    for (const metric of this.#metrics.all()) {
+    for (const metric of await this.#metrics.read()) {
       const name = this.#prefix + metric.name.replace(namespace, (it) => it.replaceAll('_', '.'));
-      const nameWith = (labels: readonly string[]): string =>
-        [name, ...labels.map((value) => value.replace(reserved, '_'))].join('.');
-      switch (metric.kind) {
+      const nameWith = (labels: Labels = {}): string =>
+        [name, ...Object.values(labels).map((value) => String(value).replace(reserved, '_'))].join(
+          '.',
+        );
+      switch (metric.type) {
         case 'counter':
-          for (const { labels, value } of metric.read()) {
-            const key = JSON.stringify([metric.name, ...labels]);
-            const count = value - (this.#sent.get(key) ?? 0);
+          for (const { labels, value } of metric.values) {
+            const key = JSON.stringify([metric.name, labels]);
+            const sent = this.#sent.get(key) ?? 0;
+            // The counters of a channel begin at zero when it is opened again.
+            const count = value < sent ? value : value - sent;
             totals.set(key, value);
             if (count > 0) lines.push(`${nameWith(labels)}:${count.toFixed(6)}|c`);
           }
           break;
         case 'gauge':
           // A server subtracts a value with a minus sign from the present one.
-          for (const { labels, value } of metric.read())
+          for (const { labels, value } of metric.values)
             lines.push(`${nameWith(labels)}:${Math.max(0, value).toFixed(6)}|g`);
           break;
         case 'histogram':
-          for (const { labels, sample } of metric.read()) {
-            const { values, rate } = sample.take();
+          for (const series of this.#metrics.seriesOf(metric.name)) {
+            const { values, rate } = series.takeSample();
             const suffix = rate < 1 ? `|@${rate.toFixed(9)}` : '';
             for (const value of values)
-              lines.push(`${nameWith(labels)}:${value.toFixed(6)}|ms${suffix}`);
+              lines.push(`${nameWith(series.labels)}:${value.toFixed(6)}|ms${suffix}`);
           }
           break;
         default:
-          metric satisfies never;
+          metric.type satisfies never;
       }
     }
     return {
       lines,
       confirm: () => {
-        this.#sent = totals;
+        // A channel that has not answered in time keeps its totals.
+        for (const [key, total] of totals) this.#sent.set(key, total);
       },
     };
   }

@@ -1,6 +1,6 @@
 /** Sends the metrics to a statsd server at regular intervals. */
 
-import type { Metrics } from '../../orderer/host/operations/metric-registry.ts';
+import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { StatsdSettings } from '../settings/statsd-settings.ts';
 import { sendByTcp, sendByUdp } from './statsd-connection.ts';
@@ -16,7 +16,7 @@ const refusalMsMax = 1_000;
  * taken a report. Returns the function that ends it.
  */
 export function startStatsd(
-  metrics: Metrics,
+  metrics: MetricRegistry,
   settings: StatsdSettings,
   log: Log,
   slowMs = 10_000,
@@ -40,7 +40,7 @@ export function startStatsd(
     const slowTimer = setTimeout(onFailure, slowMs, 'it does not read');
     const { signal } = sending;
     try {
-      const { lines, confirm } = reporter.take();
+      const { lines, confirm } = await reporter.take();
       await senders[network](address, lines, { refusalMs, signal });
       confirm();
       if (isFailing) log({ level: 'info', message: 'statsd server gets metrics again', server });

@@ -5,12 +5,12 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { BrowserAccess } from '../../api/http/browser-access.ts';
 import {
-  createHttpServer,
+  createManagementServer,
+  type ManagementOptions,
   sendJson,
-  sendNotFound,
+  sendText,
 } from '../../orderer/host/operations/management-server.ts';
-import type { Log } from '../../orderer/observability/log.ts';
-import type { TlsFiles } from '../settings/tls-files.ts';
+import { notFoundText } from '../operations/routes.ts';
 import { ApiError } from './api-error.ts';
 import {
   type Answer,
@@ -24,14 +24,13 @@ import {
 } from './channel-requests.ts';
 import { restartMethods } from './restart-requests.ts';
 
-export type ParticipationOptions = ParticipationContext & {
-  /** Host names of this orderer. Web pages under other names are refused. */
-  readonly names: readonly string[];
-  /** False: every request is refused. */
-  readonly enabled: boolean;
-  readonly tls: TlsFiles | undefined;
-  readonly log: Log;
-};
+export type ParticipationOptions = ParticipationContext &
+  ManagementOptions & {
+    /** Host names of this orderer. Web pages under other names are refused. */
+    readonly names: readonly string[];
+    /** False: every request is refused. */
+    readonly enabled: boolean;
+  };
 
 type Methods = Readonly<Record<string, (request: IncomingMessage) => Answer | Promise<Answer>>>;
 
@@ -42,14 +41,14 @@ const restartPattern = /^\/participation\/v1\/channels\/([^/]+)\/restart$/;
 /** The caller calls `listen`. */
 export function createParticipationServer(options: ParticipationOptions): Server {
   const browsers = new BrowserAccess({ names: options.names });
-  return createHttpServer(options.tls, options.log, async (request, response, path) => {
-    if (!basePattern.test(path)) return sendNotFound(response);
+  return createManagementServer(options, async (request, response, path) => {
+    if (!basePattern.test(path)) return sendText(response, 404, notFoundText);
     try {
       if (browsers.check(request) !== undefined)
         throw new ApiError(403, 'web pages of other sites may not use this API');
       if (!options.enabled) throw new ApiError(503, 'channel participation API is disabled');
       const methods = findMethods(options, path);
-      if (methods === undefined) sendNotFound(response);
+      if (methods === undefined) sendText(response, 404, notFoundText);
       else sendAnswer(response, await serve(methods, request));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;

@@ -12,16 +12,18 @@ import {
 } from 'node:http';
 import { BrowserAccess } from '../../api/http/browser-access.ts';
 import { type Problem, problem } from '../../api/http/errors.ts';
-import { createHttpServer, createHttpsServer, rejectOnSocket } from '../../api/http/http-server.ts';
+import {
+  createHttpServer,
+  type HttpServerOptions,
+  rejectOnSocket,
+} from '../../api/http/http-server.ts';
 import { defaultLimits } from '../../api/http/limits.ts';
 import { forwardedPrefix, sendProblem } from '../../api/http/respond.ts';
 import { keepConnection } from '../../api/limits/connection-limit.ts';
 import { descriptorsMax } from '../../api/limits/descriptors.ts';
-import { tlsOptions } from '../../orderer/host/operations/management-server.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { Channel, Registrar } from '../channels/channel.ts';
 import type { RestOptions } from '../channels/thread-messages.ts';
-import type { TlsFiles } from '../settings/tls-files.ts';
 import { forwardRequest } from './forward-request.ts';
 
 export type RestServerOptions = RestOptions & {
@@ -32,7 +34,7 @@ export type RestServerOptions = RestOptions & {
     openRest(channel: string, options: RestOptions): Promise<string | undefined>;
   };
   /** Undefined: plain HTTP. */
-  readonly tls: TlsFiles | undefined;
+  readonly getTls: HttpServerOptions['getTls'];
   readonly log: Log;
 };
 
@@ -45,7 +47,12 @@ const idleTimeoutMs = 30_000;
 const descriptorsEach = 3;
 
 /** The caller calls `listen`. */
-export function createRestServer({ registrar, tls, log, ...options }: RestServerOptions): Server {
+export function createRestServer({
+  registrar,
+  getTls,
+  log,
+  ...options
+}: RestServerOptions): Server {
   const agent = new Agent({ keepAlive: true, timeout: idleTimeoutMs });
   const access = new BrowserAccess(options.browsers);
   // At most half of what clients may take, so that readers here leave room for peers.
@@ -79,23 +86,8 @@ export function createRestServer({ registrar, tls, log, ...options }: RestServer
 
   const limits = { ...defaultLimits, connectionsMax };
   const listener: RequestListener = (request, response) => void serve(request, response);
-  const server =
-    tls === undefined
-      ? createHttpServer(limits, listener, { descriptorsEach })
-      : // Otherwise browsers would prompt for a certificate that is not required.
-        createHttpsServer(
-          limits,
-          listener,
-          {
-            ...tlsOptions(tls),
-            requestCert: tls.clientAuthRequired,
-          },
-          { descriptorsEach },
-        );
+  const server = createHttpServer(limits, listener, { getTls, descriptorsEach });
   server.on('clientError', (error, socket) => rejectOnSocket(error, socket as never, randomUUID()));
-  server.on('tlsClientError', ({ message }) =>
-    log({ level: 'warn', message: 'TLS handshake failed', reason: message }),
-  );
   // The first client would wait for seconds on a busy machine.
   const openAll = (): void => {
     for (const { name } of registrar.channels) void registrar.openRest(name, options);

@@ -1,32 +1,32 @@
 /**
- * The identity and the TLS files of an orderer, which SIGHUP reads again. Renewed files take effect
- * together, and only if clients and channels would accept them as they do the previous ones.
+ * The identity and the TLS files of an orderer, which are read again when they change. Renewed files
+ * take effect together, and only if clients and channels would accept them as they do the previous ones.
  */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import {
   type CertificateUse,
+  earliestExpiryMs,
   findCertificateFault,
 } from '../../orderer/files/certificate-check.ts';
+import { LiveFiles } from '../../orderer/files/live-files.ts';
+import { readKeyPair } from '../../orderer/files/tls-files.ts';
+import type { FileStatus } from '../../orderer/host/host.ts';
+import type { Log } from '../../orderer/observability/log.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import type { LocalIdentity } from '../channels/channel.ts';
 import { loadLocalMsp } from './local-msp.ts';
 import type { OrdererSettings } from './orderer-settings.ts';
-import {
-  type ClientTls,
-  findIncompleteChains,
-  findKeyPairFault,
-  readClientTls,
-  readTlsFiles,
-  type TlsFiles,
-} from './tls-files.ts';
+import { type ClientTls, readClientTls, readTlsFiles, type TlsFiles } from './tls-files.ts';
 import type { TlsSettings } from './tls-settings.ts';
 
 export type ServerName = 'general' | 'cluster' | 'admin' | 'operations' | 'rest';
 
 /** `file`: its path, or the MSP folder. `name` identifies it in the log. */
-export type UsedCertificate = {
+type UsedCertificate = {
   readonly file: string;
   readonly name: string;
-  readonly pem: string;
+  readonly expiresAtMs: number;
 };
 
 export type Files = {
@@ -49,39 +49,71 @@ class Rejection extends SettingsError {
   }
 }
 
-export class OrdererFiles {
-  readonly #settings: OrdererSettings;
-  #current: Files;
-  #rejection: Rejection | undefined;
+export type OrdererFilesOptions = {
+  /** The TLS authorities in the channel configs, which peers trust, in PEM. */
+  readonly channelRoots: () => readonly string[];
+  readonly onChange: (files: Files) => void;
+  readonly log: Log;
+};
 
-  /** Throws a `SettingsError` if a file cannot be used. */
-  constructor(settings: OrdererSettings) {
-    this.#settings = settings;
-    this.#current = new Reading(settings, undefined).read();
-  }
+/** Throws a `SettingsError` if a file cannot be used. Later, a worse file changes nothing. */
+export function openOrdererFiles(
+  settings: OrdererSettings,
+  { channelRoots, onChange, log }: OrdererFilesOptions,
+) {
+  let blamed = '';
+  const live = new LiveFiles<Files>({
+    files: () => pathsOf(settings),
+    read(previous) {
+      try {
+        return new Reading(settings, previous, channelRoots()).read();
+      } catch (error) {
+        if (error instanceof Rejection) blamed = error.file;
+        throw error;
+      }
+    },
+    onChange(files) {
+      onChange(files);
+      log({ level: 'info', message: 'identity and TLS files read again' });
+    },
+    onError: (why) => log({ level: 'error', message: 'identity and TLS files not changed', why }),
+  });
+  const status = (): FileStatus[] => {
+    const { rejection } = live;
+    const used = live.get().certificates.map(({ file, ...certificate }) => {
+      return { file, certificate, rejection: undefined };
+    });
+    return rejection === undefined ? used : [...used, { file: blamed, rejection }];
+  };
+  return { live, status };
+}
 
-  get current(): Files {
-    return this.#current;
-  }
+function serversOf({ general, cluster, admin, operations, rest }: OrdererSettings) {
+  return [
+    ['general', 'General.TLS', general.tls],
+    ['cluster', 'General.Cluster', cluster.serverTls],
+    ['admin', 'Admin.TLS', admin.tls],
+    ['operations', 'Operations.TLS', operations.tls],
+    ['rest', 'Verbatim.TLS', rest?.tls],
+  ] as const;
+}
 
-  /** Why the last reload has changed nothing; undefined if it has succeeded. */
-  get rejection(): { readonly file: string; readonly message: string } | undefined {
-    return this.#rejection;
-  }
+/** The files whose change causes a reading. */
+function pathsOf(settings: OrdererSettings): string[] {
+  const { msp, cluster } = settings;
+  const ofServers = serversOf(settings).flatMap(([, , tls]) =>
+    tls?.enabled ? [tls.certificate, tls.privateKey, ...tls.clientRootCas] : [],
+  );
+  const ofClient = [cluster.clientCertificate, cluster.clientPrivateKey, ...cluster.rootCas];
+  const ofIdentity = [join(msp.folder, 'signcerts'), msp.keystore].flatMap(listFolder);
+  return [...new Set([...ofServers, ...ofClient, ...ofIdentity])].filter((path) => path !== '');
+}
 
-  /**
-   * Throws a `SettingsError` and changes nothing if a file is worse than the one in force.
-   * `channelRoots`: the TLS authorities in the channel configs, which peers trust, in PEM.
-   */
-  reload(channelRoots: readonly string[]): Files {
-    try {
-      this.#current = new Reading(this.#settings, this.#current, channelRoots).read();
-      this.#rejection = undefined;
-      return this.#current;
-    } catch (error) {
-      if (error instanceof Rejection) this.#rejection = error;
-      throw error;
-    }
+function listFolder(folder: string): string[] {
+  try {
+    return readdirSync(folder).map((name) => join(folder, name));
+  } catch {
+    return []; // the reading reports it
   }
 }
 
@@ -96,7 +128,7 @@ class Reading {
   constructor(
     settings: OrdererSettings,
     previous: Files | undefined,
-    channelRoots: readonly string[] = [],
+    channelRoots: readonly string[],
   ) {
     this.#channelRoots = channelRoots.join('\n') || undefined;
     this.#settings = settings;
@@ -104,22 +136,16 @@ class Reading {
   }
 
   read(): Files {
-    const { msp, general, cluster, admin, operations, rest } = this.#settings;
+    const { msp, general, cluster } = this.#settings;
     const identity = blame(msp.folder, () => this.#readIdentity());
     const clientFile = cluster.clientCertificate || general.tls.certificate;
     const servers: Partial<Record<ServerName, TlsFiles>> = {};
-    for (const [name, section, tls] of [
-      ['general', 'General.TLS', general.tls],
-      ['cluster', 'General.Cluster', cluster.serverTls],
-      ['admin', 'Admin.TLS', admin.tls],
-      ['operations', 'Operations.TLS', operations.tls],
-      ['rest', 'Verbatim.TLS', rest?.tls],
-    ] as const) {
+    for (const [name, section, tls] of serversOf(this.#settings)) {
       const files = tls && blame(tls.certificate, () => this.#readServer(name, section, tls));
       if (files !== undefined) servers[name] = files;
     }
     const clientTls = blame(clientFile, () => this.#readClient(clientFile));
-    const warnings = [...this.#warnings, ...findIncompleteChains(servers.rest)];
+    const warnings = [...this.#warnings];
     return { identity, servers, clientTls, certificates: this.#certificates, warnings };
   }
 
@@ -136,7 +162,7 @@ class Reading {
     this.#certificates.push({
       file: msp.folder,
       name: 'identity of this orderer',
-      pem: identity.certificate,
+      expiresAtMs: earliestExpiryMs(identity.certificate),
     });
     return identity;
   }
@@ -145,8 +171,10 @@ class Reading {
     const previous = this.#previous?.servers[name];
     let files: TlsFiles | undefined;
     try {
-      // The other servers verify a certificate that a client presents without having to.
-      const needsRoots = settings.clientAuthRequired || name === 'admin' || name === 'operations';
+      // These servers verify a certificate that a client presents without having to.
+      const hasClients = name === 'rest' && this.#settings.host.api.access === 'clients';
+      const isOptional = name === 'admin' || name === 'operations' || hasClients;
+      const needsRoots = settings.clientAuthRequired || isOptional;
       files = readTlsFiles(section, needsRoots ? settings : { ...settings, clientRootCas: [] });
     } catch (error) {
       // Earlier versions did not read these files, and must be replaceable as they are set up.
@@ -161,12 +189,12 @@ class Reading {
     const use = {
       purposes: ['server'],
       ca: name === 'general' || name === 'cluster' ? this.#channelRoots : undefined,
-      previous: previous && String(previous.certificate),
+      previous: previous?.certificate,
     } as const;
     this.#check(
       settings.certificate,
       `TLS certificate of the ${name} server`,
-      String(files.certificate),
+      files.certificate,
       use,
     );
     return files;
@@ -176,11 +204,14 @@ class Reading {
     const tls = readClientTls(this.#settings);
     if (tls === undefined) return undefined;
     const { cluster, general } = this.#settings;
-    const mismatch = findKeyPairFault(tls.certificate, tls.privateKey);
-    if (mismatch !== undefined)
-      this.#report(
-        `${file} and ${cluster.clientPrivateKey} are no certificate with its key: ${mismatch}`,
+    try {
+      readKeyPair(
+        file,
+        cluster.clientCertificate ? cluster.clientPrivateKey : general.tls.privateKey,
       );
+    } catch (error) {
+      this.#report((error as Error).message);
+    }
     // Only mutual TLS verifies it, and the other orderers probably have the same setting.
     const purposes = general.tls.clientAuthRequired ? (['client'] as const) : [];
     const use = {
@@ -196,7 +227,7 @@ class Reading {
     const fault = findCertificateFault(pem, use);
     this.#report(fault && `${file}: ${fault}`);
     if (!this.#certificates.some((known) => known.file === file))
-      this.#certificates.push({ file, name, pem });
+      this.#certificates.push({ file, name, expiresAtMs: earliestExpiryMs(pem) });
   }
 
   #report(fault: string | undefined): void {

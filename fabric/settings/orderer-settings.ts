@@ -79,12 +79,17 @@ export function loadOrdererSettings(environment: Environment): OrdererSettings {
   return readOrdererSettings(findSettingsFile(folders), environment);
 }
 
-export function readOrdererSettings(path: string, environment: Environment): OrdererSettings {
+/** `previous`: the settings in force, if the file is read again. */
+export function readOrdererSettings(
+  path: string,
+  environment: Environment,
+  previous?: HostSettings,
+): OrdererSettings {
   const file = new SettingsFile(path, environment);
   refuseUnsupported(file);
   const mspFolder = file.path('General.LocalMSPDir', 'msp');
   const general = readGeneral(file);
-  const host = readHost(file);
+  const host = readHost(file, previous);
   const settings = {
     file: path,
     host,

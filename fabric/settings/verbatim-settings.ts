@@ -19,7 +19,11 @@ export function spellKey(name: string): string {
   return parts.map((part) => part.replace(/^./, (first) => first.toUpperCase())).join('.');
 }
 
-export function readHost(file: SettingsFile): HostSettings {
+/**
+ * `previous`: the settings in force, if the file is read again. Its access stays if the key is missing:
+ * an editor that empties the file for a moment must not open the ports to all.
+ */
+export function readHost(file: SettingsFile, previous?: HostSettings): HostSettings {
   const source: SettingsSource = {
     read: (name, parse, defaultValue) => file.parsed(spellKey(name), parse, defaultValue),
     path: (name, defaultValue) => file.path(spellKey(name), defaultValue),
@@ -34,7 +38,7 @@ export function readHost(file: SettingsFile): HostSettings {
   const nicAddress = file.parsed('Verbatim.Transport.NicAddress', optionalIpAddress, '');
   return readHostSettings(
     source,
-    { access: 'anyone', clientsFile: 'clients.json', provider: 'tcp' },
+    { access: previous?.api.access ?? 'anyone', clientsFile: 'clients.json', provider: 'tcp' },
     { addresses: {}, fallback: {}, listen: undefined, socketFolder, nicAddress },
   );
 }

@@ -11,10 +11,11 @@ export const liveFilesAgeMaxMs = 100;
 const retryIntervalMs = 2_000;
 
 export type LiveFilesOptions<T> = {
-  readonly files: readonly string[];
+  /** A function if their names can change. */
+  readonly files: readonly string[] | (() => readonly string[]);
   /** Throws if a file is missing or invalid. `previous`: the value in use, if there is one. */
-  readonly read: (previous?: T) => T;
-  readonly onChange?: (value: T) => void;
+  read(previous?: T): T;
+  onChange?(value: T): void;
   /** Called once for each reason. The previous value stays in use. */
   readonly onError: (why: string) => void;
 };
@@ -34,29 +35,43 @@ export class LiveFiles<T> {
     this.#value = initial ?? options.read();
   }
 
+  /** The value in use, without a look at the files. */
+  get current(): T {
+    return this.#value;
+  }
+
   get(): T {
     const nowMs = performance.now();
     if (nowMs - this.#checkedAtMs < liveFilesAgeMaxMs) return this.#value;
     this.#checkedAtMs = nowMs;
-    const { files, read, onChange, onError } = this.#options;
-    // Taken first, so that a change during the read is noticed the next time.
-    const stamp = stampOf(files);
+    const stamp = stampOf(this.#options.files);
     const rejected = this.#rejected;
     // After a rejection, the previous files may be back, such as by the swap of a symbolic link.
     if (rejected === undefined && stamp === this.#stamp) return this.#value;
-    if (stamp === rejected?.stamp && nowMs - rejected.atMs < retryIntervalMs) return this.#value;
+    if (stamp !== rejected?.stamp || nowMs - rejected.atMs >= retryIntervalMs) this.#read(stamp);
+    return this.#value;
+  }
+
+  /** Reads the files now, whether they have changed or not. */
+  reload(): void {
+    this.#read(stampOf(this.#options.files));
+  }
+
+  /** `stamp` is taken before, so that a change during the read is noticed the next time. */
+  #read(stamp: string): void {
+    const { read, onChange, onError } = this.#options;
+    const previousWhy = this.#rejected?.why;
     try {
       this.#value = read(this.#value);
     } catch (error) {
       const why = (error as Error).message;
-      this.#rejected = { stamp, why, atMs: nowMs };
-      if (why !== rejected?.why) onError(why);
-      return this.#value;
+      this.#rejected = { stamp, why, atMs: performance.now() };
+      if (why !== previousWhy) onError(why);
+      return;
     }
     this.#stamp = stamp;
     this.#rejected = undefined;
     onChange?.(this.#value);
-    return this.#value;
   }
 
   /** Why the files are not used as they are now; undefined if they are. */
@@ -66,8 +81,8 @@ export class LiveFiles<T> {
   }
 }
 
-function stampOf(files: readonly string[]): string {
-  const stamps = files.map((file) => {
+function stampOf(files: LiveFilesOptions<unknown>['files']): string {
+  const stamps = (typeof files === 'function' ? files() : files).map((file) => {
     try {
       const { ino, size, ctimeMs } = statSync(file);
       return `${ino} ${size} ${ctimeMs}`;

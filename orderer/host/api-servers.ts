@@ -1,76 +1,77 @@
-/** Serves the REST API and the operations port of an orderer, with their access control and TLS. */
+/** Serves the REST interface of an orderer, and the operations port of one in a REST network. */
 import { hostname } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { AccessControl, type AccessPolicy } from '../../api/access/access-control.ts';
-import type { Check, Metric, Port } from '../../api/port.ts';
-import { buildServer } from '../../api/rest/server.ts';
+import type { Port } from '../../api/port.ts';
+import { buildServer, type ServerOptions } from '../../api/rest/server.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../observability/log.ts';
 import type { OrdererConfig } from '../settings/config.ts';
 import { isLoopback } from '../settings/host-settings.ts';
-import type { ServerTls } from './api-access.ts';
-import { createOperationsServer } from './operations/operations-server.ts';
+import type { Host } from './host.ts';
+import { listen } from './listen.ts';
+import { closeHttpServer } from './operations/management-server.ts';
+import { metricsRoute } from './operations/operations-server.ts';
 
 export type ApiServers = {
   /** Base URL of the REST API. */
   readonly url: string;
-  /** Fails `/readyz`, and resolves after `drainSeconds`. Requests are served meanwhile. */
-  drain(): Promise<void>;
   close(): Promise<void>;
 };
 
-export type ApiServerDependencies = {
-  readonly getPolicy: () => AccessPolicy;
-  readonly getTls: (() => ServerTls) | undefined;
+export type ApiServerOptions = Pick<ServerOptions, 'getTls'> & {
+  readonly host: Host;
   readonly log: Log;
-  readonly onFatal: (error: Error) => void;
 };
 
-const stoppingCheck: Check = {
-  name: 'stopping',
-  pass: false,
-  observed: 'draining',
-  hint: 'the orderer got SIGTERM, and closes its port after drainSeconds',
-};
+/**
+ * The REST interface of either kind of orderer, with the host's access control and draining. `names`:
+ * those under which the orderers are known. The caller calls `listen`.
+ */
+export function buildApiServer(
+  port: Port,
+  names: readonly string[],
+  { host, getTls, log }: ApiServerOptions,
+): ReturnType<typeof buildServer> {
+  const checks: Port['checks'] = (channel) => [...host.checks(), ...port.checks(channel)];
+  return buildServer(Object.create(port, { checks: { value: checks } }), {
+    crypto: fastestCrypto,
+    browsers: { names: [hostname(), ...names], hosts: host.settings.get().api.hosts },
+    access: host.access,
+    getTls,
+    isDraining: () => host.isDraining,
+    logger: { error: (details, message) => log({ level: 'error', message, ...details }) },
+  });
+}
 
 export async function openApiServers(
   config: OrdererConfig,
-  ordererPort: Port,
-  { getPolicy, getTls, log, onFatal }: ApiServerDependencies,
+  port: Port,
+  options: ApiServerOptions,
 ): Promise<ApiServers> {
-  const access = new AccessControl(getPolicy);
-  let isDraining = false;
-  const port: Port = {
-    ...ordererPort,
-    checks: () => [...(isDraining ? [stoppingCheck] : []), ...ordererPort.checks()],
-    metrics: () => [...ordererPort.metrics(), ...accessMetrics(access, getTls?.())],
-  };
-  const browsers = { names: ownHostNames(config), hosts: config.api.hosts };
-  const server = buildServer(port, {
-    crypto: fastestCrypto,
-    browsers,
-    access,
-    getTls,
-    isDraining: () => isDraining,
-    logger: { error: (details, message) => log({ level: 'error', message, ...details }) },
-  });
+  const { host, getTls, log } = options;
+  const names = ownHostNames(config);
+  const server = buildApiServer(port, names, options);
   const plainUrl = await server.listen({ ...config.api.listen });
   logReach(config, plainUrl, log);
-  const operations = createOperationsServer(port, browsers, { access, getTls });
-  if (config.operations.listen) operations.listen(config.operations.listen);
-  operations.on('error', onFatal);
+  const operations = host.createOperationsServer(
+    {
+      routes: { 'GET /metrics': metricsRoute(host.metrics) },
+      notFoundText: 'Not found. Use GET /metrics, /livez or /readyz.',
+      browsers: { names: [hostname(), ...names], hosts: config.api.hosts },
+      getTls,
+      log,
+    },
+    () => {
+      const checks = port.checks();
+      return { ready: checks.every(({ pass }) => pass), checks };
+    },
+  );
+  if (config.operations.listen)
+    await listen(operations, config.operations.listen, 'operations.listen', log);
   return {
     url: getTls === undefined ? plainUrl : plainUrl.replace(/^http:/, 'https:'),
-    async drain() {
-      if (config.drainSeconds === 0) return;
-      isDraining = true;
-      log({ level: 'info', message: 'draining', seconds: config.drainSeconds });
-      await sleep(1000 * config.drainSeconds);
-    },
     async close() {
       await server.close();
-      operations.close();
-      operations.closeAllConnections();
+      await closeHttpServer(operations, 0);
     },
   };
 }
@@ -94,33 +95,12 @@ function logReach({ api, operations, tls }: OrdererConfig, url: string, log: Log
   }
 }
 
-/** Names under which this machine and the orderers are known. */
+/** Names under which the orderers are known. */
 function ownHostNames({ api, operations }: OrdererConfig): string[] {
   const endpoints = Object.values(api.endpoints).filter((url) => URL.canParse(url));
   return [
-    hostname(),
     api.listen.host,
     ...(operations.listen ? [operations.listen.host] : []),
     ...endpoints.map((url) => new URL(url).hostname),
-  ];
-}
-
-export function accessMetrics(
-  { deniedCounts }: AccessControl,
-  tls: ServerTls | undefined,
-): Metric[] {
-  return [
-    {
-      name: 'requests_denied_total',
-      help: 'Requests rejected for their credentials, role or rate, by problem code.',
-      kind: 'counter',
-      values: [...deniedCounts].map(([code, value]) => ({ labels: { code }, value })),
-    },
-    {
-      name: 'certificate_expiry_timestamp_seconds',
-      help: 'Time at which the first certificate of the TLS chain in use expires, in seconds since 1970.',
-      kind: 'gauge',
-      values: tls === undefined ? [] : [{ value: tls.expiresAtMs / 1000 }],
-    },
   ];
 }

@@ -1,96 +1,55 @@
-/**
- * The files that an orderer reads again while it runs: settings, clients, certificates and its token.
- * A rejected change leaves the previous content in force. It is reported here, as are settings
- * without effect, because a line in the log is easily missed.
- */
-import { statfsSync } from 'node:fs';
+/** The host of an orderer of a REST network, with the files that only such an orderer has. */
 import { join } from 'node:path';
-import type { Warning } from '../../api/port.ts';
-import type { LocalStatus } from '../api-adapter/local-status.ts';
-import { LiveFiles } from '../files/live-files.ts';
 import type { Log } from '../observability/log.ts';
 import type { OrdererConfig } from '../settings/config.ts';
 import { findIgnoredSettings } from '../settings/ignored-settings.ts';
-import {
-  accessPolicyOf,
-  findTlsFault,
-  openClients,
-  openPeerCredentials,
-  openServerTls,
-  peerFetchOf,
-} from './api-access.ts';
+import { Host } from './host.ts';
+import { certificateExpiryMetric } from './operations/host-metrics.ts';
+import { MetricRegistry } from './operations/metric-registry.ts';
+import { openPeerCredentials, peerFetchOf } from './peer-fetch.ts';
+import { findTlsFault, openServerTls } from './server-tls.ts';
 
-/** Throws if a file cannot be used. `reloadConfig` reads the settings again. */
+/**
+ * Throws if a file cannot be used. `reloadConfig` reads the settings again. `isPruningAllowed` is
+ * called for the status, once the channel is open.
+ */
 export function openOrdererFiles(
   config: OrdererConfig,
   reloadConfig: () => OrdererConfig,
+  isPruningAllowed: () => boolean,
   log: Log,
 ) {
-  const settingsFile = join(config.home, 'orderer.json');
-  const onError = (why: string): void =>
-    log({ level: 'warn', message: 'settings not read again, using the previous ones', why });
-  const settings = new LiveFiles({ files: [settingsFile], read: reloadConfig, onError }, config);
-  const clients = openClients(config, log);
+  const host: Host<OrdererConfig> = new Host({
+    settingsFile: join(config.home, 'orderer.json'),
+    settings: config,
+    readSettings: reloadConfig,
+    findIgnored: () =>
+      findIgnoredSettings(config, {
+        isPruningAllowed: isPruningAllowed(),
+        hasCertificateClients: host.clients?.hasCertificateClients === true,
+      }),
+    folder: config.home,
+    metrics: new MetricRegistry(),
+    log,
+  });
+  const { settings } = host;
   const tls = openServerTls(settings, log);
   const peerCredentials = openPeerCredentials(config, log);
-  /** The warnings about settings that the log has. */
-  let logged: readonly string[] = [];
-
-  function getStatus(isPruningAllowed: boolean): LocalStatus {
-    const current = settings.get();
-    const clientList = current.api.access === 'clients' ? clients.get() : undefined;
-    const { certificateFile = '' } = config.tls;
-    const files = new Map<string, Pick<LiveFiles<unknown>, 'rejection'>>();
-    files.set(settingsFile, settings).set(config.api.tokenFile, peerCredentials);
-    if (clientList !== undefined) files.set(config.api.clientsFile, clients);
-    if (tls !== undefined) files.set(certificateFile, tls);
-    const tlsFault = tls && findTlsFault(current, tls.get());
-    const hasCertificateClients = clientList?.hasCertificateClients === true;
-    const ignored = findIgnoredSettings({
-      atStart: config,
-      current,
-      isPruningAllowed,
-      hasCertificateClients,
+  host.watchFile(config.api.tokenFile, peerCredentials);
+  if (tls !== undefined) {
+    const { certificateFile: file = '' } = config.tls;
+    host.watch(tls, () => {
+      const { expiresAtMs } = tls.get();
+      const fault = findTlsFault(settings.get(), tls.get());
+      const certificate = { name: 'TLS certificate', expiresAtMs, fault };
+      return [{ file, rejection: tls.rejection, certificate }];
     });
-    for (const { why } of ignored)
-      if (!logged.includes(why)) log({ level: 'warn', message: 'setting without effect', why });
-    logged = ignored.map(({ why }) => why);
-    const warnings: Warning[] = [];
-    for (const [subject, { rejection }] of files) {
-      if (rejection === undefined) continue;
-      const detail = `A changed file is rejected, and the previous content stays in force: ${rejection.replace(/(?<![.?])$/, '.')}`;
-      warnings.push({ code: 'file-rejected', subject, detail });
-    }
-    if (tlsFault !== undefined) {
-      const detail = `Clients may reject the certificate in use, from ${certificateFile}: ${tlsFault}.`;
-      warnings.push({ code: 'certificate-invalid', subject: certificateFile, detail });
-    }
-    for (const { name, why } of ignored)
-      warnings.push({ code: 'setting-ignored', subject: name, detail: `The setting ${why}.` });
-    return {
-      disk: readDiskSpace(config.home),
-      certificateExpiresAtMs: tls?.get().expiresAtMs,
-      clientsDigest: clientList?.digest,
-      liveFiles: [...files.keys()],
-      warnings,
-    };
   }
-
+  host.metrics.add(() => [certificateExpiryMetric(tls && tls.get().expiresAtMs / 1000)]);
+  host.watchExpiry();
   return {
-    settings,
-    getPolicy: accessPolicyOf(settings, clients, log),
+    host,
     getTls: tls && (() => tls.get()),
     peerFetch: peerFetchOf(settings, peerCredentials, log),
-    getStatus,
   };
-}
-
-/** Undefined if the disk fails. */
-function readDiskSpace(folder: string): LocalStatus['disk'] {
-  try {
-    const { bavail, blocks, bsize } = statfsSync(folder);
-    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
-  } catch {
-    return undefined;
-  }
 }

@@ -11,6 +11,7 @@ import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { createAdministration } from '../api-adapter/administration.ts';
 import { createApiPort } from '../api-adapter/api-adapter.ts';
+import { collectMetrics } from '../api-adapter/prometheus-metrics.ts';
 import { ReadinessMonitor } from '../api-adapter/readiness-monitor.ts';
 import { loadOrdererKeys } from '../files/identity.ts';
 import { checkFoldersWritable, explainStartError } from '../files/start-error.ts';
@@ -24,16 +25,14 @@ import { transportOpener } from '../transport/open-transport.ts';
 import { SharedPorts } from '../transport/shared-port.ts';
 import { openApiServers } from './api-servers.ts';
 import { type ChannelConnections, openChannel } from './open-channel.ts';
+import { channelMetrics } from './operations/host-metrics.ts';
 import { openOrdererFiles } from './orderer-files.ts';
+import type { RunningOrderer } from './process.ts';
 
-export type Orderer = {
+export interface Orderer extends RunningOrderer {
   /** Base URL of the REST API. */
   readonly url: string;
-  /** Reports that it is not ready, and resolves after `drainSeconds`. */
-  drain(): Promise<void>;
-  /** Stops accepting transactions, closes all connections, and writes everything to disk. */
-  close(): Promise<void>;
-};
+}
 
 const genesisRemedy = 'copy it again from another orderer';
 
@@ -64,11 +63,9 @@ async function startOrderer(
     await Promise.all([config.home, config.genesis].map(makeDurable));
   const { config: channelConfig } = parseGenesis(config.genesis, genesisBlock);
   // Before the channel opens: an invalid file must not cost a restart of the consenter.
-  const { settings, getPolicy, getTls, peerFetch, getStatus } = openOrdererFiles(
-    config,
-    reloadConfig,
-    log,
-  );
+  const isPruningAllowed = () => epochs.channel.config.settings.pruning === 'allowed';
+  const { host, getTls, peerFetch } = openOrdererFiles(config, reloadConfig, isPruningAllowed, log);
+  const { settings } = host;
   const connections: ChannelConnections = {
     remoteChains: {
       addresses: ({ consenters }) => remoteAddresses(settings.get(), consenters),
@@ -89,7 +86,7 @@ async function startOrderer(
   };
   const channel = await openChannel(config, genesisBlock, connections, log, onFatal);
   const { epochs, store } = channel;
-  const localStatus = () => getStatus(epochs.channel.config.settings.pruning === 'allowed');
+  const localStatus = () => host.status();
   localStatus(); // logs the settings without effect
 
   const readinessMonitor = new ReadinessMonitor();
@@ -111,7 +108,12 @@ async function startOrderer(
       () => loadOrdererKeys(config.key, config.id),
     ),
   });
-  const servers = await openApiServers(config, port, { getPolicy, getTls, log, onFatal });
+  const { channel: name } = channelConfig;
+  const metrics = async () => collectMetrics(channel);
+  host.metrics.add(() =>
+    channelMetrics([{ name, health: { checks: port.checks(), standstillMs: 0 }, metrics }], name),
+  );
+  const servers = await openApiServers(config, port, { host, getTls, log });
   const { url } = servers;
   readinessMonitor.start(() => epochs.channel.consensus, port.checks, log);
   log({
@@ -124,7 +126,8 @@ async function startOrderer(
 
   return {
     url,
-    drain: servers.drain,
+    drain: () => host.drain(),
+    reload: () => host.reload(),
     async close() {
       await servers.close();
       readinessMonitor.stop();

@@ -29,7 +29,7 @@ export type TransportAddresses = {
 
 /** The defaults that differ between the formats. */
 export type FormatDefaults = {
-  readonly access: 'owner' | 'anyone';
+  readonly access: 'owner' | 'clients' | 'anyone';
   readonly clientsFile: string;
   readonly provider: 'shm' | 'tcp';
 };

@@ -1,12 +1,11 @@
 /** Finds settings that are valid, and yet do not do what the operator expects. */
 import type { OrdererConfig } from './config.ts';
+import type { HostSettings } from './host-settings.ts';
 
+/** `why` continues a sentence that begins with the name. */
 export type IgnoredSetting = { readonly name: string; readonly why: string };
 
-export type SettingsInUse = {
-  readonly atStart: OrdererConfig;
-  /** As the orderer would read them at its next start. */
-  readonly current: OrdererConfig;
+export type Circumstances = {
   readonly isPruningAllowed: boolean;
   /** True if a client in force has a common name and no token. */
   readonly hasCertificateClients: boolean;
@@ -23,9 +22,10 @@ const liveSettings = [
 ];
 const sections = ['api', 'ledger', 'operations', 'tls', 'transport'];
 
-export function findIgnoredSettings(settings: SettingsInUse): IgnoredSetting[] {
-  const { atStart, current, isPruningAllowed, hasCertificateClients } = settings;
-  const { ledger, transport, tls } = atStart;
+export function findIgnoredSettings(
+  { ledger, transport, tls }: OrdererConfig,
+  { isPruningAllowed, hasCertificateClients }: Circumstances,
+): IgnoredSetting[] {
   const ignored = new Map<string, string>();
   for (const [name, limit] of Object.entries(ledger)) {
     if (limit === 0 || isPruningAllowed) continue;
@@ -40,17 +40,20 @@ export function findIgnoredSettings(settings: SettingsInUse): IgnoredSetting[] {
       'tls.clientCaFile',
       'is not set, so the clients that have only a commonName are rejected',
     );
+  return [...ignored].map(([name, why]) => ({ name, why }));
+}
+
+/** The names of the settings whose new value applies only after a restart. */
+export function findChangedSettings(atStart: HostSettings, current: HostSettings): string[] {
   const before = valuesByName(atStart);
-  for (const [name, value] of valuesByName(current)) {
-    if (value === before.get(name) || liveSettings.includes(name)) continue;
-    ignored.set(name, 'has changed in orderer.json: restart the orderer to apply it');
-  }
-  return [...ignored].map(([name, why]) => ({ name, why: `${name} ${why}` }));
+  return [...valuesByName(current)]
+    .filter(([name, value]) => value !== before.get(name) && !liveSettings.includes(name))
+    .map(([name]) => name);
 }
 
 /** The values are in JSON, for comparison. */
-function valuesByName(config: OrdererConfig): Map<string, string | undefined> {
-  const entries = Object.entries(config).flatMap(([name, value]): [string, unknown][] =>
+function valuesByName(settings: HostSettings): Map<string, string | undefined> {
+  const entries = Object.entries(settings).flatMap(([name, value]): [string, unknown][] =>
     sections.includes(name)
       ? Object.entries(value).map(([key, inner]) => [`${name}.${key}`, inner])
       : [[name, value]],

@@ -179,10 +179,12 @@ t.test('access: the rule owner rejects other users, and requests through a proxy
 
 t.test('access: the operations port needs the role operator', async (t) => {
   const { access } = await startGuardedApi(t);
-  const server = createOperationsServer({ metrics: () => [] }, {}, { access }).listen(
-    0,
-    '127.0.0.1',
-  );
+  const server = createOperationsServer({
+    routes: { '/metrics': { serve: (_request, response) => response.end() } },
+    notFoundText: '',
+    access,
+    log: () => {},
+  }).listen(0, '127.0.0.1');
   t.teardown(() => server.close());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/metrics`;

@@ -9,7 +9,7 @@ import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
 import { startOrderer } from '../../fabric/orderer.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
-import { Metrics } from '../../orderer/host/operations/metric-registry.ts';
+import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
 import {
   type CertificateOptions,
@@ -109,7 +109,7 @@ Metrics: { Provider: prometheus }
       }),
     logs: () => (entry) => logged.push(entry),
     levels: new LogLevels(),
-    metrics: new Metrics(),
+    metrics: new MetricRegistry(),
     version: { version: '1.2.3', commit: 'abc' },
   });
   t.teardown(orderer.close);
@@ -181,21 +181,21 @@ t.test('chart files: renewed files that others would refuse do not take effect',
     [{ tls: tlsSecret(issueTls(renewed, undefined, 'other')) }, /none of the previous names/],
     [{ tls: tlsSecret(issueTls(renewed), '') }, /append the certificates of its intermediate CAs/],
     [{ tls: tlsSecret(issueTls({ issuer: issue({ isCa: true }) }), '') }, /not a trusted CA/],
-    [{ tls: { ...good.tls, 'tls.key': rsaKey } }, /no certificate with its key/],
+    [{ tls: { ...good.tls, 'tls.key': rsaKey } }, /does not belong to the first certificate/],
     [{ tls: { ...good.tls, 'intermediate.crt': '' } }, /a file that had certificates has none/],
     [identitySecrets(issue({ issuer: root, units: ['other'] })), /identity .* is invalid/],
     [identitySecrets(issue({ issuer: root, units: ['orderer'], notAfter: anHourAgo })), /expired/],
   ] as const;
   for (const [volumes, message] of faults) {
     mount(folder, { ...good, ...volumes });
-    await t.rejects(orderer.reload(), { message });
+    t.match(orderer.reload(), [message]);
     t.match(JSON.parse(await ask('/readyz')), { warnings: [message] });
     t.match(await ask('/metrics'), /^verbatim_file_reload_failed\{file=".+"\} 1$/m);
     t.equal(await nameAt(orderer.addresses.general.port), 'tls');
   }
   t.equal(await listChannels(issueTls()), 200);
   mount(folder, good);
-  await orderer.reload();
+  t.strictSame(orderer.reload(), []);
   t.equal(await nameAt(orderer.addresses.general.port), 'renewed');
   const metrics = await ask('/metrics');
   t.notMatch(metrics, /^verbatim_file_reload_failed\S* 1$/m);

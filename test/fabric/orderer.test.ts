@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
@@ -13,7 +14,7 @@ import { type OpenChannels, type OrdererOptions, startOrderer } from '../../fabr
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
-import { Metrics } from '../../orderer/host/operations/metric-registry.ts';
+import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { encodeForm } from './participation/form.ts';
@@ -81,7 +82,7 @@ function start(options: Pick<OrdererOptions, 'settings' | 'openChannels'>) {
     ...options,
     logs: () => (entry) => logged.push(entry),
     levels: new LogLevels(),
-    metrics: new Metrics(),
+    metrics: new MetricRegistry(),
     version: { version: '1.2.3', commit: 'abc' },
   });
   return { logged, orderer };
@@ -156,17 +157,17 @@ t.test('orderer: serves clients, administrators and monitoring until it is close
     text: /all channels have failed/,
   });
 
-  // Certificates are renewed without a restart.
+  // Certificates are renewed without a restart, and without a signal.
   const renewed = organisation.tlsAuthority.issue({ name: 'orderer', hosts: ['127.0.0.1'] });
   writeFileSync(join(folder, 'tls/server.crt'), renewed.certificate);
-  await t.rejects(reload(), { message: /no certificate with its key/ });
+  t.match(reload(), [/does not belong to the first certificate/]);
   t.equal((await askAdmin('GET', '/participation/v1/channels', { tls })).status, 200);
   writeFileSync(join(folder, 'tls/server.key'), renewed.privateKeyPem);
-  await reload();
+  while (channels.added.length === 0) await sleep(20);
   t.match(channels.added, [
     { clientTls: { certificate: renewed.certificate, privateKey: renewed.privateKeyPem } },
   ]);
-  for (const { port } of [addresses.admin, addresses.general])
+  for (const { port } of [addresses.admin, addresses.general, addresses.rest!])
     t.equal(await serverCertificate(port, tls), renewed.certificate);
 
   await close();
@@ -265,6 +266,6 @@ t.test('orderer: a start that fails names the cause and leaves nothing open', as
   await refused({ general: { ...general, listen } }, /^General\.ListenAddress .*EADDRINUSE/);
   t.equal(channels.closings(), 2);
   const missing = { ...admin.tls, certificate: join(folder, 'missing') };
-  await refused({ admin: { ...admin, tls: missing } }, /^Admin\.TLS\.Certificate .*missing/);
+  await refused({ admin: { ...admin, tls: missing } }, /^Admin\.TLS: .*missing/);
   await refused({ msp: { ...settings.msp, folder: '/missing' } }, /MSP folder \/missing/);
 });

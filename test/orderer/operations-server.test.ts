@@ -1,47 +1,31 @@
-/** Tests the operations server: `GET /metrics`. */
-import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
+/** Tests the operations server: its table of routes, and `GET /metrics`. */
 import t from 'tap';
-import type { Metric } from '../../api/port.ts';
+import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import {
   createOperationsServer,
-  formatMetrics,
+  metricsRoute,
 } from '../../orderer/host/operations/operations-server.ts';
+import type { LogEntry } from '../../orderer/observability/log.ts';
+import { gauge } from '../../orderer/observability/metric.ts';
+import { listen } from '../fabric/support/http.ts';
 
-const metrics: Metric[] = [
-  { name: 'height', help: 'Certified blocks.', kind: 'gauge', values: [{ value: 7 }] },
-  {
-    name: 'odd_total',
-    help: 'Labels that need escaping.',
-    kind: 'counter',
-    values: [{ labels: { peer: 2, why: 'a "b" \\ c\nd' }, value: 0.5 }],
-  },
-  { name: 'none_total', help: 'No values.', kind: 'counter', values: [] },
-];
-
-t.test('metrics: the format of Prometheus, with escaped labels', async (t) => {
-  t.equal(
-    formatMetrics(metrics),
-    String.raw`# HELP verbatim_height Certified blocks.
-# TYPE verbatim_height gauge
-verbatim_height 7
-# HELP verbatim_odd_total Labels that need escaping.
-# TYPE verbatim_odd_total counter
-verbatim_odd_total{peer="2",why="a \"b\" \\ c\nd"} 0.5
-# HELP verbatim_none_total No values.
-# TYPE verbatim_none_total counter
-`,
-  );
-});
-
-t.test('operations server: serves only GET /metrics', async (t) => {
-  const server = createOperationsServer({ metrics: () => metrics }).listen(0, '127.0.0.1');
-  t.teardown(() => server.close());
-  await once(server, 'listening');
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+t.test('operations server: serves the routes of its table, and no others', async (t) => {
+  const metrics = new MetricRegistry();
+  metrics.add(() => [gauge('verbatim_height', 'Certified blocks.', 7)]);
+  const logged: LogEntry[] = [];
+  const server = createOperationsServer({
+    routes: {
+      'GET /metrics': metricsRoute(metrics),
+      '/broken': { serve: () => Promise.reject(new Error('defect')) },
+    },
+    notFoundText: 'Not found.',
+    browsers: {},
+    log: (entry) => logged.push(entry),
+  });
+  const url = `http://127.0.0.1:${await listen(t, server)}`;
   const response = await fetch(`${url}/metrics`);
   t.match(response.headers.get('content-type'), /^text\/plain; version=0\.0\.4/);
-  t.equal(await response.text(), formatMetrics(metrics));
+  t.match(await response.text(), /^verbatim_height 7$/m);
   t.equal((await fetch(`${url}/metrics?x=1`)).status, 200);
   const head = await fetch(`${url}/metrics`, { method: 'HEAD' });
   t.same([head.status, await head.text()], [200, '']);
@@ -50,4 +34,6 @@ t.test('operations server: serves only GET /metrics', async (t) => {
   t.match(await foreign.text(), /api\.hosts/);
   t.equal((await fetch(url)).status, 404);
   t.equal((await fetch(`${url}/metrics`, { method: 'POST', body: 'x' })).status, 404);
+  t.equal((await fetch(`${url}/broken`, { method: 'PUT' })).status, 500);
+  t.match(logged, [{ level: 'error', reason: /defect/ }]);
 });

@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
-import { localMetrics } from '../../orderer/api-adapter/local-status.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
+import { localMetrics } from '../../orderer/host/operations/host-metrics.ts';
 import { openOrdererFiles } from '../../orderer/host/orderer-files.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
@@ -54,15 +54,21 @@ async function open(t: Test, others: Readonly<Record<string, unknown>> = {}) {
       flags: {},
     });
   const lines: LogEntry[] = [];
-  const files = openOrdererFiles(load(), load, (entry) => lines.push(entry));
-  const status = () => files.getStatus(false);
+  const channel = { isPruningAllowed: false };
+  const files = openOrdererFiles(
+    load(),
+    load,
+    () => channel.isPruningAllowed,
+    (entry) => lines.push(entry),
+  );
+  const status = () => files.host.status();
   const failedFiles = () =>
     localMetrics(status())
-      .find(({ name }) => name === 'file_reload_failed')!
+      .find(({ name }) => name === 'verbatim_file_reload_failed')!
       .values.flatMap(({ labels, value }) =>
         value === 1 ? [String(labels?.['file']).slice(home.length + 1)] : [],
       );
-  return { files, save, status, failedFiles, lines };
+  return { files, channel, save, status, failedFiles, lines };
 }
 
 t.test(
@@ -132,14 +138,16 @@ t.test('orderer files: the digest depends on the clients, and not on their order
 
 t.test('orderer files: settings without effect are reported, and logged once', async (t) => {
   const pruning = { ...settings, ledger: { keepGigabytes: 5 } };
-  const { files, save, status, lines } = await open(t, { 'orderer.json': pruning });
+  const { channel, save, status, lines } = await open(t, { 'orderer.json': pruning });
   const subjects = () => status().warnings.map(({ subject }) => subject);
   t.match(status().warnings, [
     { code: 'setting-ignored', detail: /keepGigabytes.*pruning=allowed/ },
   ]);
   t.strictSame(subjects(), ['ledger.keepGigabytes']);
   t.equal(lines.filter(({ message }) => message === 'setting without effect').length, 1);
-  t.strictSame(files.getStatus(true).warnings, []);
+  channel.isPruningAllowed = true;
+  t.strictSame(status().warnings, []);
+  channel.isPruningAllowed = false;
   const api = { ...settings.api, requestsPerSecond: 9, hosts: ['app.test'] };
   save('orderer.json', { ...pruning, api, logLevel: 'debug' });
   save('clients.json', { audit: { roles: ['reader'], commonName: 'audit' } });

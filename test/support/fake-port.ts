@@ -15,7 +15,6 @@ import type {
   ClusterStatus,
   ItemResult,
   ListResult,
-  Metric,
   Port,
   RejectionCode,
   Sample,
@@ -407,10 +406,6 @@ export class FakePort implements Port {
 
   checks(): readonly Check[] {
     return [{ name: 'quorum', pass: true, observed: '4', limit: '3' }, ...this.failingChecks];
-  }
-
-  metrics(): readonly Metric[] {
-    return [];
   }
 }
 

@@ -1,77 +1,62 @@
 /**
- * Operations server: `GET /metrics` in the text format of Prometheus, on a port of its own that
- * clients do not need to reach.
+ * The operations port, which clients of the chain do not need to reach. Orderers of both kinds and
+ * gateways use this server, each with its table of routes.
  */
-import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { AccessControl } from '../../../api/access/access-control.ts';
-import { checkRole } from '../../../api/access/roles.ts';
+import { type Client, checkRole } from '../../../api/access/roles.ts';
 import { BrowserAccess, type BrowserAccessOptions } from '../../../api/http/browser-access.ts';
 import { isProblem } from '../../../api/http/errors.ts';
-import { createHttpServer, type HttpServerOptions } from '../../../api/http/http-server.ts';
-import { defaultLimits } from '../../../api/http/limits.ts';
 import { sendProblem } from '../../../api/http/respond.ts';
-import type { Metric, Port } from '../../../api/port.ts';
+import { createManagementServer, type ManagementOptions, sendText } from './management-server.ts';
+import { type MetricRegistry, metricsContentType } from './metric-registry.ts';
 
-const metricPrefix = 'verbatim_';
-const contentType = 'text/plain; version=0.0.4; charset=utf-8';
-const limits = {
-  ...defaultLimits,
-  headersTimeoutMs: 5_000,
-  requestTimeoutMs: 5_000,
-  connectionsMax: Math.min(200, defaultLimits.connectionsMax),
+export type OperationsRoute = {
+  /** True if it needs no credentials, since probes have none. Others need the role `operator`. */
+  readonly isOpen?: boolean;
+  /** `client` is undefined on an open route, if the credentials are invalid. */
+  serve(request: IncomingMessage, response: ServerResponse, client: Client | undefined): unknown;
 };
 
-/**
- * The caller calls `listen`. Connections that take longer than 5 s to send a request are closed. The
- * options are those of the REST interface; clients need the role `operator`.
- */
-export function createOperationsServer(
-  port: Pick<Port, 'metrics'>,
-  browsers: BrowserAccessOptions = {},
-  {
-    access = new AccessControl(),
-    getTls,
-  }: Pick<HttpServerOptions, 'getTls'> & { readonly access?: AccessControl } = {},
-): Server {
-  const browserAccess = new BrowserAccess(browsers);
-  const serve = (request: IncomingMessage, response: ServerResponse): void => {
-    const { method = '', url = '' } = request;
-    const client = access.identify(request);
+/** By method and path, such as `GET /metrics`, or by path alone for all methods. GET includes HEAD. */
+export type OperationsRoutes = Readonly<Record<string, OperationsRoute>>;
+
+export type OperationsOptions = ManagementOptions & {
+  readonly routes: OperationsRoutes;
+  /** The body of the status 404. */
+  readonly notFoundText: string;
+  /** That of the REST interface. Default: every client has all roles. */
+  readonly access?: AccessControl;
+  /** Undefined: requests of web pages are not checked. */
+  readonly browsers?: BrowserAccessOptions;
+};
+
+/** The caller calls `listen`. */
+export function createOperationsServer(options: OperationsOptions): Server {
+  const { access = new AccessControl(), browsers, notFoundText } = options;
+  const routes = new Map(Object.entries(options.routes));
+  const browserAccess = browsers && new BrowserAccess(browsers);
+  return createManagementServer(options, (request, response, path) => {
+    const foreignSite = browserAccess?.check(request);
+    if (foreignSite !== undefined) return sendText(response, 403, foreignSite.detail);
+    const method = request.method === 'HEAD' ? 'GET' : request.method;
+    const route = routes.get(`${method} ${path}`) ?? routes.get(path);
+    const client = access.identifyAtOperationsPort(request);
     const denied = isProblem(client) ? client : checkRole(client, 'operator');
-    const foreignSite = browserAccess.check(request);
-    if (denied !== undefined && foreignSite === undefined) {
+    if (denied !== undefined && route?.isOpen !== true) {
       access.onProblem(denied);
-      sendProblem(request, response, denied, { 'x-request-id': randomUUID() });
-      return;
+      const id = String(response.getHeader('x-request-id'));
+      return sendProblem(request, response, denied, { 'x-request-id': id });
     }
-    const isMetricsRequest = /^\/metrics(\?|$)/.test(url) && ['GET', 'HEAD'].includes(method);
-    const status = foreignSite !== undefined ? 403 : isMetricsRequest ? 200 : 404;
-    response.writeHead(status, { 'content-type': contentType });
-    if (foreignSite !== undefined) response.end(`${foreignSite.detail}\n`);
-    else response.end(isMetricsRequest ? formatMetrics(port.metrics()) : notFoundText);
-  };
-  return createHttpServer(limits, serve, { getTls });
+    if (route === undefined) return sendText(response, 404, notFoundText);
+    return route.serve(request, response, isProblem(client) ? undefined : client);
+  });
 }
 
-const notFoundText = 'Not found. Use GET /metrics.\n';
-
-export function formatMetrics(metrics: readonly Metric[]): string {
-  const lines = metrics.flatMap(({ name, help, kind, values }) => [
-    `# HELP ${metricPrefix}${name} ${help}`,
-    `# TYPE ${metricPrefix}${name} ${kind}`,
-    ...values.map(
-      ({ suffix = '', labels = {}, value }) =>
-        `${metricPrefix}${name}${suffix}${formatLabels(labels)} ${value}`,
-    ),
-  ]);
-  return `${lines.join('\n')}\n`;
-}
-
-function formatLabels(labels: Readonly<Record<string, string | number>>): string {
-  const pairs = Object.entries(labels).map(
-    ([name, value]) =>
-      `${name}="${String(value).replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`,
-  );
-  return pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
-}
+export const metricsRoute = (metrics: MetricRegistry): OperationsRoute => ({
+  async serve(_request, response) {
+    const text = await metrics.text();
+    const headers = { 'content-type': metricsContentType, 'cache-control': 'no-store' };
+    response.writeHead(200, headers).end(text);
+  },
+});

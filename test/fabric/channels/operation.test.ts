@@ -3,11 +3,12 @@ import t from 'tap';
 import type { Channel } from '../../../fabric/channels/channel.ts';
 import { submitConfigUpdate } from '../../../fabric/channels/config-update.ts';
 import { addChannelMetrics, addDurations } from '../../../fabric/operations/channel-metrics.ts';
-import { isReady } from '../../../fabric/operations/readiness.ts';
+import { isReady } from '../../../fabric/operations/health.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { textField } from '../../../ledger/protobuf.ts';
-import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
+import { channelMetrics } from '../../../orderer/host/operations/host-metrics.ts';
+import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
 import { until } from '../../deployment/tools.ts';
 import { batchSize } from '../../ledger/fabric/test-channel.ts';
 import { createUpdate } from '../support/config-updates.ts';
@@ -17,7 +18,7 @@ t.test(
   'channel: honours the batch settings, counts, and refuses without a quorum',
   { timeout: 120_000 },
   async (t) => {
-    const metrics = new Metrics();
+    const metrics = new MetricRegistry();
     const channels: Channel[] = [];
     const onDurations = addDurations(metrics, () => channels[0]);
     const options = { honoursBatchTimeout: true, standstillMs: 3_000, onDurations };
@@ -60,7 +61,8 @@ t.test(
     );
     await until(async () => (await channel.order(network.envelope('late'))).kind === 'unavailable');
 
-    const text = metrics.write();
+    metrics.add(() => channelMetrics([channel]));
+    const text = await metrics.text();
     for (const line of [
       /^consensus_etcdraft_leader_changes\{channel="mychannel"\} [1-9]/m,
       /^consensus_etcdraft_normal_proposals_received\{channel="mychannel"\} [1-9]/m,

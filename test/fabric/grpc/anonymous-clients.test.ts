@@ -110,8 +110,8 @@ t.test(
     ].map((pem) => Buffer.from(pem));
     const own = tlsAuthority.issue({ name: 'orderer', hosts: ['localhost'] });
     const files = serverTls(tlsAuthority, {
-      certificate: Buffer.from(own.certificate),
-      privateKey: Buffer.from(own.privateKeyPem),
+      certificate: own.certificate,
+      privateKey: own.privateKeyPem,
     });
     const submit = async (handshakeTimeShiftMs: number) => {
       const tls = { ...files, clientAuthRequired: true, handshakeTimeShiftMs };

@@ -96,8 +96,8 @@ t.test('deliver client: authenticates with mutual TLS', async (t) => {
   const client = issue(peerOrganisation);
   const fixture = await startServer(t, {
     tls: {
-      certificate: Buffer.from(server.certificate),
-      privateKey: Buffer.from(server.privateKeyPem),
+      certificate: server.certificate,
+      privateKey: server.privateKeyPem,
       clientAuthRequired: true,
       clientRoots: [],
     },
@@ -121,8 +121,8 @@ t.test('deliver client: verifies the certificate of the orderer by Fabric’s ru
   ) => {
     const server = intermediate.issue({ name: 'x', hosts: ['localhost', '127.0.0.1'], ...request });
     const files = {
-      certificate: Buffer.from(server.certificate),
-      privateKey: Buffer.from(server.privateKeyPem),
+      certificate: server.certificate,
+      privateKey: server.privateKeyPem,
     };
     const fixture = await startServer(t, {
       tls: { ...files, clientAuthRequired: false, clientRoots: [] },

@@ -46,7 +46,7 @@ t.test('server: reports its health', async (t) => {
   await check('');
   t.equal(responses.messages.length, 1, 'one response, whatever else the client sends');
   t.match(
-    metrics.write(),
+    await metrics.text(),
     /grpc_server_unary_requests_completed\{service="grpc_health_v1_Health",method="Check",code="OK"\} 3/,
   );
 });
@@ -70,7 +70,7 @@ t.test('server: counts calls and blocks with the names of Fabric', async (t) => 
   call.write(signedEnvelope());
   call.write(signedEnvelope({ channel: 'x' }));
   await responses.ended;
-  const text = metrics.write();
+  const text = await metrics.text();
   for (const line of [
     'broadcast_processed_count{channel="mychannel",type="ENDORSER_TRANSACTION",status="SUCCESS"} 1',
     'broadcast_processed_count{channel="unknown",type="ENDORSER_TRANSACTION",status="BAD_REQUEST"} 1',

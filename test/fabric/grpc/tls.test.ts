@@ -25,8 +25,8 @@ const tlsAuthority = ordererOrganisation.tlsAuthority;
 function tlsFiles(clientAuthRequired: boolean, authority = tlsAuthority): TlsFiles {
   const { certificate, privateKeyPem } = authority.issue({ name: 'orderer', hosts });
   return {
-    certificate: Buffer.from(certificate),
-    privateKey: Buffer.from(privateKeyPem),
+    certificate,
+    privateKey: privateKeyPem,
     clientAuthRequired,
     clientRoots: [],
   };
@@ -82,21 +82,18 @@ t.test('TLS: accepts clients of the organisations in the channel configs', async
 });
 
 t.test('TLS: uses a new certificate for new connections', async (t) => {
-  const fixture = await startServer(t, { tls: tlsFiles(false) });
+  let files = tlsFiles(false);
+  const fixture = await startServer(t, { getTls: () => files });
   const other = new TestAuthority('other');
   const open = connect(t, fixture.address, credentials()).broadcast();
   const responses = new Responses(open);
   open.write(signedEnvelope());
   await responses.atLeast(1);
   t.match(await broadcast(t, fixture, credentials(undefined, other)), { code: 14 });
-  fixture.server.setTls(tlsFiles(false, other));
+  files = tlsFiles(false, other);
   t.equal(await broadcast(t, fixture, credentials(undefined, other)), 200);
   open.write(signedEnvelope());
   t.equal((await responses.atLeast(2)).length, 2, 'open connections stay');
-  const broken = { ...tlsFiles(false), certificate: Buffer.from('x') };
-  fixture.server.setTls(broken);
-  t.match(fixture.logged.at(-1), { level: 'error', message: /^TLS not updated/ });
-  t.equal(await broadcast(t, fixture, credentials(undefined, other)), 200);
   open.end();
 });
 

@@ -2,7 +2,7 @@ import t from 'tap';
 import { createLogs } from '../../../fabric/operations/log.ts';
 import { createLogFormat } from '../../../fabric/operations/log-format.ts';
 import { LogLevels } from '../../../fabric/operations/log-levels.ts';
-import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
+import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
 
 t.test('log levels: a specification selects levels by component', async (t) => {
   const levels = new LogLevels();
@@ -48,7 +48,7 @@ function logWith(format: string, spec = 'info') {
   const lines: string[] = [];
   const levels = new LogLevels();
   levels.activate(spec);
-  const metrics = new Metrics();
+  const metrics = new MetricRegistry();
   const logs = createLogs({
     levels,
     metrics,
@@ -84,6 +84,6 @@ t.test('log: levels apply at once, entries are counted, and lines are limited', 
   log.debug?.('b', { reason: 'c' });
   for (let index = 0; index < 50; index++) log({ level: 'error', message: 'd' });
   t.strictSame(lines, ['b reason=c\n', ...Array(10).fill('d\n')]);
-  t.match(metrics.write(), /logging_entries_checked\{level="info"\} 1\n/);
-  t.match(metrics.write(), /logging_entries_written\{level="error"\} 10\n/);
+  t.match(await metrics.text(), /logging_entries_checked\{level="info"\} 1\n/);
+  t.match(await metrics.text(), /logging_entries_written\{level="error"\} 10\n/);
 });

@@ -1,23 +1,20 @@
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { addChannelMetrics } from '../../../fabric/operations/channel-metrics.ts';
 import { LogLevels } from '../../../fabric/operations/log-levels.ts';
-import {
-  createOperationsServer,
-  type OperationsOptions,
-} from '../../../fabric/operations/routes.ts';
-import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
+import { createFabricOperations, type RoutesOptions } from '../../../fabric/operations/routes.ts';
+import type { Host } from '../../../orderer/host/host.ts';
 import { serverTls, TestAuthority } from '../support/certificates.ts';
+import { createHost, credentialsOf } from '../support/host.ts';
 import { startServer } from '../support/http.ts';
 import { MemoryChannel, MemoryRegistrar } from '../support/memory-channels.ts';
 import { memoryConfig, TestOrganisation } from '../support/organisation.ts';
 
-function operations(changes: Partial<OperationsOptions> = {}) {
-  return createOperationsServer({
-    tls: undefined,
+async function operations(t: Test, changes: Partial<RoutesOptions> = {}, host?: Host) {
+  return createFabricOperations(host ?? (await createHost(t)), {
     log: () => {},
     levels: new LogLevels(),
     version: { version: '1.2.3', commit: 'abc' },
-    metrics: undefined,
+    hasMetrics: false,
     channels: () => [],
     standstillMs: 15_000,
     ...changes,
@@ -40,7 +37,7 @@ function twoChannels(): [MemoryChannel, MemoryChannel] {
 
 t.test('operations: /healthz fails when a channel has stood still for a while', async (t) => {
   const [a, b] = twoChannels();
-  const send = await startServer(t, operations({ channels: () => [a, b] }));
+  const send = await startServer(t, await operations(t, { channels: () => [a, b] }));
   a.health = stillFor(14_000);
   const healthy = await send('GET', '/healthz', { headers: { 'x-request-id': 'probe-1' } });
   t.equal(healthy.status, 200);
@@ -62,7 +59,7 @@ t.test('operations: /healthz fails when a channel has stood still for a while', 
 
 t.test('operations: the kubelet learns only of a long standstill of all channels', async (t) => {
   const [a, b] = twoChannels();
-  const send = await startServer(t, operations({ channels: () => [a, b] }));
+  const send = await startServer(t, await operations(t, { channels: () => [a, b] }));
   const probe = async () =>
     (await send('GET', '/healthz', { headers: { 'user-agent': 'kube-probe/1.34' } })).status;
   a.health = stillFor(3_600_000);
@@ -76,7 +73,7 @@ t.test('operations: the kubelet learns only of a long standstill of all channels
 t.test('operations: /readyz has the checks of each channel', async (t) => {
   const [a, b] = twoChannels();
   let channels: MemoryChannel[] | undefined;
-  const send = await startServer(t, operations({ channels: () => channels }));
+  const send = await startServer(t, await operations(t, { channels: () => channels }));
   const statusWith = async (...next: MemoryChannel[]) => {
     channels = next;
     return (await send('GET', '/readyz')).status;
@@ -99,7 +96,7 @@ t.test('operations: /readyz has the checks of each channel', async (t) => {
 });
 
 t.test('operations: /version names version and commit', async (t) => {
-  const send = await startServer(t, operations());
+  const send = await startServer(t, await operations(t));
   const { status, text, headers } = await send('GET', '/version');
   t.strictSame([status, JSON.parse(text)], [200, { CommitSHA: 'abc', Version: '1.2.3' }]);
   t.equal(headers['content-type'], 'application/json');
@@ -110,7 +107,7 @@ t.test('operations: /version names version and commit', async (t) => {
 
 t.test('operations: /logspec reads and sets the levels', async (t) => {
   const levels = new LogLevels();
-  const send = await startServer(t, operations({ levels }));
+  const send = await startServer(t, await operations(t, { levels }));
   const put = (body: string) => send('PUT', '/logspec', { body });
   t.strictSame(JSON.parse((await send('GET', '/logspec')).text), { spec: 'info' });
   const set = await put('{"spec":"grpc=debug:info"}');
@@ -139,14 +136,14 @@ t.test('operations: /metrics has Fabric’s names for each channel, if metrics a
     new MemoryChannel({ config }),
     new MemoryChannel({ config: raft, relation: 'follower', status: 'onboarding' }),
   ]);
-  const metrics = new Metrics();
-  addChannelMetrics(metrics, registrar);
-  const send = await startServer(t, operations({ metrics }));
+  const host = await createHost(t);
+  addChannelMetrics(host.metrics, registrar);
+  const send = await startServer(t, await operations(t, { hasMetrics: true }, host));
   const { status, headers, text } = await send('GET', '/metrics');
   t.equal(status, 200);
   t.equal(headers['content-type'], 'text/plain; version=0.0.4; charset=utf-8');
   t.strictSame(
-    text.split('\n').filter((line) => line !== '' && !line.startsWith('#')),
+    text.split('\n').filter((line) => !/^(#|process_|verbatim_|$)/.test(line)),
     [
       'consensus_BFT_cluster_size{channel="mychannel"} 0',
       'consensus_BFT_committed_block_number{channel="mychannel"} 0',
@@ -158,11 +155,9 @@ t.test('operations: /metrics has Fabric’s names for each channel, if metrics a
       'participation_consensus_relation{channel="raft"} 2',
       'participation_status{channel="mychannel"} 1',
       'participation_status{channel="raft"} 2',
-      'verbatim_channel_ready{channel="mychannel"} 1',
-      'verbatim_channel_standstill_seconds{channel="mychannel"} 0',
     ],
   );
-  const without = await startServer(t, operations());
+  const without = await startServer(t, await operations(t));
   t.equal((await without('GET', '/metrics')).status, 404);
   t.match(await without('GET', '/'), { status: 404, text: '404 page not found\n' });
 });
@@ -172,7 +167,10 @@ t.test('operations: with TLS, levels and metrics need a client certificate', asy
   const client = authority.issue({ name: 'client' });
   const stranger = new TestAuthority('other').issue({ name: 'client' });
   const tls = serverTls(authority, { clientAuthRequired: false });
-  const send = await startServer(t, operations({ tls, metrics: new Metrics() }));
+  const send = await startServer(
+    t,
+    await operations(t, { getTls: credentialsOf(tls), hasMetrics: true }),
+  );
   const ca = authority.certificate;
   const known = { ca, cert: client.certificate, key: client.privateKeyPem };
   const unknown = { ca, cert: stranger.certificate, key: stranger.privateKeyPem };
@@ -184,11 +182,17 @@ t.test('operations: with TLS, levels and metrics need a client certificate', asy
     t.equal(await statusOf(path, known), 200, path);
   }
   await t.rejects(statusOf('/healthz', unknown), 'a certificate of another authority is refused');
-  await t.rejects(send('GET', '/healthz'), 'plain HTTP is refused');
+  t.match(await send('GET', '/healthz'), { status: 400, text: /This port uses TLS/ });
 
-  const strict = await startServer(t, operations({ tls: { ...tls, clientAuthRequired: true } }));
+  const strict = await startServer(
+    t,
+    await operations(t, { getTls: credentialsOf({ ...tls, clientAuthRequired: true }) }),
+  );
   await t.rejects(strict('GET', '/healthz', { tls: { ca } }), 'no certificate');
   t.equal((await strict('GET', '/healthz', { tls: known })).status, 200);
-  const closed = await startServer(t, operations({ tls: { ...tls, clientRoots: [] } }));
+  const closed = await startServer(
+    t,
+    await operations(t, { getTls: credentialsOf({ ...tls, clientRoots: [] }) }),
+  );
   await t.rejects(closed('GET', '/healthz', { tls: known }), 'no authorities, no clients');
 });

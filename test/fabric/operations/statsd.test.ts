@@ -4,8 +4,9 @@ import { createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { startStatsd } from '../../../fabric/operations/statsd.ts';
 import { listen } from '../../../orderer/host/listen.ts';
-import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
+import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
 import type { LogEntry } from '../../../orderer/observability/log.ts';
+import { gauge } from '../../../orderer/observability/metric.ts';
 
 const host = '127.0.0.1';
 
@@ -19,7 +20,7 @@ type Options = {
 
 /** Sends a counter and a gauge to this port every 20 ms. */
 function start(t: Test, { network, port, lines = 1, slowMs }: Options) {
-  const metrics = new Metrics();
+  const metrics = new MetricRegistry();
   const logged = new EventEmitter();
   const entries: LogEntry[] = [];
   const settings = { network, address: { host, port }, writeIntervalMs: 20, prefix: 'orderer' };
@@ -31,10 +32,11 @@ function start(t: Test, { network, port, lines = 1, slowMs }: Options) {
   t.teardown(stop);
   const counter = metrics.counter('deliver_blocks_sent', 'Help.').with();
   let readings = lines;
-  metrics.gauge('ledger_blockchain_height', 'Help.', ['channel'], () => {
+  metrics.add(() => {
     const channels = Array.from({ length: readings }, (_, index) => `${'x'.repeat(200)}${index}`);
     readings = 1;
-    return channels.map((channel) => ({ labels: [channel], value: 7 }));
+    const values = channels.map((channel) => ({ labels: { channel }, value: 7 }));
+    return [gauge('ledger_blockchain_height', 'Help.', values)];
   });
   const untilLogged = async (count: number): Promise<void> => {
     while (entries.length < count) await once(logged, 'entry');

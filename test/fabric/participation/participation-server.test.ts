@@ -14,6 +14,7 @@ import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { root } from '../../support/sources.ts';
 import { serverTls, TestAuthority } from '../support/certificates.ts';
+import { credentialsOf } from '../support/host.ts';
 import { startServer } from '../support/http.ts';
 import { MemoryRegistrar } from '../support/memory-channels.ts';
 import { encodeForm } from './form.ts';
@@ -32,7 +33,6 @@ async function start(t: Test, changes: Partial<ParticipationOptions> = {}) {
     bodyBytesMax: 1_048_576,
     enabled: true,
     names: ['orderer.example.com'],
-    tls: undefined,
     log: () => {},
     ...changes,
   };
@@ -349,13 +349,13 @@ t.test('participation: with TLS, only administrators with a certificate are serv
   const authority = new TestAuthority('tls');
   const stranger = new TestAuthority('other').issue({ name: 'admin' });
   const intermediate = new TestAuthority('intermediate', authority);
-  const clientRoots = [authority, intermediate].map(({ certificate }) => Buffer.from(certificate));
-  const { send } = await start(t, { tls: serverTls(authority, { clientRoots }) });
+  const clientRoots = [authority, intermediate].map(({ certificate }) => certificate);
+  const { send } = await start(t, { getTls: credentialsOf(serverTls(authority, { clientRoots })) });
   const ca = authority.certificate;
   const get = (key: typeof stranger) =>
     send('GET', channelsPath, { tls: { ca, cert: key.certificate, key: key.privateKeyPem } });
   t.equal((await get(intermediate.issue({ name: 'admin' }))).status, 200);
   await t.rejects(get(stranger));
   await t.rejects(send('GET', channelsPath, { tls: { ca } }));
-  await t.rejects(send('GET', channelsPath));
+  t.match(await send('GET', channelsPath), { status: 400, text: /This port uses TLS/ });
 });

@@ -7,6 +7,7 @@ import { RawHttpConnection } from '../../support/raw-http-connection.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { createTestApi, until } from '../../support/test-api.ts';
 import { serverTls, TestAuthority } from '../support/certificates.ts';
+import { credentialsOf } from '../support/host.ts';
 import { createHttpClient, listen } from '../support/http.ts';
 
 type Options = Partial<RestServerOptions> & {
@@ -34,7 +35,7 @@ async function start(t: Test, names: readonly string[], { socket, ...options }: 
     version: '1.2.3',
     browsers: {},
     hasExpirationChecks: true,
-    tls: undefined,
+    getTls: undefined,
     log: () => {},
     ...options,
   });
@@ -135,9 +136,11 @@ t.test('REST: with TLS, client certificates can be required', async (t) => {
   const { certificate, privateKeyPem } = authority.issue({ name: 'client' });
   const client = { ca: authority.certificate };
   const own = { ...client, cert: certificate, key: privateKeyPem };
-  const strict = await start(t, ['a'], { tls });
+  const strict = await start(t, ['a'], { getTls: credentialsOf(tls, 'rest') });
   t.match(await strict.ask('GET', '/v1/chain', { tls: own }), { status: 200 });
   await t.rejects(strict.ask('GET', '/v1/chain', { tls: client }));
-  const open = await start(t, ['a'], { tls: { ...tls, clientAuthRequired: false } });
+  const open = await start(t, ['a'], {
+    getTls: credentialsOf({ ...tls, clientAuthRequired: false, clientRoots: [] }, 'rest'),
+  });
   t.match(await open.ask('GET', '/v1/chain', { tls: client }), { status: 200 });
 });

@@ -25,7 +25,7 @@ async function start(t: Test) {
       version: '1.2.3',
       browsers: {},
       hasExpirationChecks: true,
-      tls: undefined,
+      getTls: undefined,
       log: () => {},
     });
     addresses.push(`http://127.0.0.1:${await listen(t, server)}`);

@@ -2,11 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { readOrdererSettings } from '../../../fabric/settings/orderer-settings.ts';
-import {
-  findIncompleteChains,
-  readClientTls,
-  readTlsFiles,
-} from '../../../fabric/settings/tls-files.ts';
+import { readClientTls, readTlsFiles } from '../../../fabric/settings/tls-files.ts';
 import type { TlsSettings } from '../../../fabric/settings/tls-settings.ts';
 import { SettingsError } from '../../../orderer/settings/settings-reader.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
@@ -32,20 +28,15 @@ t.test('TLS files: wrong files are errors that name the key and the file', async
     readTlsFiles('Admin.TLS', { ...settings, ...changes });
   const files = read({})!;
   t.equal(String(files.privateKey), server.privateKeyPem);
-  t.strictSame(findIncompleteChains(files), []);
   t.equal(read({ enabled: false, certificate: '' }), undefined);
   const wrong = [
-    [{ certificate: join(folder, 'missing') }, /^Admin\.TLS\.Certificate cannot .*\/missing/],
-    [{ privateKey: write('junk', 'junk') }, /^Admin\.TLS\.PrivateKey: .*junk is not in PEM format/],
+    [{ certificate: join(folder, 'missing') }, /^Admin\.TLS: .*\/missing is missing/],
+    [{ privateKey: write('junk', 'junk') }, /^Admin\.TLS: .*junk has no private key in PEM format/],
     [{ clientRootCas: [folder] }, /^Admin\.TLS\.ClientRootCAs cannot be read: /],
-    [{ privateKey: write('other.key', other.privateKeyPem) }, /^Admin\.TLS: .*no certificate with/],
+    [{ privateKey: write('other.key', other.privateKeyPem) }, /^Admin\.TLS: .*does not belong to/],
   ] as const;
   for (const [changes, message] of wrong)
     t.throws(() => read(changes), { constructor: SettingsError, message });
-  const alone = write('alone.crt', intermediate.certificate);
-  t.match(findIncompleteChains(read({ clientRootCas: [alone] })), [
-    /CN=intermediate are refused: its root/,
-  ]);
 });
 
 t.test(

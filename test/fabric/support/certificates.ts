@@ -97,10 +97,10 @@ function utcTime(ms: number): string {
 export function serverTls(authority: TestAuthority, changes: Partial<TlsFiles> = {}): TlsFiles {
   const server = authority.issue({ name: 'server', hosts: ['127.0.0.1'] });
   return {
-    certificate: Buffer.from(server.certificate),
-    privateKey: Buffer.from(server.privateKeyPem),
+    certificate: server.certificate,
+    privateKey: server.privateKeyPem,
     clientAuthRequired: true,
-    clientRoots: [Buffer.from(authority.certificate)],
+    clientRoots: [authority.certificate],
     ...changes,
   };
 }

@@ -8,7 +8,7 @@ import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodePayload, type Headers, headerTypes } from '../../../ledger/envelope.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
-import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
+import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
 import { MemoryChannel, type MemoryChannelOptions, MemoryRegistrar } from './memory-channels.ts';
 import { memoryConfig, type TestIdentity, TestOrganisation } from './organisation.ts';
 
@@ -29,6 +29,8 @@ export const settings: GrpcSettings = {
 export type FixtureOptions = {
   readonly channel?: Partial<MemoryChannelOptions>;
   readonly tls?: TlsFiles;
+  /** Instead of `tls`, for files that change. */
+  readonly getTls?: () => TlsFiles;
   readonly settings?: Partial<GrpcSettings>;
   readonly limits?: GrpcServerOptions['limits'];
   readonly now?: () => number;
@@ -38,7 +40,7 @@ export type Fixture = {
   readonly server: GrpcServer;
   readonly registrar: MemoryRegistrar;
   readonly channel: MemoryChannel;
-  readonly metrics: Metrics;
+  readonly metrics: MetricRegistry;
   readonly logged: readonly Readonly<Record<string, unknown>>[];
   /** Host and port. */
   readonly address: string;
@@ -49,14 +51,15 @@ export async function startServer(t: Test, options: FixtureOptions = {}): Promis
   const config = memoryConfig([ordererOrganisation, peerOrganisation]);
   const channel = new MemoryChannel({ config, ...options.channel });
   const registrar = new MemoryRegistrar([channel]);
-  const metrics = new Metrics();
+  const metrics = new MetricRegistry();
   const identity = ordererOrganisation.identity('orderer1', { units: ['orderer'] });
   const logged: Readonly<Record<string, unknown>>[] = [];
+  const { tls } = options;
   const server = createGrpcServer({
     registrar,
     identity,
     crypto: nodeCrypto,
-    tls: options.tls,
+    getTls: options.getTls ?? (tls && (() => tls)),
     settings: { ...settings, ...options.settings },
     limits: options.limits ?? {},
     metrics,

@@ -23,7 +23,7 @@ import {
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import { portsOf } from '../../../cli/fabric/orderers.ts';
 import { findFreeBasePort } from '../../../cli/machine/ports.ts';
-import type { Readiness } from '../../../fabric/operations/readiness.ts';
+import type { readinessOf } from '../../../fabric/operations/health.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { toolEnvironment, until } from '../../deployment/tools.ts';
 import { root } from '../../support/sources.ts';
@@ -161,7 +161,7 @@ export class IngressNetwork {
     return createHttpClient(operationsPort(this.#ports, id))('GET', path);
   }
 
-  async readiness(id: number): Promise<Readiness> {
+  async readiness(id: number): Promise<ReturnType<typeof readinessOf>> {
     return JSON.parse((await this.askOperations(id, '/readyz')).text);
   }
 }

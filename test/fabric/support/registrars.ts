@@ -36,7 +36,7 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodePayload, parseHeaders } from '../../../ledger/envelope.ts';
 import { encodeConfig, parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { bytesField, empty, getBytes, messageField } from '../../../ledger/protobuf.ts';
-import { Metrics } from '../../../orderer/host/operations/metric-registry.ts';
+import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
 import type { LogEntry } from '../../../orderer/observability/log.ts';
 import { SharedPorts } from '../../../orderer/transport/shared-port.ts';
 import { changed, policy } from '../../ledger/fabric/test-channel.ts';
@@ -115,18 +115,15 @@ export class FabricOrderers {
       ...options,
     });
     // An orderer that misses the last block of an epoch gets it from Deliver only.
+    const [certificate, privateKey] = [tls('server.crt'), tls('server.key')];
+    const files = { certificate, privateKey, clientAuthRequired: false, clientRoots: [] };
     const grpc = createGrpcServer({
       registrar,
       identity: this.identity(id),
       crypto: nodeCrypto,
-      tls: {
-        certificate: Buffer.from(tls('server.crt')),
-        privateKey: Buffer.from(tls('server.key')),
-        clientAuthRequired: false,
-        clientRoots: [],
-      },
+      getTls: () => files,
       settings,
-      metrics: new Metrics(),
+      metrics: new MetricRegistry(),
       log: (entry) => this.lines.push(entry),
     });
     const port = ports.createServer((socket) => grpc.accept(socket), 5_000);

@@ -1,0 +1,83 @@
+/** Passes the identity and the TLS files of an orderer to its servers and channels, and their renewals. */
+import type { Host } from '../../orderer/host/host.ts';
+import { certificateExpiryMetric } from '../../orderer/host/operations/host-metrics.ts';
+import type { Log } from '../../orderer/observability/log.ts';
+import { describeError } from '../../orderer/observability/log-output.ts';
+import { type Files, openOrdererFiles, type ServerName } from '../settings/orderer-files.ts';
+import type { OrdererSettings } from '../settings/orderer-settings.ts';
+import { RenewableIdentity } from '../settings/renewable-identity.ts';
+import type { TlsFiles } from '../settings/tls-files.ts';
+import { serverCredentials } from './server-credentials.ts';
+
+type Channels = {
+  readonly channels: readonly { readonly config: { readonly tlsRoots: readonly Uint8Array[] } }[];
+  addCredentials(credentials: Pick<Files, 'identity' | 'clientTls'>): Promise<void>;
+};
+
+/** Servers check the files at each handshake. Channels need renewed ones without a client, too. */
+const checkIntervalMs = 1_000;
+
+/** Throws a `SettingsError` if a file cannot be used. `getChannels`: undefined until they are open. */
+export function openCredentials(
+  host: Host,
+  settings: OrdererSettings,
+  getChannels: () => Channels | undefined,
+  log: Log,
+) {
+  const renew = ({ identity: renewed, clientTls }: Files): void => {
+    identity.renew(renewed);
+    getChannels()
+      ?.addCredentials({ identity: renewed, clientTls })
+      .catch((error) =>
+        log({
+          level: 'error',
+          message: 'renewed files not used by channels',
+          why: describeError(error),
+        }),
+      );
+  };
+  const channelRoots = (): string[] => {
+    const roots = getChannels()?.channels.flatMap(({ config }) => config.tlsRoots) ?? [];
+    return [...new Set(roots.map((root) => Buffer.from(root).toString()))];
+  };
+  const { live, status } = openOrdererFiles(settings, { channelRoots, onChange: renew, log });
+  // Not `live.get()`, which could call `renew` before there is an identity.
+  const first = live.current;
+  const identity = new RenewableIdentity(first.identity);
+  for (const message of first.warnings) log({ level: 'warn', message });
+  host.watch(live, status);
+  host.metrics.add(() => {
+    const values = live.get().certificates.map(({ file, expiresAtMs }) => ({
+      labels: { file },
+      value: expiresAtMs / 1000,
+    }));
+    return [certificateExpiryMetric(values)];
+  });
+  const unwatchExpiry = host.watchExpiry();
+  const timer = setInterval(() => live.get(), checkIntervalMs).unref();
+
+  /** Undefined if the server has no TLS, or none of its own. */
+  const filesOf = (name: ServerName): (() => TlsFiles) | undefined => {
+    const atStart = first.servers[name];
+    return atStart && (() => live.get().servers[name] ?? atStart);
+  };
+  return {
+    identity,
+    clientTls: first.clientTls,
+    filesOf,
+    ofHttpServer(name: 'admin' | 'operations' | 'rest', serverLog: Log) {
+      const getFiles = filesOf(name);
+      return (
+        getFiles && serverCredentials(name === 'rest' ? name : 'management', getFiles, serverLog)
+      );
+    },
+    /** To be called once the channels are open: files may have been renewed meanwhile. */
+    passToChannels(): void {
+      if (live.get() !== first) renew(live.get());
+    },
+    close(): void {
+      clearInterval(timer);
+      unwatchExpiry();
+    },
+  };
+}

@@ -1,0 +1,69 @@
+/** The access policy of an orderer's ports. It follows the settings and the file with the clients. */
+import type { Socket } from 'node:net';
+import type { AccessPolicy, AccessRule } from '../../api/access/access-control.ts';
+import { ClientList, parseClients } from '../../api/access/client-list.ts';
+import { createAddressList } from '../../api/access/rate-limits.ts';
+import { findPeerUser } from '../../rdma-binding/socket-owner.ts';
+import { LiveFiles } from '../files/live-files.ts';
+import { FileError } from '../files/stored-file.ts';
+import { readTextFile } from '../files/text-file.ts';
+import type { Log } from '../observability/log.ts';
+import type { HostSettings } from '../settings/host-settings.ts';
+
+/** Returns the name of a setting as the operator's file spells it. */
+type Spell = (name: string) => string;
+
+/** Throws if `api.access` is `clients` and their file cannot be used. */
+export function openClients({ api }: HostSettings, spell: Spell, log: Log): LiveFiles<ClientList> {
+  const { clientsFile, access } = api;
+  return new LiveFiles(
+    {
+      files: [clientsFile],
+      read: () => readClients(clientsFile, spell),
+      onChange: () => log({ level: 'info', message: 'clients read again', file: clientsFile }),
+      onError: (why) =>
+        log({ level: 'error', message: 'clients not read again, using the previous ones', why }),
+    },
+    access === 'clients' ? undefined : new ClientList(new Map()),
+  );
+}
+
+/** The function returns the same object until the settings or the clients change. */
+export function accessPolicyOf(
+  settings: Pick<LiveFiles<HostSettings>, 'get'>,
+  clients: LiveFiles<ClientList>,
+  spell: Spell,
+  log: Log,
+): () => AccessPolicy {
+  let last: { api: HostSettings['api']; list: unknown; policy: AccessPolicy } | undefined;
+  return () => {
+    const { api } = settings.get();
+    const list = api.access === 'clients' ? clients.get() : undefined;
+    if (last?.api === api && last.list === list) return last.policy;
+    if (last !== undefined && last.api.access !== api.access)
+      log({ level: 'info', message: `${spell('api.access')} changed`, access: api.access });
+    const rule: AccessRule =
+      list !== undefined
+        ? { kind: 'clients', clients: list }
+        : api.access === 'anyone'
+          ? { kind: 'anyone' }
+          : { kind: 'owner', isOwner };
+    const { requestsPerSecond, trustedProxies } = api;
+    const policy = { rule, requestsPerSecond, trustedProxies: createAddressList(trustedProxies) };
+    last = { api, list, policy };
+    return policy;
+  };
+}
+
+/** Root can read the keys of the owner anyway. */
+function isOwner(socket: Socket): boolean {
+  const user = findPeerUser(socket);
+  return user !== undefined && (user === 0 || user === process.geteuid?.());
+}
+
+function readClients(file: string, spell: Spell): ClientList {
+  const remedy = `${spell('api.access')} is "clients", so copy it and orderers.token from the folder of the network, or create both with \`verbatim network access clients\``;
+  const entries = parseClients(readTextFile(file, remedy));
+  if (typeof entries === 'string') throw new FileError(`${file} is invalid: ${entries}`);
+  return new ClientList(entries);
+}

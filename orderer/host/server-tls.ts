@@ -1,0 +1,92 @@
+/** The certificate of a REST orderer's ports. It follows its files while the orderer runs. */
+import type { TlsCredentials } from '../../api/http/tls-handshakes.ts';
+import {
+  type CertificateUse,
+  earliestExpiryMs,
+  findCertificateFault,
+} from '../files/certificate-check.ts';
+import { LiveFiles } from '../files/live-files.ts';
+import { FileError } from '../files/stored-file.ts';
+import { readCertificates, readKeyPair } from '../files/tls-files.ts';
+import type { Log } from '../observability/log.ts';
+import type { OrdererConfig } from '../settings/config.ts';
+
+export type ServerTls = TlsCredentials & {
+  /** The earliest expiry in the chain. */
+  readonly expiresAtMs: number;
+  /** The content of `tls.caFile`, if it can be read. */
+  readonly ca: string | undefined;
+};
+
+/**
+ * Undefined without TLS. Throws if the files cannot be used. A certificate that clients would reject
+ * does not replace a better one. At the start there is no other, and the orderer can vote without it.
+ */
+export function openServerTls(
+  settings: LiveFiles<OrdererConfig>,
+  log: Log,
+): LiveFiles<ServerTls> | undefined {
+  const { certificateFile, keyFile, clientCaFile, caFile } = settings.get().tls;
+  if (certificateFile === undefined || keyFile === undefined) return undefined;
+  const read = (previous?: ServerTls): ServerTls => {
+    const { certificate, key } = readKeyPair(certificateFile, keyFile);
+    const clientCa = clientCaFile === undefined ? undefined : readCertificates(clientCaFile);
+    const ca = caFile === undefined ? undefined : readCaOr(caFile, previous?.ca);
+    const use = { ...serverUse(settings.get(), ca), previous: previous?.certificate };
+    const fault = previous && findCertificateFault(certificate, use);
+    if (fault !== undefined)
+      throw new FileError(`clients would reject ${certificateFile}: ${fault}`);
+    return { certificate, key, clientCa, ca, expiresAtMs: earliestExpiryMs(certificate) };
+  };
+  const report = (tls: ServerTls): void => {
+    const details = { file: certificateFile, expires: new Date(tls.expiresAtMs).toISOString() };
+    const why = findTlsFault(settings.get(), tls);
+    const message =
+      tls.expiresAtMs > Date.now()
+        ? 'clients may reject the certificate'
+        : 'certificate has expired';
+    if (why === undefined) log({ level: 'info', message: 'certificate read', ...details });
+    else log({ level: 'error', message, ...details, why });
+  };
+  const files = new LiveFiles({
+    files: [certificateFile, keyFile, clientCaFile, caFile].filter((file) => file !== undefined),
+    read,
+    onChange: report,
+    onError: (why) =>
+      log({ level: 'error', message: 'certificate not read again, using the previous one', why }),
+  });
+  report(files.get());
+  return files;
+}
+
+/** `openPeerCredentials` reports the errors of this file. */
+function readCaOr(file: string, previous: string | undefined): string | undefined {
+  try {
+    return readCertificates(file);
+  } catch {
+    return previous;
+  }
+}
+
+function serverUse({ id, api }: OrdererConfig, ca: string | undefined): CertificateUse {
+  const url = api.endpoints[id] ?? '';
+  const isOwnUrl = url.startsWith('https:') && URL.canParse(url);
+  const hosts = isOwnUrl ? [new URL(url).hostname.replace(/^\[|\]$/g, '')] : [];
+  return { purposes: ['server'], hosts, ca };
+}
+
+/** The check verifies signatures, and every request for the status of the orderer needs it. */
+const tlsFaultAgeMaxMs = 5_000;
+const tlsFaults = new WeakMap<
+  ServerTls,
+  { config: OrdererConfig; atMs: number; fault: string | undefined }
+>();
+
+/** Why clients may reject the certificate now; undefined if no reason is known. */
+export function findTlsFault(config: OrdererConfig, tls: ServerTls): string | undefined {
+  const [known, atMs] = [tlsFaults.get(tls), performance.now()];
+  if (known?.config === config && atMs - known.atMs < tlsFaultAgeMaxMs) return known.fault;
+  const fault = findCertificateFault(tls.certificate, serverUse(config, tls.ca));
+  tlsFaults.set(tls, { config, atMs, fault });
+  return fault;
+}
