@@ -5,10 +5,10 @@
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeDurably } from '../../cli/machine/durable-files.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
+import { writeFileDurably } from '../../ledger/io/durable-write.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
@@ -104,6 +104,6 @@ async function findGenesisBlock(
       throw new Error('it has another block 0 than the joined chain');
     return bytes;
   });
-  if (found !== undefined) await writeDurably(file, found);
+  if (found !== undefined) await writeFileDurably(file, found);
   return found;
 }

@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSy
 import { join } from 'node:path';
 import t from 'tap';
 import { nodeOptions } from '../../cli/machine/launch.ts';
-import { ordererProgram } from '../../cli/network/cluster.ts';
 import { ordererHome } from '../../cli/network/home.ts';
+import { ordererProgram } from '../../cli/network/orderers.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { image } from './containers.ts';
