@@ -1,7 +1,7 @@
 /** What the commands that change the channel config share: the key, the lock, and the orderers. */
 import { Command } from 'commander';
+import { type ChannelAccess, localAccess } from '../channel/config-change.ts';
 import { withLock } from '../machine/processes.ts';
-import { type ChannelAccess, localAccess } from '../members/channel-config.ts';
 import { remoteAccess } from '../members/remote-members.ts';
 import { keyFile, type Network, networkHome, openNetwork } from '../network/home.ts';
 

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
+import { fetchConfig } from '../channel/config-change.ts';
 import { findResponders, urlsOf } from '../client/installations.ts';
 import { orderersMax } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
 import { unitName } from '../machine/unit.ts';
-import { fetchConfig } from '../members/channel-config.ts';
 import { initNetwork, type NetworkOptions } from '../network/create-network.ts';
 import { prepareNetwork, runNetwork } from '../network/foreground.ts';
 import {
@@ -28,7 +28,7 @@ import {
 } from '../terminal/output.ts';
 import { accessCommands } from './access.ts';
 import { addressCommand } from './address.ts';
-import { changeCommands } from './change.ts';
+import { changeCommands } from './members.ts';
 import { type NetworkKind, processCommands } from './processes.ts';
 
 const defaults: Omit<NetworkOptions, 'basePort'> = {

@@ -1,8 +1,8 @@
 /** `verbatim network settings`: shows and changes the settings of the channel. */
 import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
+import { type ChannelAccess, changeConfig, fetchConfig } from '../channel/config-change.ts';
+import { fetchLastListedConfig, writersAfterAnyone } from '../channel/writers.ts';
 import { findResponders } from '../client/installations.ts';
-import { type ChannelAccess, changeConfig, fetchConfig } from '../members/channel-config.ts';
-import { fetchLastListedConfig, writersAfterAnyone } from '../members/writers.ts';
 import { unverifiedSettings } from '../network/create-network.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, printTable } from '../terminal/output.ts';

@@ -7,9 +7,7 @@ import { generateSigner } from '../../ledger/crypto/node.ts';
 import { parsePublicKey } from '../../ledger/crypto/public-key.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
-import { loadKey } from '../client/envelopes.ts';
-import { writeDurably } from '../machine/durable-files.ts';
-import { changeConfig, checkChange, fetchConfig } from '../members/channel-config.ts';
+import { changeConfig, checkChange, fetchConfig } from '../channel/config-change.ts';
 import {
   describeWriters,
   findFingerprint,
@@ -17,7 +15,9 @@ import {
   requireOwnRules,
   withoutKey,
   withWriter,
-} from '../members/writers.ts';
+} from '../channel/writers.ts';
+import { loadKey } from '../client/envelopes.ts';
+import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, printJson, printTable } from '../terminal/output.ts';

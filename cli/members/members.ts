@@ -10,6 +10,14 @@ import type { ConfigChange } from '../../ledger/config/update.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import {
+  type ChannelAccess,
+  type CreateChange,
+  changeConfig,
+  checkChange,
+  fetchConfig,
+  localAccess,
+} from '../channel/config-change.ts';
 import { loadKey } from '../client/envelopes.ts';
 import { requireKeyProof } from '../client/installations.ts';
 import { idsUpTo, orderersMax, orderersMin } from '../machine/orderer-ids.ts';
@@ -32,14 +40,6 @@ import { createSettings, readSettings, writeNetwork } from '../network/orderer-s
 import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
-import {
-  type ChannelAccess,
-  type CreateChange,
-  changeConfig,
-  checkChange,
-  fetchConfig,
-  localAccess,
-} from './channel-config.ts';
 
 /** Maximum time without a new block while an orderer copies the chain. */
 const copyTimeoutMs = 60_000;

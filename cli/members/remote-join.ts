@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { InstallationJson } from '../../api/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { changeConfig, checkChange, fetchConfig } from '../channel/config-change.ts';
 import { describeMissingKey, fetchReport, holdsKey } from '../client/installations.ts';
 import { idsUpTo } from '../machine/orderer-ids.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
@@ -13,14 +14,13 @@ import { fetchCluster } from '../network/health.ts';
 import { findOrdererFolders, networkHome, ordererHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { recordAddresses, recordMembers } from './addresses.ts';
-import { changeConfig, checkChange, fetchConfig } from './channel-config.ts';
-import { createMemberChange, isListed, waitUntilCopied } from './members.ts';
 import {
   createRemoteFolder,
   endJoining,
   type JoiningOrderer,
   readJoining,
-} from './remote-folder.ts';
+} from './joining-folder.ts';
+import { createMemberChange, isListed, waitUntilCopied } from './members.ts';
 import { findConsenter, type RemoteChannel, waitUntilReadyAt } from './remote-members.ts';
 import type { RemoteOptions } from './remote-settings.ts';
 import {

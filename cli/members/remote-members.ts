@@ -8,6 +8,8 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
+import { type ChannelAccess, changeConfig, fetchConfig } from '../channel/config-change.ts';
+import { findVoters } from '../channel/quorum-check.ts';
 import { ordererUrls } from '../client/connection.ts';
 import {
   fetchInstallations,
@@ -23,9 +25,7 @@ import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { recordMembers } from './addresses.ts';
-import { type ChannelAccess, changeConfig, fetchConfig } from './channel-config.ts';
 import { createMemberChange, isListed, removeMember } from './members.ts';
-import { findVoters } from './quorum-check.ts';
 import type { RemoteOptions } from './remote-settings.ts';
 import { folderAt, layoutOf, listSteps, type RemoteResult, step } from './remote-steps.ts';
 

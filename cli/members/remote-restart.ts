@@ -7,6 +7,7 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { approveRestart } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { toHex } from '../../ledger/text.ts';
+import { type ChannelAccess, fetchConfig, findAdministrator } from '../channel/config-change.ts';
 import { requestFailure } from '../client/connection.ts';
 import {
   describeMissingKey,
@@ -20,9 +21,8 @@ import { unitHome, unitName } from '../machine/unit.ts';
 import { networkHome, ordererHome } from '../network/home.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { recordAddresses } from './addresses.ts';
-import { type ChannelAccess, fetchConfig, findAdministrator } from './channel-config.ts';
+import { createRemoteFolder, type JoiningOrderer, readJoining } from './joining-folder.ts';
 import { isListed } from './members.ts';
-import { createRemoteFolder, type JoiningOrderer, readJoining } from './remote-folder.ts';
 import { stepsForOthers, stepsToInstall } from './remote-join.ts';
 import {
   findConsenter,

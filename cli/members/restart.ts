@@ -11,13 +11,13 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { fetchHealth, fetchJson } from '../network/health.ts';
 import { apiUrl, joiningFile, type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
-import { fetchConfig, findAdministrator } from './channel-config.ts';
 import { prepareMember, replaceMember } from './members.ts';
 
 /** Maximum time without a new block until all orderers have the newest one. */

@@ -1,6 +1,6 @@
 /** Tests how commands fetch the config that an administrator's change is based on. */
 import t from 'tap';
-import { fetchConfig } from '../../cli/members/channel-config.ts';
+import { fetchConfig } from '../../cli/channel/config-change.ts';
 import { startTestApi } from '../support/test-api.ts';
 
 t.test(

@@ -1,7 +1,7 @@
 /** The check before a change of the channel, with the reports of orderers as its input. */
 import t from 'tap';
 import type { ClusterJson, MemberJson } from '../../api/json-types.ts';
-import { findVoters } from '../../cli/members/quorum-check.ts';
+import { findVoters } from '../../cli/channel/quorum-check.ts';
 
 /** Orderer `id` reports four members, which vote except for the changes. */
 function responder(id: number, changes: Readonly<Record<number, Partial<MemberJson>>> = {}) {

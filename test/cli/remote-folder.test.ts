@@ -2,7 +2,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import type { InstallationJson } from '../../api/json-types.ts';
-import { createRemoteFolder } from '../../cli/members/remote-folder.ts';
+import { createRemoteFolder } from '../../cli/members/joining-folder.ts';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { ordererHome } from '../../cli/network/home.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';

@@ -13,7 +13,7 @@ import { loadKey } from '../client/envelopes.ts';
 import { listedWriters } from '../network/create-network.ts';
 import { keyFile, networkHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
-import { fetchConfigBlock, hasDataOfHeader } from './channel-config.ts';
+import { fetchConfigBlock, hasDataOfHeader } from './config-change.ts';
 
 export type Writer = Creator & {
   /** The consenter that has this key; null for a client. */
