@@ -1,6 +1,7 @@
 # Alerts for Prometheus. docs/monitoring.md has the remedy for each.
 # One job is one network, and its name begins with "verbatim". The gateways of a network are a job
-# whose name begins with "verbatim-gateways".
+# whose name begins with "verbatim-gateways". Each channel is judged by itself; the first channel of a REST
+# network has no label `channel`.
 groups:
   - name: verbatim-ordering
     rules:
@@ -11,17 +12,17 @@ groups:
         annotations:
           summary: Prometheus reaches no orderer.
       - alert: VerbatimNoQuorum
-        expr: max by (job) (verbatim_check_passes{check="quorum"}) == 0
+        expr: max by (job, channel) (verbatim_check_passes{check="quorum"}) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Too few orderers vote, and nothing is ordered.
+          summary: Too few orderers vote, and nothing is ordered{{ with $labels.channel }} in channel {{ . }}{{ end }}.
       - alert: VerbatimOrderingStalled
         expr: min_over_time(verbatim_pool_envelopes[1m]) > 0 and changes(verbatim_height[1m]) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Transactions wait at {{ $labels.instance }}, and its chain does not grow.
+          summary: Transactions wait at {{ $labels.instance }}, and its chain does not grow{{ with $labels.channel }} in channel {{ . }}{{ end }}.
       - alert: VerbatimOrdererDown
         expr: up{job=~"verbatim.*",job!~"verbatim-gateways.*"} == 0 and on (job) max by (job) (up{job=~"verbatim.*",job!~"verbatim-gateways.*"}) == 1
         for: 2m
@@ -30,29 +31,29 @@ groups:
           summary: Prometheus does not reach {{ $labels.instance }}.
       # Also reports an orderer that is no target of Prometheus, such as a pod without a node.
       - alert: VerbatimPeerDisconnected
-        expr: min by (job, peer) (verbatim_peer_connected) == 0
+        expr: min by (job, channel, peer) (verbatim_peer_connected) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: An orderer has no connection to orderer {{ $labels.peer }}.
+          summary: An orderer has no connection to orderer {{ $labels.peer }}{{ with $labels.channel }} in channel {{ . }}{{ end }}.
       - alert: VerbatimOrdererNotReady
-        expr: verbatim_check_passes{check!="history"} == 0 unless on (job) max by (job) (verbatim_check_passes{check="quorum"}) == 0
+        expr: verbatim_check_passes{check!="history"} == 0 unless on (job, channel) max by (job, channel) (verbatim_check_passes{check="quorum"}) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The check {{ $labels.check }} fails at {{ $labels.instance }}.
+          summary: The check {{ $labels.check }} fails at {{ $labels.instance }}{{ with $labels.channel }} in channel {{ . }}{{ end }}.
       - alert: VerbatimFrequentViewChanges
-        expr: max by (job) (changes(verbatim_view[10m])) > 8
+        expr: max by (job, channel) (changes(verbatim_view[10m])) > 8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The primary was replaced {{ $value }} times in ten minutes.
+          summary: The primary was replaced {{ $value }} times in ten minutes{{ with $labels.channel }} in channel {{ . }}{{ end }}.
       - alert: VerbatimHighLatency
-        expr: histogram_quantile(0.99, sum by (job, le) (rate(verbatim_certify_seconds_bucket[5m]))) > 1
+        expr: histogram_quantile(0.99, sum by (job, channel, le) (rate(verbatim_certify_seconds_bucket[5m]))) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: More than one in a hundred transactions takes over a second to be certified.
+          summary: More than one in a hundred transactions takes over a second to be certified{{ with $labels.channel }} in channel {{ . }}{{ end }}.
 
   - name: verbatim-faults
     rules:
@@ -60,30 +61,30 @@ groups:
         expr: verbatim_check_passes{check="history"} == 0
         labels: {severity: critical}
         annotations:
-          summary: The chain of {{ $labels.instance }} differs from that of the others.
+          summary: The chain of {{ $labels.instance }} differs from that of the others{{ with $labels.channel }} in channel {{ . }}{{ end }}.
       - alert: VerbatimEvidence
-        expr: max by (job) (verbatim_evidence) > 0
+        expr: max by (job, channel) (verbatim_evidence) > 0
         labels: {severity: critical}
         annotations:
-          summary: There is proof that an orderer signed contradictory messages.
+          summary: There is proof that an orderer signed contradictory messages{{ with $labels.channel }} in channel {{ . }}{{ end }}.
       # These counters appear with their first event, which `increase` does not see.
       - alert: VerbatimProtocolViolation
         expr: |-
-          count by (job, peer) (
+          count by (job, channel, peer) (
             increase(verbatim_offences_total[15m]) > 0
             or (verbatim_offences_total > 0 unless verbatim_offences_total offset 15m)
           )
         labels: {severity: warning}
         annotations:
-          summary: Orderer {{ $labels.peer }} was disconnected for a violation of the protocol.
+          summary: Orderer {{ $labels.peer }} was disconnected for a violation of the protocol{{ with $labels.channel }} in channel {{ . }}{{ end }}.
       - alert: VerbatimRejectedConnections
-        expr: rate(verbatim_strangers_refused_total[5m]) > 0.2
+        expr: sum without (channel) (rate(verbatim_strangers_refused_total[5m])) > 0.2
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: Connections to {{ $labels.instance }} fail to authenticate as an orderer.
       - alert: VerbatimRdmaAlarm
-        expr: increase(verbatim_card_alarms_total[15m]) > 0
+        expr: max without (channel) (increase(verbatim_card_alarms_total[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: The RDMA device of {{ $labels.instance }} counts {{ $labels.kind }}.
@@ -109,7 +110,7 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} will be full within three days.
       - alert: VerbatimSlowDisk
-        expr: quantile_over_time(0.5, verbatim_disk_wait_seconds[5m]) > 0.05
+        expr: max without (channel) (quantile_over_time(0.5, verbatim_disk_wait_seconds[5m])) > 0.05
         for: 10m
         labels: {severity: warning}
         annotations:

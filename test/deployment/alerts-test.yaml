@@ -356,3 +356,44 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: verbatim-gateways, instance: a}
             exp_annotations: {summary: 'The TLS certificate of the gateway a expires within two weeks, or has expired.'}
+  - name: one of several channels has no quorum, and another has failed at one orderer
+    interval: 1m
+    input_series:
+      - {series: 'verbatim_check_passes{job="verbatim",instance="a",check="quorum"}', values: '1x9'}
+      - {series: 'verbatim_check_passes{job="verbatim",instance="a",channel="trade",check="quorum"}', values: '0x9'}
+      - {series: 'verbatim_check_passes{job="verbatim",instance="b",channel="trade",check="quorum"}', values: '0x9'}
+      - {series: 'verbatim_check_passes{job="verbatim",instance="a",channel="audit",check="quorum"}', values: '1x9'}
+      - {series: 'verbatim_check_passes{job="verbatim",instance="b",channel="audit",check="channel"}', values: '0x9'}
+      - {series: 'verbatim_evidence{job="verbatim",instance="a"}', values: '0x9'}
+      - {series: 'verbatim_evidence{job="verbatim",instance="a",channel="audit"}', values: '1x9'}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: VerbatimNoQuorum
+        exp_alerts:
+          - exp_labels: {severity: critical, job: verbatim, channel: trade}
+            exp_annotations: {summary: 'Too few orderers vote, and nothing is ordered in channel trade.'}
+      - eval_time: 8m
+        alertname: VerbatimOrdererNotReady
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim, instance: b, channel: audit, check: channel}
+            exp_annotations: {summary: 'The check channel fails at b in channel audit.'}
+      - eval_time: 8m
+        alertname: VerbatimEvidence
+        exp_alerts:
+          - exp_labels: {severity: critical, job: verbatim, channel: audit}
+            exp_annotations: {summary: 'There is proof that an orderer signed contradictory messages in channel audit.'}
+  - name: a busy channel does not hide a slow one
+    interval: 1m
+    input_series:
+      - {series: 'verbatim_certify_seconds_bucket{job="verbatim",instance="a",le="1"}', values: '0+100000x30'}
+      - {series: 'verbatim_certify_seconds_bucket{job="verbatim",instance="a",le="2.5"}', values: '0+100000x30'}
+      - {series: 'verbatim_certify_seconds_bucket{job="verbatim",instance="a",le="+Inf"}', values: '0+100000x30'}
+      - {series: 'verbatim_certify_seconds_bucket{job="verbatim",instance="a",channel="trade",le="1"}', values: '0x30'}
+      - {series: 'verbatim_certify_seconds_bucket{job="verbatim",instance="a",channel="trade",le="2.5"}', values: '0+10x30'}
+      - {series: 'verbatim_certify_seconds_bucket{job="verbatim",instance="a",channel="trade",le="+Inf"}', values: '0+10x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: VerbatimHighLatency
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim, channel: trade}
+            exp_annotations: {summary: 'More than one in a hundred transactions takes over a second to be certified in channel trade.'}

@@ -34,7 +34,7 @@ t.test('dashboard: the queries are valid PromQL', { skip: skipReason('promtool')
   t.match(await run(['sh', '-c', 'cat | promtool check rules /dev/stdin'], file), { code: 0 });
 });
 
-/** Series that an orderer has only after a fault. `deploy/README.md` names their labels. */
+/** Series that an orderer has only after a fault. `docs/monitoring.md` names their labels. */
 const faultSeries = [
   'verbatim_check_passes{check="history"}',
   'verbatim_suspicions_total{reason="",peer=""}',

@@ -24,7 +24,10 @@ export function readDashboardTargets(): Target[] {
 /** With values for the variables of Grafana. */
 export const dashboardQueries = (): string[] =>
   readDashboardTargets().map(({ expr }) =>
-    expr.replaceAll('$job', 'verbatim').replaceAll('$__rate_interval', '1m'),
+    expr
+      .replaceAll('$job', 'verbatim')
+      .replaceAll('$channel', '.*')
+      .replaceAll('$__rate_interval', '1m'),
   );
 
 /** The metrics, labels and values of a query and of its text that are not among these series. */
@@ -35,7 +38,7 @@ export function findMissing(expr: string, text: string, series: readonly string[
   const labels = [
     ...(expr.match(/(?<=\b(?:by|on) \()[^)]+/g) ?? []).flatMap((list) => list.split(', ')),
     ...(text.match(/(?<=\{\{(?: \$labels\.)?)\w+/g) ?? []),
-  ].filter((label) => !['job', 'instance'].includes(label));
+  ].filter((label) => !['job', 'instance', 'channel'].includes(label));
   const matchers = (expr.match(/\w+!?="[^"]*"/g) ?? []).filter((matcher) => !/^job/.test(matcher));
   return [
     ...names.filter((name) => seriesOf(name).length === 0),
