@@ -1,3 +1,7 @@
+/**
+ * Changes the channel config: signs a config update as administrator, submits it, and waits until
+ * the orderers use it.
+ */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';

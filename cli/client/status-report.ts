@@ -1,3 +1,4 @@
+/** The output of `verbatim status`: a table of the orderers, and sentences about what needs attention. */
 import type { OrdererStatus } from '../network/health.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 

@@ -1,3 +1,4 @@
+/** `verbatim network address`: sets the addresses of an orderer in the files of this machine. */
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';

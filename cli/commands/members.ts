@@ -1,3 +1,7 @@
+/**
+ * `verbatim network add | remove | replace | rekey | restart`: changes the consenters while the
+ * orderers are running. `changeCommands` has all commands that change the channel config.
+ */
 import type { Command } from 'commander';
 import { addOrderer, rekeyOrderer, removeOrderer, replaceOrderer } from '../members/members.ts';
 import { joinRemote, type TypedOptions } from '../members/remote-join.ts';

@@ -1,3 +1,4 @@
+/** `verbatim network …`: creates and runs a local network, for evaluation and development. */
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { fetchConfig } from '../channel/config-change.ts';

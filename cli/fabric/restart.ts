@@ -1,3 +1,8 @@
+/**
+ * Continues a channel in which too many consenters have lost their votes, as after a restore or a
+ * move of all orderers (`docs/backup.md`). The orderers first get the blocks that only peers have kept.
+ * Then a quorum of them signs a config block that changes nothing, and it begins a new epoch.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { countSignatures } from '../../ledger/config/fabric-restart-block.ts';

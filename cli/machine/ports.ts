@@ -1,3 +1,4 @@
+/** Finds free TCP ports on this machine, and ports of orderers that other programs use. */
 import { createServer } from 'node:net';
 import { Failure } from '../terminal/failure.ts';
 import { idsUpTo, orderersMax } from './orderer-ids.ts';

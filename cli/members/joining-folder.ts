@@ -1,3 +1,4 @@
+/** The folder of a new orderer for another machine, from its creation until the orderer has joined. */
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';

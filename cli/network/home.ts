@@ -1,3 +1,4 @@
+/** Paths, ports and addresses of a local network, and its description in `network.json`. */
 import { createHash } from 'node:crypto';
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { homedir, networkInterfaces, tmpdir } from 'node:os';

@@ -1,3 +1,7 @@
+/**
+ * Recognises orderers whose folders are here but run on other machines. Started from here, too, they
+ * would begin a second chain with the same keys.
+ */
 import { lookup } from 'node:dns/promises';
 import { basename } from 'node:path';
 import { diskFolder } from '../../ledger/io/disk.ts';

@@ -1,3 +1,4 @@
+/** Output formats, and options that several commands share. */
 import { InvalidArgumentError, Option } from 'commander';
 
 /** The section `Example` at the end of a command's help. */
