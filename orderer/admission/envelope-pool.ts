@@ -5,7 +5,7 @@
  */
 import type { BulkOperations, Columns, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import type { Batch, UnsealedBatch } from '../types.ts';
+import type { Batch, UnsealedBatch } from '../payload/batch.ts';
 import type { Progress, RejectionCode } from './types.ts';
 
 const progressOrder: readonly Progress[] = ['admitted', 'decided', 'certified'];

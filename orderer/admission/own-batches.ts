@@ -5,7 +5,7 @@
  */
 import type { Reference, ReplicaId } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
-import type { Batch, UnsealedBatch } from '../types.ts';
+import type { Batch, UnsealedBatch } from '../payload/batch.ts';
 import { type EnvelopePool, largeBatchEnvelopes, type PendingBatch } from './envelope-pool.ts';
 import type { RejectionCode } from './types.ts';
 

@@ -4,16 +4,37 @@
  * that follow. All correct replicas assemble the same blocks. Next step: `certifier.ts` collects
  * signatures.
  */
+
 import { encodeBlockPrefix, headerDer } from '../../ledger/block.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
 import type { ConfigRejection } from '../../ledger/config/update.ts';
-import type { Digest, Reference } from '../consensus/types.ts';
+import type { Decision, Digest, Reference, Sequence } from '../consensus/types.ts';
 import { fromHex, toHex } from '../encoding/bytes.ts';
+import type { Batch } from '../payload/batch.ts';
 import type { BufferPool } from '../runtime/buffer-pool.ts';
-import type { Batch, DecidedBlock, Decision } from '../types.ts';
 import type { ChannelState } from './channel-state.ts';
 import type { DuplicateWindow } from './duplicate-window.ts';
+
+/** A block that is decided and not certified yet. */
+export type DecidedBlock = {
+  readonly number: number;
+  readonly sequence: Sequence;
+  readonly headerDer: Uint8Array;
+  readonly headerHash: Uint8Array;
+  /** The encoded common.Block up to its metadata: `head`, then the body of BlockData. */
+  readonly head: Uint8Array;
+  readonly data: Uint8Array;
+  /** Signed together with the header: last config block, sequence, agreed time. */
+  readonly metadataValue: Uint8Array;
+  /** The block's own number if it contains a config. */
+  readonly lastConfigBlock: number;
+  readonly envelopeIds: Uint8Array;
+  readonly count: number;
+  readonly timeMs: number;
+  /** The buffer to release to the `BufferPool` once the block is in the ledger. */
+  readonly buffer: Uint8Array | undefined;
+};
 
 /** The result of a decided sequence. */
 export type AssemblyResult = {

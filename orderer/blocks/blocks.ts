@@ -11,13 +11,19 @@ import { certificateMetadata } from '../../ledger/certificate.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
 import type { Trace } from '../consensus/trace.ts';
-import type { Digest, Reference, ReplicaId, Sequence } from '../consensus/types.ts';
+import type {
+  CheckpointCertificate,
+  Decision,
+  Digest,
+  Reference,
+  ReplicaId,
+  Sequence,
+} from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
+import type { Batch } from '../payload/batch.ts';
 import type { BufferPool } from '../runtime/buffer-pool.ts';
-import type { Batch, Decision } from '../types.ts';
 import { Assembler, type AssemblyResult, type ValidateConfig } from './assembler.ts';
 import { Certifier, readSignatures, type Signatory } from './certifier.ts';
 import { ChannelState } from './channel-state.ts';

@@ -22,7 +22,7 @@ import type { Trace } from '../consensus/trace.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter, concatPooled } from '../encoding/bytes.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
-import type { DecidedBlock } from '../types.ts';
+import type { DecidedBlock } from './assembler.ts';
 
 export type Signatory = SignerName & { readonly key: PublicKey };
 

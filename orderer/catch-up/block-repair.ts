@@ -5,9 +5,9 @@
  */
 import type { Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { frameKinds } from '../consensus/pbft/wire/codec.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteWriter } from '../encoding/bytes.ts';
+import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Log } from '../observability/log.ts';
 import type { Transport } from '../transport/transport.ts';
 import {

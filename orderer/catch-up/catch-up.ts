@@ -8,11 +8,10 @@
  */
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
-import { frameKinds } from '../consensus/pbft/wire/codec.ts';
 import type { Trace } from '../consensus/trace.ts';
-import type { ReplicaId, Sequence } from '../consensus/types.ts';
+import type { CheckpointCertificate, ReplicaId, Sequence } from '../consensus/types.ts';
 import { ByteReader, toHex } from '../encoding/bytes.ts';
+import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Log } from '../observability/log.ts';
 import type { BufferPool } from '../runtime/buffer-pool.ts';
 import type { PeerId, Transport } from '../transport/transport.ts';

@@ -1,10 +1,10 @@
 /** Fetches blocks from another orderer, by frames of the transport's control lane. */
 
 import { empty } from '../../ledger/protobuf.ts';
-import { frameKinds } from '../consensus/pbft/wire/codec.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
+import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { BlockSource } from './download.ts';
 import type { ResponseBuffers } from './response-buffers.ts';

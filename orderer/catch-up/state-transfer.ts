@@ -5,11 +5,10 @@
  * that were already fetched are kept.
  */
 
-import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
-import { frameKinds } from '../consensus/pbft/wire/codec.ts';
 import type { Trace } from '../consensus/trace.ts';
-import type { ReplicaId } from '../consensus/types.ts';
+import type { CheckpointCertificate, ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
+import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Transport } from '../transport/transport.ts';
 import { Download, type DownloadPort } from './download.ts';
 import { PeerSource, responseBytes } from './peer-source.ts';

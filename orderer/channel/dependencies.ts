@@ -14,10 +14,10 @@ import type { Transport } from '../transport/transport.ts';
 import type { BlockVerifier } from '../verification/block-verifier-pool.ts';
 import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
 
-/** The settings of this orderer that a channel needs. */
 /** The batch to which an orderer adds the envelopes of its clients. */
 export type OpenBatch = { readonly count: number; readonly bytes: number };
 
+/** The settings of this orderer that a channel needs. */
 export type NodeOptions = {
   readonly self: ReplicaId;
   /** Incarnation number of this process: part of the IDs of its batches. */
@@ -65,4 +65,13 @@ export type ChannelDependencies = ReporterDependencies & {
   readonly onEpochEnd: (configBlock: BlockNumber) => void;
   /** Stores and publishes evidence against another orderer. */
   readonly onEquivocation: (equivocation: Equivocation) => void;
+};
+
+/** What the stages may ask of the channel that runs them. */
+export type TurnPort = {
+  /** Ends the turn now. */
+  turn(): void;
+  /** Ends a turn soon, after an event outside of one. */
+  scheduleTurn(): void;
+  isClosed(): boolean;
 };

@@ -1,9 +1,8 @@
-/** The inputs of `step`. The shell has checked that messages are authentic and well-formed. */
+/** The inputs of a protocol's `step`. Messages have been checked: they are authentic and well-formed. */
 
-import type { CheckpointCertificate, Message } from './pbft/message.ts';
-import type { Digest, Reference, ReplicaId, Sequence } from './types.ts';
+import type { CheckpointCertificate, Digest, Reference, ReplicaId, Sequence } from './types.ts';
 
-export type Input =
+export type Input<Message> =
   /** A message from another replica, or our own one after signing (see effect `sign`). */
   | { readonly kind: 'message'; readonly from: ReplicaId; readonly message: Message }
   /**

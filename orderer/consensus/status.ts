@@ -3,7 +3,7 @@
  * reconfiguration read this, and never the state of a protocol.
  */
 import type { FaultModel } from '../../ledger/fault-model.ts';
-import type { ReplicaId, Sequence, View } from './types.ts';
+import type { CheckpointCertificate, Digest, ReplicaId, Sequence, View } from './types.ts';
 
 /** What a replica reports about itself. The report of a peer is not verified. */
 export type PeerStatus = {
@@ -41,8 +41,13 @@ export type ConsensusStatus = PeerStatus & {
   readonly isCheckingChains: boolean;
   /** The highest sequence whose block this replica can have signed, according to its journal. */
   readonly lastJournalled: Sequence;
-  /** The sequence of the highest stable checkpoint that this replica has reached. */
+  /** The highest stable checkpoint that this replica has reached: its sequence, and its certificate. */
   readonly lowWatermark: Sequence;
+  readonly stableCheckpoint: CheckpointCertificate;
+  /** True if no timer runs, so that ticks may come less often. */
+  readonly isIdle: boolean;
+  /** True if this replica has voted for this batch in a sequence that is not certified. */
+  isVotedFor(batch: Digest): boolean;
   /** By replica. A status is replaced, not changed, when the next one arrives. */
   readonly peers: readonly {
     readonly connected: boolean;

@@ -1,5 +1,5 @@
 /**
- * Basic types of the core. Numbers are safe integers, and digests are lowercase hex strings, so
+ * Types that all protocols share with the stages. Numbers are safe integers, and digests are lowercase hex strings, so
  * they compare with `===`.
  */
 
@@ -31,4 +31,44 @@ export type Proposal = {
   /** Agreed time in ms since 1970; 0 in a null request. */
   readonly time: number;
   readonly references: readonly Reference[];
+};
+
+/** The statement of a replica that it has verified and stored a batch. */
+export type Attestation = {
+  readonly kind: 'attest';
+  readonly origin: ReplicaId;
+  readonly incarnation: number;
+  readonly number: number;
+  readonly digest: Digest;
+};
+
+/** The decision of the core for one sequence. */
+export type Decision = {
+  readonly sequence: Sequence;
+  readonly digest: Digest;
+  readonly proposal: Proposal;
+};
+
+/** A signature, opaque to the core. Empty until the message is signed. */
+export type Proof = string;
+
+/**
+ * A quorum of equal checkpoints. The one at the start of an epoch has no signatures: all replicas
+ * derive it.
+ */
+export type CheckpointCertificate = {
+  readonly sequence: Sequence;
+  readonly height: number;
+  readonly tip: Digest;
+  readonly state: Digest;
+  readonly signatures: readonly { readonly replica: ReplicaId; readonly proof: Proof }[];
+};
+
+/** A violation of the protocol that a replica has observed. */
+export type FaultReport = {
+  /** A stable name for logs and metrics, e.g. 'conflicting-vote', 'equivocation', 'diverged'. */
+  readonly code: string;
+  readonly replica?: ReplicaId;
+  readonly view?: View;
+  readonly sequence?: Sequence;
 };

@@ -2,12 +2,15 @@
  * An epoch is the part of the order under one channel config (protocol.md §11). Every message and
  * every signature contains its ID, so that none is valid in another epoch.
  */
+
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
-import type { CodecContext } from '../consensus/pbft/wire/codec.ts';
+import type { CodecContext, Protocol } from '../consensus/interface.ts';
+import { type SelectProtocol, selectProtocol } from '../consensus/select-protocol.ts';
+import { VoteBoard } from '../encoding/vote-board.ts';
 
 export type Epoch = {
   /** Header hash of the config block. */
@@ -15,20 +18,28 @@ export type Epoch = {
   /** The block that began this epoch. The next config is validated against it. */
   readonly configBlock: Uint8Array;
   readonly config: ChannelConfig;
+  readonly protocol: Protocol;
+  readonly board: VoteBoard;
   /** The last sequence before the epoch, and its agreed time, ms. */
   readonly sequence: number;
   readonly timeMs: number;
 };
 
 /** The epoch that a config block begins. Throws if the block has no valid config. */
-export function epochFromBlock(crypto: Crypto, configBlock: Uint8Array): Epoch {
+export function epochFromBlock(
+  crypto: Crypto,
+  configBlock: Uint8Array,
+  select: SelectProtocol = selectProtocol,
+): Epoch {
   const config = channelConfig(crypto, configBlock);
   const { header, metadata } = parseBlock(configBlock)!;
   const certificate = parseCertificate(metadata);
   const consenterMetadata = certificate && parseConsenterMetadata(certificate.consenterMetadata);
   const id = headerHash(crypto.sha256, header);
+  const protocol = select(config);
+  const board = new VoteBoard(protocol.votes, config.faultModel.n, config.settings.window);
   // Block 0 has no sequence and no time.
-  return { id, configBlock, config, sequence: 0, timeMs: 0, ...consenterMetadata };
+  return { id, configBlock, config, protocol, board, sequence: 0, timeMs: 0, ...consenterMetadata };
 }
 
 /** The parameters for encoding and decoding messages of this epoch. */

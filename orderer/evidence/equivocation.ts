@@ -5,6 +5,7 @@
  * broadcast when different orderers contradict each other: a third one may have the conflicting
  * statement.
  */
+
 import type { PublicKey } from '../../ledger/crypto/crypto.ts';
 import {
   locateStatement,
@@ -12,11 +13,12 @@ import {
   type SignedStatement,
   type StatementKind,
 } from '../../ledger/verify/evidence.ts';
+import type { Protocol } from '../consensus/interface.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 
-/** Statements to keep for each orderer and kind. View-changes can be long. */
-const statementsMax = { checkpoint: 16, 'view-change': 4, 'new-view': 4, batch: 256, block: 64 };
+/** Statements to keep for each orderer, of the kinds that the stages sign. */
+const stageStatementsMax = { batch: 256, block: 64 };
 /**
  * Limits between two ticks: statement frames from one orderer, and signature verifications in
  * total. Invalid statements cost their sender nothing.
@@ -57,8 +59,9 @@ export interface EquivocationPort {
 export class EquivocationDetector {
   readonly #keys: readonly PublicKey[];
   readonly #port: EquivocationPort;
+  readonly #statementsMax: Protocol['statementsMax'];
   /** By orderer and kind: subject → statement, oldest first. */
-  readonly #known: Record<StatementKind, Map<string, KnownStatement>>[];
+  readonly #known: { [Kind in StatementKind]?: Map<string, KnownStatement> }[];
   /** The members of `#known` from which evidence was made. */
   readonly #reported = new Set<Map<string, KnownStatement>>();
   /** Orderers of which a contested statement was broadcast since the last tick. */
@@ -67,16 +70,17 @@ export class EquivocationDetector {
   readonly #framesReceived: number[];
   #signatureChecks = 0;
 
-  constructor(keys: readonly PublicKey[], port: EquivocationPort) {
+  /** `statementsMax`: the kinds of statements that the protocol signs. */
+  constructor(
+    keys: readonly PublicKey[],
+    statementsMax: Protocol['statementsMax'],
+    port: EquivocationPort,
+  ) {
     this.#keys = keys;
     this.#port = port;
-    this.#known = keys.map(() => ({
-      checkpoint: new Map(),
-      'view-change': new Map(),
-      'new-view': new Map(),
-      batch: new Map(),
-      block: new Map(),
-    }));
+    this.#statementsMax = { ...statementsMax, ...stageStatementsMax };
+    const kinds = Object.keys(this.#statementsMax);
+    this.#known = keys.map(() => Object.fromEntries(kinds.map((kind) => [kind, new Map()])));
     this.#framesReceived = keys.map(() => 0);
   }
 
@@ -103,7 +107,8 @@ export class EquivocationDetector {
     if (previous?.content === content || this.#reported.has(known)) return;
     const statement = { signed: text, signature: toText(signature), content };
     if (previous === undefined) {
-      if (known.size >= statementsMax[kind]) known.delete(known.keys().next().value as string);
+      if (known.size >= this.#statementsMax[kind]!)
+        known.delete(known.keys().next().value as string);
       known.set(subject, statement);
       if (kind === 'block' || kind === 'checkpoint')
         this.#compare(kind, subject, signer, statement);
@@ -132,7 +137,7 @@ export class EquivocationDetector {
     statement: KnownStatement,
   ): void {
     for (const other of this.#keys.keys()) {
-      const conflicting = this.#known[other]?.[kind].get(subject);
+      const conflicting = this.#known[other]?.[kind]?.get(subject);
       if (conflicting === undefined || conflicting.content === statement.content) continue;
       // Do not broadcast the others' statements because of a forged one.
       if (!this.#broadcastContested(signer, statement)) return;

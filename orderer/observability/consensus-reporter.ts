@@ -3,9 +3,8 @@
  * connections. Orderers appear by consenter id, not by their position in the config.
  */
 import type { Consenter } from '../../ledger/config/membership.ts';
-import type { FaultReport } from '../consensus/pbft/effect.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
-import type { ReplicaId, View } from '../consensus/types.ts';
+import type { FaultReport, ReplicaId, View } from '../consensus/types.ts';
 import type { Log, LogLevel } from './log.ts';
 import type { Metrics } from './metrics.ts';
 

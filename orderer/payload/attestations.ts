@@ -3,8 +3,7 @@
  * one attestation, so a replica can attest at most W batches of an origin at a time. That bounds
  * the memory used here.
  */
-import type { Digest, ReplicaId } from '../consensus/types.ts';
-import type { Attestation } from '../types.ts';
+import type { Attestation, Digest, ReplicaId } from '../consensus/types.ts';
 
 export class Attestations {
   readonly #window: number;

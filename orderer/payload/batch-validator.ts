@@ -3,8 +3,7 @@
  * verified itself, and those that f+1 replicas attest. It attests the batches that it verified for
  * others. An attestation is also an offer: peers that lack the batch can request it here.
  */
-import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
-import type { Attestation } from '../types.ts';
+import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import { Attestations } from './attestations.ts';
 import type { BatchStore, StoredBatch } from './batch-store.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';

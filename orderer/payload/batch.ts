@@ -13,7 +13,37 @@ import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { isConfigEnvelope } from '../../ledger/envelope.ts';
 import type { Reference, ReplicaId } from '../consensus/types.ts';
 import { ByteWriter, toHex } from '../encoding/bytes.ts';
-import type { Batch, UnsealedBatch } from '../types.ts';
+
+/** The admitted envelopes of a batch that is not sealed yet, concatenated. */
+export type UnsealedBatch = {
+  readonly count: number;
+  readonly envelopes: Uint8Array;
+  /** At least `count` lengths. */
+  readonly lengths: Uint32Array;
+  /** Envelope IDs, 32 bytes each. */
+  readonly envelopeIds: Uint8Array;
+};
+
+/**
+ * A sealed batch of envelopes. All parts are views of one buffer: head ‖ lengths ‖ signature of the
+ * origin ‖ envelopes.
+ */
+export type Batch = {
+  readonly reference: Reference;
+  /** The whole batch, as it is sent and journalled. */
+  readonly bytes: Uint8Array;
+  /** Length of part 1 of the payload record. The envelopes follow. */
+  readonly split: number;
+  /** u32 little-endian per envelope. */
+  readonly lengths: Uint8Array;
+  readonly envelopes: Uint8Array;
+  /** SHA-256 of the envelopes. */
+  readonly envelopesHash: Uint8Array;
+  /** Envelope IDs, 32 bytes each. */
+  readonly envelopeIds: Uint8Array;
+  /** The buffer to release to the `BufferPool`. */
+  readonly buffer: Uint8Array;
+};
 
 const headerBytes = 60;
 const trailerBytes = 80;

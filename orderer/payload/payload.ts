@@ -6,12 +6,12 @@
  */
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { frameKinds } from '../consensus/pbft/wire/codec.ts';
-import { recordKinds } from '../consensus/pbft/wire/records.ts';
-import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
+import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
+import { frameKinds } from '../encoding/frame-kinds.ts';
+import { recordKinds } from '../encoding/record-kinds.ts';
 import type { PayloadRecord, PeerId } from '../transport/transport.ts';
-import type { Attestation, Batch } from '../types.ts';
+import type { Batch } from './batch.ts';
 import {
   copyBatch,
   encodeBatchId,

@@ -3,12 +3,11 @@ import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts
 import type { ConfigRejection } from '../../ledger/config/update.ts';
 import type { PublicKey } from '../../ledger/crypto/crypto.ts';
 import type { Trace } from '../consensus/trace.ts';
-import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
+import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { BufferPool } from '../runtime/buffer-pool.ts';
 import type { Transport } from '../transport/transport.ts';
-import type { Attestation } from '../types.ts';
 import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
 
 export type PayloadOptions = {

@@ -3,6 +3,7 @@
  * journal and the other parts of `Environment` exist for the whole process. `open-channel.ts` and
  * the simulation each provide an environment.
  */
+
 import { strict as assert } from 'node:assert';
 import type { EnvelopeRule } from '../../ledger/bulk/bulk.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
@@ -13,13 +14,13 @@ import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { Channel } from '../channel/channel.ts';
 import type { ChannelDependencies, NodeOptions } from '../channel/dependencies.ts';
-import { recordKinds } from '../consensus/pbft/wire/records.ts';
+import type { SelectProtocol } from '../consensus/select-protocol.ts';
 import type { ReplicaId } from '../consensus/types.ts';
+import { recordKinds } from '../encoding/record-kinds.ts';
 import { ConfigHistory } from '../epoch/config-history.ts';
 import { codecContext, type Epoch, epochFromBlock } from '../epoch/epoch.ts';
 import type { JournalState } from '../journal/journal.ts';
-import type { JournalReplay, ReplayedState } from '../recovery/journal-replay.ts';
-import type { RecoveredState } from '../recovery/recovered-state.ts';
+import type { JournalReplay, RecoveredState, ReplayedState } from '../recovery/journal-replay.ts';
 import { nullTransport } from '../transport/null-transport.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
@@ -56,6 +57,8 @@ export type Environment = Omit<
   signer(own: Consenter): Signer | undefined;
   /** Signs configs in channels that list the TLS certificates of the consenters only. */
   readonly writer?: (() => ConfigWriter) | undefined;
+  /** Lets a simulation run another protocol than the config selects. */
+  readonly selectProtocol?: SelectProtocol;
   /** Creates the transport between the consenters of an epoch. */
   transport(epoch: Epoch, self: ReplicaId, signer: Signer): Transport;
   /** Returns the verifier of client signatures, set to this rule. */
@@ -87,7 +90,7 @@ type ActiveEpoch = {
   readonly transport: Transport;
 };
 
-const emptyReplay: ReplayedState = { stable: undefined, core: [], batches: [] };
+const emptyReplay: ReplayedState = { stableState: undefined, core: [], batches: [] };
 
 /** Signer of an orderer that is not a consenter. */
 const noSigner: Signer = {
@@ -115,7 +118,7 @@ export class EpochManager {
   constructor(environment: Environment, genesisBlock: Uint8Array) {
     this.#environment = environment;
     this.#amnesiaRecovery = new AmnesiaRecovery(environment);
-    this.#genesisEpoch = epochFromBlock(environment.crypto, genesisBlock);
+    this.#genesisEpoch = this.#epochOf(genesisBlock);
     const { config } = this.#genesisEpoch;
     this.#configs = new ConfigHistory(config);
     const port = {
@@ -154,14 +157,13 @@ export class EpochManager {
       restartBlock !== undefined && (await this.restart.applyAtStart(restartBlock));
     const configBlock = isRestarted ? restartBlock : ledgerConfigBlock;
     if (this.#isClosed) return;
-    const ledgerEpoch =
-      configBlock === undefined ? this.#genesisEpoch : epochFromBlock(crypto, configBlock);
+    const ledgerEpoch = configBlock === undefined ? this.#genesisEpoch : this.#epochOf(configBlock);
     const { epochBlock: block } = journalReplay;
-    const journalEpoch = block === undefined ? this.#genesisEpoch : epochFromBlock(crypto, block);
+    const journalEpoch = block === undefined ? this.#genesisEpoch : this.#epochOf(block);
     const isJournalOutdated = journalEpoch.config.block < ledgerEpoch.config.block;
     const replayed = isJournalOutdated
       ? emptyReplay
-      : journalReplay.getState(codecContext(journalEpoch, bulk));
+      : journalReplay.getState(journalEpoch.protocol.records, codecContext(journalEpoch, bulk));
     // This orderer cannot have voted in an epoch that begins with the restart block.
     const amnesiaCause =
       journalState.kind === 'amnesia' && !isRestarted ? journalState.why : undefined;
@@ -178,6 +180,11 @@ export class EpochManager {
       isCheckingChains: true,
     });
     this.#startHistoryCheck();
+  }
+
+  #epochOf(configBlock: Uint8Array): Epoch {
+    const { crypto, selectProtocol } = this.#environment;
+    return epochFromBlock(crypto, configBlock, selectProtocol);
   }
 
   #startHistoryCheck(): void {
@@ -235,11 +242,11 @@ export class EpochManager {
 
   /** Ends the running epoch and begins the one of this config block. */
   async #handOver(configBlock: BlockNumber): Promise<void> {
-    const { crypto, store, log } = this.#environment;
+    const { store, log } = this.#environment;
     const found = await store.block(configBlock);
     if (this.#isClosed) return;
     if (found.kind !== 'block') throw new Error(`config block ${configBlock} is damaged`);
-    const epoch = epochFromBlock(crypto, found.bytes);
+    const epoch = this.#epochOf(found.bytes);
     const { channel, transport } = this.#current;
     channel.retire();
     await transport.close();

@@ -1,23 +1,29 @@
 /**
  * Turns the records of a journal into the state from which an orderer continues after a start
- * (consensus/protocol.md §9): the newest stable checkpoint, and the votes and batches above it.
+ * (protocol.md §9): the newest stable checkpoint, and the votes and batches above it.
  * Decisions above it are not in the journal; they are learned again from the other orderers.
  * Records of earlier epochs are ignored.
  */
 
-import type { CoreRecord } from '../consensus/pbft/effect.ts';
-import type { CheckpointCertificate } from '../consensus/pbft/message.ts';
-import { type CodecContext, decodeCertificate } from '../consensus/pbft/wire/codec.ts';
-import { decodeRecord, recordKinds } from '../consensus/pbft/wire/records.ts';
+import type { CodecContext, RecordCodec, Tagged } from '../consensus/interface.ts';
+import { recordKinds } from '../encoding/record-kinds.ts';
 import type { JournalRecord } from '../journal/journal.ts';
 
 export type ReplayedState = {
-  /** Newest stable checkpoint and its channel state; undefined at the start of the epoch. */
-  readonly stable:
-    | { readonly certificate: CheckpointCertificate; readonly state: Uint8Array }
-    | undefined;
-  readonly core: readonly CoreRecord[];
+  /** The channel state at the newest stable checkpoint; undefined at the start of the epoch. */
+  readonly stableState: Uint8Array | undefined;
+  /** The records of the protocol. */
+  readonly core: readonly Tagged[];
   readonly batches: readonly { readonly bytes: Uint8Array; readonly sequence: number }[];
+};
+
+/**
+ * The replayed state. `amnesiaCause`: why votes may have been lost; undefined if they are complete.
+ * `isCheckingChains`: see `Start`.
+ */
+export type RecoveredState = ReplayedState & {
+  readonly amnesiaCause: string | undefined;
+  readonly isCheckingChains?: boolean;
 };
 
 /**
@@ -30,6 +36,8 @@ export class JournalReplay {
   #states = new Map<number, Uint8Array>();
   #stable: JournalRecord | undefined;
   #core: JournalRecord[] = [];
+  /** How many of `#core` were written before `#stable`. */
+  #coreBeforeStable = 0;
   #batches: JournalRecord[] = [];
 
   visit(replayed: JournalRecord): void {
@@ -53,43 +61,39 @@ export class JournalReplay {
     this.#states.clear();
     this.#stable = undefined;
     this.#core = [];
+    this.#coreBeforeStable = 0;
     this.#batches = [];
   }
 
   #onStable(stable: JournalRecord): void {
     const { sequence } = stable;
     this.#stable = stable;
-    const isOfSequence = ({ kind }: JournalRecord): boolean =>
-      kind === recordKinds.prePrepared ||
-      kind === recordKinds.prepared ||
-      kind === recordKinds.learned;
-    this.#core = this.#core.filter((record) => !isOfSequence(record) || record.sequence > sequence);
+    this.#coreBeforeStable = this.#core.length;
     // A batch is recorded under the high watermark at that time. If one from below this checkpoint
     // is still needed, it was recorded again.
     this.#batches = this.#batches.filter((batch) => batch.sequence >= sequence);
     for (const older of this.#states.keys()) if (older < sequence) this.#states.delete(older);
   }
 
-  /** `context`: the codec context of the epoch. */
-  getState(context: CodecContext): ReplayedState {
+  /** `codec` and `context` are those of the epoch, which is known only after the last record. */
+  getState(codec: RecordCodec<Tagged>, context: CodecContext): ReplayedState {
     const stable = this.#stable;
+    const needed = this.#core.filter(
+      ({ kind, sequence }, index) =>
+        index >= this.#coreBeforeStable || !codec.isOfSequence(kind) || sequence > stable!.sequence,
+    );
     // The checkpoint comes first although it was written last: it moves the window, and the core
     // ignores votes outside the window.
-    const core = (stable === undefined ? this.#core : [stable, ...this.#core]).map((record) => {
-      const decoded = decodeRecord(context, record);
+    const core = (stable === undefined ? needed : [stable, ...needed]).map((record) => {
+      const decoded = codec.decode(context, record);
       if (decoded !== undefined) return decoded;
       throw new Error(
         `the journal contains a record of kind ${record.kind} that this version cannot read`,
       );
     });
-    const certificate = stable && decodeCertificate(context.n, stable.bytes);
-    const state = this.#states.get(stable?.sequence ?? -1);
-    if (certificate !== undefined && state === undefined)
-      throw new Error(`the journal lacks the state of checkpoint ${certificate.sequence}`);
-    return {
-      stable: certificate && state && { certificate, state },
-      core,
-      batches: this.#batches,
-    };
+    const stableState = stable && this.#states.get(stable.sequence);
+    if (stable !== undefined && stableState === undefined)
+      throw new Error(`the journal lacks the state of checkpoint ${stable.sequence}`);
+    return { stableState, core, batches: this.#batches };
   }
 }

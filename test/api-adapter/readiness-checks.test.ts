@@ -2,7 +2,7 @@ import t from 'tap';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { readinessChecks } from '../../orderer/api-adapter/readiness-checks.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
-import { statusView } from '../../orderer/consensus/pbft/status-view.ts';
+import { StatusView } from '../../orderer/consensus/pbft/status-view.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { config, genesis, initialStatus } from '../consensus/fixtures.ts';
 
@@ -11,7 +11,7 @@ t.test('readiness: after a start, an orderer is not ready until it votes', async
   const consenters = [1, 2, 3, 4].map((id) => ({ id }));
   const dependencies = {
     epochs: {
-      channel: { consensus: statusView(replica), config: { faultModel: config, consenters } },
+      channel: { consensus: new StatusView(replica), config: { faultModel: config, consenters } },
       backlog: { isStarting: false, stalledMs: 0, isSilent: () => false },
       self: config.self,
       transport: { isConnected: () => true },

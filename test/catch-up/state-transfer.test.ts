@@ -1,8 +1,8 @@
 import t from 'tap';
 import { encodeBlocksResponse, type PeerSource } from '../../orderer/catch-up/peer-source.ts';
 import { encodeStateResponse, StateTransfer } from '../../orderer/catch-up/state-transfer.ts';
-import { frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { ByteReader } from '../../orderer/encoding/bytes.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 
 const digest = '00'.repeat(32);
 const state = new Uint8Array(1);

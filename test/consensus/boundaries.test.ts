@@ -1,7 +1,12 @@
 /** What only the fault model or a protocol may know is written nowhere else in the product. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { pbftFrameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { pbftRecordKinds } from '../../orderer/consensus/pbft/wire/records.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
+import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const folders = ['api', 'bench', 'cli', 'coordination', 'deploy', 'fabric', 'ledger', 'orderer'];
@@ -34,4 +39,16 @@ t.test('boundaries: an orderer takes the fault model from the config', async (t)
 
 t.test('boundaries: only the protocol knows which replica is the primary of a view', async (t) => {
   t.strictSame(filesWith(/view %/i).filter(isOutsidePbft), []);
+});
+
+t.test('boundaries: only the selection of the protocol imports PBFT', async (t) => {
+  // The benchmark of long chains writes the journal of its orderers itself.
+  const importers = filesWith(/from '[^']*\/pbft\//).filter((path) => !path.startsWith('bench/'));
+  t.strictSame(importers, ['orderer/consensus/select-protocol.ts']);
+});
+
+t.test('boundaries: the frames and records of PBFT have other kinds than the stages', async (t) => {
+  const frames = [...Object.values(frameKinds), ...Object.values(pbftFrameKinds)];
+  const records = [...Object.values(recordKinds), ...Object.values(pbftRecordKinds)];
+  for (const kinds of [frames, records]) t.equal(new Set(kinds).size, kinds.length);
 });

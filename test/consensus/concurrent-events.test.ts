@@ -5,12 +5,12 @@
 
 import t from 'tap';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import type { Input } from '../../orderer/consensus/input.ts';
+import type { Input } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import type { CheckpointCertificate, Message } from '../../orderer/consensus/pbft/message.ts';
+import type { Message } from '../../orderer/consensus/pbft/message.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
-import type { Reference } from '../../orderer/consensus/types.ts';
+import type { CheckpointCertificate, Reference } from '../../orderer/consensus/types.ts';
 import { digests, newViewOf, proposalOf, reference } from './readable-digests.ts';
 
 const self = 3;

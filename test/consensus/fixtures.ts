@@ -1,9 +1,13 @@
 /** Configuration and messages for unit tests of one replica among four. */
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
-import type { Effect, FaultReport } from '../../orderer/consensus/pbft/effect.ts';
-import type { CheckpointCertificate, Status } from '../../orderer/consensus/pbft/message.ts';
-import type { Reference } from '../../orderer/consensus/types.ts';
+import type { Effect } from '../../orderer/consensus/pbft/effect.ts';
+import type { Status } from '../../orderer/consensus/pbft/message.ts';
+import type {
+  CheckpointCertificate,
+  FaultReport,
+  Reference,
+} from '../../orderer/consensus/types.ts';
 
 export const config: CoreConfig = {
   ...byzantineFaultModel(4),

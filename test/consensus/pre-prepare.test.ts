@@ -1,6 +1,6 @@
 /** The time of a proposal when one clock is wrong or Byzantine. */
 import t from 'tap';
-import type { Input } from '../../orderer/consensus/input.ts';
+import type { Input } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { batch, config, genesis, initialStatus } from './fixtures.ts';

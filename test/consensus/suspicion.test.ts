@@ -1,6 +1,6 @@
 /** View timeouts, suspicions and their withdrawal. */
 import t from 'tap';
-import type { Input } from '../../orderer/consensus/input.ts';
+import type { Input } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Message } from '../../orderer/consensus/pbft/message.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';

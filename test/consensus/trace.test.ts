@@ -1,7 +1,7 @@
 /** The debug log of the core: why it ignores or delays something. */
 import t from 'tap';
-import type { Input } from '../../orderer/consensus/input.ts';
 import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
+import type { Input } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Message } from '../../orderer/consensus/pbft/message.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';

@@ -21,8 +21,7 @@
  *   show decide by             from now on, shows only lines with one of these words; `show all`
  */
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import type { Input } from '../../orderer/consensus/input.ts';
-import type { CoreRecord, Effect } from '../../orderer/consensus/pbft/effect.ts';
+import type { CoreRecord, Effect, Input } from '../../orderer/consensus/pbft/effect.ts';
 import type { Message, NewView, ViewChange } from '../../orderer/consensus/pbft/message.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';

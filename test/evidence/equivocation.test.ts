@@ -2,10 +2,12 @@
  * A Byzantine orderer signs contradicting statements, and sends one of them to each peer (B19,
  * B28).
  */
+
 import t from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { ByteReader, ByteWriter } from '../../orderer/encoding/bytes.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { type Equivocation, EquivocationDetector } from '../../orderer/evidence/equivocation.ts';
 import { TestCluster } from '../support/test-cluster.ts';
 
@@ -26,7 +28,7 @@ function statement(kind: string, text: string, signer = 3, place = 1) {
 function createDetector() {
   const equivocations: Equivocation[] = [];
   const broadcasts: Uint8Array[] = [];
-  const detector = new EquivocationDetector(keys, {
+  const detector = new EquivocationDetector(keys, pbft.statementsMax, {
     onEquivocation: (equivocation) => equivocations.push(equivocation),
     broadcast: (frame) => broadcasts.push(frame),
   });
@@ -80,7 +82,7 @@ t.test('equivocation: forged statements cost little, and are not broadcast', asy
     },
   }));
   const broadcasts: Uint8Array[] = [];
-  const detector = new EquivocationDetector(counting, {
+  const detector = new EquivocationDetector(counting, pbft.statementsMax, {
     onEquivocation: () => t.fail('no orderer equivocated'),
     broadcast: (frame) => broadcasts.push(frame),
   });

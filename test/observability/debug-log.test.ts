@@ -25,7 +25,7 @@ t.test('debug log: rejected envelopes and the loss of a primary are explained', 
   cluster.crash(0);
   await backup.channel.admission.submit(cluster.list('again'), certified);
   t.ok(find('new-view not sent', 'too few view-changes were received'));
-  await until(() => backup.channel.replica.view > 0);
+  await until(() => backup.channel.consensus.view > 0);
   t.notOk(lines.some((line) => JSON.stringify(line).includes(secret)));
   t.ok(
     lines.every(({ orderer }) => orderer !== 0),

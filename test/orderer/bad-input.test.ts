@@ -134,10 +134,10 @@ async function serve(self: number, limits: Partial<Limits> = {}): Promise<string
 /** All state that a client's request could change. */
 const snapshot = () =>
   cluster.orderers.map((orderer) => {
-    const { pool, admission, replica } = (orderer as TestOrderer).channel;
+    const { pool, admission, consensus } = (orderer as TestOrderer).channel;
     const { bytes, envelopes } = pool;
     const { waiters } = admission;
-    return { height: orderer?.store.height, decided: replica.decided, bytes, envelopes, waiters };
+    return { height: orderer?.store.height, decided: consensus.decided, bytes, envelopes, waiters };
   });
 
 const post = (url: string, body: Uint8Array, type = octets): Promise<Response> =>

@@ -8,18 +8,16 @@ import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { restartRequest } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import {
-  encodeFrame,
-  encodePrePrepare,
-  frameKinds,
-  proposalDigest,
-  signedBody,
-} from '../../orderer/consensus/pbft/wire/codec.ts';
+import { encodeFrame, pbftFrameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { encodePrePrepare, proposalDigest } from '../../orderer/consensus/pbft/wire/proposals.ts';
+import { signedBody } from '../../orderer/consensus/pbft/wire/signed-messages.ts';
 import type { Digest, Proposal } from '../../orderer/consensus/types.ts';
 import { ByteWriter, toHex } from '../../orderer/encoding/bytes.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
+import type { Batch } from '../../orderer/payload/batch.ts';
 import { readBatch } from '../../orderer/payload/batch.ts';
-import type { Batch } from '../../orderer/types.ts';
 import { ByzantinePeer } from '../support/byzantine-peer.ts';
+import { pbftStateOf } from '../support/pbft.ts';
 import { until } from '../support/test-api.ts';
 
 const digest = 'ab'.repeat(32);
@@ -44,7 +42,7 @@ const violations: Readonly<Record<string, (byzantine: ByzantinePeer) => void>> =
   'malformed-frame-99': (byzantine) => byzantine.sendFrame(99, text('hello')),
   'malformed-frame-8': (byzantine) => {
     const claim = { kind: 'checkpoint', sequence: 64, ...checkpoint, proof: digest } as const;
-    byzantine.sendFrame(frameKinds.checkpoint, encodeFrame(claim).bytes);
+    byzantine.sendFrame(pbftFrameKinds.checkpoint, encodeFrame(claim).bytes);
   },
   'malformed-frame-25': (byzantine) => {
     const certificate = {
@@ -91,7 +89,7 @@ t.test('payload: a batch with one invalid envelope is not ordered (S13, S15, S16
   t.ok(await byzantine.canOthersCertifyAndSettle());
   for (const { channel } of byzantine.others) {
     t.notOk(channel.duplicates.find(batch.envelopeIds.subarray(0, 32)));
-    t.match(channel.replica, { view: 0 });
+    t.match(channel.consensus, { view: 0 });
   }
   t.ok(byzantine.suspicions.every(({ replica }) => replica === byzantine.self));
 });
@@ -111,7 +109,7 @@ t.test('payload: a batch whose number is too high is not ordered repeatedly', as
   byzantine.push(byzantine.batch({ number: 5000 }, byzantine.cluster.envelope('far')));
   t.ok(await byzantine.canOthersCertifyAndSettle());
   for (const { channel } of byzantine.others)
-    t.match(channel.replica, { view: 0, suspectedView: -1 });
+    t.match(channel.consensus, { view: 0, suspectedView: -1 });
 });
 
 t.test('consensus: a primary that proposes a batch without payload is replaced (S4)', async (t) => {
@@ -120,7 +118,7 @@ t.test('consensus: a primary that proposes a batch without payload is replaced (
   const proposal = { content: 'batches', sequence: 1, time: 0, references } as const;
   byzantine.sendProposal(encodePrePrepare({ kind: 'pre-prepare', view: 0, proposal, digest }));
   t.ok(await byzantine.canOthersCertifyAndSettle());
-  for (const { channel } of byzantine.others) t.equal(channel.replica.view, 1);
+  for (const { channel } of byzantine.others) t.equal(channel.consensus.view, 1);
 });
 
 /**
@@ -163,7 +161,7 @@ t.test('payload: a badly signed batch that only one orderer has is dropped', asy
   t.ok(await byzantine.canOthersCertifyAndSettle());
   t.match(byzantine.suspicions, [{ self: 1, replica: 3 }]);
   for (const { channel } of byzantine.others)
-    t.match(channel.replica, { view: 0, suspectedView: -1 });
+    t.match(channel.consensus, { view: 0, suspectedView: -1 });
 });
 
 t.test('payload: badly signed batches that only primaries have cost one view', async (t) => {
@@ -174,7 +172,7 @@ t.test('payload: badly signed batches that only primaries have cost one view', a
       if (peer !== primary) byzantine.cluster.network.disconnect(byzantine.self, peer);
     byzantine.push(withBadSignature(byzantine.batch({ number: 1 + primary }, envelope)));
     t.ok(await byzantine.canOthersCertifyAndSettle());
-    for (const { channel } of byzantine.others) t.equal(channel.replica.view, 1);
+    for (const { channel } of byzantine.others) t.equal(channel.consensus.view, 1);
     await byzantine.reconnect();
   }
 });
@@ -197,7 +195,7 @@ t.test('payload: a batch that its origin has skipped does not block others', asy
   }
   t.ok(await byzantine.canOthersCertifyAndSettle());
   for (const { channel } of byzantine.others)
-    t.match(channel.replica, { view: 0, suspectedView: -1 });
+    t.match(channel.consensus, { view: 0, suspectedView: -1 });
 });
 
 t.test('byzantine peer: repeated violations are counted, and seldom logged', async (t) => {
@@ -225,7 +223,7 @@ t.test('rate limit: signed messages of one peer', async (t) => {
   const body = signedBody(byzantine.context, claim);
   const proof = Buffer.from(byzantine.cluster.signers[3]!.sign(body)).toString('hex');
   for (let i = 0; i < 500; i++)
-    byzantine.sendFrame(frameKinds.checkpoint, encodeFrame({ ...claim, proof }).bytes);
+    byzantine.sendFrame(pbftFrameKinds.checkpoint, encodeFrame({ ...claim, proof }).bytes);
   t.ok(await byzantine.canOthersCertifyAndSettle());
   t.ok(checks > 0 && checks < 100, `${checks} checks`);
 });
@@ -233,8 +231,8 @@ t.test('rate limit: signed messages of one peer', async (t) => {
 t.test('rate limit: signatures in certificates of one peer', async (t) => {
   const byzantine = await ByzantinePeer.join(t, 3);
   const { channel } = byzantine.others[0]!;
-  while (channel.replica.lowWatermark === 0) await byzantine.canOthersCertifyAndSettle();
-  const { stableCheckpoint } = channel.replica;
+  while (channel.consensus.lowWatermark === 0) await byzantine.canOthersCertifyAndSettle();
+  const { stableCheckpoint } = channel.consensus;
   let checks = 0;
   for (const { key } of channel.config.consenters) {
     const { verify } = key;
@@ -244,19 +242,19 @@ t.test('rate limit: signatures in certificates of one peer', async (t) => {
     };
     Object.assign(key, { verify: count });
   }
-  const { ticks } = channel.replica;
+  const { ticks } = pbftStateOf(channel);
   const good = stableCheckpoint.signatures.filter(({ replica }) => replica !== byzantine.self);
   for (let i = 0; i < 200; i++) {
     const proof = randomBytes(64).toString('hex');
     const signatures = [...good, { replica: byzantine.self, proof }];
     const certificate = { ...stableCheckpoint, signatures };
     byzantine.sendFrame(
-      frameKinds.stableCheckpoint,
+      pbftFrameKinds.stableCheckpoint,
       encodeFrame({ kind: 'stable-checkpoint', certificate }).bytes,
     );
   }
-  await until(() => channel.replica.ticks > ticks);
-  const checksMax = 20 * (1 + channel.replica.ticks - ticks);
+  await until(() => pbftStateOf(channel).ticks > ticks);
+  const checksMax = 20 * (1 + pbftStateOf(channel).ticks - ticks);
   t.ok(checks > 0 && checks <= checksMax, `${checks} checks`);
 });
 
@@ -269,19 +267,19 @@ t.test('rate limit: requests of one peer for blocks', async (t) => {
     reads++;
     return read(number);
   };
-  const { ticks } = channel.replica;
+  const { ticks } = pbftStateOf(channel);
   for (let i = 0; i < 500; i++) {
     byzantine.sendFrame(frameKinds.blocksRequest, new ByteWriter(16).u64(0).u64(1).finish());
     await setImmediate();
   }
   t.ok(await byzantine.canOthersCertifyAndSettle());
-  t.ok(reads > 0 && reads <= channel.replica.ticks - ticks);
+  t.ok(reads > 0 && reads <= pbftStateOf(channel).ticks - ticks);
 });
 
 t.test('rate limit: requests of one peer for channel states', async (t) => {
   const byzantine = await ByzantinePeer.join(t, 3);
   const { channel, transport } = byzantine.others[0]!;
-  const { ticks, lowWatermark } = channel.replica;
+  const { ticks, lowWatermark } = pbftStateOf(channel);
   const { send } = transport;
   let answers = 0;
   transport.send = (peer, kind, bytes) => {
@@ -293,19 +291,19 @@ t.test('rate limit: requests of one peer for channel states', async (t) => {
     await setImmediate();
   }
   t.ok(await byzantine.canOthersCertifyAndSettle());
-  t.ok(answers > 0 && answers <= 1 + channel.replica.ticks - ticks, `${answers} answers`);
+  t.ok(answers > 0 && answers <= 1 + pbftStateOf(channel).ticks - ticks, `${answers} answers`);
 });
 
 t.test('rate limit: requests of one peer for view-changes', async (t) => {
   const byzantine = await ByzantinePeer.join(t, 0);
   t.ok(await byzantine.canOthersCertifyAndSettle(), 'without the first primary');
   const { channel, transport } = byzantine.others[0]!;
-  const { ticks, viewChanges } = channel.replica;
+  const { ticks, viewChanges } = pbftStateOf(channel);
   const { digest } = viewChanges[1]!;
   const { send } = transport;
   let answers = 0;
   transport.send = (peer, kind, bytes) => {
-    if (peer === byzantine.self && kind === frameKinds.viewChange) answers++;
+    if (peer === byzantine.self && kind === pbftFrameKinds.viewChange) answers++;
     return send.call(transport, peer, kind, bytes);
   };
   const wanted = encodeFrame({ kind: 'view-change-request', replica: 1, digest });
@@ -314,7 +312,7 @@ t.test('rate limit: requests of one peer for view-changes', async (t) => {
     await setImmediate();
   }
   t.ok(await byzantine.canOthersCertifyAndSettle());
-  t.ok(answers > 0 && answers <= 4 + channel.replica.ticks - ticks, `${answers} answers`);
+  t.ok(answers > 0 && answers <= 4 + pbftStateOf(channel).ticks - ticks, `${answers} answers`);
 });
 
 t.test('payload: attested batches use no more memory than pushed ones', async (t) => {
@@ -326,8 +324,8 @@ t.test('payload: attested batches use no more memory than pushed ones', async (t
     byzantine.attest(byzantine.batch({ number }, envelope));
   const { channel, bufferPool } = orderers[2]!;
   await until(() => bufferPool.usedBytes >= 2 ** 17);
-  const { ticks } = channel.replica;
-  await until(() => channel.replica.ticks > ticks + 20);
+  const { ticks } = pbftStateOf(channel);
+  await until(() => pbftStateOf(channel).ticks > ticks + 20);
   t.equal(bufferPool.usedBytes, 2 ** 17, 'twice the pool');
 });
 
@@ -338,7 +336,7 @@ async function joinAsPrimary(
 ): Promise<ByzantinePeer> {
   const byzantine = await ByzantinePeer.join(t, 0, options);
   await until(() =>
-    byzantine.others.every(({ channel }) => !channel.replica.isAwaitingPeerHistory),
+    byzantine.others.every(({ channel }) => !channel.consensus.isAwaitingPeerHistory),
   );
   return byzantine;
 }
@@ -355,7 +353,9 @@ function vote(byzantine: ByzantinePeer, sequence: number, digest: Digest): void 
 }
 
 const untilDecided = ({ cluster }: ByzantinePeer, peers: readonly number[], sequence: number) =>
-  until(() => peers.every((peer) => cluster.orderers[peer]!.channel.replica.decided === sequence));
+  until(() =>
+    peers.every((peer) => cluster.orderers[peer]!.channel.consensus.decided === sequence),
+  );
 
 t.test('consensus: an ID that took effect can be proposed again with other data', async (t) => {
   const byzantine = await joinAsPrimary(t);
@@ -437,20 +437,20 @@ t.test('payload: a badly signed batch that a new view chose is fetched', async (
   byzantine.push(batch);
   const references = [batch.reference];
   const digest = propose(byzantine, { content: 'batches', sequence: 1, time: 0, references });
-  await until(() => byzantine.others[0]!.channel.replica.lastVoted === 1);
+  await until(() => pbftStateOf(byzantine.others[0]!.channel).lastVoted === 1);
   for (const peer of [2, 3]) network.connect(0, peer);
   const claim = [{ sequence: 1, digest, view: 0 }];
-  const { stableCheckpoint: checkpoint } = byzantine.others[0]!.channel.replica;
+  const { stableCheckpoint: checkpoint } = byzantine.others[0]!.channel.consensus;
   const message = {
     ...({ kind: 'view-change', view: 1, from: 0, checkpoint, proof: '' } as const),
     ...{ prepared: claim, prePrepared: claim },
   };
   const proof = toHex(signers[0]!.sign(signedBody(byzantine.context, message)));
-  byzantine.sendFrame(frameKinds.viewChange, encodeFrame({ ...message, proof }).bytes);
+  byzantine.sendFrame(pbftFrameKinds.viewChange, encodeFrame({ ...message, proof }).bytes);
   t.ok(await byzantine.canOthersCertifyAndSettle());
   for (const { channel } of byzantine.others) {
     t.ok(channel.duplicates.find(batch.envelopeIds));
-    t.equal(channel.replica.view, 1);
+    t.equal(channel.consensus.view, 1);
   }
 });
 
@@ -479,7 +479,7 @@ t.test('consensus: references that took effect do not displace a waiting batch',
     propose(byzantine, { ...proposal, sequence, references });
   }
   await until(() =>
-    byzantine.others.every(({ channel }) => channel.replica.lastVoted === 2 + places),
+    byzantine.others.every(({ channel }) => pbftStateOf(channel).lastVoted === 2 + places),
   );
   t.ok(await byzantine.canOthersCertifyAndSettle());
 });

@@ -1,11 +1,13 @@
 /** Clusters of four orderers in one process, with transport, journal and store in memory. */
+
 import t, { type Test } from 'tap';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { Auditor } from '../../ledger/verify/audit.ts';
 import { Channel } from '../../orderer/channel/channel.ts';
-import { frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { memoryStore } from '../support/memory-store.ts';
+import { pbftStateOf } from '../support/pbft.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
 
@@ -60,7 +62,7 @@ t.test('certifier: missing signatures of many blocks are fetched with few reques
   };
   while (other.store.height <= 40)
     await other.channel.admission.submit(cluster.list('x'), certified);
-  await until(() => channel.replica.assembled === other.channel.replica.assembled);
+  await until(() => pbftStateOf(channel).assembled === pbftStateOf(other.channel).assembled);
   t.equal(store.height, 1);
   let requests = 0;
   other.channel.onFrame = (peer, kind, bytes) => {
@@ -148,7 +150,7 @@ t.test('recovery: no batch is lost by a power failure long after a checkpoint', 
   for (let i = 0; i < 4; i++) {
     await cluster.orderers[1]?.channel.admission.submit(cluster.list(...data), certified);
   }
-  t.equal(cluster.orderers[1]?.channel.replica.lowWatermark, 0);
+  t.equal(cluster.orderers[1]?.channel.consensus.lowWatermark, 0);
   const kept = [0, 1, 2, 3].map((self) => cluster.crash(self));
   for (const [self, parts] of kept.entries()) await cluster.start(self, parts);
   for (const self of [0, 1, 2, 3]) cluster.heal(self);
@@ -199,7 +201,7 @@ t.test('recovery: an orderer that lost its ledger fetches it again and keeps vot
   for (let i = 0; i < 9; i++) {
     await cluster.orderers[i % 4]?.channel.admission.submit(cluster.list(`${i}`), certified);
   }
-  await until(() => (cluster.orderers[2]?.channel.replica.lowWatermark ?? 0) >= 8);
+  await until(() => (cluster.orderers[2]?.channel.consensus.lowWatermark ?? 0) >= 8);
   const { journal } = cluster.crash(2);
   await cluster.start(2, { journal, store: memoryStore(nodeCrypto) });
   cluster.heal(2);
@@ -208,7 +210,7 @@ t.test('recovery: an orderer that lost its ledger fetches it again and keeps vot
     certified,
   );
   t.equal(after?.isComplete, true);
-  t.equal(cluster.orderers[2]?.channel.replica.recovering, false);
+  t.equal(cluster.orderers[2]?.channel.consensus.recovering, false);
   await agree(t, cluster);
 });
 
@@ -232,7 +234,7 @@ t.test('repair: a start repairs damaged blocks that it needs before it continues
   for (let i = 0; i < 9; i++) {
     await cluster.orderers[i % 4]?.channel.admission.submit(cluster.list(`${i}`), certified);
   }
-  await until(() => (cluster.orderers[3]?.channel.replica.lowWatermark ?? 0) >= 8);
+  await until(() => (cluster.orderers[3]?.channel.consensus.lowWatermark ?? 0) >= 8);
   const kept = cluster.crash(3);
   for (const number of [2, 3, 4]) kept.store.damage(number);
   await cluster.start(3, kept);
@@ -260,7 +262,7 @@ t.test(
       await cluster.orderers[2]?.channel.admission.submit(cluster.list(`more ${i}`), certified);
     }
     await agree(t, cluster);
-    t.equal(cluster.orderers[1]?.channel.replica.recovering, true);
+    t.equal(cluster.orderers[1]?.channel.consensus.recovering, true);
     const submitted = await cluster.orderers[1]?.channel.admission.submit(
       cluster.list('through it'),
       certified,

@@ -2,15 +2,16 @@
  * Fuzzing by one of four orderers: random bytes and corrupted real messages on every lane. The
  * others must continue, without exceptions and with bounded memory.
  */
+
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { decodeFrame, encodeFrame, frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { decodeFrame, encodeFrame } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { MessageAuthenticator } from '../../orderer/consensus/pbft/wire/message-authenticator.ts';
-import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
 import { ByzantinePeer, type LaneMessage } from '../support/byzantine-peer.ts';
 import { noopEquivocationDetector } from '../support/noop-equivocation.ts';
+import { allFrameKinds, boardRegisters } from '../support/pbft.ts';
 
 const rounds = 1500;
 /** Rounds between two checks that the others make progress. */
@@ -58,7 +59,7 @@ class FuzzSource {
   /** A random message on a random lane. */
   message(registerCount: number): LaneMessage {
     const bytes = this.bytes(this.below(400));
-    const kind = this.pick([...Object.values(frameKinds), 0, 99]);
+    const kind = this.pick([...allFrameKinds, 0, 99]);
     return this.pick<LaneMessage>([
       { lane: 'payload', bytes, split: this.below(bytes.length + 1) },
       { lane: 'proposal', bytes },
@@ -97,13 +98,14 @@ for (const self of [0, 3]) {
     const { context, cluster } = byzantine;
     const keys = cluster.signers.map(({ publicKeyPem }) => nodeCrypto.publicKey(publicKeyPem)!);
     const genesis = { sequence: 0, height: 1, tip: '', state: '', signatures: [] };
-    const authenticator = new MessageAuthenticator(
-      { ...context, quorum: 3 },
-      cluster.signers[self]!,
+    const authenticator = new MessageAuthenticator({
+      context,
+      quorum: 3,
+      signer: cluster.signers[self]!,
       keys,
-      genesis,
-      noopEquivocationDetector(),
-    );
+      epochStart: genesis,
+      equivocationDetector: noopEquivocationDetector(),
+    });
     const fuzz = new FuzzSource();
     for (let round = 1; round <= rounds; round++) {
       const recorded = fuzz.pick([...byzantine.lastReceived.values()]);

@@ -1,7 +1,7 @@
 import t from 'tap';
+import type { Batch } from '../../orderer/payload/batch.ts';
 import { BatchStore } from '../../orderer/payload/batch-store.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
-import type { Batch } from '../../orderer/types.ts';
 
 const limitsOf = (bytesPerOrigin: number, settledBytes: number) => ({
   bytesPerOrigin,

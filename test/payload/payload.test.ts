@@ -4,7 +4,7 @@ import t from 'tap';
 import { allocateColumns, type Scanner } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { encodeEnvelope, encodePayload, headerTypes } from '../../ledger/envelope.ts';
-import { frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import type { EquivocationDetector } from '../../orderer/evidence/equivocation.ts';
 import type { Journal } from '../../orderer/journal/journal.ts';
 import { sealBatch } from '../../orderer/payload/batch.ts';

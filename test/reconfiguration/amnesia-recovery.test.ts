@@ -32,7 +32,7 @@ async function loseVotes(cluster: TestCluster, self: number): Promise<void> {
 }
 
 const isVoting = (orderer: TestOrderer | undefined): boolean =>
-  orderer?.channel.replica.recovering === false;
+  orderer?.channel.consensus.recovering === false;
 
 t.test('amnesia recovery: an orderer votes again in a new epoch (H4)', async (t) => {
   const cluster = await startCluster(t);

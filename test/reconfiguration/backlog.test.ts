@@ -73,7 +73,7 @@ t.test('backlog: connected orderers that take no part are no quorum', async (t) 
   const orderer = cluster.orderers[0]!;
   for (const self of [2, 3]) cluster.orderers[self]!.channel.onConflict(1);
   void orderer.channel.admission.submit(cluster.list('waits'), { wait: 'admitted', timeoutMs: 0 });
-  await until(() => orderer.channel.replica.accepted === 1);
+  await until(() => orderer.channel.consensus.accepted === 1);
   t.notOk(orderer.epochs.watchNewestBlocks()(), 'the others may have certified the proposal');
   const seen = new Set<string>();
   await passTimeUntil(cluster, () => {

@@ -5,7 +5,7 @@ import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { Auditor } from '../../ledger/verify/audit.ts';
-import { recordKinds } from '../../orderer/consensus/pbft/wire/records.ts';
+import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
 
@@ -117,7 +117,7 @@ t.test('reconfiguration: orderers join, leave and are replaced (U4)', async (t) 
   t.match(refused?.item(0), { code: 'not-a-consenter' }, 'an observer accepts no transactions');
 
   await change(t, cluster, { consenters: members(cluster, [1, 2, 3, 4, 5]) });
-  await until(() => five.epochs.self === 4 && five.channel.replica.peers[0]?.connected === true);
+  await until(() => five.epochs.self === 4 && five.channel.consensus.peers[0]?.connected === true);
   await expectProgress(t, cluster, [1, 2, 3, 4, 5]);
 
   // Remove the first one: the positions of all others change.

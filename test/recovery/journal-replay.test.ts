@@ -3,11 +3,14 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { ChannelState } from '../../orderer/blocks/channel-state.ts';
 import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
+import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
-import { proposalDigest, viewChangeDigest } from '../../orderer/consensus/pbft/wire/codec.ts';
-import { encodeRecord, recordKinds } from '../../orderer/consensus/pbft/wire/records.ts';
+import { proposalDigest } from '../../orderer/consensus/pbft/wire/proposals.ts';
+import { encodeRecord } from '../../orderer/consensus/pbft/wire/records.ts';
+import { viewChangeDigest } from '../../orderer/consensus/pbft/wire/signed-messages.ts';
 import type { Proposal } from '../../orderer/consensus/types.ts';
 import { toHex } from '../../orderer/encoding/bytes.ts';
+import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
 
 const window = 8;
@@ -64,7 +67,7 @@ t.test(
           viewChange: (message) => viewChangeDigest(context, message),
         },
       },
-      replay.getState(context).core,
+      replay.getState(pbft.records, context).core as CoreRecord[],
       { certificate: certificate(0) },
     );
     const prepared = replica.slots.flatMap((slot) => slot?.prepared?.sequence ?? []);

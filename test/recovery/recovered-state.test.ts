@@ -1,11 +1,14 @@
 import t from 'tap';
+import type { Protocol } from '../../orderer/consensus/interface.ts';
 import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
+import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
 import type { Epoch } from '../../orderer/epoch/epoch.ts';
 import type { Journal } from '../../orderer/journal/journal.ts';
-import { JournalCompactor } from '../../orderer/recovery/recovered-state.ts';
+import { JournalCompactor } from '../../orderer/replica/journal-compactor.ts';
 import { configOf } from '../consensus/lockstep/lockstep.ts';
 
+const digest = 'ab'.repeat(32);
 const genesis = { sequence: 0, height: 1, tip: 'genesis', state: 'genesis', signatures: [] };
 
 t.test('journal compactor: removes only records below the stable checkpoint', async (t) => {
@@ -17,15 +20,21 @@ t.test('journal compactor: removes only records below the stable checkpoint', as
   };
   const replica = restore(configOf(4, 3), [], { certificate: genesis });
   replica.decided = 90;
-  const epoch = { config: { block: 0, settings: { window: 256 } } } as Epoch;
+  const epoch = {
+    protocol: pbft as Protocol,
+    config: { block: 0, settings: { window: 256 } },
+  } as Epoch;
   const compactor = new JournalCompactor(epoch, journal as Journal, replica, {
     stateAt: (sequence) => Uint8Array.of(sequence),
     beforeTrim: (sequence) => void calls.push(`keep batches above ${sequence}`),
     afterTrim: () => {},
   });
-  const stable: CoreRecord = { kind: 'stable', certificate: { ...genesis, sequence: 64 } };
-  compactor.beforePersist(stable);
+  const stable: CoreRecord = {
+    kind: 'stable',
+    certificate: { ...genesis, sequence: 64, tip: digest, state: digest },
+  };
+  compactor.append(stable);
   compactor.trim();
   compactor.trim();
-  t.strictSame(calls, ['append 64', 'keep batches above 63', 'trim 63']);
+  t.strictSame(calls, ['append 64', 'append 64', 'keep batches above 63', 'trim 63']);
 });

@@ -1,7 +1,7 @@
 /** Orderers that were disconnected or suspended while the others continued. */
 import t from 'tap';
 import type { Channel } from '../../orderer/channel/channel.ts';
-import { frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { floodWithFutureMessages } from './byzantine/floods.ts';
 import type { Attack } from './byzantine/interceptor.ts';
 import { withholdPayload } from './byzantine/selective-sending.ts';

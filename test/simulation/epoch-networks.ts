@@ -1,8 +1,3 @@
-/**
- * One network for each epoch: orderers of different epochs do not reach each other. This class uses
- * orderer IDs; the transports of an epoch use positions among its consenters.
- */
-import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
 import type { Epoch } from '../../orderer/epoch/epoch.ts';
 import { type NetworkOptions, SimulatedNetwork } from './simulated-network.ts';
 
@@ -21,7 +16,7 @@ export class EpochNetworks {
   }
 
   /** The consenters of an epoch and their network, which is created at the first call. */
-  networkOf({ id, config }: Epoch): EpochNetwork {
+  networkOf({ id, config, board }: Epoch): EpochNetwork {
     const key = Buffer.from(id).toString('hex');
     const existing = this.#networks.get(key);
     if (existing !== undefined) return existing;
@@ -31,7 +26,7 @@ export class EpochNetworks {
     const network = new SimulatedNetwork({
       ...this.#linkOptions,
       n: orderers.length,
-      registerCount: boardRegisters(orderers.length, config.settings.window),
+      registerCount: board.registerCount,
       drawLatencyMs: (from, to) => drawLatencyMs(ordererAt(from), ordererAt(to)),
       schedule: (position, delayMs, action) => schedule(ordererAt(position), delayMs, action),
       isByzantine: (position) => isByzantine(ordererAt(position)),

@@ -1,6 +1,6 @@
 /** Batches that a Byzantine orderer withholds or equivocates. */
 import t from 'tap';
-import { frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { equivocateBatches, resealBatch } from './byzantine/forged-ids.ts';
 import type { Attack, WireMessage } from './byzantine/interceptor.ts';
 import { Scenario } from './scenario.ts';

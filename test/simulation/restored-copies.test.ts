@@ -1,5 +1,7 @@
 /** Snapshots of the disks of several orderers are restored, while one orderer is intact. */
+
 import t from 'tap';
+import { pbftStateOf } from '../support/pbft.ts';
 import type { InjectedBug } from './injected-bugs.ts';
 import { Scenario } from './scenario.ts';
 
@@ -30,7 +32,7 @@ t.test('restored snapshots: do not vote if one orderer has later blocks', async 
   const scenario = await restoreSnapshots();
   const { height } = scenario;
   await scenario.waitUntil('the copies are recognised', () =>
-    copies.every((id) => scenario.orderers[id]!.channel?.replica.recovering === true),
+    copies.every((id) => scenario.orderers[id]!.channel?.consensus.recovering === true),
   );
   await scenario.waitUntil('the copies fetch the missing blocks', () =>
     copies.every((id) => scenario.heightOf(id) === height),
@@ -48,7 +50,9 @@ t.test('two certified chains: the orderers report both, and the intact one runs 
   });
   const { height } = scenario;
   await scenario.waitUntil('the orderers are up', () =>
-    scenario.orderers.every(({ channel }) => (channel?.replica.ticks ?? 0) > 1),
+    scenario.orderers.every(
+      ({ channel }) => channel !== undefined && pbftStateOf(channel).ticks > 1,
+    ),
   );
   // The intact orderer may find the conflict first, or the copies.
   const hasConflict = (): boolean =>

@@ -3,9 +3,11 @@
  * correct clocks, no random faults. The invariant checker is active, and a violation makes the next
  * call throw.
  */
+
 import { setImmediate } from 'node:timers/promises';
 import type { Channel } from '../../orderer/channel/channel.ts';
-import type { Replica } from '../../orderer/consensus/pbft/state.ts';
+import type { ConsensusStatus } from '../../orderer/consensus/status.ts';
+import { pbftStateOf } from '../support/pbft.ts';
 import { SimulatedClients } from './clients.ts';
 import type { ProfileOverrides } from './run-profile.ts';
 import { recover, type SimulationOptions } from './simulate.ts';
@@ -65,7 +67,9 @@ export class Scenario {
     for (const orderer of scenario.orderers) orderer.start();
     // Starting takes turns of the real event loop; virtual time must not run ahead of them.
     const isUp = ({ channel }: SimulatedOrderer): boolean =>
-      channel !== undefined && channel.replica.ticks > 1 && !channel.replica.isAwaitingPeerHistory;
+      channel !== undefined &&
+      pbftStateOf(channel).ticks > 1 &&
+      !channel.consensus.isAwaitingPeerHistory;
     while (!scenario.orderers.every(isUp)) {
       await setImmediate();
       await scenario.advance(1);
@@ -94,8 +98,8 @@ export class Scenario {
     return channel;
   }
 
-  replicaOf(id: number): Readonly<Replica> {
-    return this.channelOf(id).replica;
+  replicaOf(id: number): ConsensusStatus {
+    return this.channelOf(id).consensus;
   }
 
   /** Number of blocks that an orderer delivers, block 0 included. */
@@ -106,7 +110,7 @@ export class Scenario {
   /** The highest view of any correct orderer. */
   get view(): number {
     const correct = this.orderers.filter(({ isCorrect }) => isCorrect);
-    return Math.max(...correct.map(({ channel }) => channel?.replica.view ?? 0));
+    return Math.max(...correct.map(({ channel }) => channel?.consensus.view ?? 0));
   }
 
   /** Submits this many envelopes to one orderer. */

@@ -189,7 +189,7 @@ async function waitUntilRecovered(
 function isInOneView({ orderers }: SimulatedCluster): boolean {
   const views = orderers
     .filter(({ isCorrect, mayHaveAmnesia }) => isCorrect && !mayHaveAmnesia)
-    .flatMap(({ channel }) => (channel?.replica.config.self === -1 ? [] : [channel?.replica.view]));
+    .flatMap(({ channel }) => (channel?.consensus.self === -1 ? [] : [channel?.consensus.view]));
   return new Set(views).size <= 1;
 }
 
@@ -199,7 +199,7 @@ function isInOneView({ orderers }: SimulatedCluster): boolean {
  */
 function isIdle({ orderers }: SimulatedCluster): boolean {
   const isUndisturbed = ({ isCorrect, mayHaveAmnesia, channel }: SimulatedOrderer): boolean => {
-    const { view = 0, requestedView = 0, suspectedView = -1 } = channel?.replica ?? {};
+    const { view = 0, requestedView = 0, suspectedView = -1 } = channel?.consensus ?? {};
     return isCorrect && !mayHaveAmnesia && requestedView === view && suspectedView < view;
   };
   return (
@@ -211,10 +211,9 @@ function describeStall(cluster: SimulatedCluster, clients: SimulatedClients): st
   const ordererLines = cluster.orderers.map(({ id, isCorrect, mayHaveAmnesia, channel }) => {
     const state = isCorrect ? (mayHaveAmnesia ? 'amnesia' : 'correct') : 'Byzantine';
     if (channel === undefined) return `${id} (${state}) is down`;
-    const { view, requestedView, lowWatermark, decided, accepted, certified, newestCheckpoint } =
-      channel.replica;
+    const { view, requestedView, lowWatermark, decided, accepted, certified } = channel.consensus;
     const { height } = channel.deliver;
-    return `${id} (${state}): view ${view}/${requestedView} low ${lowWatermark} certified ${certified} decided ${decided} accepted ${accepted} newest ${newestCheckpoint.sequence} height ${height}${channel.isCatchingUp ? ', catching up' : ''}${channel.isBusy ? ', busy' : ''}`;
+    return `${id} (${state}): view ${view}/${requestedView} low ${lowWatermark} certified ${certified} decided ${decided} accepted ${accepted} height ${height}${channel.isCatchingUp ? ', catching up' : ''}${channel.isBusy ? ', busy' : ''}`;
   });
   return `not recovered after ${recoveryTimeoutMs} ms: ${clients.uncertifiedEnvelopes} envelopes not certified, ${clients.pendingLists} lists without answer\n  ${ordererLines.join('\n  ')}`;
 }

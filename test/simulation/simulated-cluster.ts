@@ -4,6 +4,7 @@
  * a real clock or real randomness. So the same seed gives the same run, and its trace the same
  * hash.
  */
+
 import { createHash } from 'node:crypto';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { makeReferenceBulk } from '../../ledger/bulk/reference.ts';
@@ -13,7 +14,9 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { type CodecContext, frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
+import type { CodecContext } from '../../orderer/consensus/interface.ts';
+import { pbftFrameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { codecContext, type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
 import { type Attack, Coalition } from './byzantine/interceptor.ts';
 import { EpochNetworks } from './epoch-networks.ts';
@@ -263,10 +266,10 @@ export class SimulatedCluster {
 
 /** Frames that are only sent in exceptional situations. */
 const frameEvents = new Map<number, string>([
-  [frameKinds.viewChange, 'view-change sent'],
-  [frameKinds.newView, 'new-view sent'],
+  [pbftFrameKinds.viewChange, 'view-change sent'],
+  [pbftFrameKinds.newView, 'new-view sent'],
   [frameKinds.payloadResponse, 'payload fetched'],
-  [frameKinds.proposalResponse, 'proposal fetched'],
-  [frameKinds.decided, 'decision sent'],
+  [pbftFrameKinds.proposalResponse, 'proposal fetched'],
+  [pbftFrameKinds.decided, 'decision sent'],
   [frameKinds.blocksResponse, 'blocks fetched'],
 ]);

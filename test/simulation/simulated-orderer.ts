@@ -12,6 +12,7 @@ import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.t
 import { type Environment, EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
+import { pbftStateOf } from '../support/pbft.ts';
 import { type AttackPlan, attacks, createInterceptor } from './byzantine/attacks.ts';
 import type { AttackSetup, Interceptor } from './byzantine/interceptor.ts';
 import { InterceptedTransport } from './intercepted-transport.ts';
@@ -72,7 +73,7 @@ export class SimulatedOrderer {
       signer: signers[this.id]!,
       random: random.byzantine,
       coalition,
-      getReplica: () => this.channel?.replica,
+      getReplica: () => this.channel && pbftStateOf(this.channel),
       send: (to, message) => this.#transport?.inject(to, message),
       now: () => eventQueue.now,
       schedule: (delayMs, action) => this.schedule(delayMs, action),
@@ -263,7 +264,7 @@ export class SimulatedOrderer {
   /** Ticks the channel: every tick while work is waiting, otherwise every tenth. */
   #runTick(epochs: EpochManager, tickCount: number, missedTicks: number): void {
     if (this.#process?.epochs !== epochs) return;
-    this.mayHaveAmnesia &&= epochs.channel.replica.recovering;
+    this.mayHaveAmnesia &&= epochs.channel.consensus.recovering;
     if (epochs.isBusy || tickCount % 10 === 0) {
       this.#transport?.poll();
       epochs.tick(missedTicks);

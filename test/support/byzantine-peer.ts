@@ -5,17 +5,14 @@
 import { allocateColumns } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import { type CodecContext, frameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
-import {
-  encodeRegister,
-  type Register,
-  registerIndex,
-} from '../../orderer/consenter/vote-board.ts';
+import type { CodecContext } from '../../orderer/consensus/interface.ts';
 import { toHex } from '../../orderer/encoding/bytes.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { codecContext } from '../../orderer/epoch/epoch.ts';
+import type { Batch } from '../../orderer/payload/batch.ts';
 import { type BatchHeader, sealBatch } from '../../orderer/payload/batch.ts';
 import type { PeerId, Receiver, Transport } from '../../orderer/transport/transport.ts';
-import type { Batch } from '../../orderer/types.ts';
+import { encodeRegister, type Register, registerIndex } from './pbft.ts';
 import { until } from './test-api.ts';
 import { TestCluster, type TestOrderer } from './test-cluster.ts';
 

@@ -1,8 +1,3 @@
-/**
- * A copy of the compiled project that speaks a made-up next version of the protocol: its status
- * message has a field more, and it sends a message of a new kind. The changes are those that
- * `docs/compatibility.md` asks for.
- */
 import {
   cpSync,
   mkdtempSync,
@@ -20,6 +15,8 @@ export const nextProtocol = newestProtocol + 1;
 /** Logged when a message of the new kind arrives. */
 export const greetingText = 'greeting received';
 
+const codec = 'consensus/pbft/wire/codec';
+
 /** Compiled file, the code that occurs in it once, and what replaces it. */
 const changes: readonly (readonly [file: string, was: string, becomes: string])[] = [
   [
@@ -27,47 +24,44 @@ const changes: readonly (readonly [file: string, was: string, becomes: string])[
     `newestProtocol = ${newestProtocol};`,
     `newestProtocol = ${nextProtocol};`,
   ],
+  [codec, 'stableCheckpoint: 25,', 'stableCheckpoint: 25, longerStatus: 1000,'],
+  ['encoding/frame-kinds', 'statement: 21,', 'statement: 21, greeting: 1001,'],
+  [codec, 'function encodeFrame(message)', 'function encodeFrame(message, protocol)'],
   [
-    'encoding/codec',
-    'stableCheckpoint: 25,',
-    'stableCheckpoint: 25, longerStatus: 1000, greeting: 1001,',
-  ],
-  ['encoding/codec', 'function encodeFrame(message)', 'function encodeFrame(message, protocol)'],
-  [
-    'encoding/codec',
-    'return { kind: frameKinds.status, bytes: writer.finish() };',
-    `if (protocol < ${nextProtocol}) return { kind: frameKinds.status, bytes: writer.finish() };
-     return { kind: frameKinds.longerStatus, bytes: writer.u32(7).finish() };`,
+    codec,
+    'return { kind: pbftFrameKinds.status, bytes: writer.finish() };',
+    `if (protocol < ${nextProtocol}) return { kind: pbftFrameKinds.status, bytes: writer.finish() };
+     return { kind: pbftFrameKinds.longerStatus, bytes: writer.u32(7).finish() };`,
   ],
   [
-    'encoding/codec',
-    'case frameKinds.status:',
-    `case frameKinds.longerStatus: {
+    codec,
+    'case pbftFrameKinds.status:',
+    `case pbftFrameKinds.longerStatus: {
        const status = readStatus(reader, context);
        return reader.u32() === 7 ? status : undefined;
      }
-     case frameKinds.status:`,
+     case pbftFrameKinds.status:`,
   ],
-  ['consenter/consenter', 'const { kind, bytes } = encodeFrame(message);', ''],
+  ['replica/replica-runner', 'const { kind, bytes } = protocol.messages.encodeFrame(message);', ''],
   [
-    'consenter/consenter',
-    'this.#transport.send(peer, kind, bytes);',
+    'replica/replica-runner',
+    'transport.send(peer, kind, bytes);',
     `{
-       const { protocol } = this.#transport.peerInfo(peer);
-       const { kind, bytes } = encodeFrame(message, protocol);
-       this.#transport.send(peer, kind, bytes);
+       const version = transport.peerInfo(peer).protocol;
+       const { kind, bytes } = protocol.messages.encodeFrame(message, version);
+       transport.send(peer, kind, bytes);
      }`,
   ],
   [
-    'channel',
-    'this.#consenter.onConnection(peer);',
-    `this.#consenter.onConnection(peer);
+    'channel/channel',
+    'this.#stages.replica.onConnection(peer);',
+    `this.#stages.replica.onConnection(peer);
      const { transport } = this.#dependencies;
      if (transport.isConnected(peer) && transport.peerInfo(peer).protocol >= ${nextProtocol})
        transport.send(peer, frameKinds.greeting, Uint8Array.of(1));`,
   ],
   [
-    'channel',
+    'channel/channel',
     'case frameKinds.payloadRequest:',
     `case frameKinds.greeting:
        this.#dependencies.log({ level: 'info', message: '${greetingText}', orderer: peer + 1 });

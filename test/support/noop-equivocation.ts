@@ -2,8 +2,12 @@
 import { EquivocationDetector } from '../../orderer/evidence/equivocation.ts';
 
 export function noopEquivocationDetector(): EquivocationDetector {
-  return new EquivocationDetector([], {
-    onEquivocation: () => undefined,
-    broadcast: () => undefined,
-  });
+  return new EquivocationDetector(
+    [],
+    {},
+    {
+      onEquivocation: () => undefined,
+      broadcast: () => undefined,
+    },
+  );
 }

@@ -5,9 +5,8 @@
  * Byzantine replica.
  */
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import type { Input } from '../../orderer/consensus/input.ts';
 import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
-import type { Effect } from '../../orderer/consensus/pbft/effect.ts';
+import type { Effect, Input } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Message, ViewChange } from '../../orderer/consensus/pbft/message.ts';
 import { nthHighest } from '../../orderer/consensus/pbft/quorum.ts';

@@ -5,13 +5,12 @@
  * advances too.
  */
 
-import type { Input } from '../input.ts';
-import type { ReplicaId, Sequence } from '../types.ts';
+import type { CheckpointCertificate, ReplicaId, Sequence } from '../types.ts';
 import { assignSequence, dropBatches, forgetOrdered, markOrdered } from './batch-pool.ts';
-import type { Effect } from './effect.ts';
+import type { Effect, Input } from './effect.ts';
 import { countOrdered } from './fairness.ts';
 import { assert } from './invariants.ts';
-import type { Checkpoint, CheckpointCertificate } from './message.ts';
+import type { Checkpoint } from './message.ts';
 import { agreedValue } from './quorum.ts';
 import { findSlot } from './slot.ts';
 import type { PendingCheckpoint, Replica } from './state.ts';

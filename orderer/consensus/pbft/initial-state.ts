@@ -1,7 +1,7 @@
 /** The state with which a replica enters an epoch. A restart uses `restore.ts`. */
 
+import type { CheckpointCertificate } from '../types.ts';
 import type { CoreConfig } from './config.ts';
-import type { CheckpointCertificate } from './message.ts';
 import type { Replica } from './state.ts';
 
 /** `certificate`: the checkpoint of ledger and channel state; sequence 0 for a new channel. */

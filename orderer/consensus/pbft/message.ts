@@ -1,12 +1,17 @@
 /**
  * The messages that replicas exchange about the order (protocol.md §3–§9). The sender is part of
  * the input, not of the message: the transport has authenticated it. Messages that must convince
- * third parties carry a signature in `proof`, which the shell adds and verifies.
+ * third parties carry a signature in `proof`, which `wire/message-authenticator.ts` adds and verifies.
  */
-import type { Digest, Proposal, ReplicaId, Sequence, View } from '../types.ts';
-
-/** A signature, opaque to the core. Empty until the message is signed. */
-export type Proof = string;
+import type {
+  CheckpointCertificate,
+  Digest,
+  Proof,
+  Proposal,
+  ReplicaId,
+  Sequence,
+  View,
+} from '../types.ts';
 
 /** The primary's proposal for one sequence. Not a vote. */
 export type PrePrepare = {
@@ -48,18 +53,6 @@ export type Checkpoint = {
   /** Digest of the channel state (`blocks/channel-state.ts`). */
   readonly state: Digest;
   readonly proof: Proof;
-};
-
-/**
- * A quorum of equal checkpoints. The one at the start of an epoch has no signatures: all replicas
- * derive it.
- */
-export type CheckpointCertificate = {
-  readonly sequence: Sequence;
-  readonly height: number;
-  readonly tip: Digest;
-  readonly state: Digest;
-  readonly signatures: readonly { readonly replica: ReplicaId; readonly proof: Proof }[];
 };
 
 /** A digest, and the highest view in which the sender prepared (P) or pre-prepared (Q) it. */
@@ -143,6 +136,9 @@ export type StableCheckpoint = {
   readonly kind: 'stable-checkpoint';
   readonly certificate: CheckpointCertificate;
 };
+
+/** The messages that must convince third parties. */
+export type SignedMessage = Checkpoint | ViewChange | NewView;
 
 export type Message =
   | PrePrepare

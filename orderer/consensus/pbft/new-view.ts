@@ -5,20 +5,14 @@
  * view-changes: a backup requests those that it lacks (`data-requests.ts`).
  */
 
-import type { Digest, ReplicaId, Sequence } from '../types.ts';
+import type { CheckpointCertificate, Digest, ReplicaId, Sequence } from '../types.ts';
 import { freeUndecided } from './batch-pool.ts';
 import { onCheckpointCertificate } from './checkpoint.ts';
 import type { CoreConfig } from './config.ts';
 import type { Effect } from './effect.ts';
 import { resetFairness } from './fairness.ts';
 import { assert } from './invariants.ts';
-import type {
-  CheckpointCertificate,
-  Entry,
-  NewView,
-  ViewChange,
-  ViewChangeRequest,
-} from './message.ts';
+import type { Entry, NewView, ViewChange, ViewChangeRequest } from './message.ts';
 import { nullProposal } from './pre-prepare.ts';
 import { nonVotingReason } from './rollback-check.ts';
 import { type Peer, primaryOf, type Replica } from './state.ts';

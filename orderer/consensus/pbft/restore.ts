@@ -4,14 +4,14 @@
  * journalled: other replicas send them again.
  */
 
-import type { Digest } from '../types.ts';
+import type { CheckpointCertificate, Digest } from '../types.ts';
 import { raiseLowWatermark } from './checkpoint.ts';
 import { recordPrepared } from './commit.ts';
 import type { CoreConfig } from './config.ts';
 import type { CoreRecord } from './effect.ts';
 import { initialState } from './initial-state.ts';
 import { assert } from './invariants.ts';
-import type { CheckpointCertificate, NewView, ViewChange } from './message.ts';
+import type { NewView, ViewChange } from './message.ts';
 import { computeViewStart, installView } from './new-view.ts';
 import { recordPrePrepared } from './prepare.ts';
 import { boardOf, getOrCreateSlot } from './slot.ts';

@@ -4,11 +4,18 @@
  * `initial-state.ts` creates it, `restore.ts` rebuilds it from the journal.
  */
 
-import type { Digest, Proposal, Reference, ReplicaId, Sequence, View } from '../types.ts';
+import type {
+  CheckpointCertificate,
+  Digest,
+  Proposal,
+  Reference,
+  ReplicaId,
+  Sequence,
+  View,
+} from '../types.ts';
 import type { CoreConfig } from './config.ts';
 import type {
   Checkpoint,
-  CheckpointCertificate,
   Commit,
   Entry,
   NewView,

@@ -5,7 +5,6 @@
  * executes the effects.
  */
 
-import type { Input } from '../input.ts';
 import type { ReplicaId } from '../types.ts';
 import { advance, advanceFrom } from './advance.ts';
 import { dropBatches, onReady } from './batch-pool.ts';
@@ -18,7 +17,7 @@ import {
   onViewChangeRequest,
   requestMissing,
 } from './data-requests.ts';
-import type { Effect } from './effect.ts';
+import type { Effect, Input } from './effect.ts';
 import { explainStandstill } from './explain.ts';
 import { checkInvariants } from './invariants.ts';
 import type { Message } from './message.ts';

@@ -2,9 +2,9 @@
  * Checks the safety of correct replicas. Shares no code with the core: it sees only the messages
  * that leave a replica, its decisions, and the records that are durable at that moment.
  */
-import type { CoreRecord, FaultReport } from '../../../orderer/consensus/pbft/effect.ts';
+import type { CoreRecord } from '../../../orderer/consensus/pbft/effect.ts';
 import type { Message } from '../../../orderer/consensus/pbft/message.ts';
-import type { Digest, ReplicaId, Sequence } from '../../../orderer/consensus/types.ts';
+import type { Digest, FaultReport, ReplicaId, Sequence } from '../../../orderer/consensus/types.ts';
 
 export class CoreChecker {
   readonly #byzantine: ReadonlySet<ReplicaId>;

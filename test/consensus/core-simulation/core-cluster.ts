@@ -4,10 +4,16 @@
  * submitted batches. `random-run.ts` uses it.
  */
 import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
-import type { Input } from '../../../orderer/consensus/input.ts';
 import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
-import type { CheckpointCertificate, Message } from '../../../orderer/consensus/pbft/message.ts';
-import type { Digest, Reference, ReplicaId, Sequence } from '../../../orderer/consensus/types.ts';
+import type { Input } from '../../../orderer/consensus/pbft/effect.ts';
+import type { Message } from '../../../orderer/consensus/pbft/message.ts';
+import type {
+  CheckpointCertificate,
+  Digest,
+  Reference,
+  ReplicaId,
+  Sequence,
+} from '../../../orderer/consensus/types.ts';
 import { type ByzantineStrategy, twin } from './byzantine-strategies.ts';
 import { CoreChecker } from './core-checker.ts';
 import { Random } from './random.ts';

@@ -2,8 +2,13 @@
  * Replaces `blocks/` and the ledger in simulations of the core. The chain is a function of the
  * decided order, so all replicas share one object.
  */
-import type { CheckpointCertificate } from '../../../orderer/consensus/pbft/message.ts';
-import type { Digest, Proposal, Reference, ReplicaId } from '../../../orderer/consensus/types.ts';
+import type {
+  CheckpointCertificate,
+  Digest,
+  Proposal,
+  Reference,
+  ReplicaId,
+} from '../../../orderer/consensus/types.ts';
 
 export type ChainPoint = Omit<CheckpointCertificate, 'signatures'> & {
   /** Digests of the batches that took effect. */

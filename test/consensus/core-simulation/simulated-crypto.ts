@@ -5,12 +5,16 @@
 import type { Digests } from '../../../orderer/consensus/pbft/config.ts';
 import type {
   Checkpoint,
-  CheckpointCertificate,
   Message,
   NewView,
   ViewChange,
 } from '../../../orderer/consensus/pbft/message.ts';
-import type { Digest, Proposal, ReplicaId } from '../../../orderer/consensus/types.ts';
+import type {
+  CheckpointCertificate,
+  Digest,
+  Proposal,
+  ReplicaId,
+} from '../../../orderer/consensus/types.ts';
 
 export type SignedMessage = Checkpoint | ViewChange | NewView;
 

@@ -4,14 +4,19 @@
  * `effect.ts` requires, and loses everything that is not durable in a crash.
  */
 
-import type { Input } from '../../../orderer/consensus/input.ts';
 import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
-import type { CoreRecord, Effect } from '../../../orderer/consensus/pbft/effect.ts';
-import type { CheckpointCertificate, Message } from '../../../orderer/consensus/pbft/message.ts';
+import type { CoreRecord, Effect, Input } from '../../../orderer/consensus/pbft/effect.ts';
+import type { Message } from '../../../orderer/consensus/pbft/message.ts';
 import { restore, retainedRecords } from '../../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
 import { isIdle, step } from '../../../orderer/consensus/pbft/step.ts';
-import type { Digest, Reference, ReplicaId, Sequence } from '../../../orderer/consensus/types.ts';
+import type {
+  CheckpointCertificate,
+  Digest,
+  Reference,
+  ReplicaId,
+  Sequence,
+} from '../../../orderer/consensus/types.ts';
 import type { SimulatedCoreCluster } from './core-cluster.ts';
 import type { ChainPoint } from './simulated-chain.ts';
 

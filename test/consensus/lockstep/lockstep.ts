@@ -4,9 +4,8 @@
  * is one decision, and that no correct replica is reported as faulty.
  */
 import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
-import type { Input } from '../../../orderer/consensus/input.ts';
 import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
-import type { Effect } from '../../../orderer/consensus/pbft/effect.ts';
+import type { Effect, Input } from '../../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../../orderer/consensus/pbft/initial-state.ts';
 import type { Message } from '../../../orderer/consensus/pbft/message.ts';
 import { findSlot } from '../../../orderer/consensus/pbft/slot.ts';

@@ -1,16 +1,18 @@
 import t from 'tap';
 import { referenceBulk } from '../../../ledger/bulk/reference.ts';
+import type { CodecContext } from '../../../orderer/consensus/interface.ts';
 import {
-  type CodecContext,
   decodeFrame,
-  decodePrePrepare,
   encodeFrame,
-  encodePrePrepare,
   type FrameMessage,
-  proposalDigest,
-  signedBody,
 } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import {
+  decodePrePrepare,
+  encodePrePrepare,
+  proposalDigest,
+} from '../../../orderer/consensus/pbft/wire/proposals.ts';
 import { decodeRecord, encodeRecord } from '../../../orderer/consensus/pbft/wire/records.ts';
+import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
 import type { Proposal } from '../../../orderer/consensus/types.ts';
 
 const context: CodecContext = {

@@ -7,20 +7,19 @@
 import t from 'tap';
 import { referenceBulk } from '../../../ledger/bulk/reference.ts';
 import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
+import type { CodecContext } from '../../../orderer/consensus/interface.ts';
 import type { Effect } from '../../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../../orderer/consensus/pbft/initial-state.ts';
-import type { Message, ViewChange } from '../../../orderer/consensus/pbft/message.ts';
+import type {
+  Message,
+  SignedMessage,
+  ViewChange,
+} from '../../../orderer/consensus/pbft/message.ts';
 import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
 import { step } from '../../../orderer/consensus/pbft/step.ts';
-import {
-  type CodecContext,
-  proposalDigest,
-  viewChangeDigest,
-} from '../../../orderer/consensus/pbft/wire/codec.ts';
-import {
-  MessageAuthenticator,
-  type SignedMessage,
-} from '../../../orderer/consensus/pbft/wire/message-authenticator.ts';
+import { MessageAuthenticator } from '../../../orderer/consensus/pbft/wire/message-authenticator.ts';
+import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.ts';
+import { viewChangeDigest } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
 import type { Digest, Proposal, Reference } from '../../../orderer/consensus/types.ts';
 import { Keyring } from '../../simulation/keys.ts';
 import { noopEquivocationDetector } from '../../support/noop-equivocation.ts';
@@ -53,13 +52,14 @@ function authenticatorsOf(
   const certificate = { ...pointOf(from.sequence), signatures: [] };
   return signers.map(
     (signer) =>
-      new MessageAuthenticator(
-        { ...context, ...byzantineFaultModel(n) },
+      new MessageAuthenticator({
+        context,
+        quorum: byzantineFaultModel(n).quorum,
         signer,
         keys,
-        certificate,
-        noopEquivocationDetector(),
-      ),
+        epochStart: certificate,
+        equivocationDetector: noopEquivocationDetector(),
+      }),
   );
 }
 

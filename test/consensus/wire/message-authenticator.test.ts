@@ -1,8 +1,8 @@
 import t from 'tap';
 import { referenceBulk } from '../../../ledger/bulk/reference.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
-import type { CheckpointCertificate } from '../../../orderer/consensus/pbft/message.ts';
 import { MessageAuthenticator } from '../../../orderer/consensus/pbft/wire/message-authenticator.ts';
+import type { CheckpointCertificate } from '../../../orderer/consensus/types.ts';
 import { noopEquivocationDetector } from '../../support/noop-equivocation.ts';
 
 const signers = Array.from({ length: 4 }, () => generateSigner('ed25519').signer);
@@ -10,7 +10,6 @@ const keys = signers.map(({ publicKeyPem }) => nodeCrypto.publicKey(publicKeyPem
 const context = {
   epoch: new Uint8Array(32),
   n: 4,
-  quorum: 3,
   window: 16,
   referencesMax: 4,
   sha256: referenceBulk.sha256,
@@ -21,13 +20,14 @@ const point = { sequence: 8, height: 5, tip: digest, state: digest };
 
 function certificate(): CheckpointCertificate {
   const signatures = signers.slice(0, 3).map((signer, replica) => {
-    const authenticator = new MessageAuthenticator(
+    const authenticator = new MessageAuthenticator({
       context,
+      quorum: 3,
       signer,
       keys,
-      start,
-      noopEquivocationDetector(),
-    );
+      epochStart: start,
+      equivocationDetector: noopEquivocationDetector(),
+    });
     return {
       replica,
       proof: authenticator.sign({ kind: 'checkpoint', ...point, proof: '' }).proof,
@@ -39,13 +39,14 @@ function certificate(): CheckpointCertificate {
 t.test(
   'message authenticator: a checkpoint certificate needs a quorum of signatures',
   async (t) => {
-    const authenticator = new MessageAuthenticator(
+    const authenticator = new MessageAuthenticator({
       context,
-      signers[3]!,
+      quorum: 3,
+      signer: signers[3]!,
       keys,
-      start,
-      noopEquivocationDetector(),
-    );
+      epochStart: start,
+      equivocationDetector: noopEquivocationDetector(),
+    });
     const valid = certificate();
     t.notOk(authenticator.verifyCertificate({ ...valid, signatures: valid.signatures.slice(1) }));
     t.ok(authenticator.verifyCertificate(valid));
@@ -56,13 +57,14 @@ t.test(
 t.test(
   'message authenticator: the cache does not admit other signatures of a checkpoint',
   async (t) => {
-    const authenticator = new MessageAuthenticator(
+    const authenticator = new MessageAuthenticator({
       context,
-      signers[3]!,
+      quorum: 3,
+      signer: signers[3]!,
       keys,
-      start,
-      noopEquivocationDetector(),
-    );
+      epochStart: start,
+      equivocationDetector: noopEquivocationDetector(),
+    });
     const valid = certificate();
     t.ok(authenticator.verifyCertificate(valid));
     const forged = valid.signatures.map(({ replica }) => ({ replica, proof: 'ab'.repeat(64) }));

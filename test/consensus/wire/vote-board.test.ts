@@ -1,12 +1,14 @@
 import t from 'tap';
+import { voteCodec } from '../../../orderer/consensus/pbft/wire/votes.ts';
+import { RegisterVersions, VoteBoard } from '../../../orderer/encoding/vote-board.ts';
+import { registerBytes } from '../../../rdma-binding/interface.ts';
 import {
   boardRegisters,
   decodeRegister,
   encodeRegister,
   type Register,
-  RegisterVersions,
   registerIndex,
-} from '../../../orderer/consenter/vote-board.ts';
+} from '../../support/pbft.ts';
 
 const digest = 'ab'.repeat(32);
 const window = 256;
@@ -41,17 +43,28 @@ t.test('vote board: a register at another index is invalid', async (t) => {
 
 t.test('vote board: a register is replaced only by a newer one (S29 R44)', async (t) => {
   const versions = new RegisterVersions(boardRegisters(4, window));
-  const vote = (sequence: number, view: number): Register => ({
-    kind: 'prepare',
-    view,
-    sequence,
-    digest,
-  });
-  t.ok(versions.tryAdvance(1, vote(1, 3)));
-  t.ok(versions.tryAdvance(1, vote(1, 3)), 'the same again');
-  t.notOk(versions.tryAdvance(1, vote(1, 2)));
-  t.ok(versions.tryAdvance(1, vote(257, 0)), 'a higher sequence in a lower view');
-  t.notOk(versions.tryAdvance(1, vote(1, 9)));
+  t.ok(versions.tryAdvance(1, 1, 3));
+  t.ok(versions.tryAdvance(1, 1, 3), 'the same again');
+  t.notOk(versions.tryAdvance(1, 1, 2));
+  t.ok(versions.tryAdvance(1, 257, 0), 'a higher sequence in a lower view');
+  t.notOk(versions.tryAdvance(1, 1, 9));
   versions.reset();
-  t.ok(versions.tryAdvance(1, vote(1, 9)), 'after a reconnect');
+  t.ok(versions.tryAdvance(1, 1, 9), 'after a reconnect');
 });
+
+t.test('vote board: PBFT fits the registers of the transport', async (t) => {
+  t.equal(voteCodec.registerBytes, registerBytes);
+});
+
+t.test(
+  'vote board: attestations follow the sections of any protocol, in its register size',
+  async (t) => {
+    const board = new VoteBoard({ sections: 1, registerBytes: 96 }, 4, window);
+    const attestation = { kind: 'attest', origin: 0, incarnation: 2, number: 5, digest } as const;
+    const index = board.attestationIndex(attestation);
+    const bytes = board.encodeAttestation(attestation);
+    t.strictSame([board.registerCount, index, bytes.length], [5 * window, window + 5, 96]);
+    t.strictSame([board.isVote(window - 1), board.isVote(window)], [true, false]);
+    t.strictSame(board.decodeAttestation(index, bytes), attestation);
+  },
+);

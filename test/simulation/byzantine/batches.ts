@@ -1,8 +1,9 @@
 /** Attacks with batches: invalid signatures, late payload, reused batch IDs. */
 
-import { frameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import type { Proposal, Reference, Sequence } from '../../../orderer/consensus/types.ts';
 import { toHex } from '../../../orderer/encoding/bytes.ts';
+import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { envelopesOffset, signatureOf } from '../../../orderer/payload/batch.ts';
 import { type PayloadMessage, resealBatch } from './forged-ids.ts';
 import {
@@ -63,7 +64,7 @@ export function voteForDroppedBatches(setup: AttackSetup): AttackHooks {
   const count = setup.settings.batchEnvelopesMax;
   return {
     transformSent(peer, message) {
-      if (message.lane === 'frame' && message.kind !== frameKinds.newView) return [];
+      if (message.lane === 'frame' && message.kind !== pbftFrameKinds.newView) return [];
       if (message.lane !== 'payload')
         return delayedVotes.transformSent?.(peer, message) ?? [message];
       const { number } = resealBatch(setup, message, {}).reference;

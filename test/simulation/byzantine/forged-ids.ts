@@ -4,10 +4,10 @@
  */
 import { identifierHeader } from '../../../ledger/certificate.ts';
 import { signatureFrame } from '../../../orderer/blocks/certifier.ts';
-import { frameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
+import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
+import type { Batch } from '../../../orderer/payload/batch.ts';
 import { type BatchHeader, sealBatch } from '../../../orderer/payload/batch.ts';
-import type { Batch } from '../../../orderer/types.ts';
 import {
   type AttackHooks,
   type AttackSetup,

@@ -80,6 +80,6 @@ export async function measureService(
   for (const startMs of pendingSince)
     longestWaitMs = Math.max(longestWaitMs, eventQueue.now - startMs);
   if (cluster.failures.length > 0) throw new Error(cluster.failures.join('\n'));
-  const views = Math.max(...orderers.map(({ channel }) => channel?.replica.view ?? 0));
+  const views = Math.max(...orderers.map(({ channel }) => channel?.consensus.view ?? 0));
   return { envelopes: checker.envelopes - envelopesBefore, longestWaitMs, views };
 }

@@ -7,6 +7,7 @@
 import type { BulkOperations } from '../../../ledger/bulk/bulk.ts';
 import type { ChannelSettings } from '../../../ledger/config/settings.ts';
 import type { Signer } from '../../../ledger/crypto/crypto.ts';
+import type { CodecContext } from '../../../orderer/consensus/interface.ts';
 import type {
   Checkpoint,
   Commit,
@@ -18,23 +19,24 @@ import type {
 import { primaryOf, type Replica } from '../../../orderer/consensus/pbft/state.ts';
 import { timeoutTicks } from '../../../orderer/consensus/pbft/suspicion.ts';
 import {
-  type CodecContext,
   decodeFrame,
-  decodePrePrepare,
   encodeFrame,
-  encodePrePrepare,
   type FrameMessage,
-  signedBody,
 } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import {
+  decodePrePrepare,
+  encodePrePrepare,
+} from '../../../orderer/consensus/pbft/wire/proposals.ts';
+import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
 import type { Digest, Proposal, View } from '../../../orderer/consensus/types.ts';
+import { toHex } from '../../../orderer/encoding/bytes.ts';
+import type { PeerId } from '../../../orderer/transport/transport.ts';
 import {
   decodeRegister,
   encodeRegister,
   type Register,
   registerIndex,
-} from '../../../orderer/consenter/vote-board.ts';
-import { toHex } from '../../../orderer/encoding/bytes.ts';
-import type { PeerId } from '../../../orderer/transport/transport.ts';
+} from '../../support/pbft.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 
 /** One message from one orderer to another. */

@@ -1,8 +1,10 @@
 /** Attacks with malformed messages: corrupt bytes, replays, wrong numbers, invalid signatures. */
 
-import { frameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import { ByteWriter } from '../../../orderer/encoding/bytes.ts';
+import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { signatureOf } from '../../../orderer/payload/batch.ts';
+import { allFrameKinds } from '../../support/pbft.ts';
 import {
   type AttackHooks,
   type AttackSetup,
@@ -27,7 +29,7 @@ export function corruptMessages({ random }: AttackSetup): AttackHooks {
     if (corruption === 0 || lane === 'register' || lane === 'payload')
       return { ...message, bytes: flipBit(bytes) };
     if (corruption === 1 && lane === 'frame')
-      return { ...message, kind: random.pick(Object.values(frameKinds)) };
+      return { ...message, kind: random.pick(allFrameKinds) };
     if (corruption === 2) return { ...message, bytes: bytes.slice(0, random.below(bytes.length)) };
     return { ...message, bytes: Buffer.concat([bytes, random.bytes(1 + random.below(40))]) };
   };
@@ -76,9 +78,9 @@ function smallNumberOffsets(bytes: Uint8Array): number[] {
 
 /** Frames that are signed as a whole, with the signature at the end. */
 const signedFrames = new Map<number, string>([
-  [frameKinds.checkpoint, 'checkpoint'],
-  [frameKinds.viewChange, 'view-change'],
-  [frameKinds.newView, 'new-view'],
+  [pbftFrameKinds.checkpoint, 'checkpoint'],
+  [pbftFrameKinds.viewChange, 'view-change'],
+  [pbftFrameKinds.newView, 'new-view'],
 ]);
 
 /** Changes bytes and signs the message again, so that only the content is wrong. */

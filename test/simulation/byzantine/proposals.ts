@@ -1,7 +1,9 @@
 /** Attacks of a primary: what it proposes, when, and to whom. */
+
 import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
 import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
-import { frameKinds, proposalDigest } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.ts';
 import type { Proposal, Reference } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
 import {
@@ -90,7 +92,7 @@ export function neverPropose(): AttackHooks {
     transformSent(_to, message) {
       const isPrimaryMessage =
         message.lane === 'proposal' ||
-        (message.lane === 'frame' && message.kind === frameKinds.newView);
+        (message.lane === 'frame' && message.kind === pbftFrameKinds.newView);
       return isPrimaryMessage ? [] : [message];
     },
   };

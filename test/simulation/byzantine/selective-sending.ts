@@ -1,5 +1,6 @@
 /** Attacks by omission: valid messages that only some peers receive. */
-import { frameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import {
   type AttackHooks,
   type AttackSetup,
@@ -34,11 +35,11 @@ export function sendSelectively(setup: AttackSetup): AttackHooks {
 /** Steps of the protocol that peers wait for. */
 const omittedSteps: readonly ((kind: string) => boolean)[] = [
   (kind) => kind === 'commit',
-  (kind) => kind === `frame ${frameKinds.newView}`,
+  (kind) => kind === `frame ${pbftFrameKinds.newView}`,
   (kind) => kind === `frame ${frameKinds.payloadResponse}` || kind === 'payload',
-  (kind) => kind === `frame ${frameKinds.checkpoint}`,
-  (kind) => kind === `frame ${frameKinds.viewChange}`,
-  (kind) => kind === `frame ${frameKinds.proposalResponse}`,
+  (kind) => kind === `frame ${pbftFrameKinds.checkpoint}`,
+  (kind) => kind === `frame ${pbftFrameKinds.viewChange}`,
+  (kind) => kind === `frame ${pbftFrameKinds.proposalResponse}`,
   () => true,
 ];
 

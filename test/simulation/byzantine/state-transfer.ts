@@ -5,7 +5,7 @@ import {
   encodeBlocksResponse,
 } from '../../../orderer/catch-up/peer-source.ts';
 import type { Checkpoint } from '../../../orderer/consensus/pbft/message.ts';
-import { frameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import {
   type AttackHooks,
   type AttackSetup,

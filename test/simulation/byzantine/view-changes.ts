@@ -10,7 +10,8 @@ import type {
   ViewChange,
 } from '../../../orderer/consensus/pbft/message.ts';
 import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
-import { proposalDigest, viewChangeDigest } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.ts';
+import { viewChangeDigest } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
 import type { Digest } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
 import {

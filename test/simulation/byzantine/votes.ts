@@ -3,9 +3,10 @@ import { signedBytes } from '../../../ledger/certificate.ts';
 import { signatureFrame } from '../../../orderer/blocks/certifier.ts';
 import type { Commit, Prepare } from '../../../orderer/consensus/pbft/message.ts';
 import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
-import { frameKinds, proposalDigest } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.ts';
 import type { Digest } from '../../../orderer/consensus/types.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
+import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import {
   type AttackHooks,
   type AttackSetup,

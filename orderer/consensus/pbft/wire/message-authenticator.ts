@@ -3,49 +3,52 @@
  * new-views (protocol.md §1). All other messages are authenticated by the transport only.
  */
 
-import type { PublicKey, Signer } from '../../../../ledger/crypto/crypto.ts';
 import { fromHex, toHex } from '../../../encoding/bytes.ts';
-import type { EquivocationDetector } from '../../../evidence/equivocation.ts';
-import type { ReplicaId } from '../../types.ts';
-import type { Checkpoint, CheckpointCertificate, NewView, ViewChange } from '../message.ts';
-import { type CodecContext, encodeCertificate, signedBody } from './codec.ts';
-
-export type SignedMessage = Checkpoint | ViewChange | NewView;
+import type { Authenticator, AuthenticatorDependencies } from '../../interface.ts';
+import type { CheckpointCertificate, ReplicaId } from '../../types.ts';
+import type { Message, SignedMessage } from '../message.ts';
+import { encodeCertificate, signedBody } from './signed-messages.ts';
 
 /** Size of the cache of valid certificates. Each verification checks a quorum of signatures. */
 const verifiedCertificatesMax = 64;
 
-export class MessageAuthenticator {
-  readonly #context: CodecContext & { readonly quorum: number };
-  readonly #signer: Signer;
-  readonly #keys: readonly PublicKey[];
-  /** The checkpoint at the start of the epoch, valid without signatures: all replicas derive it. */
-  readonly #epochStart: CheckpointCertificate;
-  readonly #equivocationDetector: EquivocationDetector;
+export class MessageAuthenticator implements Authenticator<Message> {
+  readonly #dependencies: AuthenticatorDependencies;
   readonly #verifiedCertificates = new Set<string>();
 
-  constructor(
-    context: CodecContext & { readonly quorum: number },
-    signer: Signer,
-    keys: readonly PublicKey[],
-    epochStart: CheckpointCertificate,
-    equivocationDetector: EquivocationDetector,
-  ) {
-    this.#context = context;
-    this.#signer = signer;
-    this.#keys = keys;
-    this.#epochStart = epochStart;
-    this.#equivocationDetector = equivocationDetector;
+  constructor(dependencies: AuthenticatorDependencies) {
+    this.#dependencies = dependencies;
   }
 
-  sign<M extends SignedMessage>(message: M): M {
-    const proof = toHex(this.#signer.sign(signedBody(this.#context, message)));
-    return { ...message, proof };
+  sign<M extends Message>(message: M): M {
+    const { context, signer } = this.#dependencies;
+    return { ...message, proof: toHex(signer.sign(signedBody(context, message as SignedMessage))) };
+  }
+
+  countSignatures(message: Message): number {
+    if (message.kind === 'stable-checkpoint') return message.certificate.signatures.length;
+    if (message.kind === 'view-change') return 1 + message.checkpoint.signatures.length;
+    return message.kind === 'checkpoint' || message.kind === 'new-view' ? 1 : 0;
+  }
+
+  isAuthentic(from: ReplicaId, message: Message): boolean {
+    switch (message.kind) {
+      case 'checkpoint':
+        return this.verify(from, message);
+      case 'new-view':
+        return this.verify(message.view % this.#dependencies.context.n, message);
+      case 'view-change':
+        return this.verify(message.from, message);
+      case 'stable-checkpoint':
+        return this.verifyCertificate(message.certificate);
+      default:
+        return true;
+    }
   }
 
   /** True if `signer` signed the message, and a checkpoint certificate in it is valid. */
   verify(signer: ReplicaId, message: SignedMessage): boolean {
-    const signedBytes = signedBody(this.#context, message);
+    const signedBytes = signedBody(this.#dependencies.context, message);
     if (!this.#isValidSignature(signer, signedBytes, message.proof)) return false;
     return message.kind !== 'view-change' || this.verifyCertificate(message.checkpoint);
   }
@@ -53,7 +56,7 @@ export class MessageAuthenticator {
   /** True if a quorum of replicas signed the checkpoint, or if it is the start of the epoch. */
   verifyCertificate(certificate: CheckpointCertificate): boolean {
     const { sequence, height, tip, state, signatures } = certificate;
-    const epochStart = this.#epochStart;
+    const { context, quorum, epochStart } = this.#dependencies;
     if (sequence === epochStart.sequence) {
       return height === epochStart.height && tip === epochStart.tip && state === epochStart.state;
     }
@@ -62,7 +65,7 @@ export class MessageAuthenticator {
     const key = toHex(encodeCertificate(certificate));
     if (this.#verifiedCertificates.has(key)) return true;
     const message = { kind: 'checkpoint', sequence, height, tip, state, proof: '' } as const;
-    const body = signedBody(this.#context, message);
+    const body = signedBody(context, message);
     let validCount = 0;
     let lastReplica = -1;
     for (const { replica, proof } of signatures) {
@@ -70,7 +73,7 @@ export class MessageAuthenticator {
       lastReplica = replica;
       if (this.#isValidSignature(replica, body, proof)) validCount++;
     }
-    if (validCount < this.#context.quorum) return false;
+    if (validCount < quorum) return false;
     if (this.#verifiedCertificates.size >= verifiedCertificatesMax)
       this.#verifiedCertificates.clear();
     this.#verifiedCertificates.add(key);
@@ -78,9 +81,10 @@ export class MessageAuthenticator {
   }
 
   #isValidSignature(signer: ReplicaId, signedBytes: Uint8Array, proof: string): boolean {
+    const { keys, equivocationDetector } = this.#dependencies;
     const signature = fromHex(proof);
-    const isValid = this.#keys[signer]?.verify(signedBytes, signature) === true;
-    if (isValid) this.#equivocationDetector.observe(signer, signedBytes, signature);
+    const isValid = keys[signer]?.verify(signedBytes, signature) === true;
+    if (isValid) equivocationDetector.observe(signer, signedBytes, signature);
     return isValid;
   }
 }

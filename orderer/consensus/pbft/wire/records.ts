@@ -1,45 +1,26 @@
-/**
- * The kinds of journal records, and the encoding of those that the core persists (`persist` in
- * `consensus/effect.ts`). The other kinds are written and read by the stages.
- */
+/** The encoding of the records that PBFT persists (`CoreRecord`). */
 
 import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
+import { recordKinds } from '../../../encoding/record-kinds.ts';
+import type { CodecContext, EncodedRecord } from '../../interface.ts';
 import type { CoreRecord } from '../effect.ts';
-import {
-  type CodecContext,
-  decodeCertificate,
-  decodeFrame,
-  decodePrePrepare,
-  encodeCertificate,
-  encodeFrame,
-  encodePrePrepare,
-  frameKinds,
-} from './codec.ts';
+import { decodeFrame, encodeFrame, pbftFrameKinds } from './codec.ts';
+import { decodePrePrepare, encodePrePrepare } from './proposals.ts';
+import { decodeCertificate, encodeCertificate } from './signed-messages.ts';
 
-export const recordKinds = {
-  /** A stored batch, as it is sent. */
-  batch: 1,
+/** The stages and the records of every protocol have other numbers (`encoding/record-kinds.ts`). */
+export const pbftRecordKinds = {
   prePrepared: 2,
   prepared: 3,
   viewChange: 4,
   newView: 5,
-  stable: 6,
-  recovering: 7,
-  /** The channel state after a checkpoint. Precedes the checkpoint's `stable` record. */
-  state: 8,
-  /** The config block that begins an epoch. All records before it are void. */
-  epochStart: 9,
-  /** The same block again, written before the `epochStart` record is trimmed. */
-  epochRepeated: 10,
   learned: 11,
 } as const;
 
-export type EncodedRecord = {
-  readonly kind: number;
-  readonly sequence: number;
-  readonly view: number;
-  readonly bytes: Uint8Array;
-};
+export const isOfSequence = (kind: number): boolean =>
+  kind === pbftRecordKinds.prePrepared ||
+  kind === pbftRecordKinds.prepared ||
+  kind === pbftRecordKinds.learned;
 
 const emptyBytes = new Uint8Array(0);
 
@@ -52,15 +33,22 @@ export function encodeRecord(record: CoreRecord): EncodedRecord {
     case 'pre-prepared': {
       const { view, proposal, digest } = record;
       const bytes = encodePrePrepare({ kind: 'pre-prepare', view, proposal, digest });
-      return { kind: recordKinds.prePrepared, sequence: proposal.sequence, view, bytes };
+      return { kind: pbftRecordKinds.prePrepared, sequence: proposal.sequence, view, bytes };
     }
     case 'prepared': {
       const bytes = new ByteWriter(32).digest(record.digest).finish();
-      return { kind: recordKinds.prepared, sequence: record.sequence, view: record.view, bytes };
+      return {
+        kind: pbftRecordKinds.prepared,
+        sequence: record.sequence,
+        view: record.view,
+        bytes,
+      };
     }
     case 'view': {
       const kind =
-        record.message.kind === 'view-change' ? recordKinds.viewChange : recordKinds.newView;
+        record.message.kind === 'view-change'
+          ? pbftRecordKinds.viewChange
+          : pbftRecordKinds.newView;
       const { bytes } = encodeFrame(record.message);
       return { kind, sequence: 0, view: record.message.view, bytes };
     }
@@ -70,7 +58,12 @@ export function encodeRecord(record: CoreRecord): EncodedRecord {
       return { kind: recordKinds.stable, sequence: certificate.sequence, view: 0, bytes };
     }
     case 'learned':
-      return { kind: recordKinds.learned, sequence: record.sequence, view: 0, bytes: emptyBytes };
+      return {
+        kind: pbftRecordKinds.learned,
+        sequence: record.sequence,
+        view: 0,
+        bytes: emptyBytes,
+      };
     case 'recovering':
       return { kind: recordKinds.recovering, sequence: 0, view: 0, bytes: emptyBytes };
   }
@@ -83,17 +76,17 @@ export function encodeRecord(record: CoreRecord): EncodedRecord {
 export function decodeRecord(context: CodecContext, record: EncodedRecord): CoreRecord | undefined {
   const { kind, sequence, view, bytes } = record;
   switch (kind) {
-    case recordKinds.prePrepared: {
+    case pbftRecordKinds.prePrepared: {
       const message = decodePrePrepare(context, bytes);
       if (message === undefined) return undefined;
       return { kind: 'pre-prepared', view, proposal: message.proposal, digest: message.digest };
     }
-    case recordKinds.prepared:
+    case pbftRecordKinds.prepared:
       return { kind: 'prepared', view, sequence, digest: new ByteReader(bytes).digest() };
-    case recordKinds.viewChange:
-    case recordKinds.newView: {
+    case pbftRecordKinds.viewChange:
+    case pbftRecordKinds.newView: {
       const frameKind =
-        kind === recordKinds.viewChange ? frameKinds.viewChange : frameKinds.newView;
+        kind === pbftRecordKinds.viewChange ? pbftFrameKinds.viewChange : pbftFrameKinds.newView;
       const message = decodeFrame(context, frameKind, bytes);
       if (message?.kind !== 'view-change' && message?.kind !== 'new-view') return undefined;
       return { kind: 'view', message };
@@ -102,7 +95,7 @@ export function decodeRecord(context: CodecContext, record: EncodedRecord): Core
       const certificate = decodeCertificate(context.n, bytes);
       return certificate === undefined ? undefined : { kind: 'stable', certificate };
     }
-    case recordKinds.learned:
+    case pbftRecordKinds.learned:
       return { kind: 'learned', sequence };
     case recordKinds.recovering:
       return { kind: 'recovering' };
@@ -110,3 +103,5 @@ export function decodeRecord(context: CodecContext, record: EncodedRecord): Core
       return undefined;
   }
 }
+
+export { recordKinds };

@@ -1,0 +1,53 @@
+import type { BlockNumber } from '../../ledger/types.ts';
+import type { BlocksStage } from '../blocks/blocks.ts';
+import { blocksPerResponseMax, signatureRequest } from '../blocks/certifier.ts';
+import { frameKinds } from '../encoding/frame-kinds.ts';
+import type { Log } from '../observability/log.ts';
+
+import type { ReplicaRunner } from '../replica/replica-runner.ts';
+import type { TurnPort } from './dependencies.ts';
+import type { Peers } from './peers.ts';
+
+type ConflictStages = {
+  readonly replica: ReplicaRunner;
+  readonly blocks: BlocksStage;
+  readonly peers: Peers;
+};
+
+export class ChainConflict {
+  /** The number of a certified block that differs from that of the other orderers. */
+  number: BlockNumber | undefined;
+  readonly #stages: ConflictStages;
+  readonly #log: Log;
+  readonly #port: TurnPort;
+
+  constructor(stages: ConflictStages, log: Log, port: TurnPort) {
+    this.#stages = stages;
+    this.#log = log;
+    this.#port = port;
+  }
+
+  report(number: BlockNumber): void {
+    if (this.number !== undefined) return;
+    this.number = number;
+    this.#stages.replica.close();
+    this.#log({
+      level: 'error',
+      message: 'conflicting chains: this orderer has another certified block than the others',
+      number,
+    });
+    this.#collectEvidence(number).catch((error) => {
+      if (!this.#port.isClosed()) throw error;
+    });
+  }
+
+  /** Compares the signatures in the ledger with those of the other orderers. */
+  async #collectEvidence(number: BlockNumber): Promise<void> {
+    const { blocks, peers } = this.#stages;
+    // The chains may have separated earlier.
+    const request = signatureRequest(Math.max(1, number + 1 - blocksPerResponseMax));
+    for (const frame of await blocks.readSignatures(request)) blocks.onSignature(peers.self, frame);
+    peers.broadcast(frameKinds.blockSignature, request);
+    this.#port.scheduleTurn();
+  }
+}

@@ -1,0 +1,46 @@
+import type { ConsensusStatus } from '../consensus/status.ts';
+import type { ReplicaId } from '../consensus/types.ts';
+import { frameKinds } from '../encoding/frame-kinds.ts';
+import { type Equivocation, EquivocationDetector } from '../evidence/equivocation.ts';
+import { ConsensusReporter } from '../observability/consensus-reporter.ts';
+import type { PeerId } from '../transport/transport.ts';
+import type { ChannelDependencies } from './dependencies.ts';
+
+export class Peers {
+  readonly self: ReplicaId;
+  readonly others: readonly ReplicaId[];
+  readonly reporter: ConsensusReporter;
+  readonly equivocationDetector: EquivocationDetector;
+  readonly #dependencies: ChannelDependencies;
+
+  constructor(consensus: ConsensusStatus, dependencies: ChannelDependencies) {
+    const { config, protocol } = dependencies.epoch;
+    const keys = config.consenters.map(({ key }) => key);
+    this.#dependencies = dependencies;
+    this.self = consensus.self;
+    this.others = [...keys.keys()].filter((peer) => peer !== this.self);
+    this.reporter = new ConsensusReporter(config.consenters, consensus, dependencies);
+    this.equivocationDetector = new EquivocationDetector(keys, protocol.statementsMax, {
+      onEquivocation: (equivocation) => this.#onEquivocation(equivocation),
+      broadcast: (frame) => this.broadcast(frameKinds.statement, frame),
+    });
+  }
+
+  broadcast(kind: number, bytes: Uint8Array): void {
+    for (const peer of this.others) this.#dependencies.transport.send(peer, kind, bytes);
+  }
+
+  #onEquivocation(equivocation: Equivocation): void {
+    this.reporter.reportSuspicion({
+      code: `contradicting-${equivocation.kind}`,
+      replica: equivocation.orderer,
+    });
+    this.#dependencies.onEquivocation(equivocation);
+  }
+
+  /** Reports and disconnects a peer that violated the protocol. */
+  ban(peer: PeerId, reason: string): void {
+    this.reporter.reportSuspicion({ code: reason, replica: peer });
+    this.#dependencies.transport.ban(peer, reason);
+  }
+}

@@ -1,0 +1,46 @@
+import { ChannelState } from '../blocks/channel-state.ts';
+import type { Trace } from '../consensus/trace.ts';
+import type { CheckpointCertificate } from '../consensus/types.ts';
+import { toHex } from '../encoding/bytes.ts';
+import { codecContext } from '../epoch/epoch.ts';
+import type { RecoveredState } from '../recovery/journal-replay.ts';
+import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
+
+export type RestoredReplica = {
+  /** That of the epoch's protocol. */
+  readonly state: unknown;
+  /** The channel state at the newest stable checkpoint. */
+  readonly channelState: ChannelState;
+  /** The checkpoint at the start of the epoch. All replicas compute it, so it needs no signatures. */
+  readonly initialCheckpoint: CheckpointCertificate;
+};
+
+/** If votes may have been lost, the replica is recovering and does not vote. */
+export function restoreReplica(
+  options: NodeOptions,
+  { epoch, bulk, clock }: Pick<ChannelDependencies, 'epoch' | 'bulk' | 'clock'>,
+  { amnesiaCause, core, stableState, isCheckingChains = false }: RecoveredState,
+  trace: Trace | undefined,
+): RestoredReplica {
+  const { settings, faultModel } = epoch.config;
+  const initialState = ChannelState.initial(epoch);
+  const { height, tip } = initialState.chain;
+  const digest = toHex(bulk.sha256(initialState.encode()));
+  const certificate = {
+    sequence: initialState.sequence,
+    height,
+    tip,
+    state: digest,
+    signatures: [],
+  };
+  const blockBytesMax = settings.blockBytesPreferred;
+  const config = { ...settings, ...options, ...faultModel, blockBytesMax, trace };
+  const records = amnesiaCause === undefined && options.self >= 0 ? core : undefined;
+  const start = { certificate, records, isCheckingChains, clock: clock() };
+  const stable = stableState && ChannelState.decode(stableState, faultModel.n, settings.window);
+  return {
+    state: epoch.protocol.restore(config, codecContext(epoch, bulk), start),
+    channelState: stable ?? initialState,
+    initialCheckpoint: certificate,
+  };
+}

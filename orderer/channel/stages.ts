@@ -1,0 +1,346 @@
+import {
+  checkProposedUpdate,
+  type ProposalRejection,
+} from '../../ledger/config/proposed-update.ts';
+import { validateUpdate } from '../../ledger/config/update.ts';
+import { Admission, type AdmissionDependencies } from '../admission/admission.ts';
+import { EnvelopePool } from '../admission/envelope-pool.ts';
+import { OwnBatches } from '../admission/own-batches.ts';
+import { type AssembledSequence, BlocksStage } from '../blocks/blocks.ts';
+import type { ChannelState } from '../blocks/channel-state.ts';
+import type { CatchUp } from '../catch-up/catch-up.ts';
+import type { ConsensusStatus } from '../consensus/status.ts';
+import type { Trace } from '../consensus/trace.ts';
+import { DeliverService } from '../deliver/deliver.ts';
+import { frameKinds } from '../encoding/frame-kinds.ts';
+import { codecContext } from '../epoch/epoch.ts';
+import { EpochHandover } from '../epoch/epoch-handover.ts';
+import { BatchTimer } from '../observability/batch-timer.ts';
+import { createTrace } from '../observability/epoch-trace.ts';
+import type { Batch, UnsealedBatch } from '../payload/batch.ts';
+import { sealBatch } from '../payload/batch.ts';
+import { PayloadStage } from '../payload/payload.ts';
+import type { RecoveredState } from '../recovery/journal-replay.ts';
+import { JournalCompactor } from '../replica/journal-compactor.ts';
+import { ReplicaRunner } from '../replica/replica-runner.ts';
+import { LedgerClock } from '../runtime/ledger-clock.ts';
+import { createCatchUp } from './catching-up.ts';
+import { ChainConflict } from './chain-conflict.ts';
+import type { ChannelDependencies, NodeOptions, TurnPort } from './dependencies.ts';
+import { Peers } from './peers.ts';
+import { type RestoredReplica, restoreReplica } from './restore-replica.ts';
+
+/** How far the clocks of other orderers may be ahead of the local one, ms. */
+const clockAheadMsMax = 2000;
+
+export class Stages {
+  readonly admission: Admission;
+  readonly pool: EnvelopePool;
+  readonly ownBatches: OwnBatches;
+  readonly payload: PayloadStage;
+  readonly replica: ReplicaRunner;
+  readonly blocks: BlocksStage;
+  readonly deliver: DeliverService;
+  // These are not on the way of a transaction.
+  readonly consensus: ConsensusStatus;
+  readonly journalCompactor: JournalCompactor;
+  readonly catchUp: CatchUp;
+  readonly peers: Peers;
+  readonly conflict: ChainConflict;
+  readonly epochHandover: EpochHandover;
+  readonly #options: NodeOptions;
+  readonly #dependencies: ChannelDependencies;
+  readonly #port: TurnPort;
+  readonly #trace: Trace | undefined;
+  readonly #clock: LedgerClock;
+  readonly #batchTimer: BatchTimer;
+  readonly #heightAtStart: number;
+
+  /** `previous`: the stages of the previous epoch. Their clients and readers stay connected. */
+  constructor(
+    options: NodeOptions,
+    dependencies: ChannelDependencies,
+    port: TurnPort,
+    recovered: RecoveredState,
+    previous: Stages | undefined,
+  ) {
+    const { epoch, bulk, journal, store } = dependencies;
+    const { settings, consenters } = epoch.config;
+    const trace = createTrace(consenters, dependencies.log);
+    const restored = restoreReplica(options, dependencies, recovered, trace);
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#port = port;
+    this.#trace = trace;
+    this.#clock = new LedgerClock(dependencies.clock);
+    this.#batchTimer = new BatchTimer(options.self, dependencies.metrics);
+    this.#heightAtStart = store.height;
+    this.consensus = epoch.protocol.status(restored.state);
+    this.peers = new Peers(this.consensus, dependencies);
+    this.epochHandover = new EpochHandover(trace);
+    this.journalCompactor = new JournalCompactor(epoch, journal, restored.state, {
+      stateAt: (sequence) => this.blocks.stateAt(sequence),
+      beforeTrim: (sequence) => this.payload.rewriteLiveBatches(sequence),
+      afterTrim: (sequence) => this.blocks.forgetStatesBelow(sequence + 1),
+    });
+    this.pool = new EnvelopePool(
+      bulk,
+      { ...settings, ...options, poolEnvelopesMax: settings.duplicateWindow },
+      dependencies.clock,
+    );
+    this.ownBatches = new OwnBatches(
+      { ...options, ...settings, undecidedBatchesMax: settings.window / 2 },
+      this.pool,
+      (number, unsealed) => this.#sealBatch(number, unsealed),
+      (batch) => {
+        this.#batchTimer.onSealed(batch.reference);
+        this.payload.publish(batch);
+      },
+    );
+    this.payload = this.#makePayload();
+    this.replica = this.#makeReplica(restored);
+    this.blocks = this.#makeBlocks(restored.channelState);
+    this.deliver = previous?.deliver ?? new DeliverService(store);
+    this.conflict = new ChainConflict(this, dependencies.log, port);
+    this.catchUp = createCatchUp(this, dependencies, port, trace);
+    this.admission = previous?.admission ?? new Admission(this.admissionDependencies());
+  }
+
+  // What each stage gets, and which calls its results lead to.
+
+  admissionDependencies(): AdmissionDependencies {
+    const { bulk, scanner, rows, signatureVerifiers, store } = this.#dependencies;
+    return {
+      sha256: (...parts) => bulk.sha256(...parts),
+      scanner,
+      rows,
+      pool: this.pool,
+      signatureVerifiers,
+      sealOpenBatch: () => this.ownBatches.sealOpenBatch(),
+      closedReason: () => {
+        if (this.#port.isClosed()) return 'shutting-down';
+        if (this.#options.self < 0) return 'not-a-consenter';
+        if (this.conflict.number !== undefined) return 'recovering';
+        return this.pool.isFull() ? 'pool-full' : undefined;
+      },
+      onAdmitted: () => {
+        if (this.pool.openBatch.count > 0) this.#batchTimer.onAdmitted();
+        this.#port.turn();
+      },
+      trace: this.#trace,
+      validateConfig: (envelope) => this.#checkProposedConfig(envelope, 0),
+      chain: {
+        recentEnvelopeIds: this.blocks.duplicates.table,
+        mayHave: (envelopeIds, count, maybe) => store.mayHave(envelopeIds, count, maybe),
+        transaction: (envelopeId) => store.transaction(envelopeId),
+        height: () => store.height,
+        envelopes: (block, timeoutMs) => this.deliver.envelopes(block, timeoutMs),
+      },
+    };
+  }
+
+  #sealBatch(number: number, unsealed: UnsealedBatch): Batch {
+    const { epoch, bulk, bufferPool, signer, metrics } = this.#dependencies;
+    const { self: origin, incarnation } = this.#options;
+    metrics.count('batches');
+    return sealBatch(
+      bulk,
+      epoch.id,
+      { origin, incarnation, number, configSequence: epoch.config.sequence },
+      unsealed,
+      (bytes) => bufferPool.acquire(bytes),
+      (name) => signer.sign(name),
+    );
+  }
+
+  #makePayload(): PayloadStage {
+    const { epoch, bulk, scanner, rows, bufferPool, journal, transport, signatureVerifiers } =
+      this.#dependencies;
+    const { self, poolBytesMax } = this.#options;
+    const { settings, consenters, sequence } = epoch.config;
+    return new PayloadStage(
+      {
+        epoch: epoch.id,
+        self,
+        ...epoch.config.faultModel,
+        window: settings.window,
+        configSequence: sequence,
+        batchEnvelopesMax: settings.batchEnvelopesMax,
+        batchBytesMax: settings.batchBytesMax,
+        verify: settings.writers === 'anyone' ? 'none' : settings.verify,
+        perOriginBytesMax: 2 * poolBytesMax,
+        settledBytesMax: poolBytesMax / 2,
+      },
+      {
+        bulk,
+        scanner,
+        rows,
+        bufferPool,
+        journal,
+        transport,
+        signatureVerifiers,
+        keys: consenters.map(({ key }) => key),
+        equivocationDetector: this.peers.equivocationDetector,
+        trace: this.#trace,
+        port: {
+          onReady: (reference, isConfig) => {
+            this.#batchTimer.onReady(reference);
+            this.replica.input({ kind: 'ready', reference, isConfig });
+            this.#port.scheduleTurn();
+          },
+          // The origin's clock may be ahead of the local one.
+          validateConfig: (envelope) => {
+            const rejection = this.#checkProposedConfig(envelope, clockAheadMsMax);
+            return rejection?.isHazard ? 'hazard' : rejection?.code;
+          },
+          onFetched: () => this.#port.scheduleTurn(),
+          attest: (attestation) => {
+            this.replica.attest(attestation);
+            this.#port.scheduleTurn();
+          },
+          canTakeEffect: (origin, boot, number) =>
+            this.blocks.state.canTakeEffect(origin, boot, number),
+          canTakeEffectNext: (origin, boot, number) =>
+            this.blocks.state.canTakeEffectNext(origin, boot, number),
+          highWatermark: () => this.consensus.lowWatermark + settings.window,
+          lowestPeerSequence: () => this.#sequenceCertifiedByAll(),
+          isVotedFor: (digest) => this.consensus.isVotedFor(digest),
+          onWithdrawn: (reference) => this.replica.input({ kind: 'withdrawn', reference }),
+          report: (code) => this.peers.reporter.reportSuspicion({ code }),
+          ban: (origin, reason) => this.peers.ban(origin, reason),
+        },
+      },
+    );
+  }
+
+  #makeReplica({ state, initialCheckpoint }: RestoredReplica): ReplicaRunner {
+    const { epoch, bulk, transport, journal, signer } = this.#dependencies;
+    const { protocol, board, config } = epoch;
+    const context = codecContext(epoch, bulk);
+    return new ReplicaRunner(state, this.#options.self, {
+      protocol,
+      context,
+      board,
+      transport,
+      journal,
+      authenticator: protocol.createAuthenticator({
+        context,
+        quorum: config.faultModel.quorum,
+        signer,
+        keys: config.consenters.map(({ key }) => key),
+        epochStart: initialCheckpoint,
+        equivocationDetector: this.peers.equivocationDetector,
+      }),
+      trace: this.#trace,
+      port: {
+        decide: (decision) => {
+          // Peers may wait for the votes of this turn, which must not wait for the assembly.
+          transport.flush();
+          this.blocks.addDecision(decision);
+        },
+        fetch: (...wanted) => this.payload.fetch(...wanted),
+        catchUp: (certificate, from) => this.catchUp.start(certificate, from),
+        onAttestation: (from, attestation) => this.payload.onAttestation(from, attestation),
+        persist: (record) => this.journalCompactor.append(record),
+        report: (suspicion) => this.peers.reporter.reportSuspicion(suspicion),
+        turn: () => this.#port.turn(),
+      },
+    });
+  }
+
+  #makeBlocks(state: ChannelState): BlocksStage {
+    const { bulk, bufferPool, store, signer, random, transport } = this.#dependencies;
+    const { settings, consenters, faultModel } = this.#dependencies.epoch.config;
+    return new BlocksStage(
+      { self: this.#options.self, ...faultModel, ...settings },
+      {
+        bulk,
+        bufferPool,
+        store,
+        signer,
+        signatories: consenters,
+        equivocationDetector: this.peers.equivocationDetector,
+        random,
+        trace: this.#trace,
+        validateConfig: (envelope, timeMs) => {
+          const { crypto, epoch } = this.#dependencies;
+          const verdict = validateUpdate(crypto, epoch.configBlock, envelope, timeMs);
+          return verdict.kind === 'rejected' ? verdict.code : undefined;
+        },
+        port: {
+          getBatch: (digest) => this.payload.get(digest),
+          onMissing: (references) => this.payload.fetch(references, this.peers.others, true),
+          onAssembled: (sequence) => this.#onAssembled(sequence),
+          onCertified: (sequence) => this.#onCertified(sequence),
+          onDurable: (sequence) => this.replica.input({ kind: 'certified', sequence }),
+          sendSignature: (frame) => {
+            this.peers.broadcast(frameKinds.blockSignature, frame);
+            transport.flush();
+          },
+          isRecovering: () => this.consensus.recovering,
+          onConflict: (number) => this.conflict.report(number),
+          waitForRepair: (number) => this.catchUp.waitForRepair(number),
+        },
+      },
+      state,
+    );
+  }
+
+  // Results of a decided sequence
+
+  #onAssembled(assembled: AssembledSequence): void {
+    const { effective } = assembled;
+    const superseded = this.payload.onOrdered(effective);
+    const dropped = [...assembled.obsolete, ...superseded];
+    this.payload.settle(dropped, assembled.sequence);
+    this.ownBatches.onDecided(effective, assembled.hasDuplicates);
+    const { sequence, height, tip, state, rejection, isEpochEnd } = assembled;
+    if (rejection !== undefined) this.ownBatches.onRejected(dropped, rejection);
+    this.ownBatches.onWithdrawn(dropped);
+    this.#batchTimer.onDropped(dropped);
+    if (isEpochEnd) this.epochHandover.schedule(height - 1);
+    this.#dependencies.metrics.count('sequences');
+    this.replica.input({
+      kind: 'assembled',
+      sequence,
+      height,
+      tip,
+      state,
+      effective,
+      obsolete: dropped,
+      isEpochEnd,
+    });
+  }
+
+  #onCertified({ sequence, height, effective }: AssembledSequence): void {
+    this.payload.settle(effective, sequence);
+    this.ownBatches.onCertified(effective);
+    this.advanceStatistics();
+    // After a start, the sequences of the journal are certified again.
+    if (height <= this.#heightAtStart) this.#batchTimer.onDropped(effective);
+    else this.#batchTimer.onCertified(effective);
+    this.deliver.notifySubscribers();
+  }
+
+  advanceStatistics(): void {
+    const { metrics, store } = this.#dependencies;
+    metrics.statistics.advance(store.height, this.consensus.view, this.pool.envelopes);
+  }
+
+  /** Why a config envelope must not be ordered `aheadMs` from now; undefined if it may be. */
+  #checkProposedConfig(envelope: Uint8Array, aheadMs: number): ProposalRejection | undefined {
+    const timeMs = this.#clock.now(this.blocks.state.timeMs) + aheadMs;
+    const { crypto, epoch } = this.#dependencies;
+    return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs);
+  }
+
+  /**
+   * The highest sequence that all other orderers have certified. At least the low watermark, since
+   * an orderer below it catches up by state transfer.
+   */
+  #sequenceCertifiedByAll(): number {
+    const { lowWatermark, peers } = this.consensus;
+    const certified = this.peers.others.map((peer) => peers[peer]?.status?.certified ?? 0);
+    return Math.max(lowWatermark, Math.min(...certified));
+  }
+}

@@ -1,0 +1,33 @@
+/** What a protocol is told about its channel: the fault model, limits, and local timing. */
+
+import type { FaultModel } from '../../ledger/fault-model.ts';
+import type { Trace } from './trace.ts';
+import type { ReplicaId } from './types.ts';
+
+/** All replicas of a channel must have the same values, except `self` and those marked as local. */
+export type ReplicaConfig = FaultModel & {
+  readonly self: ReplicaId;
+  /** W: sequences between the low and the high watermark; a power of two, at least 2·K. */
+  readonly window: number;
+  /** K: sequences between two checkpoints. */
+  readonly checkpointInterval: number;
+  /** Maximum number of undecided sequences that a primary keeps in flight. */
+  readonly depth: number;
+  readonly referencesMax: number;
+  readonly blockEnvelopesMax: number;
+  readonly blockBytesMax: number;
+  /** Payload bytes, decided and not certified, from which on no new proposals are accepted. */
+  readonly uncertifiedBytesMax: number;
+  /** Local: T₀, and the interval between proposals that are not full, in ticks. */
+  readonly viewTimeoutTicks: number;
+  readonly paceTicks: number;
+  /**
+   * Local: ticks after which a disconnected primary is suspected although no work is pending.
+   * Undefined: the next batch ends its view.
+   */
+  readonly idleTimeoutTicks?: number | undefined;
+  /** Local: maximum interval between two status messages, in ticks. */
+  readonly statusTicks: number;
+  /** Local: explains delays and rejections in the debug log. */
+  readonly trace?: Trace | undefined;
+};

@@ -1,0 +1,71 @@
+/**
+ * The effects that a protocol's `step` returns. `ReplicaRunner` executes them in the order given, and
+ * passes results back as inputs.
+ *
+ * A `persist` is durable before any later `send`, `multicast` or `decide` is executed. The payload
+ * that a vote vouches for is durable too: it is journalled before `ready`. The runner continues to
+ * call `step` while a `persist` is being written: later effects queue behind it, and one sync serves
+ * them all. The only exception is `multicast` with `early: true`, for a proposal that is not a vote:
+ * it may overtake a `persist`, except one that changes the view.
+ */
+
+import type {
+  CheckpointCertificate,
+  Digest,
+  FaultReport,
+  Proposal,
+  Reference,
+  ReplicaId,
+  Sequence,
+} from './types.ts';
+
+/** The records of every protocol. Recovery and the trimming of the journal depend on them. */
+export type CommonRecord =
+  /** The low watermark has risen to this checkpoint. */
+  | { readonly kind: 'stable'; readonly certificate: CheckpointCertificate }
+  /** This replica may have forgotten votes, and does not vote from here on. */
+  | { readonly kind: 'recovering' };
+
+/** `Signed`: the messages that must convince third parties. */
+export type Effect<Message, Record, Signed = Message> =
+  | { readonly kind: 'persist'; readonly record: Record }
+  | { readonly kind: 'send'; readonly to: ReplicaId; readonly message: Message }
+  /** To all other replicas. `early`: see above. */
+  | { readonly kind: 'multicast'; readonly message: Message; readonly early?: true }
+  /**
+   * Sign this message, whose `proof` is empty, and pass it back at once as an input `message` from
+   * this replica. The core persists and sends it then.
+   */
+  | {
+      readonly kind: 'sign';
+      readonly message: Signed;
+    }
+  /**
+   * Fetch batches that are not ready here from any of these replicas. Answered by `ready` for each
+   * batch, even if it was held already. Repeated with a longer list as more replicas show that they
+   * hold them.
+   */
+  | {
+      readonly kind: 'fetch';
+      readonly references: readonly Reference[];
+      readonly from: readonly ReplicaId[];
+      /**
+       * True if f+1 replicas voted for the batches: at least one of them is correct and has
+       * validated them.
+       */
+      readonly areKnownValid: boolean;
+    }
+  /** The next sequence is decided: in order, without gaps, once each. Answered by `assembled`. */
+  | {
+      readonly kind: 'decide';
+      readonly sequence: Sequence;
+      readonly digest: Digest;
+      readonly proposal: Proposal;
+    }
+  /** This replica lags: fetch blocks and state up to the certificate. Answered by `caught-up`. */
+  | {
+      readonly kind: 'catch-up';
+      readonly certificate: CheckpointCertificate;
+      readonly from: readonly ReplicaId[];
+    }
+  | { readonly kind: 'report'; readonly fault: FaultReport };

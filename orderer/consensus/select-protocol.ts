@@ -1,0 +1,12 @@
+/** The only file outside a protocol's folder that names the protocol. */
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Protocol } from './interface.ts';
+import { pbft } from './pbft/pbft.ts';
+
+export type SelectProtocol = (config: ChannelConfig) => Protocol;
+
+/**
+ * The protocol of the epoch that a config begins. It must depend on the config alone, so that all
+ * orderers choose the same one. Each epoch begins with empty state, so the next may have another.
+ */
+export const selectProtocol: SelectProtocol = () => pbft;

@@ -1,0 +1,14 @@
+/**
+ * The kinds of frames that the stages send in the control lane. The transport's handshake has 1 to 5.
+ * Frames of all other kinds are passed to the agreement protocol.
+ */
+export const frameKinds = {
+  blockSignature: 7,
+  payloadRequest: 13,
+  payloadResponse: 14,
+  blocksRequest: 15,
+  blocksResponse: 16,
+  stateRequest: 17,
+  stateResponse: 18,
+  statement: 21,
+} as const;

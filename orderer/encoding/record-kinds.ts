@@ -1,0 +1,14 @@
+/** The kinds of journal records. Records of all other kinds belong to the agreement protocol. */
+export const recordKinds = {
+  /** A stored batch, as it is sent. */
+  batch: 1,
+  /** The two records that every protocol writes (`CommonRecord`). */
+  stable: 6,
+  recovering: 7,
+  /** The channel state after a checkpoint. Precedes the checkpoint's `stable` record. */
+  state: 8,
+  /** The config block that begins an epoch. All records before it are void. */
+  epochStart: 9,
+  /** The same block again, written before the `epochStart` record is trimmed. */
+  epochRepeated: 10,
+} as const;

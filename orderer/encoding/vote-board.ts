@@ -1,0 +1,93 @@
+/**
+ * The vote board, an array of registers with a single writer each. It has sections of W registers:
+ * first those in which the protocol votes, then one for the attestations of each origin's batches.
+ * An attestation is encoded as
+ *
+ *   offset 0 epoch u16 (set by the transport) · 2 phase u8, always 3 · 3 zero u8 · 4 incarnation u32
+ *   8 number u64 · 16 digest, 32 bytes · zeros, if the protocol has longer registers
+ */
+
+import type { VoteCodec } from '../consensus/interface.ts';
+import type { Attestation } from '../consensus/types.ts';
+import { ByteReader, ByteWriter } from './bytes.ts';
+
+const attestationPhase = 3;
+const attestationBytes = 48;
+
+export class VoteBoard {
+  readonly registerCount: number;
+  readonly #window: number;
+  readonly #voteSections: number;
+  readonly #padding: Uint8Array;
+
+  constructor(
+    votes: Pick<VoteCodec<unknown>, 'sections' | 'registerBytes'>,
+    n: number,
+    window: number,
+  ) {
+    this.registerCount = (votes.sections + n) * window;
+    this.#window = window;
+    this.#voteSections = votes.sections;
+    this.#padding = new Uint8Array(votes.registerBytes - attestationBytes);
+  }
+
+  /** True if the register belongs to the protocol. */
+  isVote(index: number): boolean {
+    return index < this.#voteSections * this.#window;
+  }
+
+  attestationIndex({ origin, number }: Attestation): number {
+    return (this.#voteSections + origin) * this.#window + (number % this.#window);
+  }
+
+  encodeAttestation({ incarnation, number, digest }: Attestation): Uint8Array {
+    const writer = new ByteWriter(attestationBytes + this.#padding.length);
+    writer.u16(0).u8(attestationPhase).u8(0).u32(incarnation).u64(number);
+    return writer.digest(digest).raw(this.#padding).finish();
+  }
+
+  /** Undefined if the bytes are invalid at this index. */
+  decodeAttestation(index: number, bytes: Uint8Array): Attestation | undefined {
+    const reader = new ByteReader(bytes);
+    reader.u16();
+    const phase = reader.u8();
+    reader.u8();
+    const incarnation = reader.u32();
+    const number = reader.u64();
+    const digest = reader.digest();
+    for (let at = 0; at < this.#padding.length; at++) reader.u8();
+    if (!reader.isComplete() || phase !== attestationPhase || number < 1) return undefined;
+    if (number % this.#window !== index % this.#window) return undefined;
+    const origin = Math.floor(index / this.#window) - this.#voteSections;
+    return { kind: 'attest', origin, incarnation, number, digest };
+  }
+}
+
+/**
+ * The latest version of each register of one board, to ignore writes that go back. A version is
+ * (sequence, view) for a vote, and (incarnation, number) for an attestation.
+ */
+export class RegisterVersions {
+  readonly #highs: Float64Array;
+  readonly #lows: Float64Array;
+
+  constructor(registers: number) {
+    this.#highs = new Float64Array(registers);
+    this.#lows = new Float64Array(registers);
+  }
+
+  /** Call after a reconnect: the sender writes its current registers again. */
+  reset(): void {
+    this.#highs.fill(0);
+    this.#lows.fill(0);
+  }
+
+  /** Returns false if the version (high, low) is older than the latest one. */
+  tryAdvance(index: number, high: number, low: number): boolean {
+    const previousHigh = this.#highs[index]!;
+    if (high < previousHigh || (high === previousHigh && low < this.#lows[index]!)) return false;
+    this.#highs[index] = high;
+    this.#lows[index] = low;
+    return true;
+  }
+}

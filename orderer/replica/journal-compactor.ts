@@ -1,0 +1,73 @@
+/** Writes the records of a protocol, and trims the journal after each stable checkpoint (protocol.md §9). */
+
+import { strict as assert } from 'node:assert';
+import type { CommonRecord } from '../consensus/effect.ts';
+import type { Tagged } from '../consensus/interface.ts';
+import { recordKinds } from '../encoding/record-kinds.ts';
+import type { Epoch } from '../epoch/epoch.ts';
+import type { Journal } from '../journal/journal.ts';
+
+export type JournalCompactorPort = {
+  /** The encoded channel state at a checkpoint. */
+  stateAt(sequence: number): Uint8Array | undefined;
+  /** Writes batches again that are still needed, before records up to this sequence are removed. */
+  beforeTrim(sequence: number): void;
+  afterTrim(sequence: number): void;
+};
+
+/**
+ * Removes journal records below each stable checkpoint. Records that are still needed are written
+ * again first.
+ */
+export class JournalCompactor {
+  readonly #epoch: Epoch;
+  readonly #journal: Journal;
+  readonly #state: unknown;
+  readonly #port: JournalCompactorPort;
+  #checkpointSequence = 0;
+
+  /** `state`: that of the epoch's protocol. */
+  constructor(epoch: Epoch, journal: Journal, state: unknown, port: JournalCompactorPort) {
+    this.#epoch = epoch;
+    this.#journal = journal;
+    this.#state = state;
+    this.#port = port;
+  }
+
+  /** Journals a record. The channel state of a stable checkpoint is written before it. */
+  append(record: Tagged): void {
+    if (isStable(record)) {
+      const { sequence } = record.certificate;
+      const state = this.#port.stateAt(sequence);
+      assert(state !== undefined, 'the state of a stable checkpoint is in memory');
+      this.#journal.append(recordKinds.state, sequence, 0, [state]);
+      this.#checkpointSequence = sequence;
+    }
+    this.#write(record);
+  }
+
+  /** `keptUntil`: the record is trimmed with this sequence, and not with its own. */
+  #write(record: Tagged, keptUntil?: number): void {
+    const { kind, sequence, view, bytes } = this.#epoch.protocol.records.encode(record);
+    this.#journal.append(kind, keptUntil ?? sequence, view, [bytes]);
+  }
+
+  /** Trims the journal if there is a new stable checkpoint. Call at the end of each turn. */
+  trim(): void {
+    if (this.#checkpointSequence === 0) return;
+    const sequence = this.#checkpointSequence - 1;
+    this.#checkpointSequence = 0;
+    this.#port.beforeTrim(sequence);
+    const { configBlock, config, protocol } = this.#epoch;
+    const horizon = protocol.status(this.#state).lowWatermark + config.settings.window;
+    for (const record of protocol.retainedRecords(this.#state)) this.#write(record, horizon);
+    if (config.block > 0)
+      this.#journal.append(recordKinds.epochRepeated, horizon, 0, [configBlock]);
+    this.#port.afterTrim(sequence);
+    this.#journal.whenDurable(() => this.#journal.trim(sequence));
+  }
+}
+
+function isStable(record: Tagged): record is Extract<CommonRecord, { kind: 'stable' }> {
+  return record.kind === 'stable';
+}
