@@ -57,3 +57,31 @@ export async function findConflicts(
   }
   return conflicts;
 }
+
+/** Ledger lookups of one list that run at a time. Sequential ones would each wait for the disk. */
+const concurrentLookupsMax = 16;
+
+/** Divides the rows into those whose envelope ID the chain has, with its place, and the others. */
+export async function findPlaces(
+  chain: ChainLookup,
+  rows: readonly number[],
+  ids: { envelopeId(row: number): Uint8Array },
+): Promise<{ readonly places: [number, Place][]; readonly newRows: number[] }> {
+  const newRows: number[] = [];
+  const places: [number, Place][] = [];
+  for (let from = 0; from < rows.length; from += concurrentLookupsMax) {
+    const group = rows.slice(from, from + concurrentLookupsMax);
+    const found = await Promise.all(
+      group.map((row) => {
+        const envelopeId = ids.envelopeId(row);
+        return findPlace(chain.recentEnvelopeIds, envelopeId) ?? chain.transaction(envelopeId);
+      }),
+    );
+    for (const [i, row] of group.entries()) {
+      const place = found[i];
+      if (place === undefined) newRows.push(row);
+      else places.push([row, place]);
+    }
+  }
+  return { places, newRows };
+}

@@ -26,11 +26,10 @@ export class Resubmitter {
     return this.#waiting.length > 0;
   }
 
-  /** Takes over all uncertified envelopes of the last epoch's pool. */
+  /** Takes over all uncertified envelopes of the last epoch's pool, for the next `resubmit`. */
   takeOver(pool: EnvelopePool): void {
     for (const pending of pool.uncertifiedBatches)
       this.#waiting.push({ pending, list: pool.encodeEnvelopes(pending) });
-    void this.resubmit();
   }
 
   /** Submits as many lists as there is room for; the others wait for a tick. */

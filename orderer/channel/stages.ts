@@ -3,7 +3,8 @@ import {
   type ProposalRejection,
 } from '../../ledger/config/proposed-update.ts';
 import { validateUpdate } from '../../ledger/config/update.ts';
-import { Admission, type AdmissionDependencies } from '../admission/admission.ts';
+import { Admission } from '../admission/admission.ts';
+import type { AdmissionDependencies } from '../admission/dependencies.ts';
 import { EnvelopePool } from '../admission/envelope-pool.ts';
 import { OwnBatches } from '../admission/own-batches.ts';
 import { type AssembledSequence, BlocksStage } from '../blocks/blocks.ts';

@@ -1,26 +1,18 @@
 /**
  * Distributes batches: sends own ones to all orderers, receives those of others, and fetches
- * missing ones from any holder. A received batch is checked by its digest, journalled, and kept for
- * peers that lack it. Once it is also valid (`batch-validator.ts`), it is *ready*: the core can
- * order it and vote for it.
+ * missing ones from any holder. A received batch is checked and journalled (`batch-receiver.ts`), and
+ * kept for peers that lack it. Once it is also valid (`batch-validator.ts`), it is *ready*: the core
+ * can order it and vote for it.
  */
-import { areAllValid } from '../../ledger/bulk/bulk.ts';
-import { computeEnvelopeId } from '../../ledger/envelope.ts';
+
 import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import type { PayloadRecord, PeerId } from '../transport/transport.ts';
 import type { Batch } from './batch.ts';
-import {
-  copyBatch,
-  encodeBatchId,
-  isConfigBatch,
-  type ReceivedBatch,
-  readBatch,
-  signatureOf,
-} from './batch.ts';
 import { BatchFetcher } from './batch-fetcher.ts';
+import { BatchReceiver } from './batch-receiver.ts';
 import { BatchStore, type StoredBatch } from './batch-store.ts';
 import { BatchValidator } from './batch-validator.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
@@ -35,9 +27,9 @@ export class PayloadStage {
   readonly #options: PayloadOptions;
   readonly #dependencies: PayloadDependencies;
   readonly #store: BatchStore;
-  readonly #provenance: Provenance;
   readonly #validator: BatchValidator;
   readonly #fetcher: BatchFetcher;
+  readonly #receiver: BatchReceiver;
   readonly #servedBytes: number[];
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
@@ -57,8 +49,8 @@ export class PayloadStage {
       },
       () => dependencies.port.lowestPeerSequence(),
     );
-    this.#provenance = new Provenance(options, dependencies.keys);
-    this.#validator = new BatchValidator(options, dependencies, this.#store, this.#provenance);
+    const provenance = new Provenance(options, dependencies.keys);
+    this.#validator = new BatchValidator(options, dependencies, this.#store, provenance);
     this.#servedBytes = Array.from({ length: options.n }, () => 0);
     this.#fetcher = new BatchFetcher(
       (holder, digest) => {
@@ -73,6 +65,13 @@ export class PayloadStage {
         dependencies.port.canTakeEffectNext(origin, incarnation, number),
       dependencies.trace,
     );
+    const parts = {
+      store: this.#store,
+      provenance,
+      validator: this.#validator,
+      fetcher: this.#fetcher,
+    };
+    this.#receiver = new BatchReceiver(options, dependencies, parts);
   }
 
   /** The batch with this digest, if it is stored here. */
@@ -88,72 +87,24 @@ export class PayloadStage {
 
   /** Journals an own batch, sends it to all orderers and reports it as ready. */
   publish(batch: Batch): void {
-    const stored = this.#storeBatch(batch);
+    const stored = this.#receiver.storeBatch(batch);
     this.#dependencies.transport.broadcastPayload([batch.bytes], batch.split, batch.envelopesHash);
     this.#validator.markValid(stored);
   }
 
   /** Receives a batch that its origin pushed. False if no correct origin would send it. */
   onPush(peer: PeerId, record: PayloadRecord): boolean {
-    const received = this.#parse(record.bytes, record.hash2, record.split);
-    if (received === undefined || received.reference.origin !== peer) return false;
-    if (!this.#isNew(received)) return true;
-    if (!this.#hasRoom(received, record.bytes)) {
-      // There is no room for it, or this replica lags and cannot use the batch yet: fetch it later.
-      this.#fetcher.onAttested(received.reference, peer);
-      this.#fetcher.onNoRoom(received.reference.digest, record.bytes.length);
-      return true;
-    }
-    if (!this.#isAuthentic(received, record.bytes, peer)) return false;
-    this.#accept(received, record.bytes);
-    return true;
+    return this.#receiver.onPush(peer, record);
   }
 
   /** Receives a request for a batch, or a response. False if no correct replica would send it. */
   onFrame(peer: PeerId, kind: number, bytes: Uint8Array): boolean {
-    if (kind === frameKinds.payloadRequest) {
-      const reader = new ByteReader(bytes);
-      const digest = reader.digest();
-      if (!reader.isComplete()) return false;
-      this.#serve(peer, digest);
-      return true;
-    }
-    const received = this.#parse(bytes);
-    if (received === undefined) return false;
-    const { digest } = received.reference;
-    if (!this.#isNew(received)) return true;
-    if (!this.#fetcher.isFetching(digest)) {
-      this.#explain(
-        'batch ignored',
-        'it was not requested, or is no longer needed',
-        received.reference,
-      );
-      return true;
-    }
-    if (!this.#hasRoom(received, bytes)) this.#fetcher.onNoRoom(digest, bytes.length);
-    else if (this.#fetcher.isKnownValid(digest) || this.#isAuthentic(received, bytes, peer))
-      this.#accept(received, bytes);
+    if (kind !== frameKinds.payloadRequest) return this.#receiver.onResponse(peer, bytes);
+    const reader = new ByteReader(bytes);
+    const digest = reader.digest();
+    if (!reader.isComplete()) return false;
+    this.#serve(peer, digest);
     return true;
-  }
-
-  #isAuthentic(received: ReceivedBatch, bytes: Uint8Array, sender: PeerId): boolean {
-    const { digest } = received.reference;
-    const unsignedSenders = this.#fetcher.unsignedSenders(digest);
-    const isAuthentic = this.#provenance.isAuthentic(
-      { reference: received.reference, split: received.split, bytes },
-      sender,
-      unsignedSenders,
-    );
-    // Either the origin or the sender is faulty, and this replica cannot tell which.
-    if (!isAuthentic) {
-      this.#explain('batch rejected', 'invalid signature of its origin', received.reference);
-      this.#dependencies.port.report('unproven-batch');
-    }
-    return isAuthentic;
-  }
-
-  #explain(message: string, reason: string, { origin, number }: Reference): void {
-    this.#dependencies.trace?.(message, { reason, origin, number });
   }
 
   /** Receives an attestation, which is also an offer: `from` has the batch. */
@@ -189,7 +140,8 @@ export class PayloadStage {
         // which perhaps no replica stores any more. That holds even if it is stored here: otherwise
         // this replica could wait forever where others went on. Without the payload it is unknown
         // whether the batch is a config, so report both.
-        this.#explain('batch not fetched', 'its number has taken effect', reference);
+        const reason = 'its number has taken effect';
+        this.#dependencies.trace?.('batch not fetched', { reason, origin, number });
         this.#fetcher.cancel(digest);
         for (const isConfig of [false, true]) port.onReady(reference, isConfig);
         // The core need not order it again: thousands of such references would displace waiting
@@ -279,12 +231,7 @@ export class PayloadStage {
 
   /** Restores a batch from the journal. */
   replay(bytes: Uint8Array, journalled: number): void {
-    const received = this.#parse(bytes);
-    if (received === undefined || !this.#isNew(received)) return;
-    const { origin, incarnation, number } = received.reference;
-    if (!this.#dependencies.port.canTakeEffect(origin, incarnation, number)) return;
-    const batch = this.#scan(received, bytes);
-    if (batch !== undefined) this.#store.add(batch, journalled);
+    this.#receiver.replay(bytes, journalled);
   }
 
   /** Ends the replay: reports valid batches as ready, and sends own ones to all orderers again. */
@@ -311,96 +258,6 @@ export class PayloadStage {
     this.#servedBytes.fill(0);
     this.#fetcher.tick();
     this.#validator.tick();
-  }
-
-  #parse(bytes: Uint8Array, hash?: Uint8Array, split?: number): ReceivedBatch | undefined {
-    const { bulk, equivocationDetector } = this.#dependencies;
-    const { epoch } = this.#options;
-    const received = readBatch(bulk, epoch, bytes, this.#options, hash);
-    if (received === undefined || (split !== undefined && received.split !== split))
-      return undefined;
-    const { reference } = received;
-    const signature = signatureOf({ bytes, split: received.split });
-    equivocationDetector.observe(reference.origin, encodeBatchId(epoch, reference), signature);
-    return received;
-  }
-
-  #isNew(received: ReceivedBatch): boolean {
-    const { reference, configSequence } = received;
-    const isNew =
-      configSequence === this.#options.configSequence && !this.#store.isKnown(reference.digest);
-    if (!isNew) {
-      const isKnown = configSequence === this.#options.configSequence;
-      const reason = isKnown ? 'it is stored or was rejected' : 'sealed under another config';
-      this.#explain('batch ignored', reason, received.reference);
-    }
-    return isNew;
-  }
-
-  /**
-   * True if the batch may be stored. One that an accepted proposal references always may, even if
-   * its number has taken effect: a proposal may reference it again.
-   */
-  #hasRoom(received: ReceivedBatch, bytes: Uint8Array): boolean {
-    const { digest, origin, incarnation, number } = received.reference;
-    if (this.#fetcher.isNeeded(digest)) return true;
-    const hasRoom = this.#store.hasRoom(origin, bytes.length);
-    if (hasRoom && this.#dependencies.port.canTakeEffectNext(origin, incarnation, number))
-      return true;
-    const reason = hasRoom ? 'its number cannot take effect now' : 'its origin has no room';
-    this.#explain('batch not stored yet', reason, received.reference);
-    return false;
-  }
-
-  #accept(received: ReceivedBatch, bytes: Uint8Array): void {
-    const { reference } = received;
-    const wasRequested = this.#fetcher.isFetching(reference.digest);
-    const isKnownValid = this.#fetcher.isKnownValid(reference.digest);
-    this.#fetcher.cancel(reference.digest);
-    const batch = this.#scan(received, bytes);
-    if (batch === undefined) {
-      this.#explain(
-        'batch rejected',
-        'an envelope is malformed or not admissible',
-        received.reference,
-      );
-      if (!isKnownValid) this.#validator.reject(reference);
-      return;
-    }
-    const stored = this.#storeBatch(batch);
-    stored.hadVotes = isKnownValid;
-    if (isKnownValid) this.#validator.markValid(stored);
-    else this.#validator.onReceived(stored);
-    if (wasRequested) this.#dependencies.port.onFetched(reference);
-  }
-
-  /**
-   * Copies a batch and scans its envelopes. Undefined if one is not in canonical form or not
-   * admissible. Signatures are not checked here.
-   */
-  #scan(received: ReceivedBatch, bytes: Uint8Array): Batch | undefined {
-    const { scanner, rows, bufferPool, bulk } = this.#dependencies;
-    const { count } = received.reference;
-    const buffer = bufferPool.acquire(bytes.length);
-    const batch = copyBatch(received, bytes, buffer, new Uint8Array(32 * count));
-    const isAdmissible =
-      scanner.scanBatch(batch.lengths, batch.envelopes, rows) === count && areAllValid(rows, count);
-    if (isAdmissible) {
-      batch.envelopeIds.set(rows.envelopeId.subarray(0, 32 * count));
-      return batch;
-    }
-    if (isConfigBatch(batch)) {
-      batch.envelopeIds.set(computeEnvelopeId(bulk.sha256, batch.envelopes));
-      return batch;
-    }
-    bufferPool.release(buffer);
-    return undefined;
-  }
-
-  #storeBatch(batch: Batch): StoredBatch {
-    const journalled = this.#dependencies.port.highWatermark();
-    this.#dependencies.journal.append(recordKinds.batch, journalled, 0, [batch.bytes]);
-    return this.#store.add(batch, journalled);
   }
 
   #serve(peer: PeerId, digest: Digest): void {

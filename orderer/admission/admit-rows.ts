@@ -1,0 +1,174 @@
+/**
+ * The synchronous part of admission: scans a client's list into rows, one for each envelope, and adds
+ * the valid rows to the open batch. Consecutive valid rows, a *run*, are added by one copy.
+ */
+import {
+  areAllValid,
+  type Columns,
+  type ValidationCode,
+  validationCodes,
+} from '../../ledger/bulk/bulk.ts';
+import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { AdmissionDependencies } from './dependencies.ts';
+import type { SubmissionResult } from './submission-result.ts';
+import type { RejectionCode } from './types.ts';
+
+const rejectionCodes: Record<Exclude<ValidationCode, 0>, RejectionCode> = {
+  [validationCodes.badEnvelope]: 'bad-envelope',
+  [validationCodes.badPayload]: 'bad-envelope',
+  [validationCodes.wrongChannel]: 'no-such-channel',
+  [validationCodes.tooLarge]: 'too-large',
+  [validationCodes.wrongType]: 'wrong-type',
+  [validationCodes.notAWriter]: 'not-a-writer',
+};
+
+/**
+ * Configs of one list that are validated; the others are rejected with `pool-full`. A validation
+ * takes milliseconds, and any client can send a config.
+ */
+const configsPerListMax = 4;
+
+/**
+ * Fills `rows` and returns their number, negative if the list cannot be split. The scanner leaves
+ * out IDs of envelopes that are not transactions; they may be configs, so they are added here.
+ */
+export function scanList(dependencies: AdmissionDependencies, list: Uint8Array): number {
+  const { scanner, rows, sha256, trace } = dependencies;
+  const count = scanner.scanList(list, rows);
+  if (count < 0) trace?.('list rejected', { reason: 'malformed', bytes: list.length });
+  if (areAllValid(rows, count)) return count;
+  for (let row = 0; row < count; row++) {
+    if (rows.code[row] !== validationCodes.wrongType) continue;
+    rows.envelopeId.set(computeEnvelopeId(sha256, envelopeAt(list, rows, row)), 32 * row);
+  }
+  return count;
+}
+
+/**
+ * Admits valid rows and rejects invalid ones. The rest stays unresolved: only the ledger can tell
+ * if the chain has their ID already.
+ */
+export function admitRows(
+  dependencies: AdmissionDependencies,
+  list: Uint8Array,
+  count: number,
+  verdicts: Uint8Array | undefined,
+  result: SubmissionResult,
+): void {
+  const { rows, chain } = dependencies;
+  const mayBeInLedger = new Uint8Array(count);
+  const inWindow = new Uint8Array(count);
+  const suspectCount =
+    chain.mayHave(rows.envelopeId, count, mayBeInLedger) +
+    chain.recentEnvelopeIds.has(rows.envelopeId, 0, count, inWindow);
+  if (suspectCount === 0 && verdicts === undefined && areAllValid(rows, count)) {
+    admitRun(dependencies, list, 0, count, result);
+    return;
+  }
+  let [from, configCount] = [0, 0];
+  for (let row = 0; row < count; row++) {
+    const code = rows.code[row] as ValidationCode;
+    const isSuspect = suspectCount > 0 && (mayBeInLedger[row] === 1 || inWindow[row] === 1);
+    const isConfigCandidate = code === validationCodes.wrongType;
+    const hasBadSignature = verdicts !== undefined && verdicts[row] !== 1 && !isConfigCandidate;
+    if (code === validationCodes.valid && !isSuspect && !hasBadSignature) continue;
+    admitRun(dependencies, list, from, row, result);
+    from = row + 1;
+    if (isConfigCandidate && !isSuspect) {
+      if (admitConfig(dependencies, list, row, result, configCount < configsPerListMax))
+        configCount++;
+    } else if (code !== validationCodes.valid && !isConfigCandidate)
+      result.reject(row, rejectionCodes[code]);
+    else if (hasBadSignature) result.reject(row, 'bad-signature');
+    else result.markUnresolved(row);
+  }
+  admitRun(dependencies, list, from, count, result);
+}
+
+/** Admits a config envelope, alone in its batch. False if it is not a config. */
+export function admitConfig(
+  dependencies: AdmissionDependencies,
+  list: Uint8Array,
+  row: number,
+  result: SubmissionResult,
+  canValidate: boolean,
+): boolean {
+  const { rows, pool, sealOpenBatch, validateConfig } = dependencies;
+  const envelope = envelopeAt(list, rows, row);
+  const isConfig = isConfigEnvelope(envelope);
+  const rejection = isConfig && canValidate ? validateConfig(envelope) : undefined;
+  if (!isConfig) result.reject(row, 'wrong-type');
+  else if (!canValidate) result.reject(row, 'pool-full');
+  else if (rejection !== undefined) result.rejectConfig(row, rejection);
+  else if (pool.openBatch.count > 0 && !sealOpenBatch()) result.reject(row, 'pool-full');
+  else {
+    admitRun(dependencies, list, row, row + 1, result);
+    pool.openBatch.hasConfig = pool.openBatch.count > 0;
+  }
+  return isConfig;
+}
+
+/**
+ * Adds rows [from, to), which are valid and not in the chain, to the open batch and its
+ * successors.
+ */
+export function admitRun(
+  dependencies: AdmissionDependencies,
+  list: Uint8Array,
+  from: number,
+  to: number,
+  result: SubmissionResult,
+): void {
+  const { rows, pool, sealOpenBatch } = dependencies;
+  let at = from;
+  while (at < to) {
+    const count = pool.countFitting(rows, at, to);
+    if (count === 0) {
+      if (sealOpenBatch()) continue;
+      for (; at < to; at++) result.reject(at, 'pool-full');
+      return;
+    }
+    const bytes =
+      (rows.offset[at + count - 1] as number) -
+      (rows.offset[at] as number) +
+      (rows.length[at + count - 1] as number);
+    const pending = pool.openBatch;
+    if (pool.hasRoom(bytes, count) && pool.add(list, rows, at, count)) {
+      result.addRun(at, at + count, pending);
+      at += count;
+    } else if (count > 1) {
+      // The run has a duplicate, or there is no room for all of it: halve it to find the row.
+      const middle = at + Math.ceil(count / 2);
+      admitRun(dependencies, list, at, middle, result);
+      admitRun(dependencies, list, middle, at + count, result);
+      at += count;
+    } else {
+      joinOrReject(dependencies, list, at++, result);
+    }
+  }
+}
+
+/** Handles a row that the pool did not accept: it is under way already, or there is no room. */
+function joinOrReject(
+  dependencies: AdmissionDependencies,
+  list: Uint8Array,
+  row: number,
+  result: SubmissionResult,
+): void {
+  const { rows, pool } = dependencies;
+  const entry = pool.pendingEnvelopeIds.find(result.envelopeId(row));
+  const pending = entry && pool.getById(entry.high);
+  if (entry === undefined || pending === undefined) {
+    result.reject(row, 'pool-full');
+    return;
+  }
+  const envelope = envelopeAt(list, rows, row);
+  if (equalBytes(envelope, pool.envelope(pending, entry.low))) result.markPending(row, pending);
+  else result.reject(row, 'identity-conflict');
+}
+
+function envelopeAt(list: Uint8Array, rows: Columns, row: number): Uint8Array {
+  const offset = rows.offset[row] as number;
+  return list.subarray(offset, offset + (rows.length[row] as number));
+}

@@ -1,0 +1,205 @@
+/**
+ * Takes in the batches of other orderers, whether pushed, requested or replayed: checks digest,
+ * origin, room and envelopes, then journals the batch and passes it to `batch-validator.ts`.
+ */
+import { areAllValid } from '../../ledger/bulk/bulk.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import type { Reference } from '../consensus/types.ts';
+import { recordKinds } from '../encoding/record-kinds.ts';
+import type { PayloadRecord, PeerId } from '../transport/transport.ts';
+import type { Batch } from './batch.ts';
+import {
+  copyBatch,
+  encodeBatchId,
+  isConfigBatch,
+  type ReceivedBatch,
+  readBatch,
+  signatureOf,
+} from './batch.ts';
+import type { BatchFetcher } from './batch-fetcher.ts';
+import type { BatchStore, StoredBatch } from './batch-store.ts';
+import type { BatchValidator } from './batch-validator.ts';
+import type { PayloadDependencies, PayloadOptions } from './port.ts';
+import type { Provenance } from './provenance.ts';
+
+type ReceiverParts = {
+  readonly store: BatchStore;
+  readonly provenance: Provenance;
+  readonly validator: BatchValidator;
+  readonly fetcher: BatchFetcher;
+};
+
+export class BatchReceiver {
+  readonly #options: PayloadOptions;
+  readonly #dependencies: PayloadDependencies;
+  readonly #store: BatchStore;
+  readonly #provenance: Provenance;
+  readonly #validator: BatchValidator;
+  readonly #fetcher: BatchFetcher;
+
+  constructor(options: PayloadOptions, dependencies: PayloadDependencies, parts: ReceiverParts) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#store = parts.store;
+    this.#provenance = parts.provenance;
+    this.#validator = parts.validator;
+    this.#fetcher = parts.fetcher;
+  }
+
+  /** Receives a batch that its origin pushed. False if no correct origin would send it. */
+  onPush(peer: PeerId, record: PayloadRecord): boolean {
+    const received = this.#parse(record.bytes, record.hash2, record.split);
+    if (received === undefined || received.reference.origin !== peer) return false;
+    if (!this.#isNew(received)) return true;
+    if (!this.#hasRoom(received, record.bytes)) {
+      // There is no room for it, or this replica lags and cannot use the batch yet: fetch it later.
+      this.#fetcher.onAttested(received.reference, peer);
+      this.#fetcher.onNoRoom(received.reference.digest, record.bytes.length);
+      return true;
+    }
+    if (!this.#isAuthentic(received, record.bytes, peer)) return false;
+    this.#accept(received, record.bytes);
+    return true;
+  }
+
+  /** Receives a batch that was requested. False if no correct replica would send it. */
+  onResponse(peer: PeerId, bytes: Uint8Array): boolean {
+    const received = this.#parse(bytes);
+    if (received === undefined) return false;
+    const { digest } = received.reference;
+    if (!this.#isNew(received)) return true;
+    if (!this.#fetcher.isFetching(digest)) {
+      this.#explain(
+        'batch ignored',
+        'it was not requested, or is no longer needed',
+        received.reference,
+      );
+      return true;
+    }
+    if (!this.#hasRoom(received, bytes)) this.#fetcher.onNoRoom(digest, bytes.length);
+    else if (this.#fetcher.isKnownValid(digest) || this.#isAuthentic(received, bytes, peer))
+      this.#accept(received, bytes);
+    return true;
+  }
+
+  /** Restores a batch from the journal. */
+  replay(bytes: Uint8Array, journalled: number): void {
+    const received = this.#parse(bytes);
+    if (received === undefined || !this.#isNew(received)) return;
+    const { origin, incarnation, number } = received.reference;
+    if (!this.#dependencies.port.canTakeEffect(origin, incarnation, number)) return;
+    const batch = this.#scan(received, bytes);
+    if (batch !== undefined) this.#store.add(batch, journalled);
+  }
+
+  #isAuthentic(received: ReceivedBatch, bytes: Uint8Array, sender: PeerId): boolean {
+    const { digest } = received.reference;
+    const unsignedSenders = this.#fetcher.unsignedSenders(digest);
+    const isAuthentic = this.#provenance.isAuthentic(
+      { reference: received.reference, split: received.split, bytes },
+      sender,
+      unsignedSenders,
+    );
+    // Either the origin or the sender is faulty, and this replica cannot tell which.
+    if (!isAuthentic) {
+      this.#explain('batch rejected', 'invalid signature of its origin', received.reference);
+      this.#dependencies.port.report('unproven-batch');
+    }
+    return isAuthentic;
+  }
+
+  #explain(message: string, reason: string, { origin, number }: Reference): void {
+    this.#dependencies.trace?.(message, { reason, origin, number });
+  }
+
+  #parse(bytes: Uint8Array, hash?: Uint8Array, split?: number): ReceivedBatch | undefined {
+    const { bulk, equivocationDetector } = this.#dependencies;
+    const { epoch } = this.#options;
+    const received = readBatch(bulk, epoch, bytes, this.#options, hash);
+    if (received === undefined || (split !== undefined && received.split !== split))
+      return undefined;
+    const { reference } = received;
+    const signature = signatureOf({ bytes, split: received.split });
+    equivocationDetector.observe(reference.origin, encodeBatchId(epoch, reference), signature);
+    return received;
+  }
+
+  #isNew(received: ReceivedBatch): boolean {
+    const { reference, configSequence } = received;
+    const isNew =
+      configSequence === this.#options.configSequence && !this.#store.isKnown(reference.digest);
+    if (!isNew) {
+      const isKnown = configSequence === this.#options.configSequence;
+      const reason = isKnown ? 'it is stored or was rejected' : 'sealed under another config';
+      this.#explain('batch ignored', reason, received.reference);
+    }
+    return isNew;
+  }
+
+  /**
+   * True if the batch may be stored. One that an accepted proposal references always may, even if
+   * its number has taken effect: a proposal may reference it again.
+   */
+  #hasRoom(received: ReceivedBatch, bytes: Uint8Array): boolean {
+    const { digest, origin, incarnation, number } = received.reference;
+    if (this.#fetcher.isNeeded(digest)) return true;
+    const hasRoom = this.#store.hasRoom(origin, bytes.length);
+    if (hasRoom && this.#dependencies.port.canTakeEffectNext(origin, incarnation, number))
+      return true;
+    const reason = hasRoom ? 'its number cannot take effect now' : 'its origin has no room';
+    this.#explain('batch not stored yet', reason, received.reference);
+    return false;
+  }
+
+  #accept(received: ReceivedBatch, bytes: Uint8Array): void {
+    const { reference } = received;
+    const wasRequested = this.#fetcher.isFetching(reference.digest);
+    const isKnownValid = this.#fetcher.isKnownValid(reference.digest);
+    this.#fetcher.cancel(reference.digest);
+    const batch = this.#scan(received, bytes);
+    if (batch === undefined) {
+      this.#explain(
+        'batch rejected',
+        'an envelope is malformed or not admissible',
+        received.reference,
+      );
+      if (!isKnownValid) this.#validator.reject(reference);
+      return;
+    }
+    const stored = this.storeBatch(batch);
+    stored.hadVotes = isKnownValid;
+    if (isKnownValid) this.#validator.markValid(stored);
+    else this.#validator.onReceived(stored);
+    if (wasRequested) this.#dependencies.port.onFetched(reference);
+  }
+
+  /**
+   * Copies a batch and scans its envelopes. Undefined if one is not in canonical form or not
+   * admissible. Signatures are not checked here.
+   */
+  #scan(received: ReceivedBatch, bytes: Uint8Array): Batch | undefined {
+    const { scanner, rows, bufferPool, bulk } = this.#dependencies;
+    const { count } = received.reference;
+    const buffer = bufferPool.acquire(bytes.length);
+    const batch = copyBatch(received, bytes, buffer, new Uint8Array(32 * count));
+    const isAdmissible =
+      scanner.scanBatch(batch.lengths, batch.envelopes, rows) === count && areAllValid(rows, count);
+    if (isAdmissible) {
+      batch.envelopeIds.set(rows.envelopeId.subarray(0, 32 * count));
+      return batch;
+    }
+    if (isConfigBatch(batch)) {
+      batch.envelopeIds.set(computeEnvelopeId(bulk.sha256, batch.envelopes));
+      return batch;
+    }
+    bufferPool.release(buffer);
+    return undefined;
+  }
+
+  /** Journals a batch and keeps it. */
+  storeBatch(batch: Batch): StoredBatch {
+    const journalled = this.#dependencies.port.highWatermark();
+    this.#dependencies.journal.append(recordKinds.batch, journalled, 0, [batch.bytes]);
+    return this.#store.add(batch, journalled);
+  }
+}
