@@ -71,7 +71,7 @@ export class Admission {
   }
 
   tick(): void {
-    void this.#resubmitter.resubmit();
+    if (this.isBusy) this.#resubmitter.resubmit().catch(this.#dependencies.onFatal);
   }
 
   /** Envelopes that wait for the next epoch or for the verification of their signatures. */

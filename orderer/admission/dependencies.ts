@@ -25,5 +25,7 @@ export type AdmissionDependencies = {
   readonly onAdmitted: () => void;
   /** Undefined if the config in force permits this config envelope now. */
   readonly validateConfig: (envelope: Uint8Array) => ConfigRejection | undefined;
+  /** Reports an error of work that no caller waits for. */
+  readonly onFatal: (error: Error) => void;
   readonly trace?: Trace | undefined;
 };

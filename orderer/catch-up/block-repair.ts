@@ -23,6 +23,8 @@ export type BlockRepairDependencies = {
   readonly transport: Pick<Transport, 'send'>;
   readonly peers: readonly ReplicaId[];
   readonly log: Log;
+  /** Reports an error of work that no caller waits for. */
+  readonly onFatal: (error: Error) => void;
 };
 
 const responseTimeoutTicks = 50;
@@ -154,7 +156,9 @@ export class BlockRepair {
     // Accept one response per request. A second one would end the request to the next peer.
     this.#requestedPeer = undefined;
     this.#waitTicks = responseTimeoutTicks;
-    void Promise.all(verified.map((block) => this.#restore(block))).then(() => this.#requestNext());
+    Promise.all(verified.map((block) => this.#restore(block)))
+      .then(() => this.#requestNext())
+      .catch(this.#dependencies.onFatal);
     return true;
   }
 

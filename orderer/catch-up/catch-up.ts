@@ -31,6 +31,8 @@ export type CatchUpDependencies = {
   readonly transport: Transport;
   readonly peers: readonly ReplicaId[];
   readonly log: Log;
+  /** Reports an error of work that no caller waits for. */
+  readonly onFatal: (error: Error) => void;
   readonly trace?: Trace | undefined;
   readonly port: CatchUpPort;
 };

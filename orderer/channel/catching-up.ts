@@ -1,3 +1,4 @@
+/** Connects catch-up to the stages: it gives them fetched blocks, and the state after a transfer. */
 import type { NewBlock } from '../../ledger/store/store.ts';
 import type { OwnBatches } from '../admission/own-batches.ts';
 import type { BlocksStage } from '../blocks/blocks.ts';
@@ -61,6 +62,7 @@ export function createCatchUp(
     peers: peers.others,
     log,
     trace,
+    onFatal: port.onFatal,
     port: {
       stateAt: (sequence) => blocks.stateAt(sequence),
       append: (block) => appendFetched(stages, block),
@@ -69,10 +71,7 @@ export function createCatchUp(
       },
       onConflict: (number) => conflict.report(number),
       onCaughtUp: (certificate, state) => {
-        installState(certificate, state).catch((error) => {
-          // The ledger may have been closed while it was being read.
-          if (!port.isClosed()) throw error;
-        });
+        installState(certificate, state).catch(port.onFatal);
       },
     },
   });

@@ -1,3 +1,7 @@
+/**
+ * Two quorums have signed different blocks with one number, because old copies of folders voted
+ * again. This orderer then takes no further part in the order, and continues to serve its blocks.
+ */
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { BlocksStage } from '../blocks/blocks.ts';
 import { blocksPerResponseMax, signatureRequest } from '../blocks/certifier.ts';
@@ -36,9 +40,7 @@ export class ChainConflict {
       message: 'conflicting chains: this orderer has another certified block than the others',
       number,
     });
-    this.#collectEvidence(number).catch((error) => {
-      if (!this.#port.isClosed()) throw error;
-    });
+    this.#collectEvidence(number).catch(this.#port.onFatal);
   }
 
   /** Compares the signatures in the ledger with those of the other orderers. */

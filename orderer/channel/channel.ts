@@ -45,6 +45,7 @@ export class Channel implements Receiver {
       turn: () => this.turn(),
       scheduleTurn: () => this.#scheduleTurn(),
       isClosed: () => this.#isClosed,
+      onFatal: (error: Error) => this.#fail(error),
     };
     const previousStages = previous === undefined ? undefined : previous.#stages;
     this.#stages = new Stages(options, dependencies, port, recovered, previousStages);
@@ -211,13 +212,23 @@ export class Channel implements Receiver {
     const { ownBatches, blocks, journalCompactor, replica, peers } = this.#stages;
     this.#isTurnScheduled = false;
     if (this.#isClosed) return;
-    ownBatches.sealIfDue();
-    blocks.advance();
-    journalCompactor.trim();
-    replica.turn();
-    peers.reporter.reportViewChanges();
-    this.#dependencies.transport.flush();
-    this.#dependencies.onTurnEnd();
+    try {
+      ownBatches.sealIfDue();
+      blocks.advance();
+      journalCompactor.trim();
+      replica.turn();
+      peers.reporter.reportViewChanges();
+      this.#dependencies.transport.flush();
+      this.#dependencies.onTurnEnd();
+    } catch (error) {
+      this.#fail(error as Error);
+    }
+  }
+
+  #fail(error: Error): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#dependencies.onFatal(error);
   }
 
   /** Ends a turn soon, after an event outside of one. */

@@ -63,6 +63,11 @@ export type ChannelDependencies = ReporterDependencies & {
    * This block put another config in force, and the other orderers need nothing more of this epoch.
    */
   readonly onEpochEnd: (configBlock: BlockNumber) => void;
+  /**
+   * Reports an error after which the channel cannot go on. Channels share a thread, so no error may
+   * reach the event loop: it would end all of them.
+   */
+  readonly onFatal: (error: Error) => void;
   /** Stores and publishes evidence against another orderer. */
   readonly onEquivocation: (equivocation: Equivocation) => void;
 };
@@ -74,4 +79,6 @@ export type TurnPort = {
   /** Ends a turn soon, after an event outside of one. */
   scheduleTurn(): void;
   isClosed(): boolean;
+  /** Closes the channel and reports the error. Ignored after a close, which makes reads fail. */
+  readonly onFatal: (error: Error) => void;
 };

@@ -1,3 +1,4 @@
+/** The other orderers of an epoch: sends frames to all, and reports and disconnects faulty ones. */
 import type { ConsensusStatus } from '../consensus/status.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';

@@ -1,3 +1,4 @@
+/** The state of the protocol and of the chain with which a channel begins or continues an epoch. */
 import { ChannelState } from '../blocks/channel-state.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { CheckpointCertificate } from '../consensus/types.ts';

@@ -1,3 +1,29 @@
+/**
+ * The stages of a channel during one epoch, connected by plain calls. The calls that one transaction
+ * takes, from the client's list to the readers:
+ *
+ * The orderer that the client submits to:
+ *   1. `SubmissionQueue.submit`           admission/submission-queue.ts  joins it with others
+ *   2. `Admission.admit`                  admission/admission.ts         validates the envelopes
+ *   3. `EnvelopePool.add`                 admission/envelope-pool.ts     adds them to the open batch
+ *   4. `OwnBatches.sealOpenBatch`         admission/own-batches.ts       seals the batch when due
+ *   5. `PayloadStage.publish`             payload/payload.ts             journals it, sends it to all
+ *
+ * Every other orderer:
+ *   6. `BatchReceiver.onPush`             payload/batch-receiver.ts      checks and journals it
+ *
+ * Every orderer:
+ *   7. `BatchValidator.markValid`         payload/batch-validator.ts     reports the batch as ready
+ *   8. `ReplicaRunner.input`              replica/replica-runner.ts      passes that to the protocol
+ *   9. `step`                             consensus/pbft/step.ts         proposes, votes and decides
+ *  10. `BlocksStage.addDecision`          blocks/blocks.ts               takes over the decision
+ *  11. `Assembler.assembleNext`           blocks/assembler.ts            makes a block of it
+ *  12. `Certifier.addBlock`               blocks/certifier.ts            signs the block
+ *  13. `Certifier.onSignature`            blocks/certifier.ts            collects a quorum
+ *  14. `ChainStore.append`                ledger/store/chain-store.ts    stores the certified block
+ *  15. `OwnBatches.onCertified`           admission/own-batches.ts       responds to the client
+ *  16. `DeliverService.notifySubscribers` deliver/deliver.ts             notifies readers
+ */
 import {
   checkProposedUpdate,
   type ProposalRejection,
@@ -18,8 +44,7 @@ import { codecContext } from '../epoch/epoch.ts';
 import { EpochHandover } from '../epoch/epoch-handover.ts';
 import { BatchTimer } from '../observability/batch-timer.ts';
 import { createTrace } from '../observability/epoch-trace.ts';
-import type { Batch, UnsealedBatch } from '../payload/batch.ts';
-import { sealBatch } from '../payload/batch.ts';
+import { type Batch, sealBatch, type UnsealedBatch } from '../payload/batch.ts';
 import { PayloadStage } from '../payload/payload.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import { JournalCompactor } from '../replica/journal-compactor.ts';
@@ -129,6 +154,7 @@ export class Stages {
         this.#port.turn();
       },
       trace: this.#trace,
+      onFatal: this.#port.onFatal,
       validateConfig: (envelope) => this.#checkProposedConfig(envelope, 0),
       chain: {
         recentEnvelopeIds: this.blocks.duplicates.table,
@@ -183,6 +209,7 @@ export class Stages {
         keys: consenters.map(({ key }) => key),
         equivocationDetector: this.peers.equivocationDetector,
         trace: this.#trace,
+        onFatal: this.#port.onFatal,
         port: {
           onReady: (reference, isConfig) => {
             this.#batchTimer.onReady(reference);
@@ -199,10 +226,10 @@ export class Stages {
             this.replica.attest(attestation);
             this.#port.scheduleTurn();
           },
-          canTakeEffect: (origin, boot, number) =>
-            this.blocks.state.canTakeEffect(origin, boot, number),
-          canTakeEffectNext: (origin, boot, number) =>
-            this.blocks.state.canTakeEffectNext(origin, boot, number),
+          canTakeEffect: (origin, incarnation, number) =>
+            this.blocks.state.canTakeEffect(origin, incarnation, number),
+          canTakeEffectNext: (origin, incarnation, number) =>
+            this.blocks.state.canTakeEffectNext(origin, incarnation, number),
           highWatermark: () => this.consensus.lowWatermark + settings.window,
           lowestPeerSequence: () => this.#sequenceCertifiedByAll(),
           isVotedFor: (digest) => this.consensus.isVotedFor(digest),

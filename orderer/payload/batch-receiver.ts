@@ -7,8 +7,8 @@ import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { Reference } from '../consensus/types.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import type { PayloadRecord, PeerId } from '../transport/transport.ts';
-import type { Batch } from './batch.ts';
 import {
+  type Batch,
   copyBatch,
   encodeBatchId,
   isConfigBatch,

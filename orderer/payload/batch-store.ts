@@ -6,8 +6,7 @@
  */
 import type { Digest, ReplicaId } from '../consensus/types.ts';
 import type { BufferPool } from '../runtime/buffer-pool.ts';
-import type { Batch } from './batch.ts';
-import { isConfigBatch } from './batch.ts';
+import { type Batch, isConfigBatch } from './batch.ts';
 
 export type StoredBatch = {
   readonly batch: Batch;

@@ -186,7 +186,9 @@ export class BatchValidator {
       return;
     }
     stored.isVerifying = true;
-    verdicts.then((verdicts) => this.#onVerified(stored, verdicts));
+    verdicts
+      .then((verdicts) => this.#onVerified(stored, verdicts))
+      .catch(this.#dependencies.onFatal);
   }
 
   #onVerified(stored: StoredBatch, verdicts: Uint8Array): void {

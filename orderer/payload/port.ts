@@ -42,6 +42,8 @@ export type PayloadDependencies = {
   readonly keys: readonly PublicKey[];
   readonly equivocationDetector: EquivocationDetector;
   readonly port: PayloadPort;
+  /** Reports an error of work that no caller waits for. */
+  readonly onFatal: (error: Error) => void;
   readonly trace?: Trace | undefined;
 };
 

@@ -6,8 +6,7 @@
  */
 import type { PublicKey } from '../../ledger/crypto/crypto.ts';
 import type { ReplicaId } from '../consensus/types.ts';
-import type { Batch } from './batch.ts';
-import { encodeBatchId, signatureOf } from './batch.ts';
+import { type Batch, encodeBatchId, signatureOf } from './batch.ts';
 
 export type SignedBatch = Pick<Batch, 'reference' | 'bytes' | 'split'>;
 

@@ -22,6 +22,8 @@ export type AmnesiaRecoveryDependencies = {
   readonly crypto: Crypto;
   readonly random: (bytes: number) => Uint8Array;
   readonly clock: () => number;
+  /** Reports an error of work that no caller waits for. */
+  readonly onFatal: (error: Error) => void;
   /** Signs configs in channels that list the TLS certificates of the consenters only. */
   readonly writer?: (() => ConfigWriter) | undefined;
 };
@@ -48,7 +50,7 @@ export class AmnesiaRecovery {
 
   /** Submits a request, unless one is pending. */
   requestRestart({ admission, epoch, pool }: Channel, signer: Signer): void {
-    const { isSelf, crypto, random, clock, writer } = this.#dependencies;
+    const { isSelf, crypto, random, clock, writer, onFatal } = this.#dependencies;
     const now = clock();
     // `abs`, because the clock may have been set back.
     if (Math.abs(now - this.#requestedAtMs) < requestIntervalMs) return;
@@ -60,6 +62,6 @@ export class AmnesiaRecovery {
     const options = { timestampMs: now, nonce: random(nonceBytes) };
     const restart = { id, nonce: this.#nonce, signer, writer: writer?.() };
     const request = restartRequest(crypto, epoch.configBlock, restart, options);
-    void admission.submit(encodeList([request]), { wait: 'admitted', timeoutMs: 0 });
+    admission.submit(encodeList([request]), { wait: 'admitted', timeoutMs: 0 }).catch(onFatal);
   }
 }

@@ -20,6 +20,9 @@ function createDamagedLedger() {
   const logged: string[] = [];
   const configs = new ConfigHistory(config);
   const repair = new BlockRepair({
+    onFatal: (error) => {
+      throw error;
+    },
     context: { crypto, configs, genesis },
     store,
     transport: {

@@ -14,8 +14,7 @@ import { signedBody } from '../../orderer/consensus/pbft/wire/signed-messages.ts
 import type { Digest, Proposal } from '../../orderer/consensus/types.ts';
 import { ByteWriter, toHex } from '../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
-import type { Batch } from '../../orderer/payload/batch.ts';
-import { readBatch } from '../../orderer/payload/batch.ts';
+import { type Batch, readBatch } from '../../orderer/payload/batch.ts';
 import { ByzantinePeer } from '../support/byzantine-peer.ts';
 import { pbftStateOf } from '../support/pbft.ts';
 import { until } from '../support/test-api.ts';

@@ -153,7 +153,14 @@ t.test('amnesia recovery: a request of an earlier process does not count (H4)', 
     admission: { submit: async (list: Uint8Array) => requests.push(...(splitList(list) ?? [])) },
   } as unknown as Channel;
   const isSelf = ({ id }: { readonly id: number }) => id === 1;
-  const dependencies = { isSelf, crypto: nodeCrypto, random: randomBytes, clock: Date.now };
+  const onFatal = (error: Error) => t.error(error);
+  const dependencies = {
+    isSelf,
+    crypto: nodeCrypto,
+    random: randomBytes,
+    clock: Date.now,
+    onFatal,
+  };
   const [before, after] = [new AmnesiaRecovery(dependencies), new AmnesiaRecovery(dependencies)];
   for (const recovery of [before, after]) recovery.requestRestart(channel, signers[0]!);
   const [first, second] = requests.map((request) =>

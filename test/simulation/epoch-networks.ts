@@ -1,3 +1,7 @@
+/**
+ * One network for each epoch: orderers of different epochs do not reach each other. This class uses
+ * orderer IDs; the transports of an epoch use positions among its consenters.
+ */
 import type { Epoch } from '../../orderer/epoch/epoch.ts';
 import { type NetworkOptions, SimulatedNetwork } from './simulated-network.ts';
 

@@ -69,6 +69,9 @@ export function createAdmission(
   };
   const recentEnvelopeIds = referenceBulk.envelopeIdTable(100);
   const admission = new Admission({
+    onFatal: (error) => {
+      throw error;
+    },
     sha256: referenceBulk.sha256,
     scanner: referenceBulk.scanner({ channel: 'main', envelopeBytesMax: 1000, writers: 'anyone' }),
     rows: allocateColumns(100),

@@ -1,3 +1,8 @@
+/**
+ * A copy of the compiled project that speaks a made-up next version of the protocol: its status
+ * message has a field more, and it sends a message of a new kind. The changes are those that
+ * `docs/compatibility.md` asks for.
+ */
 import {
   cpSync,
   mkdtempSync,

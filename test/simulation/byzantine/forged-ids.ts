@@ -6,8 +6,7 @@ import { identifierHeader } from '../../../ledger/certificate.ts';
 import { signatureFrame } from '../../../orderer/blocks/certifier.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
-import type { Batch } from '../../../orderer/payload/batch.ts';
-import { type BatchHeader, sealBatch } from '../../../orderer/payload/batch.ts';
+import { type Batch, type BatchHeader, sealBatch } from '../../../orderer/payload/batch.ts';
 import {
   type AttackHooks,
   type AttackSetup,
