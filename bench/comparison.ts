@@ -11,9 +11,9 @@ import { findZooKeeper } from './coordination/zookeeper.ts';
 import { formatHeading } from './describe.ts';
 import { putBytesMax } from './etcd/puts.ts';
 import { findEtcd } from './etcd/servers.ts';
-import { measureRounds, mediansOf } from './medians.ts';
-import { findBuild } from './other-build.ts';
-import { clearProgress, showProgress } from './progress.ts';
+import { clearProgress, showProgress } from './harness/progress.ts';
+import { measureRounds, mediansOf } from './harness/rounds.ts';
+import { findBuild } from './rest/other-build.ts';
 import type { RunTiming } from './runs.ts';
 import {
   etcdService,

@@ -4,11 +4,11 @@ import { readFileSync } from 'node:fs';
 import { clientMsp } from '../cli/network/home.ts';
 import { signerFromPem } from '../ledger/crypto/node.ts';
 import { serializedIdentity } from '../ledger/envelope.ts';
-import { type CertifiedLists, EnvelopeGenerator } from './envelope-generator.ts';
 import { createPutSender, preparePut } from './etcd/puts.ts';
+import type { Attempts, PreparedRequest } from './harness/request-sender.ts';
 import type { PutPlan, SubmissionPlan } from './load-plans.ts';
-import type { Attempts, PreparedRequest } from './request-sender.ts';
-import { createSubmissionSender, prepareSubmission } from './submissions.ts';
+import { type CertifiedLists, EnvelopeGenerator } from './rest/envelope-generator.ts';
+import { createSubmissionSender, prepareSubmission } from './rest/submissions.ts';
 
 export type LoadRequests = {
   /** Allocates a request. `renew` must be called before each use. */

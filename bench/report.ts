@@ -4,13 +4,13 @@
 
 import { Failure } from '../cli/terminal/failure.ts';
 import { byzantineFaultModel } from '../ledger/fault-model.ts';
-import type { AuditResult } from './audit.ts';
-import type { HardwareBaseline } from './baseline.ts';
 import type { LoadOptions, RunConditions } from './conditions.ts';
-import type { Fault } from './failover.ts';
-import type { Histogram } from './histogram.ts';
-import type { Measurement } from './measure.ts';
-import type { CpuProfile } from './profile/profiler.ts';
+import type { Histogram } from './harness/histogram.ts';
+import type { Measurement } from './harness/measure.ts';
+import type { AuditResult } from './rest/audit.ts';
+import type { HardwareBaseline } from './rest/baseline.ts';
+import type { Fault } from './rest/failover.ts';
+import type { CpuProfile } from './rest/profile/profiler.ts';
 
 export type LoadReport = RunConditions &
   LoadOptions &

@@ -1,17 +1,11 @@
 /** The kinds of benches. Each runs on a network that is up and idle. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Network } from '../cli/network/home.ts';
-import { auditNetwork } from './audit.ts';
-import { measureBaseline, measureVerification } from './baseline.ts';
-import type { BenchNetwork } from './bench-network.ts';
 import type { LoadOptions, RunConditions } from './conditions.ts';
-import { transactionIdsOf } from './envelope-generator.ts';
-import { type Fault, failPrimaries } from './failover.ts';
+import { LoadProcesses } from './harness/load-processes.ts';
+import { measureIdle, measureLoad, watchLoad } from './harness/measure.ts';
+import { showProgress } from './harness/progress.ts';
 import { createLoadPlans } from './load-plans.ts';
-import { LoadProcesses } from './load-processes.ts';
-import { measureIdle, measureLoad, watchLoad } from './measure.ts';
-import type { Profiler } from './profile/profiler.ts';
-import { showProgress } from './progress.ts';
 import {
   createFailoverReport,
   createIdleReport,
@@ -21,6 +15,12 @@ import {
   type LoadReport,
   verifiableTransactionsPerSecond,
 } from './report.ts';
+import { auditNetwork } from './rest/audit.ts';
+import { measureBaseline, measureVerification } from './rest/baseline.ts';
+import { transactionIdsOf } from './rest/envelope-generator.ts';
+import { type Fault, failPrimaries } from './rest/failover.ts';
+import type { BenchNetwork } from './rest/network.ts';
+import type { Profiler } from './rest/profile/profiler.ts';
 
 export type RunTiming = {
   /** Load before the measurement, while memory is allocated and code is compiled. */

@@ -1,16 +1,16 @@
 /** Measures a service under load: our orderers, those of another build, or another program. */
 import { Failure } from '../cli/terminal/failure.ts';
-import { type BenchNetworkOptions, ordererPids, startBenchNetwork } from './bench-network.ts';
 import type { LoadOptions, RunConditions } from './conditions.ts';
 import { createPlannedNodes } from './coordination/set-requests.ts';
 import { startZooKeeper, type ZooKeeperProgram } from './coordination/zookeeper.ts';
 import { type EtcdProgram, startEtcd } from './etcd/servers.ts';
+import { LoadProcesses } from './harness/load-processes.ts';
+import { watchLoad } from './harness/measure.ts';
+import { totalCpuMicros } from './harness/usage.ts';
 import { createSchedules, type LoadPlan, type SetDataPlan } from './load-plans.ts';
-import { LoadProcesses } from './load-processes.ts';
-import { watchLoad } from './measure.ts';
-import type { OtherBuild } from './other-build.ts';
+import { type BenchNetworkOptions, ordererPids, startBenchNetwork } from './rest/network.ts';
+import type { OtherBuild } from './rest/other-build.ts';
 import { openLoad, type RunTiming } from './runs.ts';
-import { totalCpuMicros } from './usage.ts';
 
 /** What a service did under the load. */
 export type ServiceFigures = {

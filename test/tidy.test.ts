@@ -338,11 +338,16 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'bench/rdma/register-link.ts': { imports: ['rdma-binding/', 'node:crypto'] },
   'bench/rdma/lanes-replica.ts': {
-    imports: ['bench/histogram.ts', 'ledger/crypto/', 'orderer/transport/', 'node:timers/promises'],
+    imports: [
+      'bench/harness/histogram.ts',
+      'ledger/crypto/',
+      'orderer/transport/',
+      'node:timers/promises',
+    ],
     types: ['cli/network/home.ts'],
   },
   // Writes the ledger and the journal of orderers that never ran.
-  'bench/long-chain.ts': { imports: ['deploy/', 'ledger/', 'orderer/', 'node:'] },
+  'bench/ledger/long-chain.ts': { imports: ['deploy/', 'ledger/', 'orderer/', 'node:'] },
 
   // Orchestrator
   'orderer/channel/channel.ts': {

@@ -6,7 +6,7 @@ import { logFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import type { Network } from '../../cli/network/home.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
-import { environmentWithout, launchExecutable, requirePid } from '../executable.ts';
+import { environmentWithout, launchExecutable, requirePid } from '../harness/servers.ts';
 
 export type BenchGateway = {
   readonly port: number;

@@ -3,8 +3,8 @@
 import { Failure } from '../../cli/terminal/failure.ts';
 import { JuteReader } from '../../coordination/wire/jute.ts';
 import { opcodes, readPartHeader } from '../../coordination/wire/protocol.ts';
-import { showProgress } from '../progress.ts';
-import { residentBytes } from '../usage.ts';
+import { showProgress } from '../harness/progress.ts';
+import { residentBytes } from '../harness/usage.ts';
 import { encodeCreates, encodeSync } from './frames.ts';
 import { startGateway, waitForSnapshots } from './gateways.ts';
 import type { RunningService } from './services.ts';

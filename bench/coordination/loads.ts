@@ -3,9 +3,9 @@
  * no promise or other object for a request.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Histogram } from '../histogram.ts';
+import { Histogram } from '../harness/histogram.ts';
+import { cpuMicros, totalCpuMicros } from '../harness/usage.ts';
 import type { RunTiming } from '../runs.ts';
-import { cpuMicros, totalCpuMicros } from '../usage.ts';
 import { encodeCreate, encodeGetData, encodeSetData } from './frames.ts';
 import type { RunningService } from './services.ts';
 import { SessionConnection } from './session-connection.ts';

@@ -1,6 +1,6 @@
 /** The report of `verbatim bench coordination`, with medians over all rounds. */
 import { formatNumber } from '../comparison-report.ts';
-import { mediansOf } from '../medians.ts';
+import { mediansOf } from '../harness/rounds.ts';
 import { type HandOverFigures, holderTimeoutMs } from './hand-over.ts';
 import type { TreeFigures } from './large-tree.ts';
 import { type LoadFigures, type LoadName, loadNames, loads } from './loads.ts';

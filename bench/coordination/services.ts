@@ -1,6 +1,6 @@
 /** The services that `verbatim bench coordination` measures. Each starts with empty storage. */
 import type { Network } from '../../cli/network/home.ts';
-import { ordererPids, startBenchNetwork } from '../bench-network.ts';
+import { ordererPids, startBenchNetwork } from '../rest/network.ts';
 import { startGateway } from './gateways.ts';
 import { startZooKeeper, type ZooKeeperProgram } from './zookeeper.ts';
 

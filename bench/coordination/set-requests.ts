@@ -1,7 +1,8 @@
 /** The load of `verbatim bench --compare-zookeeper`: one setData in each request. */
+
+import { type Connection, type Protocol, RequestSender } from '../harness/request-sender.ts';
 import type { SetDataPlan } from '../load-plans.ts';
 import type { LoadRequests } from '../load-requests.ts';
-import { type Connection, type Protocol, RequestSender } from '../request-sender.ts';
 import { encodeCreate, encodeSetData } from './frames.ts';
 import { SessionConnection } from './session-connection.ts';
 

@@ -10,8 +10,8 @@ import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { signalProcess, stopProcess } from '../../cli/machine/processes.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
-import { findExecutable, launchExecutable, requirePid } from '../executable.ts';
-import { createTemporaryHome } from '../temporary-home.ts';
+import { findExecutable, launchExecutable, requirePid } from '../harness/servers.ts';
+import { createTemporaryHome } from '../harness/temporary-home.ts';
 
 export type ZooKeeperProgram = { readonly file: string; readonly version: string };
 

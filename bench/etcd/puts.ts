@@ -13,7 +13,7 @@ import {
   type PreparedRequest,
   type Protocol,
   RequestSender,
-} from '../request-sender.ts';
+} from '../harness/request-sender.ts';
 import { UnaryConnection, type UnaryResult } from './unary-connection.ts';
 
 /** Largest key and value together: a put is one frame of HTTP/2. */

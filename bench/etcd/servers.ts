@@ -7,8 +7,13 @@ import { promisify } from 'node:util';
 import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
-import { environmentWithout, findExecutable, launchExecutable, requirePid } from '../executable.ts';
-import { createTemporaryHome } from '../temporary-home.ts';
+import {
+  environmentWithout,
+  findExecutable,
+  launchExecutable,
+  requirePid,
+} from '../harness/servers.ts';
+import { createTemporaryHome } from '../harness/temporary-home.ts';
 
 export type EtcdProgram = { readonly file: string; readonly version: string };
 

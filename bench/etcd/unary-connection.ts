@@ -14,7 +14,7 @@ import {
 } from '../../fabric/grpc/http2/frames.ts';
 import { HeaderReader } from '../../fabric/grpc/http2/header-reader.ts';
 import { encodeSettings } from '../../fabric/grpc/http2/settings.ts';
-import type { Connection } from '../request-sender.ts';
+import type { Connection } from '../harness/request-sender.ts';
 
 /** `disconnected`: the connection ended before the call did. */
 export type UnaryResult = { readonly status: number | 'disconnected'; readonly why: string };

@@ -1,6 +1,6 @@
 /** Measures what a channel costs an orderer that has nothing to order. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cpuMicros, residentBytes } from '../usage.ts';
+import { cpuMicros, residentBytes } from '../harness/usage.ts';
 import { copyConfigBlock } from './network.ts';
 import type { Orderers } from './orderers.ts';
 

@@ -5,8 +5,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Histogram } from '../histogram.ts';
-import { cpuMicros } from '../usage.ts';
+import { Histogram } from '../harness/histogram.ts';
+import { cpuMicros } from '../harness/usage.ts';
 import { Deliveries } from './deliveries.ts';
 import { type EnvelopeOptions, Envelopes } from './envelopes.ts';
 import { GrpcConnection } from './grpc-connection.ts';

@@ -5,7 +5,7 @@
 
 import { fromUtf8, getBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import type { Histogram } from '../histogram.ts';
+import type { Histogram } from '../harness/histogram.ts';
 import type { Deliveries } from './deliveries.ts';
 import type { Envelopes } from './envelopes.ts';
 import type { GrpcConnection } from './grpc-connection.ts';

@@ -13,8 +13,13 @@ import { ParticipationClient, readAdminTls } from '../../cli/fabric/participatio
 import { nodeOptions, pidFileIn, stopTimeoutMs } from '../../cli/machine/launch.ts';
 import { stopProcess } from '../../cli/machine/processes.ts';
 import { exitCodes, Failure } from '../../cli/terminal/failure.ts';
-import { environmentWithout, findExecutable, launchExecutable, requirePid } from '../executable.ts';
-import type { TemporaryHome } from '../temporary-home.ts';
+import {
+  environmentWithout,
+  findExecutable,
+  launchExecutable,
+  requirePid,
+} from '../harness/servers.ts';
+import type { TemporaryHome } from '../harness/temporary-home.ts';
 
 /** An executable that reads `orderer.yaml` and the `ORDERER_*` variables. */
 export type OrdererProgram = { readonly name: string; readonly command: readonly string[] };

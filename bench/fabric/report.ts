@@ -1,5 +1,5 @@
 /** The report of `verbatim bench --fabric`, with medians over all rounds. */
-import { mediansOf } from '../medians.ts';
+import { mediansOf } from '../harness/rounds.ts';
 import type { IdleFigures } from './idle-channels.ts';
 import type { LoadFigures } from './load-process.ts';
 import { type LoadKind, loadKinds } from './loads.ts';

@@ -11,7 +11,7 @@ import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { printTable } from '../../cli/terminal/output.ts';
-import { describeMachine } from '../usage.ts';
+import { describeMachine } from '../harness/usage.ts';
 
 type Addon = {
   /** Runs one scenario. Both processes call it with the same address. */

@@ -10,7 +10,7 @@ import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import type { Receiver, Transport } from '../../orderer/transport/transport.ts';
-import { Histogram } from '../histogram.ts';
+import { Histogram } from '../harness/histogram.ts';
 
 /**
  * `writes`: payload and proposals are written into rings, votes to the vote board, as the orderer

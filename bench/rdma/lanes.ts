@@ -20,8 +20,8 @@ import {
   providerOption,
 } from '../../cli/terminal/output.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { clearProgress, showProgress } from '../progress.ts';
-import { cpuMicros, describeMachine } from '../usage.ts';
+import { clearProgress, showProgress } from '../harness/progress.ts';
+import { cpuMicros, describeMachine } from '../harness/usage.ts';
 import type { Plan, Report, TransferMode } from './lanes-replica.ts';
 
 type Options = {

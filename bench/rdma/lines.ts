@@ -11,9 +11,9 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import type { Provider } from '../../cli/network/home.ts';
 import { exampleHelp, integerParser, printJson } from '../../cli/terminal/output.ts';
-import { Histogram } from '../histogram.ts';
-import { clearProgress, showProgress } from '../progress.ts';
-import { cpuMicros, describeMachine } from '../usage.ts';
+import { Histogram } from '../harness/histogram.ts';
+import { clearProgress, showProgress } from '../harness/progress.ts';
+import { cpuMicros, describeMachine } from '../harness/usage.ts';
 import {
   type LinkCallbacks,
   openRegisterLink,

@@ -1,14 +1,14 @@
 import t, { type Test } from 'tap';
 import { comparisonRows } from '../../bench/comparison-report.ts';
 import { formatReport } from '../../bench/describe.ts';
-import { EnvelopeGenerator, transactionIdsOf } from '../../bench/envelope-generator.ts';
-import { Histogram } from '../../bench/histogram.ts';
-import { mediansOf } from '../../bench/medians.ts';
+import { Histogram } from '../../bench/harness/histogram.ts';
+import { mediansOf } from '../../bench/harness/rounds.ts';
 import {
   createFailoverReport,
   createLoadReport,
   createOverloadReport,
 } from '../../bench/report.ts';
+import { EnvelopeGenerator, transactionIdsOf } from '../../bench/rest/envelope-generator.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
   computeEnvelopeId,

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { countSamples, type ProfileNode } from '../../bench/profile/stages.ts';
+import { countSamples, type ProfileNode } from '../../bench/rest/profile/stages.ts';
 
 type Frame = { readonly name?: string; readonly file?: string; readonly calls?: readonly Frame[] };
 

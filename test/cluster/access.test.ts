@@ -9,7 +9,7 @@ import { connect } from 'node:tls';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { type Credentials, createFetch } from '../../api/client/credentials.ts';
-import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { findRunningPid } from '../../cli/machine/processes.ts';
 import {
   apiPort,

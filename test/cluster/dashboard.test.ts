@@ -1,8 +1,8 @@
 /** Tests the dashboard in Chromium with four real orderers. */
 
 import t from 'tap';
-import { startBenchNetwork } from '../../bench/bench-network.ts';
-import { waitUntilAllVote } from '../../bench/failover.ts';
+import { waitUntilAllVote } from '../../bench/rest/failover.ts';
+import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, readGenesisFile } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

@@ -20,7 +20,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { ProblemError, request } from '../../api/client/request.ts';
-import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { writePidFile } from '../../cli/machine/processes.ts';
 import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';

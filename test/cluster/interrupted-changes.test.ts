@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
-import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiPort, apiUrl, joiningFile, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';

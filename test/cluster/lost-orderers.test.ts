@@ -3,8 +3,8 @@
 import { rmSync } from 'node:fs';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
-import { auditNetwork } from '../../bench/audit.ts';
-import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { auditNetwork } from '../../bench/rest/audit.ts';
+import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';

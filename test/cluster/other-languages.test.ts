@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { startBenchNetwork } from '../../bench/bench-network.ts';
+import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, genesisFile, keyFile } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import type { Receipt } from '../../ledger/verify/receipt.ts';

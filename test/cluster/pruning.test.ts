@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { request } from '../../api/client/request.ts';
-import { createBenchNetwork } from '../../bench/bench-network.ts';
+import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, genesisFile, keyFile, ordererHome } from '../../cli/network/home.ts';
 import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settings.ts';

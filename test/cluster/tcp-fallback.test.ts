@@ -2,8 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
-import { createBenchNetwork } from '../../bench/bench-network.ts';
-import { waitUntilAllVote } from '../../bench/failover.ts';
+import { waitUntilAllVote } from '../../bench/rest/failover.ts';
+import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, ordererHome, transportAddresses } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 

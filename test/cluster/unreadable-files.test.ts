@@ -2,7 +2,7 @@
 import { readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createBenchNetwork } from '../../bench/bench-network.ts';
+import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { genesisFile, networkFile, ordererHome } from '../../cli/network/home.ts';
 import { verbatim } from '../support/command-line.ts';
 

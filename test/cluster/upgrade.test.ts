@@ -3,8 +3,8 @@
 import { readFileSync, rmSync } from 'node:fs';
 import t from 'tap';
 import type { ClusterJson } from '../../api/json-types.ts';
-import { startBenchNetwork } from '../../bench/bench-network.ts';
-import { waitUntilAllVote } from '../../bench/failover.ts';
+import { waitUntilAllVote } from '../../bench/rest/failover.ts';
+import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, operationsPort } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';

@@ -3,9 +3,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
-import { auditNetwork } from '../../bench/audit.ts';
-import { createBenchNetwork } from '../../bench/bench-network.ts';
-import { waitUntilAllVote } from '../../bench/failover.ts';
+import { auditNetwork } from '../../bench/rest/audit.ts';
+import { waitUntilAllVote } from '../../bench/rest/failover.ts';
+import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, keyFile, type Provider } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';

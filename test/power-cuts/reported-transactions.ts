@@ -1,7 +1,7 @@
 /** Submits transactions, and records those that an orderer has reported as certified. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
-import { auditNetwork } from '../../bench/audit.ts';
+import { auditNetwork } from '../../bench/rest/audit.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
 

@@ -5,7 +5,7 @@
 import { createHash, generateKeyPairSync, randomBytes, sign, verify } from 'node:crypto';
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { Histogram } from './histogram.ts';
+import { Histogram } from '../harness/histogram.ts';
 
 export type HardwareBaseline = {
   /**

@@ -1,13 +1,13 @@
 /** The requests that submit lists of transactions to orderers, and their responses. */
-import type { ItemJson } from '../api/json-types.ts';
-import { HttpConnection, type HttpResult, preparePost } from './http-connection.ts';
-import { headerIn } from './http-response.ts';
+import type { ItemJson } from '../../api/json-types.ts';
 import {
   defaultRetryDelayMs,
   type PreparedRequest,
   type Protocol,
   RequestSender,
-} from './request-sender.ts';
+} from '../harness/request-sender.ts';
+import { HttpConnection, type HttpResult, preparePost } from './http-connection.ts';
+import { headerIn } from './http-response.ts';
 
 const requestPath = '/v1/transactions?wait=certified&results=refused';
 

@@ -8,8 +8,8 @@
 import { rmSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { findNodeProcesses, findRunningPid } from '../cli/machine/processes.ts';
-import { socketFolder } from '../cli/network/home.ts';
+import { findNodeProcesses, findRunningPid } from '../../cli/machine/processes.ts';
+import { socketFolder } from '../../cli/network/home.ts';
 
 function kill(pid: number): void {
   try {

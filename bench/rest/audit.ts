@@ -3,14 +3,14 @@
  * certified transaction exactly once.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '../api/client/client.ts';
-import { readChain } from '../cli/client/block-source.ts';
-import { apiUrl, type Network, readGenesisFile } from '../cli/network/home.ts';
-import { Failure } from '../cli/terminal/failure.ts';
-import { parseBlock } from '../ledger/block.ts';
-import { nodeCrypto } from '../ledger/crypto/node.ts';
-import { computeEnvelopeId } from '../ledger/envelope.ts';
-import { Auditor } from '../ledger/verify/audit.ts';
+import { Client } from '../../api/client/client.ts';
+import { readChain } from '../../cli/client/block-source.ts';
+import { apiUrl, type Network, readGenesisFile } from '../../cli/network/home.ts';
+import { Failure } from '../../cli/terminal/failure.ts';
+import { parseBlock } from '../../ledger/block.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { Auditor } from '../../ledger/verify/audit.ts';
 
 /** Maximum time until all orderers have the same height. */
 const convergenceTimeoutMs = 30_000;

@@ -5,17 +5,17 @@
 
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '../api/client/client.ts';
-import type { ClusterJson } from '../api/json-types.ts';
-import { apiPort, apiUrl, clientMsp, keyFile, type Network } from '../cli/network/home.ts';
-import { supervise } from '../cli/network/orderers.ts';
-import { Failure } from '../cli/terminal/failure.ts';
-import { signerFromPem } from '../ledger/crypto/node.ts';
-import { serializedIdentity } from '../ledger/envelope.ts';
-import { byzantineFaultModel } from '../ledger/fault-model.ts';
+import { Client } from '../../api/client/client.ts';
+import type { ClusterJson } from '../../api/json-types.ts';
+import { apiPort, apiUrl, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
+import { supervise } from '../../cli/network/orderers.ts';
+import { Failure } from '../../cli/terminal/failure.ts';
+import { signerFromPem } from '../../ledger/crypto/node.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { showProgress } from '../harness/progress.ts';
+import type { PreparedRequest } from '../harness/request-sender.ts';
 import { type CertifiedLists, EnvelopeGenerator } from './envelope-generator.ts';
-import { showProgress } from './progress.ts';
-import type { PreparedRequest } from './request-sender.ts';
 import { createSubmissionSender, prepareSubmission } from './submissions.ts';
 
 /** Maximum time until all orderers vote again. */

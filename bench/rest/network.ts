@@ -1,15 +1,15 @@
 /** The network that a bench measures: a new one in a temporary folder, on free ports. */
 
 import { join } from 'node:path';
-import { findFreeBasePort } from '../cli/machine/ports.ts';
-import { findRunningPid } from '../cli/machine/processes.ts';
-import { initNetwork, type NetworkOptions } from '../cli/network/create-network.ts';
-import { type Network, ordererHome } from '../cli/network/home.ts';
-import { supervise } from '../cli/network/orderers.ts';
-import { Failure } from '../cli/terminal/failure.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { findRunningPid } from '../../cli/machine/processes.ts';
+import { initNetwork, type NetworkOptions } from '../../cli/network/create-network.ts';
+import { type Network, ordererHome } from '../../cli/network/home.ts';
+import { supervise } from '../../cli/network/orderers.ts';
+import { Failure } from '../../cli/terminal/failure.ts';
+import { createTemporaryHome } from '../harness/temporary-home.ts';
 import { initOtherNetwork, type OtherBuild } from './other-build.ts';
 import type { Profiler } from './profile/profiler.ts';
-import { createTemporaryHome } from './temporary-home.ts';
 
 export type BenchNetwork = {
   readonly network: Network;

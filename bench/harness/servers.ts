@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process';
 import { accessSync, closeSync, constants, openSync, readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { logFileIn, pidFileIn } from '../cli/machine/launch.ts';
-import { findRunningPid, writePidFile } from '../cli/machine/processes.ts';
-import { Failure } from '../cli/terminal/failure.ts';
+import { logFileIn, pidFileIn } from '../../cli/machine/launch.ts';
+import { findRunningPid, writePidFile } from '../../cli/machine/processes.ts';
+import { Failure } from '../../cli/terminal/failure.ts';
 
 /** Returns the absolute path. Throws a Failure unless it is an executable file. */
 export function findExecutable(option: string, path: string): string {

@@ -1,11 +1,11 @@
 /** Starts and controls the load processes of a bench. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
-import { Failure } from '../cli/terminal/failure.ts';
-import type { CertifiedLists } from './envelope-generator.ts';
+import { Failure } from '../../cli/terminal/failure.ts';
+import type { LoadPlan } from '../load-plans.ts';
+import type { CertifiedLists } from '../rest/envelope-generator.ts';
 import { Histogram } from './histogram.ts';
 import type { LoadCommand, LoadResults } from './load-generator.ts';
-import type { LoadPlan } from './load-plans.ts';
 
 /** `LoadResults` of all processes together. */
 export type CombinedResults = Record<'transactions' | 'rejected', number> &

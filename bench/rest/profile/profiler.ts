@@ -8,9 +8,9 @@ import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { LaunchOptions } from '../../cli/supervisor/supervisor.ts';
-import { Failure } from '../../cli/terminal/failure.ts';
-import { readThreads, type ThreadUsage } from '../usage.ts';
+import type { LaunchOptions } from '../../../cli/supervisor/supervisor.ts';
+import { Failure } from '../../../cli/terminal/failure.ts';
+import { readThreads, type ThreadUsage } from '../../harness/usage.ts';
 import { type AgentCommand, type AgentHello, type AgentMessage, socketVariable } from './agent.ts';
 import { countSamples, type ProfileNode } from './stages.ts';
 

@@ -1,11 +1,11 @@
 /** Measures orderers under load, and idle ones. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '../api/client/client.ts';
-import { apiUrl, type Network } from '../cli/network/home.ts';
-import { type BenchNetwork, ordererPids } from './bench-network.ts';
+import { Client } from '../../api/client/client.ts';
+import { apiUrl, type Network } from '../../cli/network/home.ts';
+import { type BenchNetwork, ordererPids } from '../rest/network.ts';
+import type { CpuProfile, Profiler } from '../rest/profile/profiler.ts';
 import { Histogram } from './histogram.ts';
 import type { CombinedResults, LoadProcesses } from './load-processes.ts';
-import type { CpuProfile, Profiler } from './profile/profiler.ts';
 import { showProgress } from './progress.ts';
 import { residentBytes, totalCpuMicros } from './usage.ts';
 

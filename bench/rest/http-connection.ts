@@ -4,8 +4,8 @@
  * `node:http` takes several times the CPU for each request.
  */
 import { connect, type Socket } from 'node:net';
+import type { Connection, PreparedRequest } from '../harness/request-sender.ts';
 import { type HttpResponse, headerIn, ResponseReader } from './http-response.ts';
-import type { Connection, PreparedRequest } from './request-sender.ts';
 
 /** `disconnected`: the connection ended before the response did. */
 export type HttpResult = HttpResponse | 'malformed' | 'disconnected';

@@ -1,7 +1,7 @@
 /** CPU time and memory of processes, from proc(5), and a description of the machine. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism, cpus } from 'node:os';
-import { readProcessStat } from '../cli/machine/processes.ts';
+import { readProcessStat } from '../../cli/machine/processes.ts';
 
 /** Linux reports CPU times in hundredths of a second on every platform of Node. */
 const microsPerTick = 10_000;

@@ -4,11 +4,11 @@
  * starts and controls it.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openSetRequests } from './coordination/set-requests.ts';
-import type { CertifiedLists } from './envelope-generator.ts';
+import { openSetRequests } from '../coordination/set-requests.ts';
+import type { LoadPlan } from '../load-plans.ts';
+import { type LoadRequests, openPuts, openSubmissions } from '../load-requests.ts';
+import type { CertifiedLists } from '../rest/envelope-generator.ts';
 import { Histogram } from './histogram.ts';
-import type { LoadPlan } from './load-plans.ts';
-import { type LoadRequests, openPuts, openSubmissions } from './load-requests.ts';
 
 export type LoadCommand = 'start' | 'take' | 'stop';
 

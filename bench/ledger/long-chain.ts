@@ -6,30 +6,30 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { cp, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Network, ordererHome, readGenesisFile } from '../cli/network/home.ts';
-import { encodeBlockPrefix, encodeBlockSuffix, hashData, headerDer } from '../ledger/block.ts';
+import { type Network, ordererHome, readGenesisFile } from '../../cli/network/home.ts';
+import { encodeBlockPrefix, encodeBlockSuffix, hashData, headerDer } from '../../ledger/block.ts';
 import {
   certificateMetadata,
   consenterMetadata,
   metadataValue,
   signBlock,
-} from '../ledger/certificate.ts';
-import type { ChannelConfig } from '../ledger/config/config.ts';
-import type { Signer } from '../ledger/crypto/crypto.ts';
-import { nodeCrypto, signerFromPem } from '../ledger/crypto/node.ts';
-import { computeEnvelopeId, splitList } from '../ledger/envelope.ts';
-import { diskFolder } from '../ledger/io/disk.ts';
-import { concat, empty, messageField } from '../ledger/protobuf.ts';
-import { openStore } from '../ledger/store/disk-store.ts';
-import type { NewBlock, Store } from '../ledger/store/store.ts';
-import { toHex } from '../ledger/text.ts';
-import { readGenesis } from '../ledger/verify/audit.ts';
-import { ChannelState } from '../orderer/blocks/channel-state.ts';
-import { signedBody } from '../orderer/consensus/pbft/wire/codec.ts';
-import { encodeRecord, recordKinds } from '../orderer/consensus/pbft/wire/records.ts';
-import { openJournal } from '../orderer/journal/disk-journal.ts';
-import { EnvelopeGenerator } from './envelope-generator.ts';
-import { showProgress } from './progress.ts';
+} from '../../ledger/certificate.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Signer } from '../../ledger/crypto/crypto.ts';
+import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
+import { computeEnvelopeId, splitList } from '../../ledger/envelope.ts';
+import { diskFolder } from '../../ledger/io/disk.ts';
+import { concat, empty, messageField } from '../../ledger/protobuf.ts';
+import { openStore } from '../../ledger/store/disk-store.ts';
+import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import { toHex } from '../../ledger/text.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
+import { ChannelState } from '../../orderer/blocks/channel-state.ts';
+import { signedBody } from '../../orderer/consensus/pbft/wire/codec.ts';
+import { encodeRecord, recordKinds } from '../../orderer/consensus/pbft/wire/records.ts';
+import { openJournal } from '../../orderer/journal/disk-journal.ts';
+import { showProgress } from '../harness/progress.ts';
+import { EnvelopeGenerator } from '../rest/envelope-generator.ts';
 
 const { sha256 } = nodeCrypto;
 /** Maximum number of bytes that wait for the disk, as in an orderer. */

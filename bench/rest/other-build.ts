@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import type { NetworkOptions } from '../cli/network/create-network.ts';
-import { type Network, openNetwork } from '../cli/network/home.ts';
-import { Failure } from '../cli/terminal/failure.ts';
+import type { NetworkOptions } from '../../cli/network/create-network.ts';
+import { type Network, openNetwork } from '../../cli/network/home.ts';
+import { Failure } from '../../cli/terminal/failure.ts';
 
 export type OtherBuild = {
   readonly folder: string;

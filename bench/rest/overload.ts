@@ -2,15 +2,15 @@
  * Measures throughput and latency under more load than the orderers can order, compared with the
  * time before and after.
  */
-import { Client } from '../api/client/client.ts';
-import { apiUrl, type Network } from '../cli/network/home.ts';
-import type { BenchNetwork } from './bench-network.ts';
-import type { LoadOptions, RunConditions } from './conditions.ts';
-import { createLoadPlans } from './load-plans.ts';
-import { LoadProcesses } from './load-processes.ts';
-import { type Measurement, measureLoad, watchLoad } from './measure.ts';
-import { createOverloadReport, type OverloadReport } from './report.ts';
-import type { RunTiming } from './runs.ts';
+import { Client } from '../../api/client/client.ts';
+import { apiUrl, type Network } from '../../cli/network/home.ts';
+import type { LoadOptions, RunConditions } from '../conditions.ts';
+import { LoadProcesses } from '../harness/load-processes.ts';
+import { type Measurement, measureLoad, watchLoad } from '../harness/measure.ts';
+import { createLoadPlans } from '../load-plans.ts';
+import { createOverloadReport, type OverloadReport } from '../report.ts';
+import type { RunTiming } from '../runs.ts';
+import type { BenchNetwork } from './network.ts';
 
 /** Seconds of the measurements before and after the overload. */
 const baselineSeconds = 10;
