@@ -1,10 +1,9 @@
 /**
  * The one registry of a process, for orderers of both kinds and for gateways. Nothing is computed
- * until Prometheus or statsd asks: the registry then reads its sources, and prom-client merges their
- * values and writes the text.
+ * until Prometheus or statsd asks: the registry then reads its sources, and prom-client writes the text.
  */
-import { AggregatorRegistry, prometheusContentType } from 'prom-client';
-import { counter, histogram, type Metric } from '../../observability/metric.ts';
+import { type Metric as Collector, prometheusContentType, Registry } from 'prom-client';
+import { counter, histogram, type Metric, type MetricValue } from '../../observability/metric.ts';
 import { CounterSeries, HistogramSeries, SeriesTable } from './series.ts';
 
 export type MetricSource = () => readonly Metric[] | Promise<readonly Metric[]>;
@@ -55,21 +54,24 @@ export class MetricRegistry {
     return this.#histograms.get(name)?.all() ?? [];
   }
 
-  /** The present values of all sources, sorted by name. */
+  /** The present values of all sources, with one entry for each name, sorted by name. */
   async read(): Promise<readonly Metric[]> {
-    const metrics = await Promise.all(this.#sources.map((source) => source()));
-    return metrics.flat().sort((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));
+    const merged = new Map<string, Metric & { readonly values: MetricValue[] }>();
+    for (const metric of (await Promise.all(this.#sources.map((source) => source()))).flat()) {
+      const known = merged.get(metric.name);
+      if (known === undefined) merged.set(metric.name, { ...metric, values: [...metric.values] });
+      else known.values.push(...metric.values);
+    }
+    return [...merged.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   /** In the text format of Prometheus. */
   async text(): Promise<string> {
-    const metrics = (await this.read()).map(({ values, ...metric }) => ({
-      ...metric,
-      values: values.map(({ labels = {}, ...value }) => ({ ...value, labels })),
-      aggregator: 'sum',
-    }));
-    const text = await AggregatorRegistry.aggregate([metrics]).metrics();
+    const registry = new Registry();
+    // A collector needs a name and `get`. Only prom-client's types ask for its own classes.
+    for (const metric of await this.read())
+      registry.registerMetric({ name: metric.name, get: () => metric } as unknown as Collector);
     // Scripts take each line that is no comment for a value.
-    return text.replaceAll('\n\n', '\n');
+    return (await registry.metrics()).replaceAll('\n\n', '\n');
   }
 }

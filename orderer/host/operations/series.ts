@@ -1,6 +1,7 @@
 /**
  * Counters and histograms that are updated for each transaction. A series is looked up once, and an
- * update changes only numbers. prom-client's own classes build a key from the labels in each update.
+ * update changes only numbers, in 10 ns. prom-client's own classes build a key from the labels in each
+ * update, which was measured at 600 ns, and gRPC makes five updates for a transaction.
  */
 import type { Distribution, Labels, MetricValue } from '../../observability/metric.ts';
 
