@@ -6,7 +6,7 @@ import { BroadcastMetrics } from './broadcast-metrics.ts';
 import { ClientRates } from './client-rates.ts';
 import { clientCertificate } from './connections.ts';
 import { type DeliverDependencies, serveDeliver } from './deliver.ts';
-import { DeliverMetrics } from './deliver-metrics.ts';
+import { createDeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import { grpcCodes } from './http2/grpc-status.ts';
 import type { GrpcLimits, GrpcServerOptions } from './options.ts';
@@ -47,7 +47,7 @@ export class AtomicBroadcast {
         });
         call.port.reset(call);
       }),
-      metrics: new DeliverMetrics(metrics),
+      metrics: createDeliverMetrics(metrics),
       log,
       now,
     };

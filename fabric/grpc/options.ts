@@ -8,16 +8,7 @@ import type { TlsFiles } from '../settings/tls-files.ts';
 import type { CallCounts } from './http2/call-limit.ts';
 
 /** What `orderer.yaml` sets in the section `General`. */
-export type GrpcSettings = Pick<
-  OrdererSettings['general'],
-  | 'receiveBytesMax'
-  | 'sendBytesMax'
-  | 'connectionTimeoutMs'
-  | 'keepalive'
-  | 'throttling'
-  | 'timeWindowMs'
-  | 'hasExpirationChecks'
->;
+export type GrpcSettings = Omit<OrdererSettings['general'], 'listen' | 'tls'>;
 
 /** What Fabric does not limit. */
 export type GrpcLimits = CallCounts & {

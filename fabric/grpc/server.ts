@@ -14,7 +14,7 @@ import type { Call } from './http2/call.ts';
 import { CallLimit } from './http2/call-limit.ts';
 import { Connection, type ConnectionDependencies } from './http2/connection.ts';
 import { defaultLimits, type GrpcLimits, type GrpcServerOptions } from './options.ts';
-import { ServiceMetrics } from './service-metrics.ts';
+import { countedMethods } from './service-metrics.ts';
 
 export interface GrpcServer {
   /** Rejects if the port is in use. */
@@ -50,7 +50,7 @@ class FabricGrpcServer implements GrpcServer {
     this.#atomicBroadcast = new AtomicBroadcast({ ...options, limits });
     const dependencies: ConnectionDependencies = {
       limits: { ...limits, ...settings },
-      methods: createMethods(new ServiceMetrics(metrics), this.#atomicBroadcast, limits),
+      methods: createMethods(countedMethods(metrics), this.#atomicBroadcast, limits),
       callLimit: new CallLimit(limits),
       hold: limitHeldBytes(limits, settings.receiveBytesMax),
       onFault: ({ remoteAddress: client }, why) =>
@@ -127,18 +127,18 @@ function limitHeldBytes(
 }
 
 function createMethods(
-  metrics: ServiceMetrics,
+  method: ReturnType<typeof countedMethods>,
   atomicBroadcast: AtomicBroadcast,
   { firstMessageMs, firstEnvelopeMs }: GrpcLimits,
 ): ConnectionDependencies['methods'] {
   return new Map([
-    metrics.method('stream', '/orderer.AtomicBroadcast/Broadcast', firstEnvelopeMs, (call) =>
+    method('stream', '/orderer.AtomicBroadcast/Broadcast', firstEnvelopeMs, (call) =>
       atomicBroadcast.serveBroadcast(call),
     ),
-    metrics.method('stream', '/orderer.AtomicBroadcast/Deliver', firstMessageMs, (call) =>
+    method('stream', '/orderer.AtomicBroadcast/Deliver', firstMessageMs, (call) =>
       atomicBroadcast.serveDeliver(call),
     ),
-    metrics.method('unary', '/grpc.health.v1.Health/Check', firstMessageMs, serveHealthCheck),
-    metrics.method('stream', '/grpc.health.v1.Health/Watch', firstMessageMs, serveHealthWatch),
+    method('unary', '/grpc.health.v1.Health/Check', firstMessageMs, serveHealthCheck),
+    method('stream', '/grpc.health.v1.Health/Watch', firstMessageMs, serveHealthWatch),
   ]);
 }

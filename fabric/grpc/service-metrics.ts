@@ -1,68 +1,38 @@
 /** Counts the calls and messages of gRPC methods, with Fabric's names. */
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
-import type {
-  CounterSeries,
-  HistogramSeries,
-  SeriesTable,
-} from '../../orderer/host/operations/series.ts';
+import type { CounterSeries, HistogramSeries } from '../../orderer/host/operations/series.ts';
 import type { Call, CallHandler, Method } from './http2/call.ts';
 
 const labelNames = ['service', 'method'];
 
-type CallMetrics = {
-  readonly received: SeriesTable<CounterSeries>;
-  readonly completed: SeriesTable<CounterSeries>;
-  readonly duration: SeriesTable<HistogramSeries>;
-};
-
-export class ServiceMetrics {
-  readonly #calls: Readonly<Record<'stream' | 'unary', CallMetrics>>;
-  readonly #messagesReceived: SeriesTable<CounterSeries>;
-  readonly #messagesSent: SeriesTable<CounterSeries>;
-
-  constructor(metrics: MetricRegistry) {
-    const callMetrics = (kind: string): CallMetrics => ({
-      received: metrics.counter(
-        `grpc_server_${kind}_requests_received`,
-        `The number of ${kind} requests received.`,
-        labelNames,
-      ),
-      completed: metrics.counter(
-        `grpc_server_${kind}_requests_completed`,
-        `The number of ${kind} requests completed.`,
-        [...labelNames, 'code'],
-      ),
-      duration: metrics.histogram(
-        `grpc_server_${kind}_request_duration`,
-        `The time to complete a ${kind} request.`,
-        [...labelNames, 'code'],
-      ),
-    });
-    this.#calls = { stream: callMetrics('stream'), unary: callMetrics('unary') };
-    this.#messagesReceived = metrics.counter(
-      'grpc_server_stream_messages_received',
-      'The number of stream messages received.',
-      labelNames,
-    );
-    this.#messagesSent = metrics.counter(
-      'grpc_server_stream_messages_sent',
-      'The number of stream messages sent.',
-      labelNames,
-    );
-  }
-
-  /** `path`: such as `/orderer.AtomicBroadcast/Broadcast`. Returns an entry for the table of methods. */
-  method(
+/**
+ * Returns the function that creates an entry for the table of methods. `path`: such as
+ * `/orderer.AtomicBroadcast/Broadcast`.
+ */
+export function countedMethods(metrics: MetricRegistry) {
+  const callMetrics = (kind: string) => {
+    const [prefix, withCode] = [`grpc_server_${kind}`, [...labelNames, 'code']];
+    return {
+      received: metrics.counter(`${prefix}_requests_received`, 'Calls received.', labelNames),
+      completed: metrics.counter(`${prefix}_requests_completed`, 'Calls completed.', withCode),
+      duration: metrics.histogram(`${prefix}_request_duration`, 'Seconds for a call.', withCode),
+    };
+  };
+  const calls = { stream: callMetrics('stream'), unary: callMetrics('unary') };
+  const messages = (event: string) =>
+    metrics.counter(`grpc_server_stream_messages_${event}`, `Messages ${event}.`, labelNames);
+  const [allReceived, allSent] = [messages('received'), messages('sent')];
+  return (
     kind: 'stream' | 'unary',
     path: string,
     firstMessageMs: number,
     serve: (call: Call) => CallHandler,
-  ): readonly [string, Method] {
+  ): readonly [string, Method] => {
     const labels = path.slice(1).replaceAll('.', '_').split('/');
-    const { received, completed, duration } = this.#calls[kind];
+    const { received, completed, duration } = calls[kind];
     const started = received.with(...labels);
-    const messagesReceived = this.#messagesReceived.with(...labels);
-    const messagesSent = this.#messagesSent.with(...labels);
+    const messagesReceived = allReceived.with(...labels);
+    const messagesSent = allSent.with(...labels);
     const ended = new Map<
       string,
       { readonly count: CounterSeries; readonly seconds: HistogramSeries }
@@ -92,5 +62,5 @@ export class ServiceMetrics {
       },
     };
     return [path, method];
-  }
+  };
 }

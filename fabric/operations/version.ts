@@ -1,7 +1,8 @@
 /** The version of this program, for `GET /version` and `orderer version`. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { packageFolder, version } from '../../orderer/runtime/version.ts';
 
 export type Version = {
   readonly version: string;
@@ -9,12 +10,7 @@ export type Version = {
   readonly commit: string;
 };
 
-export function readVersion(): Version {
-  let root = import.meta.dirname;
-  while (!existsSync(join(root, 'package.json'))) root = dirname(root);
-  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Version;
-  return { version, commit: readCommit(root) };
-}
+export const readVersion = (): Version => ({ version, commit: readCommit(packageFolder) });
 
 function readCommit(root: string): string {
   // An installed package may be inside the repository of another project.

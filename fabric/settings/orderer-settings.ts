@@ -2,49 +2,11 @@
 import { join } from 'node:path';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import { type Address, type Environment, findSettingsFile, SettingsFile } from './settings-file.ts';
-import { readStatsd, type StatsdSettings } from './statsd-settings.ts';
-import { type ClusterSettings, readCluster, readTls, type ServerSettings } from './tls-settings.ts';
+import { readStatsd } from './statsd-settings.ts';
+import { readCluster, readTls } from './tls-settings.ts';
 import { readHost, readRest } from './verbatim-settings.ts';
 
-export type OrdererSettings = {
-  readonly file: string;
-  /** What an orderer of a REST network has, too. */
-  readonly host: HostSettings;
-  /** Broadcast and Deliver. */
-  readonly general: ServerSettings & {
-    readonly receiveBytesMax: number;
-    readonly sendBytesMax: number;
-    readonly connectionTimeoutMs: number;
-    readonly keepalive: {
-      readonly clientIntervalMinMs: number;
-      readonly intervalMs: number;
-      readonly timeoutMs: number;
-    };
-    /** Transactions per second of all clients; 0 for no limit. */
-    readonly throttling: { readonly rate: number; readonly inactivityTimeoutMs: number };
-    /** Accepted difference between the clocks of a client and this orderer. */
-    readonly timeWindowMs: number;
-    readonly hasExpirationChecks: boolean;
-  };
-  readonly cluster: ClusterSettings;
-  readonly msp: { readonly id: string; readonly folder: string; readonly keystore: string };
-  readonly ledgerFolder: string;
-  /** After a standstill of this length, `/healthz` fails and Broadcast refuses envelopes. */
-  readonly standstillMs: number;
-  /** True if envelopes wait for `BatchTimeout` or a full batch, as in Fabric. */
-  readonly honoursBatchTimeout: boolean;
-  readonly operations: ServerSettings;
-  /** True if the operations server has them. */
-  readonly hasMetrics: boolean;
-  /** Undefined if no statsd server gets the metrics. */
-  readonly statsd: StatsdSettings | undefined;
-  readonly admin: ServerSettings;
-  /** Verbatim's REST interface; undefined if it is off. */
-  readonly rest: ServerSettings | undefined;
-  readonly participation: { readonly enabled: boolean; readonly bodyBytesMax: number };
-  /** Settings that have no effect, each with its key. */
-  readonly warnings: readonly string[];
-};
+export type OrdererSettings = Readonly<ReturnType<typeof readOrdererSettings>>;
 
 /** A free port that only this machine reaches. */
 const anyPort: Address = { host: '127.0.0.1', port: 0 };
@@ -84,15 +46,16 @@ export function readOrdererSettings(
   path: string,
   environment: Environment,
   previous?: HostSettings,
-): OrdererSettings {
+) {
   const file = new SettingsFile(path, environment);
   refuseUnsupported(file);
   const mspFolder = file.path('General.LocalMSPDir', 'msp');
   const general = readGeneral(file);
-  const host = readHost(file, previous);
   const settings = {
     file: path,
-    host,
+    /** What an orderer of a REST network has, too. */
+    host: readHost(file, previous),
+    /** Broadcast and Deliver. */
     general,
     cluster: readCluster(file, general.tls),
     msp: {
@@ -101,12 +64,15 @@ export function readOrdererSettings(
       keystore: file.path('General.BCCSP.SW.FileKeyStore.KeyStore') || join(mspFolder, 'keystore'),
     },
     ledgerFolder: file.path('FileLedger.Location', '/var/hyperledger/production/orderer'),
+    /** After a standstill of this length, `/healthz` fails and Broadcast refuses envelopes. */
     standstillMs: file.milliseconds('Verbatim.StandstillTimeout', 15_000),
+    /** True if envelopes wait for `BatchTimeout` or a full batch, as in Fabric. */
     honoursBatchTimeout: file.flag('Verbatim.HonourBatchTimeout'),
     operations: {
       listen: file.address('Operations.ListenAddress', anyPort),
       tls: readTls(file, 'Operations.TLS'),
     },
+    /** True if the operations server has them. */
     hasMetrics: file.text('Metrics.Provider', 'disabled') === 'prometheus',
     statsd: readStatsd(file),
     admin: {
@@ -127,7 +93,7 @@ export function readOrdererSettings(
   return { ...settings, warnings: findWarnings(file) };
 }
 
-function readGeneral(file: SettingsFile): OrdererSettings['general'] {
+function readGeneral(file: SettingsFile) {
   return {
     listen: {
       host: file.host('General.ListenAddress', '127.0.0.1'),
@@ -142,10 +108,12 @@ function readGeneral(file: SettingsFile): OrdererSettings['general'] {
       intervalMs: file.milliseconds('General.Keepalive.ServerInterval', 7_200_000),
       timeoutMs: file.milliseconds('General.Keepalive.ServerTimeout', 20_000),
     },
+    /** Transactions per second of all clients; 0 for no limit. */
     throttling: {
       rate: file.integer('General.Throttling.Rate', 0),
       inactivityTimeoutMs: file.milliseconds('General.Throttling.InactivityTimeout', 5_000),
     },
+    /** Accepted difference between the clocks of a client and this orderer. */
     timeWindowMs: file.milliseconds('General.Authentication.TimeWindow', 900_000),
     hasExpirationChecks: !file.flag('General.Authentication.NoExpirationChecks'),
   };
@@ -164,6 +132,7 @@ function refuseUnsupported(file: SettingsFile): void {
     throw file.error(`General.BCCSP.Default must be SW, not "${provider}": keys are files`);
 }
 
+/** Settings that have no effect, each with its key. */
 function findWarnings(file: SettingsFile): string[] {
   const provider = file.text('Metrics.Provider', 'disabled');
   const ineffective = [
