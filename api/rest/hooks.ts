@@ -4,7 +4,7 @@
  */
 import type { FastifyReply, FastifyRequest, HookHandlerDoneFunction } from 'fastify';
 import { ClientSignal } from '../http/client-signal.ts';
-import { isProblem, type Problem } from '../http/errors.ts';
+import { isProblem, type Problem, problem } from '../http/errors.ts';
 import { forwardedPrefix } from '../http/respond.ts';
 import { locateChannel, missingChannelProblem } from './channel-urls.ts';
 import type { App } from './context.ts';
@@ -48,7 +48,15 @@ function beginRequest(request: FastifyRequest, reply: FastifyReply): Problem | u
   request.response = reply.raw;
   request.client = clientWithoutRoles;
   request.location = locateChannel(request.originalUrl, channel, forwardedPrefix(request.raw));
-  reply.headers(browsers.corsHeaders(request.raw)).header('x-request-id', request.id);
+  const headers = browsers.corsHeaders(request.raw);
+  if (responseTypesOf(request.routeOptions.schema?.response).length > 1) {
+    headers['vary'] = headers['vary'] === undefined ? 'accept' : `accept, ${headers['vary']}`;
+  }
+  reply.headers(headers).header('x-request-id', request.id);
+  // fastify's `mediaType` is empty for a header that it cannot parse.
+  if (request.method === 'POST' && request.mediaType === '') {
+    return problem('unsupported-media-type', 'The header `Content-Type` is malformed.');
+  }
   return checkRequest(request.raw, browsers);
 }
 
@@ -73,12 +81,8 @@ function checkAccess(request: FastifyRequest, reply: FastifyReply): Problem | un
   return undefined;
 }
 
-function checkAccept(request: FastifyRequest, reply: FastifyReply): Problem | undefined {
-  const available = responseTypesOf(request.routeOptions.schema?.response);
-  if (available.length > 1) {
-    reply.header('vary', reply.hasHeader('vary') ? `accept, ${reply.getHeader('vary')}` : 'accept');
-  }
-  const accept = negotiate(request.headers, available);
+function checkAccept(request: FastifyRequest): Problem | undefined {
+  const accept = negotiate(request.headers, responseTypesOf(request.routeOptions.schema?.response));
   if (typeof accept !== 'string') return accept;
   request.accept = accept;
   return undefined;

@@ -49,11 +49,6 @@ export function createValidator(schema: Schema): Validator {
 export const validatorCompiler: FastifySchemaCompiler<Schema> = ({ schema, httpPart }) =>
   httpPart === 'querystring' || httpPart === 'params' ? createValidator(schema) : () => true;
 
-const pathRules: Readonly<Record<string, string>> = {
-  block: 'must be number, hash, time in RFC 3339, `latest` or `oldest`',
-  id: 'must be 64 lowercase hex digits',
-};
-
 /** Names the first parameter that is not valid. */
 export function validationProblem(errors: readonly ErrorObject[]): Problem {
   const { keyword, instancePath, params, parentSchema = {}, data } = errors[0] as ErrorObject;
@@ -64,9 +59,9 @@ export function validationProblem(errors: readonly ErrorObject[]): Problem {
   }
   const name = instancePath.slice(1);
   if (Array.isArray(data)) return schemaProblem(name, 'given more than once');
-  const { description: _, ...rule } = parentSchema;
+  const { description: _, title, ...rule } = parentSchema;
   return schemaProblem(
     name,
-    pathRules[name] ?? `invalid value; it must match ${JSON.stringify(rule)}`,
+    title ? `must be ${title}` : `invalid value; it must match ${JSON.stringify(rule)}`,
   );
 }

@@ -3,6 +3,8 @@
 export type Schema = {
   readonly $ref?: string;
   readonly type?: string | readonly string[];
+  /** What a `pattern` means. */
+  readonly title?: string;
   readonly description?: string;
   readonly enum?: readonly unknown[];
   readonly default?: unknown;

@@ -8,7 +8,6 @@ const patternNames: Readonly<Record<string, string>> = {
   '^(0|[1-9][0-9]{0,19})$': 'decimal number',
   '^[0-9a-f]{64}$': '64 hex digits',
   '^([0-9a-f]{64})?$': '64 hex digits, or empty',
-  '^(oldest|latest|0|[1-9][0-9]{0,19})$': 'block number, `oldest` or `latest`',
 };
 
 const join = (items: readonly Child[], separator: string): Child =>
@@ -31,7 +30,7 @@ export function drawType(schema: Schema): Child {
   const form = schema.format ?? schema.contentEncoding;
   const rule =
     pattern !== undefined
-      ? (patternNames[pattern] ?? `\`${pattern}\``)
+      ? (schema.title ?? patternNames[pattern] ?? `\`${pattern}\``)
       : maximum !== undefined
         ? `${minimum ?? 0} to ${maximum}`
         : form;

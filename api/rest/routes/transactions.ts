@@ -48,7 +48,11 @@ export async function readPlaceJson(
 }
 
 const idParams = named({
-  id: { description: 'The id of the transaction', ...matching(digest.pattern) },
+  id: {
+    description: 'The id of the transaction',
+    title: '64 lowercase hex digits',
+    ...matching(digest.pattern),
+  },
 });
 
 type CertifiedTransaction = {

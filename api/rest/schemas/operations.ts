@@ -66,6 +66,6 @@ export const bodyTypesOf = (body: unknown): string[] => Object.keys((body as Med
 
 /** The media types of status 200 in a result of `responses`; none if the route has no such status. */
 export function responseTypesOf(response: unknown): string[] {
-  const success = (response as Record<number, MediaTypes>)[200];
+  const success = (response as Record<number, MediaTypes> | undefined)?.[200];
   return success === undefined ? [] : bodyTypesOf(success);
 }

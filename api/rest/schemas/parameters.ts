@@ -66,7 +66,11 @@ const time =
 const starts = `oldest|latest|0|[1-9][0-9]{0,19}|${time}`;
 
 /** The first block of a range or stream. */
-export const blockStart: Typed<string> = { ...matching(`^(${starts})$`), ...uint64Limit };
+export const blockStart: Typed<string> = {
+  title: 'block number, time in RFC 3339, `oldest` or `latest`',
+  ...matching(`^(${starts})$`),
+  ...uint64Limit,
+};
 
 export const channelParams = named({
   channel: { description: 'The name of the channel', ...anyText },
@@ -74,7 +78,8 @@ export const channelParams = named({
 
 export const blockParams = named({
   block: {
-    description: 'A block number, a block hash, `latest`, `oldest`, or a time in RFC 3339',
+    description: 'The block. A time names the first block of that time or a later one',
+    title: 'number, hash, time in RFC 3339, `latest` or `oldest`',
     ...matching(`^(${starts}|[0-9a-f]{64})$`),
     ...uint64Limit,
   },
