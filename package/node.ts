@@ -5,21 +5,26 @@
  */
 // biome-ignore-all lint/performance/noBarrelFile: the public interface of the package
 
+export type { BlockName } from '../api/client/arguments.ts';
 export type { StreamOptions } from '../api/client/block-stream.ts';
-export type { ClientOptions, DataOptions, SubmitOptions } from '../api/client/client.ts';
+export type { DataOptions, SubmitOptions } from '../api/client/client.ts';
 export { Client } from '../api/client/client.ts';
 export type { EnvelopeOptions } from '../api/client/create-envelope.ts';
 export { createEnvelope } from '../api/client/create-envelope.ts';
 export type { Credentials } from '../api/client/credentials.ts';
 export { createFetch } from '../api/client/credentials.ts';
+export type { ClientOptions } from '../api/client/options.ts';
 export type { Fetch } from '../api/client/request.ts';
 export { ProblemError } from '../api/client/request.ts';
+export type { TransactionQuery } from '../api/client/transaction-pages.ts';
 export type {
   BlockJson,
   ChainJson,
   ClusterJson,
   HeaderEventJson,
+  HeaderJson,
   ItemJson,
+  ListedTransactionJson,
   ProblemJson,
   TransactionJson,
 } from '../api/json-types.ts';

@@ -16,3 +16,9 @@ export function requireUrls(orderers: unknown): void {
   if (invalid === undefined) return;
   throw new TypeError(`"${invalid}" is not a URL of an orderer, such as http://localhost:8001`);
 }
+
+/** A number, a hash, `latest`, `oldest`, or a time: the first block of that time or a later one. */
+export type BlockName = number | string | Date;
+
+export const encodeBlockName = (name: BlockName): string =>
+  encodeURIComponent(name instanceof Date ? name.toISOString() : name);

@@ -3,6 +3,7 @@
  * the next block at another orderer, or at the same one after a pause.
  */
 import type { HeaderJson } from '../json-types.ts';
+import { type BlockName, encodeBlockName } from './arguments.ts';
 import { readEvents } from './event-reader.ts';
 import { isBlockElsewhere } from './lag-check.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
@@ -11,8 +12,8 @@ import { StallTimer } from './stall-timer.ts';
 import { StreamAttempts } from './stream-attempts.ts';
 
 export type StreamOptions = {
-  /** The first block. Default: `latest`, the newest one. */
-  readonly from?: number | 'oldest' | 'latest';
+  /** The first block, by number or time. Default: `latest`, the newest one. */
+  readonly from?: number | Date | 'oldest' | 'latest';
   /** The last block. Without it, the generator follows the chain without end. */
   readonly until?: number;
   readonly transactions?: 'ids' | 'full' | 'none';
@@ -46,7 +47,7 @@ const defaultRetryMs = 600_000;
 export async function* followChain<T extends HeaderJson>(
   { ranking, fetch, firstRetryMs }: StreamSource,
   kind: 'blocks' | 'headers',
-  first: number | 'oldest',
+  first: number | Date | 'oldest',
   options: StreamOptions,
 ): AsyncGenerator<T, void, void> {
   const { until = Infinity, transactions = 'ids', stallMs = defaultStallMs, signal } = options;
@@ -54,13 +55,13 @@ export async function* followChain<T extends HeaderJson>(
     options.retryMs ?? (ranking.hasResponded ? defaultRetryMs : firstRetryMs);
   const attempts = new StreamAttempts(ranking, getRetryMs, signal);
   let next = first;
-  while (next === 'oldest' || next <= until) {
+  while (typeof next !== 'number' || next <= until) {
     const orderer = await attempts.next();
     const detail = kind === 'blocks' ? `&transactions=${transactions}` : '';
-    const query = `from=${next}${detail}${until === Infinity ? '' : `&until=${until}`}`;
+    const query = `from=${encodeBlockName(next)}${detail}${until === Infinity ? '' : `&until=${until}`}`;
     const isBehind = async (signal: AbortSignal): Promise<boolean> => {
       const awaited = next;
-      if (typeof awaited === 'string') return false;
+      if (typeof awaited !== 'number') return false;
       return (await isBlockElsewhere(ranking, fetch, orderer, awaited, signal)) && next === awaited;
     };
     const firstByteMs = Math.min(stallMs, attempts.firstByteTimeoutMs);
@@ -69,7 +70,7 @@ export async function* followChain<T extends HeaderJson>(
       const url = `${orderer}/${kind}/stream?${query}`;
       for await (const event of readStream(fetch, url, timeouts, isBehind, signal)) {
         if (event === 'open') ranking.hasResponded = true;
-        else if (event === 'end' && next === 'oldest') return;
+        else if (event === 'end' && typeof next !== 'number') return;
         else if (event === 'end') throw new ResponseError('the stream ended before its last block');
         else if (event === 'idle') attempts.onResponse(orderer);
         else {
@@ -91,8 +92,9 @@ export const isBlockNumber = (number: string | undefined): boolean =>
   number !== undefined && /^\d{1,15}$/.test(number);
 
 /** The number after this block. Throws if the block is not the expected one. */
-function followingNumber({ number }: HeaderJson, expected: number | 'oldest'): number {
-  const isExpected = expected === 'oldest' ? isBlockNumber(number) : number === `${expected}`;
+function followingNumber({ number }: HeaderJson, expected: BlockName): number {
+  const isExpected =
+    typeof expected === 'number' ? number === `${expected}` : isBlockNumber(number);
   if (isExpected) return Number(number) + 1;
   throw new ResponseError(`received block ${number} instead of ${expected}`);
 }

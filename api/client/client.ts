@@ -3,7 +3,6 @@
  * respond, rejects it or returns an invalid response, the next one is tried. While no orderer
  * responds, the request is repeated. Resubmitting an envelope is safe: it is ordered only once.
  */
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import { type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
@@ -14,49 +13,28 @@ import type {
   HeaderEventJson,
   HeaderJson,
   ItemJson,
+  ListedTransactionJson,
   TransactionJson,
 } from '../json-types.ts';
 import type { TransactionStage } from '../port.ts';
-import { requireBytes, requireUrls } from './arguments.ts';
+import { type BlockName, encodeBlockName, requireBytes, requireUrls } from './arguments.ts';
 import { followChain, isBlockNumber, type StreamOptions } from './block-stream.ts';
 import { submitToOne } from './data-submission.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
+import type { ClientOptions } from './options.ts';
 import { OrdererRanking } from './orderer-ranking.ts';
 import {
   type Fetch,
   fetchBody,
   isTemporaryProblem,
   parseJson,
+  type ResponseContent,
   ResponseError,
   withToken,
 } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
-
-export type ClientOptions = {
-  /** Base URLs, such as `http://127.0.0.1:8001`, tried in this order. */
-  readonly orderers: readonly string[];
-  /** Default: the orderers' default channel. */
-  readonly channel?: string;
-  /**
-   * Time without a response, in ms, after which the request is also sent to the next orderer. The
-   * first response wins, whichever orderer sends it. Default 2,000.
-   */
-  readonly silenceMs?: number;
-  /**
-   * Time, in ms, for which a request is repeated while all orderers are unreachable, restarting or
-   * overloaded. Default 30,000. With 0, each orderer is tried once.
-   */
-  readonly retryMs?: number;
-  /** The same until an orderer has responded for the first time. Default: `retryMs`. */
-  readonly firstRetryMs?: number;
-  /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
-  readonly token?: string | undefined;
-  /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
-  readonly fetch?: Fetch | undefined;
-  /** The trusted block 0. With it, receipts are verified before they are returned. */
-  readonly trust?: { readonly crypto: Crypto; readonly genesis: Uint8Array };
-};
+import { type PageStart, pagePath, readPage, type TransactionQuery } from './transaction-pages.ts';
 
 export type SubmitOptions = {
   readonly wait?: TransactionStage;
@@ -81,7 +59,6 @@ type RequestLimits = {
   /** Time that the orderer itself may wait before it responds. */
   readonly waitMs?: number;
 };
-type ResponseContent = { readonly status: number; readonly body: Uint8Array };
 
 const octetStreamType = 'application/octet-stream';
 /** A block with all envelopes in base64 is the largest response. */
@@ -181,6 +158,23 @@ export class Client {
     return this.#getJson(`transactions/${id}${decode === undefined ? '' : `?decode=${decode}`}`);
   }
 
+  /**
+   * Yields the certified transactions that match, oldest first, up to the newest block. A faulty
+   * orderer can leave some out.
+   */
+  async *transactions(
+    query: TransactionQuery = {},
+  ): AsyncGenerator<ListedTransactionJson, void, void> {
+    let next: PageStart | undefined = { from: query.from ?? 'oldest', index: 0 };
+    while (next !== undefined) {
+      const start: PageStart = next;
+      const read = (response: ResponseContent) => readPage(response, start);
+      const page = await this.#request(pagePath(query, start), {}, read, { signal: query.signal });
+      yield* page.items;
+      next = page.next;
+    }
+  }
+
   envelope(id: string): Promise<Uint8Array> {
     return this.#getBytes(`transactions/${id}`);
   }
@@ -206,17 +200,19 @@ export class Client {
     return this.#getJson('evidence');
   }
 
-  /** `name`: number, hash, `latest` or `oldest`. */
-  block(
-    name: number | string,
-    transactions: StreamOptions['transactions'] = 'ids',
-  ): Promise<BlockJson> {
-    return this.#getJson(`blocks/${name}?transactions=${transactions}`);
+  /** With `none`, the orderer does not read the block. */
+  block(name: BlockName, transactions: StreamOptions['transactions'] = 'ids'): Promise<BlockJson> {
+    return this.#getJson(`blocks/${encodeBlockName(name)}?transactions=${transactions}`);
+  }
+
+  /** Header and certificate of a block. */
+  header(name: BlockName): Promise<HeaderJson> {
+    return this.#getJson(`blocks/${encodeBlockName(name)}/header`);
   }
 
   /** The block as stored: common.Block. `ledger/verify/audit.ts` verifies it. */
-  blockBytes(name: number | string): Promise<Uint8Array> {
-    return this.#getBytes(`blocks/${name}`);
+  blockBytes(name: BlockName): Promise<Uint8Array> {
+    return this.#getBytes(`blocks/${encodeBlockName(name)}`);
   }
 
   /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */

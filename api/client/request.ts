@@ -142,6 +142,12 @@ export async function readBody(
   }
 }
 
+export type ResponseContent = {
+  readonly status: number;
+  readonly headers: Pick<Headers, 'get'>;
+  readonly body: Uint8Array;
+};
+
 export type FetchOptions = RequestOptions & {
   readonly bytesMax: number;
   /** Time without any data, in ms, after which the request fails. */
@@ -152,14 +158,14 @@ export type FetchOptions = RequestOptions & {
 export async function fetchBody(
   url: string,
   { bytesMax, timeoutMs, signal, ...options }: FetchOptions,
-): Promise<{ readonly status: number; readonly body: Uint8Array }> {
+): Promise<ResponseContent> {
   const stall = new StallTimer(signal);
   const response = await stall.waitFor(
     request(url, { ...options, signal: stall.signal }),
     timeoutMs,
   );
   const body = await readBody(response, bytesMax, (data) => stall.waitFor(data, timeoutMs));
-  return { status: response.status, body };
+  return { status: response.status, headers: response.headers, body };
 }
 
 export function parseJson<T>(body: Uint8Array): T {

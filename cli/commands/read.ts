@@ -5,6 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
+import type { TransactionQuery } from '../../api/client/transaction-pages.ts';
 import type { BlockJson } from '../../api/json-types.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
@@ -19,14 +20,41 @@ import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
+const blockNames =
+  'number, hash, latest, oldest, or a time such as 2026-01-05T10:00:00Z: the first block from then on';
+
 const getBlock = new Command('block')
   .description('print a block as JSON, or in stored form')
-  .argument('[name]', 'number, hash, latest or oldest', 'latest')
+  .argument('[name]', blockNames, 'latest')
   .option('--raw', 'print the bytes of common.Block')
-  .addHelpText('after', exampleHelp('verbatim get block 1', 'verbatim get block 1 --raw > 1.block'))
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim get block 1',
+      'verbatim get block 2026-01-05T10:00:00Z',
+      'verbatim get block 1 --raw > 1.block',
+    ),
+  )
   .action(async (name: string, { raw }: { readonly raw?: boolean }) => {
     if (raw) await printBytes(await createClient().blockBytes(name));
     else printJson(await createClient().block(name));
+  });
+
+const getHeader = new Command('header')
+  .description('print the header and the certificate of a block')
+  .argument('[name]', blockNames, 'latest')
+  .addHelpText('after', exampleHelp('verbatim get header 1'))
+  .action(async (name: string) => printJson(await createClient().header(name)));
+
+const getTransactions = new Command('transactions')
+  .description('print certified transactions as JSON, oldest first')
+  .option('--creator <name>', 'only those of this fingerprint or MSP id')
+  .option('--type <type>', 'only those of this type, such as MESSAGE')
+  .option('--from <block>', 'first block, by number or time (default: the oldest)')
+  .addOption(new Option('--decode <form>', 'include the data').choices(['base64', 'text', 'json']))
+  .addHelpText('after', exampleHelp('verbatim get transactions --creator OrdererMSP --decode text'))
+  .action(async (query: TransactionQuery) => {
+    for await (const transaction of createClient().transactions(query)) printJson(transaction);
   });
 
 const getTransaction = new Command('tx')
@@ -98,10 +126,12 @@ const getGenesis = new Command('genesis')
 
 const get = new Command('get')
   .description(
-    'print a block, a transaction, a receipt, evidence against orderers, or the genesis hash',
+    'print a block, a header, transactions, a receipt, evidence against orderers, or the genesis hash',
   )
   .addCommand(getBlock)
+  .addCommand(getHeader)
   .addCommand(getTransaction)
+  .addCommand(getTransactions)
   .addCommand(getReceipt)
   .addCommand(getEvidence)
   .addCommand(getGenesis);

@@ -1,0 +1,28 @@
+/** The options of a `Client`. */
+import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Fetch } from './request.ts';
+
+export type ClientOptions = {
+  /** Base URLs, such as `http://127.0.0.1:8001`, tried in this order. */
+  readonly orderers: readonly string[];
+  /** Default: the orderers' default channel. */
+  readonly channel?: string;
+  /**
+   * Time without a response, in ms, after which the request is also sent to the next orderer. The
+   * first response wins, whichever orderer sends it. Default 2,000.
+   */
+  readonly silenceMs?: number;
+  /**
+   * Time, in ms, for which a request is repeated while all orderers are unreachable, restarting or
+   * overloaded. Default 30,000. With 0, each orderer is tried once.
+   */
+  readonly retryMs?: number;
+  /** The same until an orderer has responded for the first time. Default: `retryMs`. */
+  readonly firstRetryMs?: number;
+  /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
+  readonly token?: string | undefined;
+  /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
+  readonly fetch?: Fetch | undefined;
+  /** The trusted block 0. With it, receipts are verified before they are returned. */
+  readonly trust?: { readonly crypto: Crypto; readonly genesis: Uint8Array };
+};
