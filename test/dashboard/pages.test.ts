@@ -1,11 +1,14 @@
 /** Tests the pages of the dashboard in Chromium, with a fake orderer. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
+import { buildServer } from '../../api/rest/server.ts';
+import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
+import { SeveralChannels } from '../support/several-channels.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { createTabOpener, findBarriers, search, see, skipReason, verify } from './browser.ts';
 
@@ -165,6 +168,8 @@ t.test(
       [`"${id.slice(0, 30)} ${id.slice(30)}",`, 'Transaction'],
       ['1,000', 'Block 1000 does not exist yet'],
       ['f'.repeat(64), 'no block with the hash'],
+      ['2026-01-05 10:00:08.500 UTC', 'Block 9'],
+      ['Clients', 'Creator'],
       ['a/b?%', 'a/b?% is not a block number'],
       [`${url}/v1/blocks/12/header`, 'Block 12'],
     ] as const) {
@@ -172,6 +177,37 @@ t.test(
       await see(page, expected, 'h1, .empty');
       t.pass(expected);
     }
+  },
+);
+
+t.test('creator: lists its transactions in pages', { skip: skipReason() }, async (t) => {
+  const { page } = await openTab(t);
+  await page.goto(pageOf(json));
+  await page
+    .getByRole('link', { name: describeCreator(nodeCrypto.sha256, writer.creator).fingerprint })
+    .click();
+  await see(page, transactionIdOf(binary).slice(0, 8), 'tbody');
+  t.equal(await page.locator('tbody tr').count(), 20);
+  await page.getByRole('link', { name: 'Next' }).click();
+  await see(page, 'from=2&index=17');
+});
+
+t.test(
+  'channels: the user chooses one, also where there is no default',
+  { skip: skipReason() },
+  async (t) => {
+    const app = buildServer(new SeveralChannels(['main', 'shop'], undefined), {
+      crypto: nodeCrypto,
+    });
+    t.teardown(() => app.close());
+    const { page } = await openTab(t);
+    await page.goto(await app.listen({ host: '127.0.0.1', port: 0 }));
+    await page.getByRole('link', { name: 'shop' }).click();
+    await see(page, 'Channel shop, as orderer 1 sees it');
+    await page.getByRole('link', { name: 'choose another one' }).click();
+    await page.getByRole('link', { name: 'main', exact: true }).click();
+    await see(page, 'Channel main, as orderer 1 sees it');
+    t.match(page.url(), /\/channels\/main\/$/);
   },
 );
 
@@ -216,6 +252,8 @@ t.test(
         [`${url}/#/blocks/0`, 'Verify in this browser'],
         [`${url}/#/blocks/2`, 'Verify in this browser'],
         [pageOf(json), 'Verify in this browser'],
+        [`${url}/#/creators/Clients`, 'Size'],
+        [`${url}/#/channels`, 'Choose a channel'],
         [`${url}/#/nothing`, 'no page at this address'],
         [`${url}/problems/pruned`, 'All problems'],
       ] as const) {

@@ -2,8 +2,11 @@
 import type { ProblemJson } from '../../json-types.ts';
 import { readStored, writeStored } from './storage.ts';
 
-/** With a final slash. Each channel of a Fabric orderer has its own. */
+/** With a final slash. Each channel has its own. */
 export const baseUrl = new URL('.', location.origin + location.pathname);
+
+/** The base URL without the name of a channel. */
+export const ordererUrl = new URL(baseUrl.href.replace(/\/channels\/[^/]+\/$/, '/'));
 
 /** The time until an orderer counts as silent, and the time for a body of many megabytes. */
 const headersTimeoutMs = 8_000;
@@ -29,7 +32,7 @@ export function hasCode(error: unknown, ...codes: readonly string[]): error is R
   return error instanceof RequestError && codes.includes(error.code);
 }
 
-const tokenName = `token ${baseUrl.pathname}`;
+const tokenName = `token ${ordererUrl.pathname}`;
 export const getToken = (): string | undefined => readStored('sessionStorage', tokenName);
 export const setToken = (token: string | undefined): void =>
   writeStored('sessionStorage', tokenName, token);
@@ -38,7 +41,22 @@ export const setToken = (token: string | undefined): void =>
 export const rateLimit = { shownUntilMs: 0, onChange: (): void => {} };
 
 export async function getJson<T>(path: string, signal?: AbortSignal): Promise<T> {
-  const bytes = await getBytes(path, signal, 'application/json');
+  return parseJson(await getBytes(path, signal, 'application/json'));
+}
+
+/** `next`: the block and the index at which the next page begins. */
+export type ListPage<T> = {
+  readonly items: readonly T[];
+  readonly next: { readonly from: string; readonly index: string } | undefined;
+};
+
+export async function getList<T>(path: string, signal: AbortSignal): Promise<ListPage<T>> {
+  const { response, body } = await get(path, 'application/json', signal);
+  const [, from, index] = /\?from=(\d+)&index=(\d+)/.exec(response.headers.get('link') ?? '') ?? [];
+  return { items: parseJson(body), next: from && index ? { from, index } : undefined };
+}
+
+function parseJson<T>(bytes: Uint8Array): T {
   try {
     return JSON.parse(new TextDecoder().decode(bytes)) as T;
   } catch {
@@ -46,19 +64,23 @@ export async function getJson<T>(path: string, signal?: AbortSignal): Promise<T>
   }
 }
 
-/** Waits as long as the orderer asks for with a 429. Throws a RequestError for other problems. */
 export async function getBytes(
   path: string,
   signal?: AbortSignal,
   accept = 'application/octet-stream',
 ): Promise<Uint8Array> {
+  return (await get(path, accept, signal)).body;
+}
+
+/** Waits as long as the orderer asks for with a 429. Throws a RequestError for other problems. */
+async function get(path: string, accept: string, signal: AbortSignal | undefined) {
   for (;;) {
     const { response, body } = await send(path, accept, signal);
     const { status, headers } = response;
     const type = headers.get('content-type') ?? '';
     // An orderer that is not ready responds with 503 and its checks.
     if (response.ok || (path === 'readyz' && status === 503 && type.startsWith(accept)))
-      return body;
+      return { response, body };
     if (status !== 429) throw readProblem(status, type, body);
     const seconds = Math.min(Number(headers.get('retry-after')) || 1, retryAfterSecondsMax);
     const waitMs = 1000 * Math.max(1, seconds);

@@ -68,3 +68,15 @@ export function cleanPasted(text: string): string {
   if (isDigest(digest)) return digest;
   return /^\d{1,3}([,_]?\d{3})*$/.test(bare) ? bare.replace(/[,_]|^0+(?=\d)/g, '') : bare;
 }
+
+/** A pasted date or time in RFC 3339. Without a zone it is in UTC, as on the pages. */
+export function readTime(text: string): string | undefined {
+  const pattern =
+    /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:\.\d{1,9})?)?)? ?(?:Z|UTC|([+-]\d\d:\d\d))?$/i;
+  const [, day, minute = '00:00', second = ':00', zone = 'Z'] = pattern.exec(text.trim()) ?? [];
+  return day && `${day}T${minute}${second}${zone}`;
+}
+
+/** `encodeURIComponent` alone throws on half of a surrogate pair. */
+export const encodeName = (text: string): string =>
+  encodeURIComponent(text.replace(/\p{Cs}/gu, '\ufffd'));

@@ -7,7 +7,7 @@ import { hasCode, rateLimit, setToken } from './api.ts';
 import { drawChildren } from './dom.ts';
 import { isBlockNumber } from './format.ts';
 import { Monitor } from './monitor.ts';
-import { type Page, signInCodes } from './page.ts';
+import { noChannelCodes, type Page, signInCodes } from './page.ts';
 import { createPage, readPlace } from './router.ts';
 import { drawShell } from './shell.ts';
 
@@ -77,6 +77,8 @@ async function poll(): Promise<void> {
       failure = undefined;
       intervalMs = pollIntervalMs;
     } catch (error) {
+      // If the list fails, too, the first failure is the one to show.
+      if (hasCode(error, ...noChannelCodes)) await monitor.refreshChannels().catch(() => {});
       failure = error;
       intervalMs = Math.min(2 * intervalMs, retryIntervalMsMax);
     }

@@ -2,7 +2,13 @@
  * What every page knows of the orderer: its chain, its view of the cluster, and the changes that were
  * seen since the page was opened.
  */
-import type { ChainJson, ClusterJson, HealthJson } from '../../json-types.ts';
+import type {
+  ChainJson,
+  ChannelJson,
+  ChannelsJson,
+  ClusterJson,
+  HealthJson,
+} from '../../json-types.ts';
 import type { Tone } from '../layout.ts';
 import { getJson } from './api.ts';
 import { assessOrdering, isChangingView, type Ordering } from './ordering.ts';
@@ -29,12 +35,18 @@ export class Monitor {
   /** Undefined until the first response. */
   status: Status | undefined;
   updatedAtMs = 0;
+  /** Loaded only while the user chooses one. */
+  channels: readonly ChannelJson[] | undefined;
   /** Newest first. */
   changes: readonly Change[] = [];
   /** The newest status in which a view was active. */
   #settled: ClusterJson | undefined;
   /** When the present view change was first seen, or the newest block since then. */
   #changingSinceMs: number | undefined;
+
+  async refreshChannels(): Promise<void> {
+    this.channels = (await getJson<ChannelsJson>('v1/channels')).channels;
+  }
 
   /** The requests are sent one after the other, so that a tab needs one connection. */
   async refresh(): Promise<void> {

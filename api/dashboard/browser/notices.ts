@@ -4,7 +4,7 @@
  */
 import type { Tone } from '../layout.ts';
 import { type Child, h, link, prose } from '../markup.ts';
-import { hasCode, RequestError, rateLimit, unreachable } from './api.ts';
+import { baseUrl, hasCode, ordererUrl, RequestError, rateLimit, unreachable } from './api.ts';
 import { formatClock } from './format.ts';
 import type { Monitor } from './monitor.ts';
 import { describeError, type Page, signInCodes } from './page.ts';
@@ -16,6 +16,8 @@ const newViewNoticeMs = 30_000;
 /** `failure`: why the last poll failed. */
 export function drawNotices(page: Page, monitor: Monitor, failure: unknown): Child {
   if (hasCode(failure, ...signInCodes)) return undefined;
+  // An orderer without a default channel shows the list of its channels, which is no failure.
+  if (hasCode(failure, 'no-such-channel') && baseUrl.href === ordererUrl.href) return undefined;
   const { status, updatedAtMs } = monitor;
   const details = page.section !== 'orderers' && [' ', link('#/orderers', 'See the orderers')];
   const age = status && ` The page shows the state of ${formatClock(updatedAtMs)} UTC.`;

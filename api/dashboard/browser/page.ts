@@ -31,6 +31,9 @@ export type Page = {
 
 export const signInCodes = ['no-credentials', 'not-a-reader'] as const;
 
+/** The problems of a URL that names no running channel. The user then chooses one. */
+export const noChannelCodes = ['no-such-channel', 'catching-up'] as const;
+
 /** True if the error concerns all requests. The frame shows it, and not the page. */
 export function isGeneralError(error: unknown): error is RequestError {
   return hasCode(

@@ -1,8 +1,10 @@
 /** Maps the fragment of the URL to a page. The path stays the same, so that any proxy prefix works. */
 import { h, link } from '../markup.ts';
-import { isBlockNumber, isDigest } from './format.ts';
+import { isBlockNumber, isDigest, readTime } from './format.ts';
 import { emptyState, type Page, type PageContext } from './page.ts';
 import { createBlockPage } from './pages/block.ts';
+import { createChannelsPage } from './pages/channels.ts';
+import { createCreatorPage } from './pages/creator.ts';
 import { createOrderersPage } from './pages/orderers.ts';
 import { createOverviewPage } from './pages/overview.ts';
 import { createSearchPage } from './pages/search.ts';
@@ -19,9 +21,12 @@ export function createPage(path: string, context: PageContext): Page {
   const [, section = '', name = ''] = /^([^/]*)\/?(.*)$/.exec(path) ?? [];
   if (path === '') return createOverviewPage(context);
   if (path === 'orderers') return createOrderersPage(context);
+  if (path === 'channels') return createChannelsPage(context);
+  if (section === 'creators' && name !== '') return createCreatorPage(decode(name), context);
   if (section === 'search') return createSearchPage(decode(name), context);
   if (section === 'transactions' && isDigest(name)) return createTransactionPage(name, context);
-  const isBlockName = isBlockNumber(name) || isDigest(name) || ['latest', 'oldest'].includes(name);
+  const isBlockName =
+    isBlockNumber(name) || isDigest(name) || ['latest', 'oldest', readTime(name)].includes(name);
   return section === 'blocks' && isBlockName ? createBlockPage(name, context) : unknownPage;
 }
 

@@ -6,7 +6,8 @@ import { onSubmitted } from './dom.ts';
 import type { Monitor, Status } from './monitor.ts';
 import { drawNotices } from './notices.ts';
 import type { Ordering } from './ordering.ts';
-import { drawError, type Page, signInCodes } from './page.ts';
+import { drawError, noChannelCodes, type Page, signInCodes } from './page.ts';
+import { drawChannels } from './pages/channels.ts';
 import { searchUrl } from './pages/search.ts';
 import { drawSignIn } from './parts/sign-in.ts';
 
@@ -41,6 +42,9 @@ function drawContent({ page, monitor, failure, isPaused, onToken }: Shell): Cont
   if (hasCode(failure, ...signInCodes)) {
     return { title: 'Sign in', content: drawSignIn(failure, onToken) };
   }
+  if (hasCode(failure, ...noChannelCodes) && monitor.channels !== undefined) {
+    return { title: 'Channels', content: drawChannels(monitor.channels) };
+  }
   try {
     const title = page.getTitle();
     if (monitor.status === undefined) {
@@ -64,7 +68,8 @@ function drawContent({ page, monitor, failure, isPaused, onToken }: Shell): Cont
 }
 
 function drawTools(shell: Shell): Child {
-  const { failure, isPaused, onPause, onToken } = shell;
+  const { monitor, failure, isPaused, onPause, onToken } = shell;
+  const channel = monitor.status?.chain?.channel;
   const onsubmit = onSubmitted((text, field) => {
     if (text.trim() === '') return;
     field.value = '';
@@ -80,8 +85,8 @@ function drawTools(shell: Shell): Child {
       element('input', {
         id: 'search',
         type: 'search',
-        placeholder: 'Number, hash or id',
-        'aria-label': 'Search for a block number, a block hash or a transaction id',
+        placeholder: 'Number, time, hash or id',
+        'aria-label': 'Search for a block by number, time or hash, a transaction id, or a creator',
         'aria-keyshortcuts': '/',
         autocomplete: 'off',
         autocapitalize: 'off',
@@ -89,6 +94,13 @@ function drawTools(shell: Shell): Child {
       }),
       element('kbd', { 'aria-hidden': 'true' }, '/'),
     ),
+    channel !== undefined &&
+      element(
+        'a.channel',
+        { href: '#/channels', 'aria-label': `Channel ${channel}: choose another one` },
+        h('span', `${channel}`),
+        icon('M4 6.5l4 4 4-4'),
+      ),
     !hasCode(failure, ...signInCodes) &&
       element(
         'button.live',
@@ -105,6 +117,7 @@ function drawTools(shell: Shell): Child {
 /** Green only while the page is up to date, and transactions are being ordered. */
 function describeState({ monitor, failure, isPaused }: Shell): readonly [Tone, string] {
   if (isPaused) return ['plain', 'Paused'];
+  if (hasCode(failure, ...noChannelCodes)) return ['plain', 'No channel'];
   if (failure !== undefined) return ['bad', 'Offline'];
   return monitor.status ? orderingStates[monitor.status.ordering.kind] : ['plain', 'Connecting'];
 }

@@ -3,7 +3,7 @@ import type { BlockJson, ListedTransactionJson } from '../../../json-types.ts';
 import { badge, type Column, card, copyable, facts, table } from '../../layout.ts';
 import { type Child, h, link } from '../../markup.ts';
 import { curlLine, getJson } from '../api.ts';
-import { formatCount, formatSize, isBlockNumber, shorten } from '../format.ts';
+import { formatCount, formatSize, isBlockNumber, isDigest, shorten } from '../format.ts';
 import type { BlockDetails, Signer } from '../ledger/block-details.ts';
 import type { ShownRows } from '../ledger/inclusion.ts';
 import { loadLedger } from '../load-ledger.ts';
@@ -16,7 +16,7 @@ import { createVerification } from '../parts/verification.ts';
 
 const pageLength = 20;
 
-/** `name`: a number, a hash, `latest` or `oldest`. */
+/** `name`: a number, a hash, a time, `latest` or `oldest`. */
 export function createBlockPage(name: string, context: PageContext): Page {
   const { signal, redraw, getNumber } = context;
   const block = new Loaded<BlockJson>();
@@ -36,7 +36,7 @@ export function createBlockPage(name: string, context: PageContext): Page {
     const json = block.value;
     if (json === undefined) return;
     // The URL must name the same block later.
-    if (name === 'latest' || name === 'oldest') return location.replace(`#/blocks/${json.number}`);
+    if (!isBlockNumber(name) && !isDigest(name)) return location.replace(`#/blocks/${json.number}`);
     redraw();
     const [from, path] = [getFrom(), rowsPath(json.number)];
     await rows.update(path, status, async () => ({

@@ -1,7 +1,7 @@
 /** One transaction: its status and place, and what its envelope contains. */
 import type { BlockJson, TransactionJson } from '../../../json-types.ts';
 import { badge, card, copyable, facts } from '../../layout.ts';
-import { type Child, element, h, prose } from '../../markup.ts';
+import { type Child, element, h, link, prose } from '../../markup.ts';
 import { curlLine, getBytes, getJson } from '../api.ts';
 import { saveFile } from '../dom.ts';
 import { formatCount, formatSize, formatTime, isBlockNumber } from '../format.ts';
@@ -12,7 +12,7 @@ import type { Status } from '../monitor.ts';
 import { describeError, Loaded, type Page, type PageContext } from '../page.ts';
 import { drawConfig } from '../parts/config.ts';
 import { createPayloadView, drawBytes, drawChaincodeActions } from '../parts/payload.ts';
-import { blockLink, drawTime } from '../parts/values.ts';
+import { blockLink, creatorUrl, drawTime } from '../parts/values.ts';
 import { createVerification } from '../parts/verification.ts';
 import { checkNumbers } from './block.ts';
 
@@ -183,7 +183,7 @@ function drawSummary(
       !!creator && [
         'Creator',
         [
-          h('bdi', creator.mspId),
+          link(creatorUrl(creator.mspId), h('bdi', creator.mspId)),
           isUnchecked &&
             h(
               'p.note',
@@ -191,7 +191,10 @@ function drawSummary(
             ),
         ],
       ],
-      !!creator && ['Fingerprint', h('code', creator.fingerprint)],
+      !!creator && [
+        'Fingerprint',
+        link(creatorUrl(creator.fingerprint), h('code', creator.fingerprint)),
+      ],
     ),
   );
 }

@@ -9,12 +9,6 @@ import { emptyState, Loaded, type PageContext } from '../page.ts';
 import { drawPager } from './pager.ts';
 
 const pageLength = 10;
-/**
- * The orderer reads and parses each block of the list. After large blocks, the next update waits, so
- * that a tab causes no more than this.
- */
-const blockBytesPerSecondMax = 2_000_000;
-const pauseMsMax = 15_000;
 
 const rangePath = (from: number | undefined, limit: number): string =>
   `v1/blocks?order=desc${from === undefined ? '' : `&from=${from}`}&limit=${limit}&transactions=none`;
@@ -22,16 +16,12 @@ const rangePath = (from: number | undefined, limit: number): string =>
 export function createBlockList({ signal, getNumber }: PageContext) {
   const blocks = new Loaded<readonly BlockJson[]>();
   let isLive = false;
-  let nextUpdateAtMs = 0;
 
   async function loadNewest(newest: number): Promise<readonly BlockJson[]> {
     const known = (isLive && blocks.value) || [];
     const missing = newest - Number(known[0]?.number ?? Number.NEGATIVE_INFINITY);
     const limit = missing > 0 ? Math.min(pageLength, missing) : pageLength;
     const added = await getJson<BlockJson[]>(rangePath(newest, limit), signal);
-    const bytes = added.reduce((sum, block) => sum + Number(block.bytes), 0);
-    nextUpdateAtMs =
-      performance.now() + Math.min(pauseMsMax, (1000 * bytes) / blockBytesPerSecondMax);
     const isConnected = added.at(-1)?.previousHash === known[0]?.hash;
     return [...added, ...(isConnected ? known : [])].slice(0, pageLength);
   }
@@ -42,7 +32,7 @@ export function createBlockList({ signal, getNumber }: PageContext) {
     if (from !== undefined) {
       const path = rangePath(Math.min(from, newest), pageLength);
       await blocks.update(path, status, () => getJson(path, signal));
-    } else if (!isLive || (!isInUse() && performance.now() >= nextUpdateAtMs)) {
+    } else if (!isLive || !isInUse()) {
       await blocks.update(`${newest}`, status, () => loadNewest(newest));
     }
     isLive = from === undefined;

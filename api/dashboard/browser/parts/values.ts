@@ -2,10 +2,12 @@
 
 import type { CreatorJson } from '../../../json-types.ts';
 import { type Child, element, h, link } from '../../markup.ts';
-import { formatAge, formatCount, formatTime } from '../format.ts';
+import { encodeName, formatAge, formatCount, formatTime } from '../format.ts';
 
 export const blockLink = (number: string | number): Child =>
   link(`#/blocks/${number}`, `Block ${formatCount(number)}`);
+
+export const creatorUrl = (name: string): string => `#/creators/${encodeName(name)}`;
 
 export function drawTime(time: string): Child {
   return [
@@ -23,6 +25,6 @@ export function drawIdentity({ mspId, fingerprint }: CreatorJson): Child {
   return [
     h('bdi', mspId),
     ' ',
-    element('code.note', { title: fingerprint }, fingerprint.slice(0, 8)),
+    link(creatorUrl(fingerprint), element('code', { title: fingerprint }, fingerprint.slice(0, 8))),
   ];
 }
