@@ -62,7 +62,7 @@ function isOwner(socket: Socket): boolean {
 }
 
 function readClients(file: string, spell: Spell): ClientList {
-  const remedy = `${spell('api.access')} is "clients", so copy it and orderers.token from the folder of the network, or create both with \`verbatim network access clients\``;
+  const remedy = `${spell('api.access')} is "clients", so copy it from the folder of the network, with orderers.token if that exists, or create it with \`verbatim [fabric] network access clients\``;
   const entries = parseClients(readTextFile(file, remedy));
   if (typeof entries === 'string') throw new FileError(`${file} is invalid: ${entries}`);
   return new ClientList(entries);

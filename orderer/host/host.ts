@@ -128,9 +128,21 @@ export class Host<Settings extends HostSettings = HostSettings> {
     return [...files, { file, rejection: this.#clients.rejection }];
   }
 
-  /** It also logs each setting without effect, once. */
   status(): LocalStatus {
-    const { settingsFile, settings, findIgnored, folder, log } = this.#options;
+    const files = this.#files();
+    const expiries = files.flatMap(({ certificate }) => certificate?.expiresAtMs ?? []);
+    return {
+      disk: readDiskSpace(this.#options.folder),
+      certificateExpiresAtMs: expiries.length === 0 ? undefined : Math.min(...expiries),
+      clientsDigest: this.clients?.digest,
+      liveFiles: [...new Set(files.map(({ file }) => file))],
+      warnings: this.#warnings(),
+    };
+  }
+
+  /** It also logs each setting without effect, once. */
+  #warnings(): Warning[] {
+    const { settingsFile, settings, findIgnored, log } = this.#options;
     const changed = findChangedSettings(settings, this.settings.get()).map((name) => ({
       name: this.#spell(name),
       why: `has changed in ${basename(settingsFile)}: restart the orderer to apply it`,
@@ -140,15 +152,7 @@ export class Host<Settings extends HostSettings = HostSettings> {
     for (const why of texts.filter((text) => !this.#logged.includes(text)))
       log({ level: 'warn', message: 'setting without effect', why });
     this.#logged = texts;
-    const files = this.#files();
-    const expiries = files.flatMap(({ certificate }) => certificate?.expiresAtMs ?? []);
-    return {
-      disk: readDiskSpace(folder),
-      certificateExpiresAtMs: expiries.length === 0 ? undefined : Math.min(...expiries),
-      clientsDigest: this.clients?.digest,
-      liveFiles: [...new Set(files.map(({ file }) => file))],
-      warnings: [...files.flatMap(fileWarnings), ...ignored.map(settingWarning)],
-    };
+    return [...this.#files().flatMap(fileWarnings), ...ignored.map(settingWarning)];
   }
 
   /** Fails `/readyz`, and resolves after `drainSeconds`. Requests are served meanwhile. */
@@ -195,7 +199,7 @@ export class Host<Settings extends HostSettings = HostSettings> {
 
   #readiness(channels: Readiness): Readiness {
     const own = this.checks();
-    const warnings = this.status().warnings.map(({ detail }) => detail);
+    const warnings = this.#warnings().map(({ detail }) => detail);
     return {
       ...channels,
       ...(own.length > 0 && { ready: false, checks: [...own, ...(channels.checks ?? [])] }),

@@ -85,7 +85,8 @@ async function supervise(program: Program): Promise<void> {
   process.on('SIGHUP', (signal) => {
     if (endsWithTerminal && !hasTerminal()) return stop(signal);
     reopenLog(program.output, log);
-    started?.reload();
+    for (const why of started?.reload() ?? [])
+      log({ level: 'warn', message: 'a file stays rejected after SIGHUP', why });
   });
   started = await starting;
 }
