@@ -23,7 +23,7 @@ export type BlockRecord = {
 /** A creator by the fingerprint of its key, or all creators of an organisation (`creator.ts`). */
 export type CreatorName = { readonly fingerprint: Digest } | { readonly mspId: string };
 
-/** The agreed time in a block's metadata; 0 for block 0 and the blocks of Fabric's own orderers. */
+/** The agreed time of a block; 0 for block 0 and the blocks of Fabric's own orderers. */
 export function agreedTimeMs(metadata: readonly Uint8Array[]): number {
   const certificate = parseCertificate(metadata);
   if (certificate === undefined || !isOwnCertificate(certificate)) return 0;

@@ -33,8 +33,6 @@ export type BackupSource = OrdererLocation & { readonly network?: LocalNetwork }
 
 /** Blocks reach the ledger about 100 ms after their certificate. */
 const settleMs = 500;
-/** Blocks are read in groups of about this size. */
-const readBytes = 4 << 20;
 
 /** The orderer that the options mean. In a local network, by default the one with the most blocks. */
 export async function findSource(
@@ -95,7 +93,7 @@ export async function writeBackup(source: BackupSource, archive: ArchiveWriter):
   try {
     const channels: ChannelEntry[] = [];
     for (const folder of folders) {
-      ledgers.push(await inLedger(folder, () => openLedgerReader(folder, fastestCrypto)));
+      ledgers.push(await inLedger(folder, () => openLedgerReader(folder)));
       channels.push(await inLedger(folder, () => describeChannel(folder, ledgers.at(-1)!)));
     }
     const bases = basesOf(source, network);
@@ -121,14 +119,14 @@ function innerOrAbsolute(home: string, folder: string): string {
 
 async function describeChannel(
   folder: string,
-  { oldest, height, read }: LedgerReader,
+  { oldest, height, block }: LedgerReader,
 ): Promise<ChannelEntry> {
   if (height <= oldest || existsSync(join(folder, 'join.block')))
     throw new Failure(
       'failed',
       `The orderer has not copied the chain into ${folder} yet. Start it and wait, or back up another one.`,
     );
-  const { config, hash } = readGenesis(fastestCrypto, (await read(0, 1))[0]!);
+  const { config, hash } = readGenesis(fastestCrypto, await block(0));
   return { name: config.channel, genesis: toHex(hash), oldest, height };
 }
 
@@ -144,24 +142,15 @@ async function copyBlocks(
   );
   const check = new ChainCheck(channel);
   const progress = new Progress(Number.POSITIVE_INFINITY);
-  /** Returns the blocks that it has copied. */
-  const copy = async (from: number, countMax: number): Promise<Uint8Array[]> => {
-    const blocks = await inLedger(folder, () => ledger.read(from, countMax));
-    for (const bytes of blocks) {
+  await inLedger(folder, async () => {
+    for await (const bytes of ledger.blocks()) {
       const checked = check.add(bytes);
       if (typeof checked === 'string') throw ledgerFailure(folder, checked);
       await archive.add('block', bytes);
+      const copied = `  block ${check.height} of ${height}, ${formatBytes(archive.bytes)} so far`;
+      progress.update(check.height, copied);
     }
-    return blocks;
-  };
-  for (const number of [...ledger.kept].sort((a, b) => a - b)) await copy(number, 1);
-  for (let next = oldest, countMax = 1; next < height; ) {
-    const blocks = await copy(next, countMax);
-    next += blocks.length;
-    const largest = Math.max(...blocks.map(({ length }) => length));
-    countMax = Math.min(Math.ceil(readBytes / largest), 2 * countMax, 64);
-    progress.update(next, `  block ${next} of ${height}, ${formatBytes(archive.bytes)} so far`);
-  }
+  });
 }
 
 export const formatBytes = (bytes: number): string =>

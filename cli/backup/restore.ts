@@ -10,7 +10,8 @@ import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
-import { lockLedger, readDurableHeight } from '../../ledger/store/ledger-reader.ts';
+import { lockLedger } from '../../ledger/store/ledger-lock.ts';
+import { readDurableHeight } from '../../ledger/store/ledger-reader.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { pidFileIn } from '../machine/launch.ts';
@@ -136,7 +137,7 @@ async function requireStopped(
   if (findRunningPid(pidFileIn(target.home)) !== undefined) throw running;
   for (const { name } of channels) {
     const unlock = await lockLedger(
-      channelFolderOf(target, name),
+      diskFolder(join(channelFolderOf(target, name), 'ledger')),
       join(scratchOf(target), 'locks', name),
     );
     if (unlock === undefined) throw running;

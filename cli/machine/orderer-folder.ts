@@ -1,6 +1,7 @@
 /** The folder of one orderer on this machine, whichever program runs it: settings, owner and process. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { lockFiles } from '../../ledger/store/file-names.ts';
 import { formatFileName } from '../../orderer/files/stored-format.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
@@ -84,8 +85,12 @@ export async function asOwner<T>(folder: string, work: () => Promise<T>): Promis
 
 /** The process that holds the lock of the ledger in this folder, as `/proc/locks` lists it. */
 export function findLedgerProcess(folder: string): number | undefined {
+  return lockFiles.map((name) => findLockHolder(join(folder, 'ledger', name))).find(Boolean);
+}
+
+function findLockHolder(file: string): number | undefined {
   try {
-    const { dev, ino } = statSync(join(folder, 'ledger/repaired/LOCK'), { bigint: true });
+    const { dev, ino } = statSync(file, { bigint: true });
     const hex = (value: bigint): string => value.toString(16).padStart(2, '0');
     const [major, minor] = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
     const lock = new RegExp(` (\\d+) ${hex(major)}:${hex(minor)}:${ino} `);

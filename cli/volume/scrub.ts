@@ -40,7 +40,11 @@ async function scrubStore(
   folder: string,
   onMessage: (message: string) => void,
 ): Promise<ScrubResult> {
-  const store = await openStore({ home: diskFolder(folder), crypto: nodeCrypto });
+  const store = await openStore({
+    home: diskFolder(folder),
+    crypto: nodeCrypto,
+    onNote: onMessage,
+  });
   for (const note of store.opened.notes) onMessage(note);
   const scrubbed = await store.scrub((number, damage) => {
     if (damage !== undefined) onMessage(`block ${number}: ${damage}`);

@@ -33,7 +33,7 @@ type NativeTable = EnvelopeIdTable & {
 
 /**
  * Loops of the store and the journal. Their callers have a reference implementation of each:
- * `store/index-operations.ts`, `crc32.ts` and `orderer/journal/group.ts`.
+ * `store/index-operations.ts`, `block-creators.ts`, `crc32.ts` and `orderer/journal/group.ts`.
  */
 export type NativeStorage = {
   writeEntries(
@@ -49,6 +49,8 @@ export type NativeStorage = {
     maybe: Uint8Array,
     ...filters: readonly Uint32Array[]
   ): void;
+  /** See `findCreators` in `native/block_data.h`. */
+  findCreators(data: Uint8Array, words: Uint32Array): boolean;
   copyIntoSectors(
     bytes: Uint8Array,
     sectors: Uint8Array,

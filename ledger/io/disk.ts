@@ -6,18 +6,13 @@
 import {
   type BigIntStats,
   close,
-  closeSync,
   constants,
   fchmod,
   fdatasync,
   fstat,
-  fstatSync,
   open,
-  openSync,
   promises,
   read,
-  readSync,
-  writeSync,
   writev,
 } from 'node:fs';
 import { allocateAligned, readUncached } from './direct-io.ts';
@@ -46,11 +41,6 @@ export interface Folder {
    * `isUrgent`: the caller can do little until a write is done (`urgent-writes.ts`).
    */
   openDurable(name: string, options?: { readonly isUrgent: boolean }): Promise<DiskFile>;
-  /**
-   * Reads from a file that need not be open, like `DiskFile.read`, and blocks the event loop. A
-   * negative offset counts from the end of the file.
-   */
-  readSync(name: string, at: number, into: Uint8Array): Uint8Array;
   /** Memory that begins at a page boundary, for `openDurable`. */
   allocateAligned(bytes: number): Uint8Array;
   /** Replaces an existing file of the new name. */
@@ -81,11 +71,6 @@ export interface DiskFile {
   readUncached?(at: number, into: Uint8Array): Promise<Uint8Array | undefined>;
   /** Writes the pieces consecutively, starting at offset `at`. */
   write(at: number, ...pieces: readonly Uint8Array[]): Promise<void>;
-  /**
-   * Blocks the event loop until the bytes are in the page cache, so that they survive the process,
-   * but not a power failure.
-   */
-  writeSync(at: number, bytes: Uint8Array): void;
   sync(): Promise<void>;
   close(): Promise<void>;
 }
@@ -102,6 +87,11 @@ const damageErrnos = [5, 61, 74, 84, 117, 121];
  */
 export function isDamageError(error: unknown): boolean {
   return damageErrnos.includes(-((error as NodeJS.ErrnoException).errno ?? 0));
+}
+
+/** Turns errors of missing files and damaged sectors into undefined; rethrows all others. */
+export function ignoreUnreadable(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT' && !isDamageError(error)) throw error;
 }
 
 /**
@@ -223,16 +213,6 @@ class NodeFolder implements Folder {
     return new NodeFile(direct, false, isUrgent ? sharedUrgentWrites() : undefined);
   }
 
-  readSync(name: string, at: number, into: Uint8Array): Uint8Array {
-    const fd = openSync(this.#pathOf(name), 'r');
-    try {
-      const from = at < 0 ? fstatSync(fd).size + at : at;
-      return into.subarray(0, from < 0 ? 0 : readSync(fd, into, 0, into.length, from));
-    } finally {
-      closeSync(fd);
-    }
-  }
-
   allocateAligned(bytes: number): Uint8Array {
     return allocateAligned(bytes);
   }
@@ -336,10 +316,6 @@ class NodeFile implements DiskFile {
     return new Promise((resolve, reject) => {
       writev(this.#fd, pieces, at, (error, written) => (error ? reject(error) : resolve(written)));
     });
-  }
-
-  writeSync(at: number, bytes: Uint8Array): void {
-    writeSync(this.#fd, bytes, 0, bytes.length, at);
   }
 
   sync(): Promise<void> {

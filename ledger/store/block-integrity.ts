@@ -1,33 +1,36 @@
-/**
- * Checks blocks against their hashes and checksums. LevelDB can return corrupted values without an
- * error.
- */
-
+/** Checks blocks against their hashes and checksums. A disk can return wrong bytes without an error. */
 import { headerHash, parseRawDataBlock } from '../block.ts';
 import type { Crypto } from '../crypto/crypto.ts';
-import { crc32 } from '../io/crc32.ts';
 import { empty, equalBytes, FieldReader } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
-import { recordedChecksum, recordedHeaderHash } from './record.ts';
+import { type Entry, encodeSummary, hasValidChecksum, headerHashOf } from './segment-entry.ts';
 import type { NewBlock } from './store.ts';
 
-/**
- * Checks a block against its record, both as the database returned them. Returns the first error,
- * or undefined.
- */
-export function storedBlockError(
-  crypto: Crypto,
-  number: BlockNumber,
-  bytes: Uint8Array | undefined,
-  record: Uint8Array | undefined,
-): string | undefined {
-  if (bytes === undefined) return 'the block is missing';
-  if (record === undefined) return 'the record is missing or damaged';
-  const error = integrityError(crypto, bytes, number, recordedHeaderHash(record));
+/** Checks the block of an entry that was read from the disk. Returns the first error, or undefined. */
+export function entryError(crypto: Crypto, entry: Entry | undefined): string | undefined {
+  if (entry === undefined) return 'its entry in the file is missing or damaged';
+  const error = integrityError(crypto, entry.bytes, entry.number, headerHashOf(entry));
   if (error !== undefined) return error;
-  return crc32(bytes) === recordedChecksum(record)
-    ? undefined
-    : 'checksum mismatch in the metadata';
+  return hasValidChecksum(entry) ? undefined : 'checksum mismatch in the metadata';
+}
+
+/** The blocks of these entries, up to the first damaged one. */
+export function intactBlocks(
+  crypto: Crypto,
+  entries: readonly (Entry | undefined)[],
+): Uint8Array[] {
+  const end = entries.findIndex((entry) => entryError(crypto, entry) !== undefined);
+  return entries.slice(0, end < 0 ? undefined : end).map((entry) => entry!.bytes);
+}
+
+/** The entry for a copy of a block. Throws unless the block has the given number and hash. */
+export function verifiedEntry(crypto: Crypto, block: NewBlock): Entry {
+  const { number, headerHash: hash, envelopeIds, parts } = block;
+  const bytes = Buffer.concat(parts);
+  const why = integrityError(crypto, bytes, number, hash);
+  if (why !== undefined)
+    throw new Error(`block ${number} cannot be repaired with the given bytes: ${why}`);
+  return { number, bytes, summary: encodeSummary(number, hash, bytes, envelopeIds) };
 }
 
 /**

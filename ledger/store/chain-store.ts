@@ -1,27 +1,20 @@
 /**
- * The implementation of `Store`. Appended blocks are buffered and written in the background,
- * several in one synced write; the tip file is updated after each write. The newest blocks are read
- * from memory, all others from the database, and verified.
+ * The implementation of `Store`. Appended blocks are buffered and written in the background, several
+ * in one write; the tip file is updated after each write. The newest blocks are read from memory, all
+ * others from the disk, and verified.
  */
+import type { BlockRecord, CreatorName } from '../block-record.ts';
+import { readEnvelopeIds } from '../bulk/block-envelope-ids.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import type { DualSlotFile } from '../io/dual-slot-file.ts';
-import { equalBytes } from '../protobuf.ts';
+import { fromHex, toHex } from '../text.ts';
 import type { BlockNumber, Digest, Place } from '../types.ts';
-import type { NewRow } from './block-database.ts';
-import { assertFollows, integrityError } from './block-integrity.ts';
+import { assertFollows, entryError, intactBlocks, verifiedEntry } from './block-integrity.ts';
 import type { HashIndex } from './hash-index.ts';
 import { Lookups } from './lookups.ts';
-import type { StoredRange } from './pruning-marks.ts';
-import type { ReadTrace } from './read-trace.ts';
+import { isStored, type StoredRange } from './pruning-marks.ts';
 import { RecentBlocks } from './recent-blocks.ts';
-import {
-  encodeRecord,
-  recordedEnvelopeIds,
-  recordedHeaderHash,
-  shortEnvelopeIdBytes,
-} from './record.ts';
-import type { RepairableDatabase } from './repairable-database.ts';
-import type { SegmentBlockDatabase } from './segment-block-database.ts';
+import { type Entry, encodeSummary, headerHashOf } from './segment-entry.ts';
 import type {
   BlockReadResult,
   ChainStart,
@@ -30,6 +23,7 @@ import type {
   PruningPoint,
   Store,
 } from './store.ts';
+import type { StoredChain } from './stored-chain.ts';
 
 /**
  * Delay between the first buffered block and the write. A write starts earlier if `writeBatchBytes`
@@ -41,29 +35,23 @@ const writeDelayMs = 100;
  * because the memory is fresh.
  */
 const writeBatchBytes = 3 << 19;
-const recordsPerRead = 1_000;
 const blocksPerRead = 64;
 
 /** Calls `action` after a delay. Returns a function that cancels it. */
 export type SetTimer = (action: () => void, delayMs: number) => () => void;
 
-export type PrunableSegments = Pick<
-  SegmentBlockDatabase,
-  'pruningPoints' | 'markPruned' | 'removeBelow'
->;
-
 export type ChainStoreDependencies = {
   readonly crypto: Crypto;
-  readonly database: RepairableDatabase;
+  readonly chain: StoredChain;
   readonly tip: DualSlotFile;
   readonly index: HashIndex;
-  readonly reads: ReadTrace;
+  /** Memory for the newest blocks, in bytes. */
   readonly recentBytes: number;
   readonly onFatal: (error: Error) => void;
+  /** Called for each problem that was handled while the store is open. */
+  readonly onNote: (note: string) => void;
   readonly setTimer: SetTimer;
   readonly opened: OpenReport;
-  readonly segments: PrunableSegments | undefined;
-  readonly range: StoredRange;
 };
 
 export class ChainStore implements Store {
@@ -74,12 +62,11 @@ export class ChainStore implements Store {
   readonly #onDurable = new Set<(height: number) => void>();
   readonly #onDamage = new Set<(number: BlockNumber, why: string) => void>();
   /** Appended blocks that are not durable yet, in ascending order. */
-  readonly #waiting = new Map<BlockNumber, NewRow>();
+  readonly #waiting = new Map<BlockNumber, Entry>();
   #waitingBytes = 0;
   #height: number;
   #durableHeight: number;
   #tip: Uint8Array;
-  #range: StoredRange;
   /** Settles when the last call of `prune` has ended. */
   #pruned: Promise<unknown> = Promise.resolve();
   /** Cancels the scheduled write. */
@@ -88,42 +75,22 @@ export class ChainStore implements Store {
   #failed = false;
   #closed: Promise<void> | undefined;
 
-  private constructor(dependencies: ChainStoreDependencies) {
+  constructor(dependencies: ChainStoreDependencies) {
     this.#dependencies = dependencies;
     this.opened = dependencies.opened;
     this.#height = dependencies.opened.height;
     this.#durableHeight = this.#height;
     this.#tip = dependencies.opened.tip;
-    this.#range = dependencies.range;
     this.#recent = new RecentBlocks(dependencies.recentBytes);
     this.#recent.markDurable(this.#height);
     this.#lookups = new Lookups(dependencies, {
       block: (number) => this.block(number),
       fromMemory: (number) => this.#fromMemory(number),
-      waitingRecord: (number) => this.#waiting.get(number)?.record,
+      waiting: this.#waiting,
     });
     dependencies.index.onMissingBlock = (number) => {
       this.block(number).catch(dependencies.onFatal); // reports the damage
     };
-  }
-
-  /**
-   * Opens the store, and adds to the index the blocks that its files do not cover: the newest ones,
-   * or all if the files were damaged.
-   */
-  static async open(dependencies: ChainStoreDependencies): Promise<ChainStore> {
-    const { index, database } = dependencies;
-    const { height } = dependencies.opened;
-    while (index.height < height) {
-      const to = Math.min(height, index.height + recordsPerRead);
-      for (const record of await database.recordsForIndex(index.height, to)) {
-        if (record === undefined) index.skip();
-        else
-          index.add(recordedHeaderHash(record), recordedEnvelopeIds(record), shortEnvelopeIdBytes);
-      }
-      index.markDurable(index.height);
-    }
-    return new ChainStore(dependencies);
   }
 
   get height(): number {
@@ -135,11 +102,11 @@ export class ChainStore implements Store {
   }
 
   get oldest(): BlockNumber {
-    return this.#range.oldest;
+    return this.#dependencies.chain.range.oldest;
   }
 
   get kept(): ReadonlySet<BlockNumber> {
-    return this.#range.kept;
+    return this.#dependencies.chain.range.kept;
   }
 
   get durableHeight(): number {
@@ -171,37 +138,59 @@ export class ChainStore implements Store {
     }
     const bytes = this.#recent.add(number, parts);
     assertFollows(this.#dependencies.crypto, block, bytes, this.#tip);
-    const record = encodeRecord(number, headerHash, bytes, envelopeIds);
-    this.#dependencies.index.add(headerHash, envelopeIds, 32);
-    this.#waiting.set(number, { number, bytes, record });
+    const entry = { number, bytes, summary: encodeSummary(number, headerHash, bytes, envelopeIds) };
+    this.#dependencies.index.add(envelopeIds, 32);
+    this.#waiting.set(number, entry);
     this.#waitingBytes += bytes.length;
-    this.#tip = recordedHeaderHash(record);
+    this.#tip = headerHashOf(entry);
     this.#height += 1;
     this.#schedule();
   }
 
   conflictsWith({ number, headerHash }: Pick<NewBlock, 'number' | 'headerHash'>): boolean {
     if (number >= this.#height || this.#isPruned(number)) return false;
-    const record =
-      this.#waiting.get(number)?.record ?? this.#dependencies.database.recordSync(number);
-    // Without a record there is nothing to compare. The damage is repaired when the block is read.
-    return record !== undefined && !equalBytes(recordedHeaderHash(record), headerHash);
+    const waiting = this.#waiting.get(number);
+    const hash = waiting ? toHex(headerHashOf(waiting)) : this.#dependencies.chain.hashSync(number);
+    // Without a hash there is nothing to compare. The damage is repaired when the block is read.
+    return hash !== undefined && hash !== toHex(headerHash);
   }
 
   async block(number: BlockNumber): Promise<BlockReadResult> {
+    const { crypto, chain } = this.#dependencies;
     if (number >= this.#height) return { kind: 'missing' };
     if (this.#isPruned(number)) return { kind: 'pruned' };
     const recent = this.#fromMemory(number);
     if (recent !== undefined) return { kind: 'block', bytes: recent };
-    const found = await this.#dependencies.database.block(number);
-    if (typeof found !== 'string') return { kind: 'block', bytes: found };
+    const [entry] = await chain.entries(number, number + 1);
+    const why = entryError(crypto, entry);
+    if (why === undefined) return { kind: 'block', bytes: entry!.bytes };
     if (this.#isPruned(number)) return { kind: 'pruned' };
-    for (const callback of this.#onDamage) callback(number, found);
-    return { kind: 'damaged', why: found };
+    const config = await this.#restoreConfigBlock(number, why);
+    if (config !== undefined) return { kind: 'block', bytes: config };
+    for (const callback of this.#onDamage) callback(number, why);
+    return { kind: 'damaged', why };
+  }
+
+  /**
+   * The database has a second copy of each config block, since an orderer needs the configs to verify
+   * what other orderers send for a repair.
+   */
+  async #restoreConfigBlock(number: BlockNumber, why: string): Promise<Uint8Array | undefined> {
+    const { crypto, chain, onNote } = this.#dependencies;
+    const bytes = await chain.configBlock(number);
+    const [record] = bytes === undefined ? [] : await chain.records(number, number + 1);
+    if (bytes === undefined || record === undefined) return undefined;
+    const [headerHash, envelopeIds] = [fromHex(record.hash)!, readEnvelopeIds(crypto, bytes)];
+    const outcome = await this.repair({ number, headerHash, parts: [bytes], envelopeIds }).then(
+      () => 'restored it from the database',
+      ({ message }: Error) => `the database has it, but no copy was written: ${message}`,
+    );
+    onNote(`config block ${number} is damaged (${why}): ${outcome}`);
+    return bytes;
   }
 
   #isPruned(number: BlockNumber): boolean {
-    return number < this.oldest && !this.kept.has(number);
+    return !isStored(this.#dependencies.chain.range, number);
   }
 
   async blocks(from: BlockNumber, countMax: number, bytes: number): Promise<Uint8Array[]> {
@@ -230,19 +219,37 @@ export class ChainStore implements Store {
   async blocksInto(from: BlockNumber, countMax: number, buffer: Uint8Array): Promise<Uint8Array[]> {
     const to = Math.min(from + countMax, this.#durableHeight);
     const isOnDisk = from >= this.oldest && from < to && !this.#recent.has(from);
-    const blocks = isOnDisk ? await this.#dependencies.database.blocksInto(from, to, buffer) : [];
-    return blocks.length > 0 ? blocks : this.blocks(from, countMax, buffer.length / 2);
+    const { crypto, chain } = this.#dependencies;
+    const entries = isOnDisk ? await chain.entriesInto(from, to, buffer) : [];
+    const blocks = intactBlocks(crypto, entries);
+    const areIntact = blocks.length > 0 && blocks.length === entries.length;
+    return areIntact ? blocks : this.blocks(from, countMax, buffer.length / 2);
   }
 
   async #readConsecutive(from: BlockNumber, to: BlockNumber): Promise<readonly Uint8Array[]> {
     if (this.#isPruned(from)) return [];
     const recent = this.#fromMemory(from);
     if (recent !== undefined) return [recent];
-    const written = from < this.oldest ? [] : await this.#dependencies.database.blocks(from, to);
+    const { crypto, chain } = this.#dependencies;
+    const entries =
+      from < this.oldest ? [] : await chain.entries(from, Math.min(to, this.#durableHeight));
+    const written = intactBlocks(crypto, entries);
     if (written.length > 0) return written;
-    // Either the block is in the database of repaired blocks, or this call reports it as damaged.
+    // Either it is a kept block, or this call reports it as damaged.
     const found = await this.block(from);
     return found.kind === 'block' ? [found.bytes] : [];
+  }
+
+  records(from: BlockNumber, countMax: number): Promise<BlockRecord[]> {
+    return this.#lookups.records(from, countMax);
+  }
+
+  findBlockByTime(timeMs: number): Promise<BlockNumber | undefined> {
+    return this.#lookups.findBlockByTime(timeMs);
+  }
+
+  findBlocksByCreator(name: CreatorName, from: BlockNumber, countMax: number) {
+    return this.#lookups.findBlocksByCreator(name, from, countMax);
   }
 
   numberOf(headerHash: Digest): Promise<BlockNumber | undefined> {
@@ -258,31 +265,18 @@ export class ChainStore implements Store {
   }
 
   async repair(block: NewBlock): Promise<void> {
-    const { number, headerHash, envelopeIds } = block;
+    const { crypto, chain, index } = this.#dependencies;
+    const { number, envelopeIds } = block;
     if (number >= this.#height) throw new Error(`block ${number} is not in the ledger yet`);
-    await this.#storeCopy(block);
-    this.#dependencies.index.addRepaired(number, headerHash, envelopeIds);
-  }
-
-  /** Stores a block outside the segments. */
-  async #storeCopy({ number, headerHash, envelopeIds, parts }: NewBlock): Promise<void> {
-    const bytes = Buffer.concat(parts);
-    const why = integrityError(this.#dependencies.crypto, bytes, number, headerHash);
-    if (why !== undefined)
-      throw new Error(`block ${number} cannot be repaired with the given bytes: ${why}`);
-    const record = encodeRecord(number, headerHash, bytes, envelopeIds);
-    await this.#dependencies.database.repair({ number, bytes, record });
-  }
-
-  async envelopeCounts(from: BlockNumber, to: BlockNumber): Promise<number[]> {
-    const records = await this.#dependencies.database.records(from, to);
-    return records.map((record) =>
-      record === undefined ? 0 : recordedEnvelopeIds(record).length / shortEnvelopeIdBytes,
-    );
+    const entry = verifiedEntry(crypto, block);
+    if (this.conflictsWith(block)) throw new Error(`the ledger has another block ${number}`);
+    if (this.#isPruned(number) || this.#waiting.has(number)) return;
+    await chain.storeCopies([entry]);
+    index.addRepaired(number, envelopeIds);
   }
 
   async pruningPoints(): Promise<PruningPoint[]> {
-    const points = (await this.#dependencies.segments?.pruningPoints()) ?? [];
+    const points = await this.#dependencies.chain.pruningPoints();
     return points.filter(({ number }) => number > this.oldest);
   }
 
@@ -293,23 +287,30 @@ export class ChainStore implements Store {
   }
 
   async #prune({ oldest, previousHash, kept }: ChainStart): Promise<void> {
-    const { segments, index } = this.#dependencies;
-    if (segments === undefined) throw new Error('this ledger has no segments to prune');
+    const { crypto, chain, index } = this.#dependencies;
     if (oldest <= this.oldest || this.#closed !== undefined) return;
-    for (const block of kept) await this.#storeCopy(block);
+    if (kept.length > 0) await chain.storeCopies(kept.map((block) => verifiedEntry(crypto, block)));
     const numbers = [...this.kept, ...kept.map(({ number }) => number)];
     const range = { oldest, previousHash, kept: new Set(numbers) };
-    await segments.markPruned(range);
-    // A write has consecutive blocks only.
-    while (oldest > this.#height && this.#waiting.size > 0 && !this.#failed) await this.#write();
-    this.#range = range;
-    if (oldest > this.#height) {
-      this.#height = oldest;
-      this.#durableHeight = oldest;
-      this.#tip = previousHash;
-      this.#recent.markDurable(oldest);
-    }
-    await Promise.all([index.prune(oldest), segments.removeBelow(oldest)]);
+    const isWriting = (): boolean => this.#waiting.size > 0 || this.#writing !== undefined;
+    while (oldest > this.#durableHeight && isWriting() && !this.#failed) await this.#write();
+    if (this.#failed) throw new Error('the ledger is not pruned after a failed write');
+    if (oldest > this.#height) return this.#startWrite(() => this.#continueAt(range));
+    await chain.markPruned(range);
+    await Promise.all([index.prune(oldest), chain.removePruned()]);
+  }
+
+  /** Moves the end of the chain to a later block. No other write may run meanwhile. */
+  async #continueAt(range: StoredRange): Promise<void> {
+    const { chain, index } = this.#dependencies;
+    const { oldest, previousHash } = range;
+    await chain.markPruned(range);
+    // These blocks were appended since the call, and are pruned already.
+    this.#removeWaiting([...this.#waiting.values()].filter(({ number }) => number < oldest));
+    if (oldest > this.#height) [this.#height, this.#tip] = [oldest, previousHash];
+    this.#durableHeight = oldest;
+    this.#recent.markDurable(oldest);
+    await Promise.all([index.prune(oldest), chain.removePruned()]);
   }
 
   async scrub(
@@ -336,11 +337,14 @@ export class ChainStore implements Store {
 
   async #flushAndClose(): Promise<void> {
     while (this.#waiting.size > 0 && !this.#failed) await this.#write();
-    await this.#dependencies.index.close();
-    await this.#pruned;
-    await this.#dependencies.tip.close();
-    await this.#dependencies.database.close();
-    await this.#dependencies.reads.close();
+    const { index, tip, chain } = this.#dependencies;
+    this.#cancelWrite?.();
+    try {
+      await index.close();
+      await this.#pruned;
+    } finally {
+      await tip.close().finally(() => chain.close());
+    }
   }
 
   /** A copy of a block, if it is still in memory. */
@@ -355,9 +359,14 @@ export class ChainStore implements Store {
   }
 
   #write(): Promise<void> {
+    return this.#startWrite(() => this.#writeSome());
+  }
+
+  /** Returns the write that is under way, if there is one. */
+  #startWrite(write: () => Promise<void>): Promise<void> {
     this.#cancelWrite?.();
     this.#cancelWrite = undefined;
-    this.#writing ??= this.#writeSome().then(
+    this.#writing ??= write().then(
       () => {
         this.#writing = undefined;
         this.#schedule();
@@ -374,24 +383,30 @@ export class ChainStore implements Store {
   }
 
   async #writeSome(): Promise<void> {
-    const { database, tip, index } = this.#dependencies;
-    const batch: NewRow[] = [];
+    const { chain, tip, index } = this.#dependencies;
+    const batch: Entry[] = [];
     let bytes = 0;
-    for (const row of this.#waiting.values()) {
+    for (const entry of this.#waiting.values()) {
       if (bytes >= writeBatchBytes) break;
-      batch.push(row);
-      bytes += row.bytes.length;
+      batch.push(entry);
+      bytes += entry.bytes.length;
     }
-    const { number, record } = batch.at(-1)!;
-    const height = number + 1;
-    await database.write(batch);
+    const height = batch.at(-1)!.number + 1;
+    const hash = headerHashOf(batch.at(-1)!);
+    await chain.append(batch);
     // After blocks were lost, the tip file keeps the old height until the ledger has reached it
     // again, possibly with another block.
-    if (height >= tip.value.height) await tip.write({ height, hash: recordedHeaderHash(record) });
-    for (const row of batch) this.#waiting.delete(row.number);
-    this.#waitingBytes -= bytes;
+    if (height >= tip.value.height) await tip.write({ height, hash });
+    this.#removeWaiting(batch);
     this.#durableHeight = height;
     this.#recent.markDurable(height);
     index.markDurable(height);
+  }
+
+  #removeWaiting(entries: readonly Entry[]): void {
+    for (const { number, bytes } of entries) {
+      this.#waiting.delete(number);
+      this.#waitingBytes -= bytes.length;
+    }
   }
 }

@@ -5,44 +5,49 @@
 import type { Crypto } from '../crypto/crypto.ts';
 import type { Folder } from '../io/disk.ts';
 import { DualSlotFile } from '../io/dual-slot-file.ts';
+import { BlockFiles, defaultFileOptions } from './block-files.ts';
 import type { SetTimer } from './chain-store.ts';
-import { createBlockDatabase, openBlockDatabase } from './level-block-database.ts';
-import { emptyTip, fileNames, openChain, openTip } from './open-chain.ts';
-import { readPruningMarks } from './pruning-marks.ts';
-import { ReadTrace } from './read-trace.ts';
-import { RepairableDatabase } from './repairable-database.ts';
-import { SegmentBlockDatabase } from './segment-block-database.ts';
+import { DiskChain } from './disk-chain.ts';
+import { fileNames } from './file-names.ts';
+import { linkLockFiles } from './ledger-lock.ts';
+import { readDurableHeight } from './ledger-reader.ts';
+import { openLevelDatabase } from './level-database.ts';
+import { migrate } from './migration.ts';
+import { emptyTip, openChain } from './open-chain.ts';
 import type { Store } from './store.ts';
-import { blocksFolder, createBlocksFolder, earlierFolder, upgradeFolder } from './stored-format.ts';
+import { writeGuards } from './version-guards.ts';
 
 export type StoreOptions = {
   /** The orderer's folder, which contains the ledger. */
   readonly home: Folder;
   readonly crypto: Crypto;
   /**
-   * Called if a write failed. From then on, nothing is written and `durableHeight` does not rise:
-   * the process must exit, and the next start checks what is on disk. Default: throws
+   * Called if a write failed. From then on, no block is written and `durableHeight` does not rise:
+   * the store must be closed, and the next opening checks what is on disk. Default: throws
    * asynchronously.
    */
   readonly onFatal?: (error: Error) => void;
-  /** Called for each problem that was found and handled while the store is open. */
+  /**
+   * Called for each problem that was handled without a loss of blocks, and about once a second while
+   * an earlier format is migrated or the database is built.
+   */
   readonly onNote?: (note: string) => void;
   /** Size of the files in which blocks are stored and pruned. Default: 64 MiB. */
   readonly segmentBytes?: number;
 };
 
+const recentBytes = 16 << 20;
+const progressIntervalMs = 1_000;
+
 /**
- * Creates an empty store. Only `network init` calls it: if a store is missing later, it was lost.
+ * Creates an empty store. Only a new folder gets one: if a store is missing later, it was lost.
  * Rejects if there is one.
  */
 export async function createStore(home: Folder): Promise<void> {
-  const folder = home.folder(fileNames.ledger);
-  await folder.make();
+  const ledger = home.folder(fileNames.ledger);
+  await ledger.make();
   await (await DualSlotFile.create(home, fileNames.tip, emptyTip)).close();
-  const reads = await ReadTrace.open(folder, 'reads');
-  await (await createBlockDatabase(folder, 'repaired', reads)).close();
-  await reads.close();
-  await createBlocksFolder(folder);
+  await writeGuards(ledger);
 }
 
 /**
@@ -50,41 +55,40 @@ export async function createStore(home: Folder): Promise<void> {
  * if the disk fails.
  */
 export async function openStore(options: StoreOptions): Promise<Store> {
-  const { home, crypto, onFatal = throwLater, onNote } = options;
+  const { home, crypto, onFatal = throwLater, onNote = () => {} } = options;
+  const { segmentBytes = defaultFileOptions.segmentBytes } = options;
+  const fileOptions = { ...defaultFileOptions, segmentBytes };
+  const onProgress = throttleProgress(onNote);
   const notes: string[] = [];
-  const folder = home.folder(fileNames.ledger);
-  await folder.make();
-  const reads = await ReadTrace.open(folder, 'reads');
-  // Its lock keeps other processes out of the whole folder.
-  const repaired = await openBlockDatabase(folder, 'repaired', reads, notes);
-  const hasEarlier = await upgradeFolder(folder, notes);
-  const range = await readPruningMarks(folder.folder(blocksFolder));
-  const removeEarlier = (): Promise<void> => folder.remove(earlierFolder);
-  // The last process may have ended while it deleted these files.
-  if (range.oldest > 0) await removeEarlier();
-  const earlier =
-    hasEarlier && range.oldest === 0
-      ? await openBlockDatabase(folder, earlierFolder, reads, notes)
-      : undefined;
-  const { tip, durableHeight } = await openTip(home, notes);
-  const blocks = await SegmentBlockDatabase.open({
-    folder: folder.folder(blocksFolder),
-    durableHeight,
-    segmentBytes: options.segmentBytes ?? segmentBytes,
-    randomBytes,
-    earlier,
-    removeEarlier,
+  const ledger = home.folder(fileNames.ledger);
+  await ledger.make();
+  await migrate(ledger, { ...fileOptions, onNote, onProgress }, notes);
+  const folder = ledger.folder(fileNames.blocks);
+  const files = await BlockFiles.open(folder, fileOptions);
+  const openDatabase = async (isCleared: boolean) => {
+    const database = await openLevelDatabase(ledger.folder(fileNames.database), isCleared);
+    await linkLockFiles(ledger);
+    return database;
+  };
+  // Without the tip file, any block may have been reported as durable.
+  const durableHeight = (await readDurableHeight(home.path)) ?? Number.POSITIVE_INFINITY;
+  const sources = { crypto, folder, files, openDatabase, onNote, onProgress, onFatal };
+  const chain = await DiskChain.open(sources, durableHeight).catch(async (error) => {
+    await files.close();
+    throw error;
   });
-  const pruning = { segments: blocks, range };
-  const store = await openChain(
-    { home, crypto, onFatal, setTimer, recentBytes, pruning, ...(onNote && { onNote }) },
-    tip,
-    new RepairableDatabase(crypto, blocks, repaired),
-    reads,
-    notes,
-  );
-  await reads.clear();
-  return store;
+  return openChain({ home, crypto, onFatal, onNote, setTimer, recentBytes }, chain, notes);
+}
+
+/** Reports the first step of each task at once, and later ones at intervals. */
+function throttleProgress(onNote: (note: string) => void) {
+  let last = { task: '', timeMs: 0 };
+  return (task: string, done: number, total: number): void => {
+    const timeMs = performance.now();
+    if (task === last.task && timeMs < last.timeMs + progressIntervalMs) return;
+    last = { task, timeMs };
+    onNote(`${task}: ${done} of ${total} blocks`);
+  };
 }
 
 function throwLater(error: Error): void {
@@ -92,11 +96,6 @@ function throwLater(error: Error): void {
     throw error;
   });
 }
-
-const recentBytes = 16 << 20;
-const segmentBytes = 64 << 20;
-
-const randomBytes = (count: number): Uint8Array => crypto.getRandomValues(new Uint8Array(count));
 
 const setTimer: SetTimer = (action, delayMs) => {
   const timer = setTimeout(action, delayMs);

@@ -1,30 +1,31 @@
 /**
- * An index from envelope IDs and header hashes to block numbers, over the whole chain. It takes far
- * less space than a database key for each transaction. New blocks are added to a run in memory; in
- * the background, runs are merged into fewer, larger files. After a start, the caller adds the
- * blocks that no file covers.
+ * An index from envelope IDs to block numbers, over the whole chain. A key in LevelDB for each
+ * transaction would take more CPU than ordering it, and more space than many transactions have.
+ * New blocks are added to a run in memory; in
+ * the background, runs are merged into fewer, larger files. After a start, the blocks that no file covers are added again.
  */
 import { type Folder, readUnlessDamaged } from '../io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { FileRun } from './file-run.ts';
-import { entryKey, type HashKind, hashKinds } from './index-entry.ts';
+import { entryKey } from './index-entry.ts';
 import { indexOperations } from './index-operations.ts';
 import { mergeRuns, selectRunsToMerge } from './merge-runs.ts';
 import {
   memoryRunBlocksMax,
   memoryRunEntriesMax,
-  type ReadRecords,
+  type ReadShortIds,
   rebuildRun,
 } from './rebuild-run.ts';
 import { DamagedRunError, MemoryRun, type Run } from './run.ts';
+import { shortIdBytes } from './segment-entry.ts';
 
 export class HashIndex {
-  /** Called for each run that was damaged. It is built again from the records of its blocks. */
+  /** Called for each run that was damaged. It is built again from the short IDs of its blocks. */
   onDamage: (why: string) => void = () => {};
-  /** Called for each block whose record is missing when a run is built again. */
+  /** Called for each block whose IDs are lost when a run is built again. */
   onMissingBlock: (number: BlockNumber) => void = () => {};
   readonly #folder: Folder;
-  readonly #readRecords: ReadRecords;
+  readonly #readShortIds: ReadShortIds;
   readonly #onFatal: (error: Error) => void;
   /** Ascending and without gaps; the last one is `#memoryRun`. */
   readonly #runs: Run[];
@@ -45,13 +46,13 @@ export class HashIndex {
   private constructor(
     folder: Folder,
     runs: FileRun[],
-    readRecords: ReadRecords,
+    readShortIds: ReadShortIds,
     onFatal: (error: Error) => void,
     oldest: BlockNumber,
   ) {
     this.#oldest = oldest;
     this.#folder = folder;
-    this.#readRecords = readRecords;
+    this.#readShortIds = readShortIds;
     this.#onFatal = onFatal;
     this.#durableHeight = runs.at(-1)?.to ?? oldest;
     this.#memoryRun = new MemoryRun(this.#durableHeight, memoryRunEntriesMax);
@@ -59,13 +60,12 @@ export class HashIndex {
   }
 
   /**
-   * Opens the files that cover blocks from `oldest` to `height`. The caller adds the blocks from
-   * `index.height` on.
+   * Opens the files that cover blocks from `oldest` to `height`. `addStoredBlocks` adds the others.
    */
   static async open(
     folder: Folder,
     height: BlockNumber,
-    readRecords: ReadRecords,
+    readShortIds: ReadShortIds,
     onFatal: (error: Error) => void,
     oldest: BlockNumber = 0,
   ): Promise<HashIndex> {
@@ -85,7 +85,19 @@ export class HashIndex {
       // The file was merged into a larger one, or is unfinished, damaged or pruned.
       else await folder.remove(name);
     }
-    return new HashIndex(folder, runs, readRecords, onFatal, oldest);
+    return new HashIndex(folder, runs, readShortIds, onFatal, oldest);
+  }
+
+  /** Adds the blocks below `height` that no file covers: the newest ones, or all after damage. */
+  async addStoredBlocks(height: BlockNumber): Promise<void> {
+    while (this.height < height) {
+      const to = Math.min(height, this.height + memoryRunBlocksMax);
+      for (const shortIds of await this.#readShortIds(this.height, to)) {
+        if (shortIds === undefined) this.#skip();
+        else this.add(shortIds, shortIdBytes);
+      }
+      this.markDurable(to);
+    }
   }
 
   /** Number of blocks in the index. */
@@ -97,8 +109,8 @@ export class HashIndex {
    * Adds the next block. `envelopeIds` has an envelope ID, or its first bytes, every `stride`
    * bytes.
    */
-  add(headerHash: Uint8Array, envelopeIds: Uint8Array, stride: number): void {
-    const entries = 1 + envelopeIds.length / stride;
+  add(envelopeIds: Uint8Array, stride: number): void {
+    const entries = envelopeIds.length / stride;
     if (
       this.#memoryRun.freeEntries < entries ||
       this.#memoryRun.to - this.#memoryRun.from >= memoryRunBlocksMax
@@ -107,26 +119,26 @@ export class HashIndex {
       this.#memoryRun = new MemoryRun(this.#memoryRun.to, Math.max(entries, memoryRunEntriesMax));
       this.#runs.push(this.#memoryRun);
     }
-    this.#memoryRun.addBlock(headerHash, envelopeIds, stride);
+    this.#memoryRun.addBlock(envelopeIds, stride);
   }
 
   /** Skips a block whose IDs are unknown. No file will cover it, so the next start tries again. */
-  skip(): void {
+  #skip(): void {
     this.#firstSkipped ??= this.height;
     this.#memoryRun.to += 1;
   }
 
   /** Adds a repaired block, if it may have been skipped. */
-  addRepaired(number: BlockNumber, headerHash: Uint8Array, envelopeIds: Uint8Array): void {
+  addRepaired(number: BlockNumber, envelopeIds: Uint8Array): void {
     if (this.#firstSkipped === undefined || number < this.#firstSkipped) return;
-    const entries = 1 + envelopeIds.length / 32;
+    const entries = envelopeIds.length / 32;
     let run = this.#repairedRuns.at(-1);
     if (run === undefined || run.freeEntries < entries || run.from > number) {
       run = new MemoryRun(this.#firstSkipped, Math.max(entries, memoryRunEntriesMax));
       this.#repairedRuns.push(run);
     }
     run.to = number;
-    run.addBlock(headerHash, envelopeIds, 32);
+    run.addBlock(envelopeIds, 32);
   }
 
   /** Reports that all blocks below `height` are durable. */
@@ -153,21 +165,21 @@ export class HashIndex {
     for (const run of this.#runs.splice(0, firstNeeded)) await run.remove();
   }
 
-  /** The blocks that may contain the hash, ascending: nearly always one or none. */
-  async find(hash: Uint8Array, kind: HashKind): Promise<BlockNumber[]> {
+  /** The blocks that may contain the envelope, ascending: nearly always one or none. */
+  async find(envelopeId: Uint8Array): Promise<BlockNumber[]> {
     try {
-      return await this.#find(hash, kind);
+      return await this.#find(envelopeId);
     } catch (error) {
       if (!(error instanceof DamagedRunError)) throw error;
       await this.#repair(error);
-      return this.find(hash, kind);
+      return this.find(envelopeId);
     }
   }
 
-  async #find(hash: Uint8Array, kind: HashKind): Promise<BlockNumber[]> {
-    const key = entryKey(hash, kind);
-    const runs = [...this.#runs, ...this.#repairedRuns].filter(
-      ({ filter }) => kind === hashKinds.block || filter.has(key.high, key.low),
+  async #find(envelopeId: Uint8Array): Promise<BlockNumber[]> {
+    const key = entryKey(envelopeId);
+    const runs = [...this.#runs, ...this.#repairedRuns].filter(({ filter }) =>
+      filter.has(key.high, key.low),
     );
     // All searches start before any result is awaited: a run that is merged in the meantime
     // finishes its reads before it closes.
@@ -242,7 +254,7 @@ export class HashIndex {
     const rebuilt = await rebuildRun(
       this.#folder,
       run,
-      this.#readRecords,
+      this.#readShortIds,
       (number) => {
         if (number >= this.#oldest) missing.push(number);
       },

@@ -1,35 +1,32 @@
 /**
- * The entries of the index: 40 bits of a hash, and the number of the block that contains it. An
+ * The entries of the index: 40 bits of an envelope ID, and the number of the block that contains it. An
  * entry is a little-endian u64, so that entries can be sorted as integers:
  *
- *     hash, 5 bytes · kind, 1 bit · block number minus the run's first block, 23 bits
+ *     ID, 5 bytes · 0, 1 bit · block number minus the run's first block, 23 bits
  *
+ * Runs of stored formats before 9 also have header hashes, with a 1 in that bit; they match no key.
  * In memory, an entry is two words of a Uint32Array, the lower one first.
  */
 
 /** Maximum number of blocks in a run, given by the 23 bits of an entry. */
 export const runBlocksMax = 2 ** 23;
 
-/** The kinds of hashes in the index: envelope IDs, and header hashes of blocks. */
-export const hashKinds = { transaction: 0, block: 1 } as const;
-export type HashKind = (typeof hashKinds)[keyof typeof hashKinds];
-
 /**
- * The part of an entry that identifies a hash: its upper word, and the upper nine bits of its lower
+ * The part of an entry that identifies an ID: its upper word, and the upper nine bits of its lower
  * word.
  */
 export type EntryKey = { readonly high: number; readonly low: number };
 
-export function entryKey(hash: Uint8Array, kind: HashKind, at = 0): EntryKey {
-  return { high: keyHigh(hash, at), low: keyLow(hash, kind, at) };
+export function entryKey(hash: Uint8Array, at = 0): EntryKey {
+  return { high: keyHigh(hash, at), low: keyLow(hash, at) };
 }
 
 export function keyHigh(hash: Uint8Array, at: number): number {
   return ((hash[at]! << 24) | (hash[at + 1]! << 16) | (hash[at + 2]! << 8) | hash[at + 3]!) >>> 0;
 }
 
-export function keyLow(hash: Uint8Array, kind: HashKind, at: number): number {
-  return (hash[at + 4]! << 1) | kind;
+export function keyLow(hash: Uint8Array, at: number): number {
+  return hash[at + 4]! << 1;
 }
 
 /** The lower word of an entry: `low` of the key, and the block's offset within the run. */

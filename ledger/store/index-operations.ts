@@ -5,7 +5,7 @@
  */
 import { type NativeStorage, nativeStorage } from '../bulk/native.ts';
 import { BloomFilter } from './bloom-filter.ts';
-import { hashKinds, keyHigh, keyLow, lowerWord } from './index-entry.ts';
+import { keyHigh, keyLow, lowerWord } from './index-entry.ts';
 
 export type IndexOperations = Pick<
   NativeStorage,
@@ -16,7 +16,7 @@ export const referenceIndexOperations: IndexOperations = {
   /** `envelopeIds` has an envelope ID, or its first bytes, every `stride` bytes. */
   writeEntries(envelopeIds, stride, blockOffset, entries) {
     for (let at = 0, to = 0; at < envelopeIds.length; at += stride, to += 2) {
-      entries[to] = lowerWord(keyLow(envelopeIds, hashKinds.transaction, at), blockOffset);
+      entries[to] = lowerWord(keyLow(envelopeIds, at), blockOffset);
       entries[to + 1] = keyHigh(envelopeIds, at);
     }
   },
@@ -25,12 +25,12 @@ export const referenceIndexOperations: IndexOperations = {
     new BigUint64Array(buffer, byteOffset, length / 2).sort();
   },
 
-  /** Leaves out the entries of header hashes. */
+  /** Leaves out the header hashes of earlier formats. */
   addToFilter(words, entries) {
     const filter = new BloomFilter(words);
     for (let at = 0; at < entries.length; at += 2) {
       const low = entries[at]! >>> 23;
-      if ((low & 1) === hashKinds.transaction) filter.add(entries[at + 1]!, low);
+      if ((low & 1) === 0) filter.add(entries[at + 1]!, low);
     }
   },
 
@@ -38,7 +38,7 @@ export const referenceIndexOperations: IndexOperations = {
   searchFilters(envelopeIds, maybe, ...filters) {
     for (const filter of filters.map((words) => new BloomFilter(words))) {
       for (let i = 0; i < maybe.length; i += 1) {
-        const low = keyLow(envelopeIds, hashKinds.transaction, 32 * i);
+        const low = keyLow(envelopeIds, 32 * i);
         if (filter.has(keyHigh(envelopeIds, 32 * i), low)) maybe[i] = 1;
       }
     }

@@ -1,29 +1,32 @@
 /**
- * Finds blocks by header hash and transactions by envelope ID. The index names candidates; their
- * records and the envelopes themselves decide.
+ * Finds blocks by hash, time and creator, and transactions by envelope ID. The database answers for the
+ * blocks that are written, and the blocks in memory are examined one by one.
  */
 import { parseBlock } from '../block.ts';
+import type { BlockRecord, CreatorName } from '../block-record.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { computeEnvelopeId } from '../envelope.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber, Digest, Place } from '../types.ts';
+import { type BlockDescription, describeUnwritten } from './describe-block.ts';
 import type { HashIndex } from './hash-index.ts';
-import { hashKinds } from './index-entry.ts';
-import { recordedHeaderHash, recordedIndexes } from './record.ts';
-import type { RepairableDatabase } from './repairable-database.ts';
+import { isStored } from './pruning-marks.ts';
+import { listOf, unlisted } from './record-keys.ts';
+import { type Entry, matchingIndexes, shortIdsOf } from './segment-entry.ts';
 import type { Store } from './store.ts';
+import type { StoredChain } from './stored-chain.ts';
 
 export type LookupDependencies = {
   readonly crypto: Crypto;
-  readonly database: RepairableDatabase;
+  readonly chain: StoredChain;
   readonly index: HashIndex;
 };
 
 export type LookupPort = Pick<Store, 'block'> & {
+  /** The appended blocks that are not durable yet, ascending. */
+  readonly waiting: ReadonlyMap<BlockNumber, Entry>;
   /** A copy of a block, if it is still in memory. */
   fromMemory(number: BlockNumber): Uint8Array | undefined;
-  /** The record of a block that is not durable yet. */
-  waitingRecord(number: BlockNumber): Uint8Array | undefined;
 };
 
 export class Lookups {
@@ -35,56 +38,112 @@ export class Lookups {
     this.#store = store;
   }
 
-  async numberOf(headerHash: Digest): Promise<BlockNumber | undefined> {
-    const hash = Buffer.from(headerHash, 'hex');
-    for (const number of await this.#dependencies.index.find(hash, hashKinds.block)) {
-      const record = await this.#record(number);
-      if (record !== undefined && equalBytes(recordedHeaderHash(record), hash)) return number;
+  /** The blocks that follow those in the database. */
+  #unwritten(): BlockDescription[] {
+    const { crypto, chain } = this.#dependencies;
+    const found: BlockDescription[] = [];
+    for (const entry of this.#store.waiting.values()) {
+      if (entry.number < chain.end.height) continue;
+      found.push(describeUnwritten(crypto, entry, (found.at(-1)?.record ?? chain.end).timeMs));
     }
-    return undefined;
+    return found;
   }
 
+  async records(from: BlockNumber, countMax: number): Promise<BlockRecord[]> {
+    const { chain } = this.#dependencies;
+    const [to, { height }] = [from + countMax, chain.end];
+    const unwritten = (to > height ? this.#unwritten() : [])
+      .map(({ record }) => record)
+      .filter(({ number }) => number >= from && number < to);
+    const written =
+      from < Math.min(to, height) ? await chain.records(from, Math.min(to, height)) : [];
+    const end = written.findIndex((record, i) => !record || !isStored(chain.range, from + i));
+    if (end < 0) return [...(written as BlockRecord[]), ...unwritten];
+    await this.#store.block(from + end); // reports the damage
+    return written.slice(0, end) as BlockRecord[];
+  }
+
+  async numberOf(hash: Digest): Promise<BlockNumber | undefined> {
+    const { chain } = this.#dependencies;
+    const unwritten = this.#unwritten().find(({ record }) => record.hash === hash);
+    if (unwritten !== undefined) return unwritten.record.number;
+    const number = await chain.numberOf(hash);
+    // An interrupted pruning may have stored blocks beyond the end of the chain.
+    const isInChain = number !== undefined && number < chain.end.height;
+    return isInChain && isStored(chain.range, number) ? number : undefined;
+  }
+
+  /** A binary search: the ledger time never falls. */
+  async findBlockByTime(timeMs: number): Promise<BlockNumber | undefined> {
+    const { chain } = this.#dependencies;
+    let [from, to] = [chain.range.oldest, chain.end.height];
+    if (from === to || timeMs > chain.end.timeMs)
+      return this.#unwritten().find(({ record }) => record.timeMs >= timeMs)?.record.number;
+    const end = to;
+    while (from < to) {
+      const middle = Math.floor((from + to) / 2);
+      // A lost block has no known time. The next record stands for it, so that it is not skipped.
+      let record: BlockRecord | undefined;
+      for (let number = middle; record === undefined && number < to; number += 1)
+        [record] = await chain.records(number, number + 1);
+      if (record !== undefined && record.timeMs < timeMs) from = record.number + 1;
+      else to = middle;
+    }
+    return from < end ? Math.max(from, chain.range.oldest) : undefined;
+  }
+
+  async findBlocksByCreator(
+    name: CreatorName,
+    from: BlockNumber,
+    countMax: number,
+  ): Promise<BlockNumber[]> {
+    const { chain } = this.#dependencies;
+    const [wanted, first] = [[listOf(name), unlisted], Math.max(from, chain.range.oldest)];
+    const unwritten = this.#unwritten()
+      .filter(
+        ({ record, lists }) =>
+          record.number >= first && wanted.some((list) => lists.includes(list)),
+      )
+      .map(({ record }) => record.number);
+    const written = await chain.listedBlocks(wanted, first, countMax);
+    return [...new Set([...written, ...unwritten])].sort((a, b) => a - b).slice(0, countMax);
+  }
+
+  /** The index names candidates; their short IDs and the envelopes themselves decide. */
   async transaction(envelopeId: Uint8Array): Promise<Place | undefined> {
-    for (const block of await this.#dependencies.index.find(envelopeId, hashKinds.transaction)) {
-      const record = await this.#record(block);
-      for (const index of record === undefined ? [] : recordedIndexes(record, envelopeId)) {
+    const { chain, index: transactions } = this.#dependencies;
+    for (const block of await transactions.find(envelopeId)) {
+      const waiting = this.#store.waiting.get(block);
+      const [shortIds] = waiting
+        ? [shortIdsOf(waiting.summary)]
+        : await chain.shortIds(block, block + 1);
+      if (shortIds === undefined) await this.#store.block(block); // reports the damage
+      for (const index of shortIds ? matchingIndexes(shortIds, envelopeId) : [])
         if (await this.#isTransactionAt(envelopeId, block, index)) return { block, index };
-      }
     }
     return undefined;
-  }
-
-  async #record(number: BlockNumber): Promise<Uint8Array | undefined> {
-    const { database } = this.#dependencies;
-    const record = this.#store.waitingRecord(number) ?? (await database.record(number));
-    if (record !== undefined) return record;
-    await this.#store.block(number); // reports the damage
-    return database.rebuildRecord(number);
   }
 
   /**
-   * The record contains only 8 bytes of each envelope ID, so the envelope itself is compared. If it
-   * cannot be read, the result is true: the transaction may be there.
+   * A short ID has only 8 bytes, so the envelope itself is compared. If it cannot be read, the result
+   * is true: the transaction may be there.
    */
   async #isTransactionAt(
     envelopeId: Uint8Array,
     number: BlockNumber,
     index: number,
   ): Promise<boolean> {
-    const isAt = (bytes: Uint8Array | undefined): boolean | undefined => {
+    const { crypto, chain } = this.#dependencies;
+    const isAt = (bytes: Uint8Array | undefined): boolean => {
       const envelope = bytes && parseBlock(bytes)?.data[index];
-      return (
-        envelope &&
-        equalBytes(computeEnvelopeId(this.#dependencies.crypto.sha256, envelope), envelopeId)
-      );
+      return !!envelope && equalBytes(computeEnvelopeId(crypto.sha256, envelope), envelopeId);
     };
-    if (
-      isAt(this.#store.fromMemory(number) ?? (await this.#dependencies.database.rawBlock(number)))
-    )
-      return true;
+    const unverified =
+      this.#store.fromMemory(number) ?? (await chain.entries(number, number + 1))[0]?.bytes;
+    if (isAt(unverified)) return true;
     // Rare: another ID with the same first bytes, or a damaged block. Only an intact block can
     // prove the transaction absent.
     const found = await this.#store.block(number);
-    return found.kind !== 'block' || isAt(found.bytes) === true;
+    return found.kind !== 'block' || isAt(found.bytes);
   }
 }

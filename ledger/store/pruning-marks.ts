@@ -1,6 +1,7 @@
 /**
- * Records which blocks were deleted on purpose, so that their absence is not taken for damage. The
- * marks are empty files next to the segments. They have no content that could be damaged:
+ * Records which blocks were deleted on purpose, so that their absence is not taken for damage. This is
+ * not in the database, because a rebuild and a backup need it. The marks are empty files next to the
+ * segments. They have no content that could be damaged:
  *
  *     oldest-<number>-<previous hash>   all blocks from this one on are stored
  *     kept-<number>                     an older block that is stored, too
@@ -17,6 +18,9 @@ export type StoredRange = {
   /** The stored blocks below `oldest`. */
   readonly kept: ReadonlySet<BlockNumber>;
 };
+
+export const isStored = ({ oldest, kept }: StoredRange, number: BlockNumber): boolean =>
+  number >= oldest || kept.has(number);
 
 export const wholeChain: StoredRange = {
   oldest: 0,
@@ -47,6 +51,11 @@ export async function writePruningMarks(folder: Folder, range: StoredRange): Pro
   const create = async (name: string): Promise<void> => {
     if (!names.has(name)) await (await folder.open(name, 'w+')).close();
   };
+  for (const name of names) {
+    // An interrupted pruning may have left marks of other blocks.
+    const number = keptPattern.exec(name)?.[1];
+    if (number !== undefined && !range.kept.has(Number(number))) await folder.remove(name);
+  }
   for (const number of range.kept) await create(`kept-${number}`);
   await folder.sync();
   const oldest = `oldest-${range.oldest}-${toHex(range.previousHash)}`;

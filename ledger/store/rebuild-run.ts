@@ -1,42 +1,42 @@
 /**
- * Builds a damaged run of the index again, from the records of its blocks. Long runs are built in
+ * Builds a damaged run of the index again, from the short IDs of its blocks. Long runs are built in
  * parts, so that the memory does not grow with their size.
  */
 import type { Folder } from '../io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { mergeRuns } from './merge-runs.ts';
-import { recordedEnvelopeIds, recordedHeaderHash, shortEnvelopeIdBytes } from './record.ts';
 import { MemoryRun, type Run } from './run.ts';
+import { shortIdBytes } from './segment-entry.ts';
 
 /** Maximum size of a run in memory. Sorting one blocks the event loop for about a millisecond. */
 export const memoryRunEntriesMax = 32_768;
-/** Bounds the number of records that a start has to read if blocks are small. */
+/** Bounds the number of blocks that a start has to read if they are small. */
 export const memoryRunBlocksMax = 1_024;
 /** Number of runs in memory that are merged into a file. Together they have at most 16 MiB. */
 const memoryRunsMax = 64;
 
-/** Reads the records of the blocks [from, to). Undefined for a block that is damaged. */
-export type ReadRecords = (
+/** Reads the short IDs of each of the blocks [from, to). Undefined for a block that is damaged. */
+export type ReadShortIds = (
   from: BlockNumber,
   to: BlockNumber,
 ) => Promise<readonly (Uint8Array | undefined)[]>;
 
 /**
  * Returns a run that covers the same blocks; undefined if `signal` was aborted. Calls `onMissing`
- * for each block whose record is missing. The run has no entries for it.
+ * for each block whose IDs are lost. The run has no entries for it.
  */
 export async function rebuildRun(
   folder: Folder,
   { from, to }: Run,
-  readRecords: ReadRecords,
+  readShortIds: ReadShortIds,
   onMissing: (number: BlockNumber) => void,
   signal: AbortSignal,
 ): Promise<Run | undefined> {
   const files: Run[] = [];
   let memoryRuns: Run[] = [];
   for (let next = from; next < to; next += memoryRunBlocksMax) {
-    const records = await readRecords(next, Math.min(to, next + memoryRunBlocksMax));
-    memoryRuns.push(...createMemoryRuns(next, records, onMissing));
+    const blocks = await readShortIds(next, Math.min(to, next + memoryRunBlocksMax));
+    memoryRuns.push(...createMemoryRuns(next, blocks, onMissing));
     if (memoryRuns.length < memoryRunsMax) continue;
     const file = await mergeRuns(folder, memoryRuns, signal);
     if (file === undefined) return undefined;
@@ -51,20 +51,19 @@ export async function rebuildRun(
 
 function createMemoryRuns(
   from: BlockNumber,
-  records: readonly (Uint8Array | undefined)[],
+  blocks: readonly (Uint8Array | undefined)[],
   onMissing: (number: BlockNumber) => void,
 ): MemoryRun[] {
   const runs: MemoryRun[] = [];
   let run: MemoryRun | undefined;
-  for (const [i, record] of records.entries()) {
-    const envelopeIds = record && recordedEnvelopeIds(record);
-    const entries = 1 + (envelopeIds?.length ?? 0) / shortEnvelopeIdBytes;
+  for (const [i, shortIds] of blocks.entries()) {
+    const entries = (shortIds?.length ?? 0) / shortIdBytes;
     if (run === undefined || run.freeEntries < entries) {
       run = new MemoryRun(from + i, Math.max(entries, memoryRunEntriesMax));
       runs.push(run);
     }
-    if (record !== undefined && envelopeIds !== undefined) {
-      run.addBlock(recordedHeaderHash(record), envelopeIds, shortEnvelopeIdBytes);
+    if (shortIds !== undefined) {
+      run.addBlock(shortIds, shortIdBytes);
     } else {
       onMissing(from + i);
       run.to += 1;

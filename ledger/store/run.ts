@@ -4,14 +4,7 @@
  */
 import type { BlockNumber } from '../types.ts';
 import { BloomFilter } from './bloom-filter.ts';
-import {
-  type EntryKey,
-  findBlockOffsets,
-  hashKinds,
-  keyHigh,
-  keyLow,
-  lowerWord,
-} from './index-entry.ts';
+import { type EntryKey, findBlockOffsets } from './index-entry.ts';
 import { indexOperations } from './index-operations.ts';
 
 export const entriesPerPage = 512;
@@ -31,10 +24,6 @@ export interface Run {
   readonly from: BlockNumber;
   readonly to: BlockNumber;
   readonly entries: number;
-  /**
-   * Contains envelope IDs only. Look-ups of header hashes are so rare that they may search every
-   * run.
-   */
   readonly filter: BloomFilter;
   /**
    * The numbers of the blocks that have an entry with this key. Rejects with a `DamagedRunError` if
@@ -73,12 +62,10 @@ export class MemoryRun implements Run {
    * Adds the block `to`. `envelopeIds` has an envelope ID, or its first bytes, every `stride`
    * bytes.
    */
-  addBlock(headerHash: Uint8Array, envelopeIds: Uint8Array, stride: number): void {
+  addBlock(envelopeIds: Uint8Array, stride: number): void {
     const [offset, at] = [this.to - this.from, 2 * this.entries];
-    this.#words[at] = lowerWord(keyLow(headerHash, hashKinds.block, 0), offset);
-    this.#words[at + 1] = keyHigh(headerHash, 0);
-    this.entries += 1 + envelopeIds.length / stride;
-    const added = this.#words.subarray(at + 2, 2 * this.entries);
+    this.entries += envelopeIds.length / stride;
+    const added = this.#words.subarray(at, 2 * this.entries);
     indexOperations.writeEntries(envelopeIds, stride, offset, added);
     indexOperations.addToFilter(this.filter.words, added);
     this.to += 1;

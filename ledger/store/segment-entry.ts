@@ -1,123 +1,159 @@
 /**
- * The format of the files that hold the blocks. A segment is a sequence of entries, one for each
- * block, followed by zeros up to a whole page, and by a footer once it is complete:
+ * The format of the append-only files. Each is a sequence of entries, one for each block, with zeros
+ * or the remains of an interrupted write after them:
  *
- *     entry     header · record (`record.ts`) · common.Block
- *     header    marker 8 · block number u64 · position in its write · length of the record ·
+ *     entry     header · summary · common.Block
+ *     header    marker 8 · block number u64 · position in its write · length of the summary ·
  *               length of the block · CRC-32 of the header
- *     footer    offset of each entry, and of the end · CRC-32 of these ·
- *               number of entries · marker 8
+ *     summary   header hash 32 · CRC-32 of the block · first 8 bytes of each envelope ID ·
+ *               CRC-32 of the summary, seeded with the block number
  *
- * Numbers are little-endian, and u32 unless stated otherwise. The marker is random, different in
- * each segment, and part of the file's name. It shows where the next entry begins after a damaged
- * one. Clients cannot know it, so no envelope can contain a forged entry.
+ * Numbers are little-endian, and u32 unless stated otherwise. An entry has the whole block and proves
+ * its own integrity, so that the database and the index can be rebuilt from the files alone. The block
+ * needs a checksum because its hashes do not cover its signatures.
+ *
+ * The marker is random, different in each file, and part of the file's name. It shows where the next
+ * entry begins after a damaged one. Clients cannot know it, so no envelope can contain a forged entry.
  */
 import { crc32 } from '../io/crc32.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
-import type { NewRow, Row } from './block-database.ts';
-import { validRecord } from './record.ts';
 
 export const markerBytes = 8;
 export const entryHeaderBytes = 32;
-/** Length of the footer without its offsets. */
-export const footerTailBytes = 8 + markerBytes;
-const recordBytesOffset = 20;
+const summaryBytesOffset = 20;
 const blockBytesOffset = 24;
 const checksumOffset = 28;
+const checksumBytes = 4;
+/** Offsets in a summary. */
+const blockChecksumOffset = 32;
+const shortIdsOffset = 36;
+/** Number of bytes of each envelope ID in a summary. */
+export const shortIdBytes = 8;
+
+/** A block with its summary. */
+export type Entry = {
+  readonly number: BlockNumber;
+  readonly bytes: Uint8Array;
+  readonly summary: Uint8Array;
+};
 
 export type EntryHeader = {
   readonly number: BlockNumber;
   /** Number of the first block that was written together with this one. */
   readonly writeStart: BlockNumber;
   /** Length of the entry. */
-  readonly bytes: number;
+  readonly length: number;
 };
 
-/** The headers for blocks that are written together, consecutively. */
-export function encodeHeaders(marker: Uint8Array, rows: readonly NewRow[]): Uint8Array {
-  const bytes = new Uint8Array(rows.length * entryHeaderBytes);
-  const view = new DataView(bytes.buffer);
-  for (const [i, { number, record, bytes: block }] of rows.entries()) {
+export const entryLength = ({ summary, bytes }: Entry): number =>
+  entryHeaderBytes + summary.length + bytes.length;
+
+/** The consecutive parts of the entries of one write. */
+export function encodeEntries(marker: Uint8Array, entries: readonly Entry[]): Uint8Array[] {
+  const headers = new Uint8Array(entries.length * entryHeaderBytes);
+  const view = new DataView(headers.buffer);
+  return entries.flatMap(({ number, summary, bytes }, i) => {
     const at = i * entryHeaderBytes;
-    bytes.set(marker, at);
+    headers.set(marker, at);
     view.setUint32(at + 8, number % 2 ** 32, true);
     view.setUint32(at + 12, Math.floor(number / 2 ** 32), true);
     view.setUint32(at + 16, i, true);
-    view.setUint32(at + recordBytesOffset, record.length, true);
-    view.setUint32(at + blockBytesOffset, block.length, true);
-    view.setUint32(at + checksumOffset, crc32(bytes.subarray(at, at + checksumOffset)), true);
-  }
-  return bytes;
+    view.setUint32(at + summaryBytesOffset, summary.length, true);
+    view.setUint32(at + blockBytesOffset, bytes.length, true);
+    view.setUint32(at + checksumOffset, crc32(headers.subarray(at, at + checksumOffset)), true);
+    return [headers.subarray(at, at + entryHeaderBytes), summary, bytes];
+  });
 }
 
 /** Undefined if `bytes` does not begin with a valid header. */
 export function parseHeader(marker: Uint8Array, bytes: Uint8Array): EntryHeader | undefined {
-  if (bytes.length < entryHeaderBytes) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, entryHeaderBytes);
   const isValid =
+    bytes.length >= entryHeaderBytes &&
     equalBytes(bytes.subarray(0, markerBytes), marker) &&
-    view.getUint32(checksumOffset, true) === crc32(bytes.subarray(0, checksumOffset));
+    wordAt(bytes, checksumOffset) === crc32(bytes.subarray(0, checksumOffset));
   if (!isValid) return undefined;
-  const number = view.getUint32(8, true) + 2 ** 32 * view.getUint32(12, true);
+  const number = wordAt(bytes, 8) + 2 ** 32 * wordAt(bytes, 12);
   return {
     number,
-    writeStart: number - view.getUint32(16, true),
-    bytes:
-      entryHeaderBytes + lengthAt(bytes, recordBytesOffset) + lengthAt(bytes, blockBytesOffset),
+    writeStart: number - wordAt(bytes, 16),
+    length: entryHeaderBytes + wordAt(bytes, summaryBytesOffset) + wordAt(bytes, blockBytesOffset),
   };
 }
-
-export const missingRow: Row = { bytes: undefined, record: undefined };
 
 /**
- * The block and the record in an entry; they share its memory. Only a search for entries needs a
- * valid header: here, the checksums of the record and the hashes of the block decide.
+ * The entry of this block at the start of `bytes`, as views. Undefined unless its header and its
+ * summary are intact. The block is not checked, and is cut short if `bytes` ends before it does.
  */
-export function parseEntry(number: BlockNumber, entry: Uint8Array): Row {
-  const end = recordEnd(entry, entry.length);
-  if (end === 0) return missingRow;
-  return {
-    bytes: entry.subarray(end, end + lengthAt(entry, blockBytesOffset)),
-    record: validRecord(number, entry.subarray(entryHeaderBytes, end)),
-  };
+export function parseEntry(
+  marker: Uint8Array,
+  number: BlockNumber,
+  bytes: Uint8Array,
+): Entry | undefined {
+  const header = parseHeader(marker, bytes);
+  if (header?.number !== number) return undefined;
+  const blockStart = entryHeaderBytes + wordAt(bytes, summaryBytesOffset);
+  const summary = bytes.subarray(entryHeaderBytes, blockStart);
+  if (!isValidSummary(number, summary)) return undefined;
+  return { number, summary, bytes: bytes.subarray(blockStart, header.length) };
 }
 
-/** The offset at which the record ends in an entry of `bytes` bytes; 0 if there is none. */
-export function recordEnd(head: Uint8Array, bytes: number): number {
-  if (head.length < entryHeaderBytes) return 0;
-  const end = entryHeaderBytes + lengthAt(head, recordBytesOffset);
-  return end <= bytes ? end : 0;
+/** `envelopeIds` has 32 bytes for each envelope. */
+export function encodeSummary(
+  number: BlockNumber,
+  headerHash: Uint8Array,
+  block: Uint8Array,
+  envelopeIds: Uint8Array,
+): Uint8Array {
+  const summary = new Uint8Array(shortIdsOffset + envelopeIds.length / 4 + checksumBytes);
+  summary.set(headerHash);
+  const view = new DataView(summary.buffer);
+  view.setUint32(blockChecksumOffset, crc32(block), true);
+  const source = new DataView(envelopeIds.buffer, envelopeIds.byteOffset, envelopeIds.length);
+  for (let from = 0, to = shortIdsOffset; from < envelopeIds.length; from += 32) {
+    view.setInt32(to, source.getInt32(from, true), true);
+    view.setInt32(to + 4, source.getInt32(from + 4, true), true);
+    to += shortIdBytes;
+  }
+  view.setUint32(summary.length - checksumBytes, summaryChecksum(summary, number), true);
+  return summary;
 }
 
-function lengthAt(entry: Uint8Array, offset: number): number {
-  return new DataView(entry.buffer, entry.byteOffset).getUint32(offset, true);
+/** True if the summary is intact and belongs to this block number. */
+export function isValidSummary(number: BlockNumber, summary: Uint8Array): boolean {
+  return (
+    summary.length >= shortIdsOffset + checksumBytes &&
+    wordAt(summary, summary.length - checksumBytes) === summaryChecksum(summary, number)
+  );
 }
 
-/** `places` has the offset of each entry, and the end of the last one. */
-export function encodeFooter(marker: Uint8Array, places: readonly number[]): Uint8Array {
-  const offsets = new Uint8Array(Uint32Array.from(places).buffer);
-  const bytes = new Uint8Array(offsets.length + footerTailBytes);
-  bytes.set(offsets);
-  const view = new DataView(bytes.buffer, offsets.length);
-  view.setUint32(0, crc32(offsets), true);
-  view.setUint32(4, places.length - 1, true);
-  bytes.set(marker, offsets.length + 8);
-  return bytes;
+function summaryChecksum(summary: Uint8Array, number: BlockNumber): number {
+  return crc32(summary.subarray(0, -checksumBytes), number % 2 ** 32);
 }
 
-/** Returns the length of the whole footer; undefined if the segment has none. */
-export function footerLength(marker: Uint8Array, tail: Uint8Array): number | undefined {
-  if (tail.length < footerTailBytes || !equalBytes(tail.subarray(8), marker)) return undefined;
-  const count = new DataView(tail.buffer, tail.byteOffset).getUint32(4, true);
-  return 4 * (count + 1) + footerTailBytes;
+export const headerHashOf = ({ summary }: Entry): Uint8Array => summary.subarray(0, 32);
+
+/** True if the block has the checksum that its summary states. */
+export const hasValidChecksum = ({ summary, bytes }: Entry): boolean =>
+  crc32(bytes) === wordAt(summary, blockChecksumOffset);
+
+/** The first 8 bytes of each envelope ID, concatenated. */
+export const shortIdsOf = (summary: Uint8Array): Uint8Array =>
+  summary.subarray(shortIdsOffset, -checksumBytes);
+
+/** The indexes of the short IDs that match this envelope ID. */
+export function matchingIndexes(shortIds: Uint8Array, envelopeId: Uint8Array): number[] {
+  const indexes: number[] = [];
+  for (let at = 0; at < shortIds.length; at += shortIdBytes) {
+    let i = 0;
+    while (i < shortIdBytes && shortIds[at + i] === envelopeId[i]) i += 1;
+    if (i === shortIdBytes) indexes.push(at / shortIdBytes);
+  }
+  return indexes;
 }
 
-/** Undefined if the footer is damaged. */
-export function parseFooter(footer: Uint8Array): number[] | undefined {
-  if (footer.length < footerTailBytes) return undefined;
-  const offsets = footer.subarray(0, -footerTailBytes);
-  const view = new DataView(footer.buffer, footer.byteOffset);
-  if (view.getUint32(offsets.length, true) !== crc32(offsets)) return undefined;
-  return Array.from({ length: offsets.length / 4 }, (_, i) => view.getUint32(4 * i, true));
+function wordAt(bytes: Uint8Array, at: number): number {
+  return (
+    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
+  );
 }

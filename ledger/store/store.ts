@@ -3,6 +3,7 @@
  * gaps, and never replacing a block. Blocks are verified against their hashes when they are read; a
  * damaged one is reported and never returned.
  */
+import type { BlockRecord, CreatorName } from '../block-record.ts';
 import type { BlockNumber, Digest, Place } from '../types.ts';
 
 /** A certified block to append. */
@@ -98,6 +99,22 @@ export interface Store {
     countMax: number,
     buffer: Uint8Array,
   ): Promise<readonly Uint8Array[]>;
+  /**
+   * At most `countMax` consecutive records, from the database: no block is read. Ends before a block
+   * that is missing or pruned, or that was damaged when the database was rebuilt.
+   */
+  records(from: BlockNumber, countMax: number): Promise<readonly BlockRecord[]>;
+  /** The first block from `oldest` on with a ledger time of `timeMs` or later, if there is one. */
+  findBlockByTime(timeMs: number): Promise<BlockNumber | undefined>;
+  /**
+   * The first `countMax` blocks from `from` on that may hold an envelope of this creator, ascending.
+   * A block with very many creators is returned for every name.
+   */
+  findBlocksByCreator(
+    name: CreatorName,
+    from: BlockNumber,
+    countMax: number,
+  ): Promise<readonly BlockNumber[]>;
   /** The number of the block with this header hash; undefined if there is none. */
   numberOf(headerHash: Digest): Promise<BlockNumber | undefined>;
   /**
@@ -113,8 +130,6 @@ export interface Store {
   mayHave(envelopeIds: Uint8Array, count: number, maybe: Uint8Array): number;
   /** Replaces a damaged block by an intact copy. The caller has verified its certificate. */
   repair(block: NewBlock): Promise<void>;
-  /** The number of envelopes in each of the durable blocks [from, to); 0 for a damaged one. */
-  envelopeCounts(from: BlockNumber, to: BlockNumber): Promise<readonly number[]>;
   /** Where `prune` frees disk space, ascending. */
   pruningPoints(): Promise<readonly PruningPoint[]>;
   /**

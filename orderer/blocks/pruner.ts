@@ -103,9 +103,9 @@ export class Pruner {
     let envelopes = 0;
     for (let to = store.durableHeight - 2 * window; to > store.oldest; to -= recordsPerRead) {
       const from = Math.max(store.oldest, to - recordsPerRead);
-      const counts = await store.envelopeCounts(from, to);
+      const records = await store.records(from, to - from);
       for (let number = to - 1; number >= from; number--) {
-        envelopes += counts[number - from] as number;
+        envelopes += records[number - from]?.count ?? 0;
         if (envelopes > duplicateWindow) return number;
       }
     }

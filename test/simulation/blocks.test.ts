@@ -102,7 +102,7 @@ t.test(
 );
 
 async function signersOf({ storage }: SimulatedOrderer, number: number): Promise<string> {
-  const bytes = await storage.blockTable.openRows(async () => {}).block(number);
+  const bytes = storage.blockTable.entry(number)?.bytes;
   const { signatures } = parseCertificate(parseBlock(bytes!)!.metadata)!;
   return String(signatures.map(({ consenter }) => consenter).sort());
 }

@@ -5,9 +5,8 @@
 import type { Folder } from '../../ledger/io/disk.ts';
 import { DualSlotFile } from '../../ledger/io/dual-slot-file.ts';
 import type { SetTimer } from '../../ledger/store/chain-store.ts';
-import { emptyTip, fileNames, openChain, openTip } from '../../ledger/store/open-chain.ts';
-import { ReadTrace } from '../../ledger/store/read-trace.ts';
-import { RepairableDatabase } from '../../ledger/store/repairable-database.ts';
+import { fileNames } from '../../ledger/store/file-names.ts';
+import { emptyTip, openChain } from '../../ledger/store/open-chain.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import {
   createJournal,
@@ -23,7 +22,7 @@ import {
 import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
-import { SimulatedTable } from './simulated-table.ts';
+import { openSimulatedChain, SimulatedTable } from './simulated-table.ts';
 import { type DiskFault, VirtualDisk } from './virtual-disk.ts';
 
 /** Small, so that a journal of some seconds has several segments. */
@@ -144,18 +143,16 @@ export class SimulatedStorage {
       new Promise((resolve) => {
         this.#schedule(operation === 'read' ? profile.readMs : profile.ledgerMs, resolve);
       });
-    const reads = await ReadTrace.open(folder.folder(fileNames.ledger), 'reads');
-    const copies = new RepairableDatabase(
-      keys,
-      this.blockTable.openRows(ioDelay),
-      this.#repairedBlocks.openRows(ioDelay),
-    );
-    const { tip } = await openTip(folder, []);
     const store = await openChain(
-      { home: folder, crypto: keys, onFatal, setTimer, recentBytes: recentBlocksBytes },
-      tip,
-      copies,
-      reads,
+      {
+        home: folder,
+        crypto: keys,
+        onFatal,
+        onNote: () => {},
+        setTimer,
+        recentBytes: recentBlocksBytes,
+      },
+      openSimulatedChain(keys, this.blockTable, this.#repairedBlocks, ioDelay),
       [],
     );
     const envelopeIds = new Uint8Array(0);

@@ -1,18 +1,30 @@
 /**
- * Replaces LevelDB. A synced write is atomic. Rows can disappear or come back changed without an
- * error: LevelDB was measured to do both when its files are corrupt.
+ * Replaces the files of blocks and their database. A write is atomic. The newest blocks can disappear,
+ * and any block can come back changed without an error.
  */
-
-import type { BlockDatabase, NewRow } from '../../ledger/store/block-database.ts';
-import { validRecord } from '../../ledger/store/record.ts';
+import type { BlockRecord } from '../../ledger/block-record.ts';
+import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import { describeBlock } from '../../ledger/store/describe-block.ts';
+import { wholeChain } from '../../ledger/store/pruning-marks.ts';
+import {
+  type Entry,
+  headerHashOf,
+  isValidSummary,
+  shortIdsOf,
+} from '../../ledger/store/segment-entry.ts';
+import type { StoredChain } from '../../ledger/store/stored-chain.ts';
+import { toHex } from '../../ledger/text.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
+
+/** `written`: the entry before any damage, from which its record is derived. */
+type Row = { readonly stored: Entry; readonly written: Entry };
 
 /** Resolves when a read or write that begins now completes; never if the process ends before. */
 export type IoDelay = (operation: 'read' | 'write') => Promise<void>;
 
 export class SimulatedTable {
-  readonly #rows = new Map<BlockNumber, Omit<NewRow, 'number'>>();
-  #pendingRows: readonly NewRow[] = [];
+  readonly #rows = new Map<BlockNumber, Row>();
+  #pendingRows: readonly Entry[] = [];
   /** Blocks that differ from what was written. */
   readonly corruptBlocks = new Set<BlockNumber>();
 
@@ -29,10 +41,10 @@ export class SimulatedTable {
     this.#pendingRows = [];
   }
 
-  #storeRows(rows: readonly NewRow[]): void {
-    for (const { number, bytes, record } of rows) {
-      this.#rows.set(number, { bytes, record });
-      this.corruptBlocks.delete(number);
+  #storeRows(rows: readonly Entry[]): void {
+    for (const entry of rows) {
+      this.#rows.set(entry.number, { stored: entry, written: entry });
+      this.corruptBlocks.delete(entry.number);
     }
   }
 
@@ -45,7 +57,7 @@ export class SimulatedTable {
     return this.#rows.has(number) && !this.corruptBlocks.has(number);
   }
 
-  /** Removes the newest rows, as a flipped bit in LevelDB's log does. */
+  /** Removes the newest rows, as a truncated segment does. */
   truncate(number: BlockNumber): void {
     for (const row of [...this.#rows.keys()]) {
       if (row < number) continue;
@@ -54,15 +66,15 @@ export class SimulatedTable {
     }
   }
 
-  /** Flips one bit in a block or in its record. */
+  /** Flips one bit in a block or in its summary. */
   corrupt(number: BlockNumber, position: number): void {
     const row = this.#rows.get(number);
     if (row === undefined) return;
-    const [bytes, record] = [row.bytes.slice(), row.record.slice()];
-    const offset = Math.floor(position * (bytes.length + record.length));
+    const [bytes, summary] = [row.stored.bytes.slice(), row.stored.summary.slice()];
+    const offset = Math.floor(position * (bytes.length + summary.length));
     if (offset < bytes.length) bytes[offset]! ^= 1;
-    else record[offset - bytes.length]! ^= 1;
-    this.#rows.set(number, { bytes, record });
+    else summary[offset - bytes.length]! ^= 1;
+    this.#rows.set(number, { stored: { number, bytes, summary }, written: row.written });
     this.corruptBlocks.add(number);
   }
 
@@ -76,39 +88,76 @@ export class SimulatedTable {
     };
   }
 
-  openRows(delay: IoDelay): BlockDatabase {
-    const record = (number: BlockNumber): Uint8Array | undefined =>
-      validRecord(number, this.#rows.get(number)?.record);
-    return {
-      recordSync: record,
-      lastNumber: async () => (this.#rows.size === 0 ? undefined : this.height - 1),
-      block: async (number) => {
-        await delay('read');
-        return this.#rows.get(number)?.bytes;
-      },
-      rows: async (from, to) => {
-        await delay('read');
-        return Array.from({ length: to - from }, (_, i) => ({
-          bytes: this.#rows.get(from + i)?.bytes,
-          record: record(from + i),
-        }));
-      },
-      records: async (from, to) => {
-        await delay('read');
-        return Array.from({ length: to - from }, (_, i) => record(from + i));
-      },
-      write: async (rows) => {
-        this.#pendingRows = rows.map(({ number, bytes, record }) => ({
-          number,
-          bytes: bytes.slice(),
-          record: record.slice(),
-        }));
-        await delay('write');
-        this.#storeRows(this.#pendingRows);
-        this.#pendingRows = [];
-        this.#onWrite();
-      },
-      close: async () => {},
-    };
+  /** Undefined if the block is missing, or its summary is damaged. */
+  entry(number: BlockNumber): Entry | undefined {
+    const entry = this.#rows.get(number)?.stored;
+    return entry && isValidSummary(number, entry.summary) ? entry : undefined;
   }
+
+  /** The entry as it was written. */
+  written(number: BlockNumber): Entry | undefined {
+    return this.#rows.get(number)?.written;
+  }
+
+  async write(entries: readonly Entry[], delay: IoDelay): Promise<void> {
+    this.#pendingRows = entries.map(({ number, bytes, summary }) => ({
+      number,
+      bytes: Uint8Array.from(bytes),
+      summary: summary.slice(),
+    }));
+    await delay('write');
+    this.#storeRows(this.#pendingRows);
+    this.#pendingRows = [];
+    this.#onWrite();
+  }
+}
+
+/** A chain that is never pruned, and has neither lists of creators nor second copies of configs. */
+export function openSimulatedChain(
+  crypto: Crypto,
+  blocks: SimulatedTable,
+  copies: SimulatedTable,
+  delay: IoDelay,
+): StoredChain {
+  const hashOf = (number: BlockNumber): string | undefined => {
+    const entry = blocks.written(number);
+    return entry && toHex(headerHashOf(entry));
+  };
+  const endOf = (height: number) => ({ height, hash: hashOf(height - 1) ?? '', timeMs: 0 });
+  let end = endOf(blocks.height);
+  const read = async <T>(from: BlockNumber, to: BlockNumber, get: (number: BlockNumber) => T) => {
+    await delay('read');
+    return Array.from({ length: to - from }, (_, i) => get(from + i));
+  };
+  const entryOf = (number: BlockNumber): Entry | undefined =>
+    (blocks.isIntact(number) ? undefined : copies.entry(number)) ?? blocks.entry(number);
+  const recordOf = (number: BlockNumber): BlockRecord =>
+    describeBlock(crypto, blocks.written(number)!, 0).record;
+  const unsupported = () => Promise.reject(new Error('not simulated'));
+  return {
+    get end() {
+      return end;
+    },
+    range: wholeChain,
+    records: (from, to) => read(from, to, recordOf),
+    hashSync: hashOf,
+    entries: (from, to) => read(from, to, entryOf),
+    entriesInto: async () => [],
+    shortIds: (from, to) => read(from, to, (number) => shortIdsOf(blocks.written(number)!.summary)),
+    configBlock: async () => undefined,
+    async numberOf(hash) {
+      const number = (await read(0, end.height, hashOf)).indexOf(hash);
+      return number < 0 ? undefined : number;
+    },
+    listedBlocks: unsupported,
+    async append(entries) {
+      await blocks.write(entries, delay);
+      end = endOf(entries.at(-1)!.number + 1);
+    },
+    storeCopies: (entries) => copies.write(entries, delay),
+    pruningPoints: async () => [],
+    markPruned: unsupported,
+    removePruned: unsupported,
+    close: async () => {},
+  };
 }

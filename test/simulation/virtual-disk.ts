@@ -258,13 +258,6 @@ export class VirtualDisk {
     return content.read(offset, length);
   }
 
-  readSync(path: string, offset: number, length: number): Uint8Array {
-    const content = this.#files.get(path);
-    if (content === undefined) throw createError('ENOENT', path);
-    const from = offset < 0 ? content.cached.length + offset : offset;
-    return from < 0 ? new Uint8Array(0) : this.read(content, from, length);
-  }
-
   write(mountId: number, content: FileContent, offset: number, bytes: Uint8Array): void {
     if (mountId !== this.#mountId) return;
     if (offset + bytes.length > content.cached.length && this.#takeFault('full'))

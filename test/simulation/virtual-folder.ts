@@ -37,12 +37,6 @@ export class VirtualFolder implements Folder {
     return new VirtualFile(this.#disk, this.#mountId, content, true);
   }
 
-  readSync(name: string, at: number, into: Uint8Array): Uint8Array {
-    const bytes = this.#disk.readSync(`${this.path}/${name}`, at, into.length);
-    into.set(bytes);
-    return into.subarray(0, bytes.length);
-  }
-
   allocateAligned(bytes: number): Uint8Array {
     return Buffer.allocUnsafeSlow(bytes);
   }
@@ -94,12 +88,12 @@ class VirtualFile implements DiskFile {
     }
     let position = offset;
     for (const buffer of buffers) {
-      this.writeSync(position, buffer);
+      this.#writeToCache(position, buffer);
       position += buffer.length;
     }
   }
 
-  writeSync(offset: number, bytes: Uint8Array): void {
+  #writeToCache(offset: number, bytes: Uint8Array): void {
     this.#disk.write(this.#mountId, this.#content, offset, bytes);
   }
 

@@ -1,5 +1,7 @@
 /** Damages the files of a ledger on disk, and finds the blocks that were hit. */
 import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Level } from 'level';
 import type { Test } from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
@@ -11,6 +13,15 @@ export function openLedger(home: string): Promise<Store> {
   return openStore({ home: diskFolder(home), crypto: nodeCrypto });
 }
 
+/** All keys in the database of a closed ledger. */
+export async function readKeys(home: string): Promise<string[]> {
+  const level = new Level(join(home, 'ledger/database'));
+  return level
+    .keys()
+    .all()
+    .finally(() => level.close());
+}
+
 export async function changeFile(file: string, edit: (bytes: Buffer) => void): Promise<void> {
   const bytes = await readFile(file);
   edit(bytes);
@@ -19,13 +30,13 @@ export async function changeFile(file: string, edit: (bytes: Buffer) => void): P
 
 /**
  * Reads everything and returns the numbers of damaged blocks. No block may have wrong contents, and
- * every transaction must be found; those of a damaged block only if its record is intact.
+ * every transaction must be found; those of a damaged block only if their IDs are intact.
  */
 export async function findDamagedBlocks(
   t: Test,
   store: Store,
   chain: readonly NewBlock[],
-  areRecordsIntact = true,
+  areIdsIntact = true,
 ): Promise<number[]> {
   const damaged: number[] = [];
   for (const { number, parts, headerHash } of chain) {
@@ -33,7 +44,7 @@ export async function findDamagedBlocks(
     if (found.kind !== 'block') damaged.push(number);
     else if (!Buffer.concat(parts).equals(found.bytes))
       t.fail(`block ${number} has wrong contents`);
-    if (found.kind !== 'block' && !areRecordsIntact) continue;
+    if (found.kind !== 'block' && !areIdsIntact) continue;
     const place = await store.transaction(envelopeIdOfName(`${number}/1`));
     t.strictSame(place, { block: number, index: 1 });
     t.equal(await store.numberOf(Buffer.from(headerHash).toString('hex')), number);
@@ -41,7 +52,7 @@ export async function findDamagedBlocks(
   return damaged;
 }
 
-/** Damages three blocks: an envelope of 20, a signature of 30, and the record of 40. */
+/** Damages three blocks: an envelope of 20, a signature of 30, and the summary of 40. */
 export function damageBlocks(bytes: Buffer, chain: readonly NewBlock[]): void {
   bytes[bytes.indexOf(chain[20]!.parts[1]!) + 5]! ^= 1;
   // The last slot of the metadata is the last byte of the block.
@@ -56,7 +67,7 @@ export async function checkRepair(
   home: string,
   chain: readonly NewBlock[],
   expected: readonly number[],
-  areRecordsIntact = true,
+  areIdsIntact = true,
 ): Promise<void> {
   const store = await openLedger(home);
   const reported = new Set<number>();
@@ -64,7 +75,7 @@ export async function checkRepair(
   const [first = 0] = expected;
   const blocks = await store.blocks(first - 5, 30, 2 ** 20);
   t.equal(blocks.length, 5, 'consecutive blocks end before a damaged one');
-  t.strictSame(await findDamagedBlocks(t, store, chain, areRecordsIntact), expected);
+  t.strictSame(await findDamagedBlocks(t, store, chain, areIdsIntact), expected);
   t.strictSame([...reported], expected);
   for (const number of reported) await store.repair(chain[number]!);
   t.strictSame(await findDamagedBlocks(t, store, chain), []);

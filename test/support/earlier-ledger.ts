@@ -1,26 +1,40 @@
 /** Creates ledgers as stored formats 1 and 2 have them: with all blocks in LevelDB. */
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Level } from 'level';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { DualSlotFile } from '../../ledger/io/dual-slot-file.ts';
-import { createBlockDatabase } from '../../ledger/store/level-block-database.ts';
-import { ReadTrace } from '../../ledger/store/read-trace.ts';
-import { encodeRecord } from '../../ledger/store/record.ts';
+import { encodeSummary } from '../../ledger/store/segment-entry.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 
-export async function createEarlierLedger(path: string, chain: readonly NewBlock[]): Promise<void> {
-  const home = diskFolder(path);
-  const folder = home.folder('ledger');
-  await folder.make();
-  const reads = await ReadTrace.open(folder, 'reads');
-  await (await createBlockDatabase(folder, 'repaired', reads)).close();
-  const blocks = await createBlockDatabase(folder, 'blocks', reads);
-  await blocks.write(
-    chain.map(({ number, headerHash, parts, envelopeIds }) => {
-      const bytes = Buffer.concat(parts);
-      return { number, bytes, record: encodeRecord(number, headerHash, bytes, envelopeIds) };
-    }),
-  );
-  await blocks.close();
-  await reads.close();
-  const { headerHash: hash } = chain.at(-1)!;
-  await (await DualSlotFile.create(home, 'tip', { height: chain.length, hash })).close();
+/** `repaired`: the blocks in the database of replacements. */
+export async function createEarlierLedger(
+  home: string,
+  chain: readonly NewBlock[],
+  repaired: readonly NewBlock[] = [],
+): Promise<void> {
+  await mkdir(join(home, 'ledger'), { recursive: true });
+  await writeDatabase(join(home, 'ledger/repaired'), repaired);
+  await writeDatabase(join(home, 'ledger/blocks'), chain);
+  const tip = { height: chain.length, hash: chain.at(-1)!.headerHash };
+  await (await DualSlotFile.create(diskFolder(home), 'tip', tip)).close();
+}
+
+async function writeDatabase(path: string, blocks: readonly NewBlock[]): Promise<void> {
+  const options = { keyEncoding: 'view', valueEncoding: 'view', compression: false };
+  const level = new Level<Uint8Array, Uint8Array>(path, options);
+  const puts = blocks.flatMap(({ number, headerHash, parts, envelopeIds }) => {
+    const bytes = Buffer.concat(parts);
+    return [bytes, encodeSummary(number, headerHash, bytes, envelopeIds)].map((value, suffix) => {
+      const key = Buffer.alloc(9, suffix);
+      key.writeBigUInt64BE(BigInt(number));
+      return { type: 'put', key, value } as const;
+    });
+  });
+  await level.open();
+  await level.batch(puts, { sync: true });
+  // At the next opening, LevelDB moves the blocks from its log into a table.
+  await level.close();
+  await level.open();
+  await level.close();
 }

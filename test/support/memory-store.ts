@@ -3,6 +3,7 @@ import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { assertFollows, integrityError } from '../../ledger/store/block-integrity.ts';
 import type { BlockReadResult, NewBlock, Store } from '../../ledger/store/store.ts';
 import type { Place } from '../../ledger/types.ts';
+import { scannedRecords } from './scanned-records.ts';
 
 export type MemoryStoreOptions = {
   /** Runs the callback when a write that starts now is durable. Default: in a later turn. */
@@ -19,6 +20,8 @@ export interface MemoryStore extends Store {
 type KeptBlock = {
   readonly headerHash: Uint8Array;
   readonly bytes: Uint8Array;
+  /** The bytes before any damage. */
+  readonly written: Uint8Array;
   readonly names: string[];
 };
 
@@ -33,7 +36,8 @@ function toKeptBlock({ headerHash, parts, envelopeIds }: NewBlock): KeptBlock {
   const names: string[] = [];
   for (let at = 0; at < envelopeIds.length; at += 32)
     names.push(hex(envelopeIds.subarray(at, at + 32)));
-  return { headerHash: headerHash.slice(), bytes: new Uint8Array(Buffer.concat(parts)), names };
+  const written = Buffer.concat(parts);
+  return { headerHash: headerHash.slice(), bytes: new Uint8Array(written), written, names };
 }
 
 function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): MemoryStore {
@@ -85,7 +89,7 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
     },
     oldest: 0,
     kept: new Set(),
-    envelopeCounts: async (from, to) => chain.slice(from, to).map(({ names }) => names.length),
+    ...scannedRecords(() => chain.map(({ written }) => written)),
     pruningPoints: async () => [],
     prune: () => Promise.reject(new Error('a store in memory is not pruned')),
     get durableHeight() {

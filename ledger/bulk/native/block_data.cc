@@ -53,4 +53,31 @@ bool readEnvelopeIds(Bytes data, uint8_t* envelopeIds) {
   });
 }
 
+bool findCreators(Bytes data, std::span<uint32_t> words) {
+  const size_t creatorsMax = words.size() / 2 - 1;
+  uint32_t count = 0, creators = 0, latest = 0;
+  const auto isAt = [&](Bytes creator, uint32_t index) {
+    return text(creator) == text(data.subspan(words[2 + 2 * index], words[3 + 2 * index]));
+  };
+  const bool isData = forEachEnvelope(data, [&](Bytes bytes) {
+    count++;
+    if (creators > creatorsMax) return true;
+    Envelope envelope;
+    Headers headers;
+    if (!readEnvelope(bytes, envelope) || !readHeaders(envelope.payload, headers)) return false;
+    const Bytes creator = headers.creator;
+    // Most envelopes have the creator of the one before.
+    if (creators > 0 && isAt(creator, latest)) return true;
+    for (latest = 0; latest < creators; latest++)
+      if (isAt(creator, latest)) return true;
+    if (++creators > creatorsMax) return true;
+    words[2 + 2 * latest] = creator.empty() ? 0 : static_cast<uint32_t>(creator.data() - data.data());
+    words[3 + 2 * latest] = static_cast<uint32_t>(creator.size());
+    return true;
+  });
+  words[0] = count;
+  words[1] = creators;
+  return isData;
+}
+
 }  // namespace bulk

@@ -15,4 +15,9 @@ bool hashData(Bytes data, uint8_t* digest);
 /// Writes the envelope IDs, 32 bytes each; false if an envelope is not canonical.
 bool readEnvelopeIds(Bytes data, uint8_t* envelopeIds);
 
+/// Writes the number of envelopes, the number of different creators, and then offset and length of
+/// each creator in `data`. If `words` has no room for all, their number is one more than fit. False if
+/// an envelope is not canonical, or its headers are malformed.
+bool findCreators(Bytes data, std::span<uint32_t> words);
+
 }  // namespace bulk

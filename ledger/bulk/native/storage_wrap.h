@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "arguments.h"
+#include "block_data.h"
 #include "crc32.h"
 #include "index.h"
 
@@ -65,6 +66,16 @@ inline void searchFilters(const Napi::CallbackInfo& info) {
   }
 }
 
+/// (data, words) → false if an envelope cannot be read
+inline Napi::Value findCreators(const Napi::CallbackInfo& info) {
+  Arguments arguments(info);
+  const Bytes data = arguments.bytes();
+  const std::span<uint32_t> words = arguments.words();
+  arguments.require(words.size() >= 2 && data.size() <= UINT32_MAX, "room for two counts expected");
+  if (!arguments.good()) return {};
+  return Napi::Boolean::New(info.Env(), bulk::findCreators(data, words));
+}
+
 /// (bytes, crc) → the checksum
 inline Napi::Value crc32(const Napi::CallbackInfo& info) {
   Arguments arguments(info);
@@ -102,6 +113,7 @@ inline Napi::Object define(Napi::Env env) {
   exports.Set("sortEntries", Napi::Function::New<sortEntries>(env, "sortEntries"));
   exports.Set("addToFilter", Napi::Function::New<addToFilter>(env, "addToFilter"));
   exports.Set("searchFilters", Napi::Function::New<searchFilters>(env, "searchFilters"));
+  exports.Set("findCreators", Napi::Function::New<findCreators>(env, "findCreators"));
   exports.Set("copyIntoSectors", Napi::Function::New<copyIntoSectors>(env, "copyIntoSectors"));
   if (hasFastCrc32()) exports.Set("crc32", Napi::Function::New<crc32>(env, "crc32"));
   return exports;

@@ -13,13 +13,15 @@ t.test('unreadable pages: a table that is cut while it is mapped is damage', asy
   t.type(nativeBulk(), 'object', 'the addon handles SIGBUS');
   const home = diskFolder(await makeTempFolder(t));
   await createEarlierLedger(home.path, makeChain(60));
-  // At the start, LevelDB moves the blocks from its log into a table.
-  const store = await openStore({ home, crypto: nodeCrypto });
+  await (await openStore({ home, crypto: nodeCrypto })).close();
+  // At the next start, LevelDB moves the records from its log into a table.
+  const notes: string[] = [];
+  const store = await openStore({ home, crypto: nodeCrypto, onNote: (note) => notes.push(note) });
   t.match(await store.block(0), { kind: 'block' });
-  const folder = join(home.path, 'ledger/level');
+  const folder = join(home.path, 'ledger/database');
   const [table = ''] = (await readdir(folder)).filter((name) => name.endsWith('.ldb'));
   await truncate(join(folder, table), 4096);
-  const { damaged } = await store.scrub(() => {});
-  t.ok(damaged > 0, `${damaged} damaged blocks`);
+  t.strictSame(await store.scrub(() => {}), { blocks: 60, damaged: 0 });
+  t.match(notes, [/the database is damaged/]);
   await store.close();
 });

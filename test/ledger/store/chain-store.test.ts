@@ -2,24 +2,23 @@
 import t from 'tap';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { SlotValue } from '../../../ledger/io/dual-slot-file.ts';
-import type { NewRow } from '../../../ledger/store/block-database.ts';
 import { ChainStore, type ChainStoreDependencies } from '../../../ledger/store/chain-store.ts';
+import type { Entry } from '../../../ledger/store/segment-entry.ts';
 import { makeChain } from '../../support/unsigned-chain.ts';
 
 t.test('chain store: updates the tip file only after the blocks are durable (M35)', async (t) => {
   const written: string[] = [];
   const close = async (): Promise<void> => undefined;
   const none = (): void => undefined;
-  const store = await ChainStore.open({
+  const store = new ChainStore({
     crypto: nodeCrypto,
-    database: { close, write: async (rows: NewRow[]) => written.push(`blocks ${rows.length}`) },
+    chain: { close, append: async (rows: Entry[]) => written.push(`blocks ${rows.length}`) },
     tip: {
       close,
       value: { height: 0 },
       write: async ({ height }: SlotValue) => written.push(`tip ${height}`),
     },
     index: { close, height: 0, add: none, markDurable: none },
-    reads: { close },
     setTimer: () => none,
     opened: { height: 0, tip: new Uint8Array(0) },
   } as unknown as ChainStoreDependencies);

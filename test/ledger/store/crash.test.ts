@@ -1,20 +1,21 @@
 /**
  * Interrupts a store at every sync of a simulated disk: by killing its process, by a power failure,
- * and by disk errors (D1 D3 D5 D22 P1). Some of the stores prune meanwhile.
+ * and by disk errors (D1 D3 D5 D22 P1). Some of the stores prune meanwhile, and some have lost
+ * their database.
  */
 import t from 'tap';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { Folder } from '../../../ledger/io/disk.ts';
 import { DualSlotFile } from '../../../ledger/io/dual-slot-file.ts';
-import { emptyTip, fileNames, openChain, openTip } from '../../../ledger/store/open-chain.ts';
-import { readPruningMarks } from '../../../ledger/store/pruning-marks.ts';
-import { ReadTrace } from '../../../ledger/store/read-trace.ts';
-import { RepairableDatabase } from '../../../ledger/store/repairable-database.ts';
-import { SegmentBlockDatabase } from '../../../ledger/store/segment-block-database.ts';
+import { BlockFiles } from '../../../ledger/store/block-files.ts';
+import { DiskChain } from '../../../ledger/store/disk-chain.ts';
+import { fileNames } from '../../../ledger/store/file-names.ts';
+import { emptyTip, openChain } from '../../../ledger/store/open-chain.ts';
 import type { Store } from '../../../ledger/store/store.ts';
+import { toHex } from '../../../ledger/text.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
-import { SimulatedTable } from '../../simulation/simulated-table.ts';
 import { VirtualDisk } from '../../simulation/virtual-disk.ts';
+import { MemoryDatabase } from '../../support/memory-database.ts';
 import { makeChain } from '../../support/unsigned-chain.ts';
 
 const chain = makeChain(50);
@@ -25,6 +26,7 @@ type CrashKind = (typeof crashKinds)[number];
 class Machine {
   readonly #disk: VirtualDisk;
   readonly #random: SeededRandom;
+  readonly database = new MemoryDatabase();
   /** Syncs until the interruption. */
   #stepsLeft = unlimited;
   #onInterrupt: (end: () => void) => void = () => {};
@@ -51,33 +53,32 @@ class Machine {
   }
 
   async #open(folder: Folder): Promise<Store> {
-    const blocks = await SegmentBlockDatabase.open({
-      folder: folder.folder('ledger/blocks'),
-      durableHeight: (await openTip(folder, [])).durableHeight,
-      segmentBytes: 4_000,
-      randomBytes: (count) => this.#random.bytes(count),
-    });
-    const noDelay = async (): Promise<void> => {};
-    return openChain(
-      {
-        home: folder,
-        crypto: nodeCrypto,
-        onFatal: () => {},
-        setTimer: (action) => {
-          setImmediate(action);
-          return () => {};
-        },
-        recentBytes: 2_000,
-        pruning: {
-          segments: blocks,
-          range: await readPruningMarks(folder.folder('ledger/blocks')),
-        },
-      },
-      (await openTip(folder, [])).tip,
-      new RepairableDatabase(nodeCrypto, blocks, new SimulatedTable().openRows(noDelay)),
-      await ReadTrace.open(folder, 'reads'),
-      [],
-    );
+    const blocks = folder.folder('ledger/blocks');
+    const randomBytes = (count: number) => this.#random.bytes(count);
+    const callbacks = { crypto: nodeCrypto, onFatal() {}, onNote() {}, onProgress() {} };
+    const sources = {
+      ...callbacks,
+      folder: blocks,
+      files: await BlockFiles.open(blocks, { segmentBytes: 4_000, randomBytes }),
+      // Each write to the database is a step at which the process can be interrupted.
+      openDatabase: this.database.opener(() =>
+        folder
+          .folder('database')
+          .list()
+          .then(() => this.#step()),
+      ),
+    };
+    const tip = await DualSlotFile.open(folder, fileNames.tip);
+    const setTimer = (action: () => void) => {
+      setImmediate(action);
+      return () => {};
+    };
+    const chain = await DiskChain.open(sources, tip?.value.height ?? unlimited);
+    return openChain({ ...callbacks, home: folder, setTimer, recentBytes: 2_000 }, chain, []);
+  }
+
+  #step(): Promise<void> {
+    return new Promise((end) => (this.#stepsLeft-- > 0 ? end() : this.#onInterrupt(end)));
   }
 
   /**
@@ -101,6 +102,7 @@ class Machine {
       if (error.code !== 'EIO' && error.code !== 'ENOSPC') throw error;
     });
     await Promise.race([running, interrupted]);
+    if (crashKind === 'power failure') this.database.cutPower(this.#random);
     if (crashKind === 'power failure') this.#disk.cutPower();
     else this.#disk.detach();
     this.#disk.faults.clear();
@@ -112,7 +114,13 @@ class Machine {
     if (store.height < this.#durableHeight)
       throw new Error(`lost blocks ${store.height} to ${this.#durableHeight - 1}`);
     if (store.oldest > this.#oldestMax) throw new Error(`pruned block ${store.oldest - 1}`);
-    for (const { number, parts } of chain.slice(store.oldest, store.height)) {
+    for (const number of [
+      ...store.kept,
+      ...chain.slice(store.oldest, store.height).map((b) => b.number),
+    ]) {
+      const { parts, headerHash } = chain[number]!;
+      if ((await store.numberOf(toHex(headerHash))) !== number)
+        throw new Error(`block ${number} is not found by its hash`);
       const found = await store.block(number);
       if (found.kind !== 'block') throw new Error(`block ${number}: ${JSON.stringify(found)}`);
       if (!Buffer.concat(parts).equals(found.bytes)) throw new Error(`block ${number} is wrong`);
@@ -140,7 +148,11 @@ class Machine {
     const oldest = write === 5 ? store.height + 2 : (await store.pruningPoints()).at(-1)?.number;
     if (oldest === undefined) return;
     this.#oldestMax = oldest;
-    await store.prune({ oldest, previousHash: chain[oldest - 1]!.headerHash, kept: [] });
+    await store.prune({
+      oldest,
+      previousHash: chain[oldest - 1]!.headerHash,
+      kept: [chain[oldest - 1]!],
+    });
   }
 }
 
@@ -152,6 +164,7 @@ for (const crashKind of crashKinds) {
         const machine = new Machine(seed);
         await machine.create();
         await machine.run(seed % 4);
+        if (seed % 2 === 1) machine.database.clear();
         try {
           isComplete = await machine.run(8, steps, crashKind);
           // What this start reports as durable must survive a power failure directly after it.

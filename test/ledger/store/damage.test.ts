@@ -3,7 +3,7 @@
  * block, and can be repaired.
  */
 import { strict as assert } from 'node:assert';
-import { cp, mkdir, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises';
+import { cp, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { diskFolder } from '../../../ledger/io/disk.ts';
@@ -39,7 +39,7 @@ async function findSegment(home: string): Promise<string> {
 }
 
 t.test(
-  'damage: a flipped bit in a block, its signatures or its record is detected and repaired',
+  'damage: a flipped bit in a block, its signatures or its summary is detected and repaired',
   async (t) => {
     const home = await createLedger(t);
     await changeFile(await findSegment(home), (bytes) => damageBlocks(bytes, chain));
@@ -60,29 +60,30 @@ t.test('damage: a read into a buffer ends before a damaged block, and names it',
   t.strictSame(reported, [
     [20, 'data hash mismatch'],
     [30, 'malformed block'],
-    [40, 'the record is missing or damaged'],
+    [40, 'its entry in the file is missing or damaged'],
   ]);
   await store.repair(chain[20]!);
+  t.equal((await store.blocksInto(20, 9, buffer)).length, 1, 'the copy is in another file');
   t.strictSame(
-    (await store.blocksInto(15, 9, buffer)).map((block) => Buffer.from(block)),
+    (await store.blocks(15, 9, 2 ** 20)).map((block) => Buffer.from(block)),
     chain.slice(15, 24).map(({ parts }) => Buffer.concat(parts)),
   );
   await store.close();
 });
 
-t.test('damage: a flipped bit in the header of an entry costs at most this block', async (t) => {
+t.test('damage: a flipped bit in the header of an entry costs this block only', async (t) => {
   const home = await createLedger(t);
   await changeFile(await findSegment(home), (bytes) => {
-    // The header is before the record, which begins with the hash.
+    // The header is before the summary, which begins with the hash.
     bytes[bytes.indexOf(chain[25]!.headerHash) - 10]! ^= 1; // a length
     bytes[bytes.indexOf(chain[35]!.headerHash) - 1]! ^= 1; // the checksum
   });
-  // Also without the list of entries at the end, as after a crash.
+  // Also without the database, which knows where the next entry begins.
   const copy = await makeTempFolder(t);
   await cp(home, copy, { recursive: true });
-  await changeFile(await findSegment(copy), (bytes) => (bytes[bytes.length - 1]! ^= 1));
-  await checkRepair(t, home, chain, [25], false);
-  await checkRepair(t, copy, chain, [25], false);
+  await rm(join(copy, 'ledger/database'), { recursive: true });
+  await checkRepair(t, home, chain, [25, 35]);
+  await checkRepair(t, copy, chain, [25, 35], false);
 });
 
 t.test('damage: lost blocks at the end are detected, and can be appended again', async (t) => {
@@ -165,9 +166,11 @@ t.test(
 
 t.test('open: reports why a ledger cannot be opened', async (t) => {
   const home = await createLedger(t);
-  await rm(join(home, 'ledger/reads'));
-  await mkdir(join(home, 'ledger/reads'));
-  await t.rejects(openLedger(home), { code: 'EISDIR' });
+  await rm(join(home, 'ledger/index'), { recursive: true });
+  await writeFile(join(home, 'ledger/index'), '');
+  await t.rejects(openLedger(home), { code: 'EEXIST' });
+  await rm(join(home, 'ledger/index'));
+  await (await openLedger(home)).close(); // The failed attempt has released the lock.
 });
 
 t.test('open: rejects the tip file of another chain', async (t) => {

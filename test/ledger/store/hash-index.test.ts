@@ -4,16 +4,13 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { Folder } from '../../../ledger/io/disk.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { HashIndex } from '../../../ledger/store/hash-index.ts';
-import { hashKinds } from '../../../ledger/store/index-entry.ts';
-import { encodeRecord } from '../../../ledger/store/record.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { VirtualDisk } from '../../simulation/virtual-disk.ts';
 
 /** Enough for a file. */
 const blocks = 10_000;
 const hashOf = (name: string): Uint8Array => nodeCrypto.sha256(toUtf8(name));
-const headerHashes = Array.from({ length: blocks }, (_, number) => hashOf(`block ${number}`));
-const envelopeIds = headerHashes.map((_, number) => hashOf(`envelope ${number}`));
+const envelopeIds = Array.from({ length: blocks }, (_, number) => hashOf(`envelope ${number}`));
 
 class Subject {
   readonly disk = new VirtualDisk({
@@ -22,7 +19,7 @@ class Subject {
   });
   readonly damage: string[] = [];
   readonly missing: number[] = [];
-  /** Blocks whose records are lost. */
+  /** Blocks whose IDs are lost. */
   readonly lost = new Set<number>();
   folder!: Folder;
   index!: HashIndex;
@@ -34,18 +31,16 @@ class Subject {
       this.folder,
       blocks,
       async (from, to) =>
-        headerHashes.slice(from, to).map((hash, i) => {
-          const number = from + i;
-          if (this.lost.has(number)) return undefined;
-          return encodeRecord(number, hash, new Uint8Array(0), envelopeIds[number]!);
-        }),
+        envelopeIds
+          .slice(from, to)
+          .map((id, i) => (this.lost.has(from + i) ? undefined : id.subarray(0, 8))),
       assert.fail,
     );
     this.index.onDamage = (why) => this.damage.push(why);
     this.index.onMissingBlock = (number) => this.missing.push(number);
     const { height } = this.index;
     for (let number = height; number < blocks; number += 1)
-      this.index.add(headerHashes[number]!, envelopeIds[number]!, 32);
+      this.index.add(envelopeIds[number]!, 32);
     this.index.markDurable(blocks);
     return blocks - height;
   }
@@ -58,17 +53,13 @@ class Subject {
 
   /**
    * Looks up the first blocks, and a sample of the others that reaches all pages. Returns those that
-   * are not found by envelope ID or header hash.
+   * are not found.
    */
   async notFound(): Promise<number[]> {
     const numbers: number[] = [];
-    for (const [number, hash] of headerHashes.entries()) {
+    for (const [number, id] of envelopeIds.entries()) {
       if (number > 10 && number % 20 > 0) continue;
-      const found = [
-        await this.index.find(hash, hashKinds.block),
-        await this.index.find(envelopeIds[number]!, hashKinds.transaction),
-      ];
-      if (!found.every((candidates) => candidates.includes(number))) numbers.push(number);
+      if (!(await this.index.find(id)).includes(number)) numbers.push(number);
     }
     return numbers;
   }
@@ -111,8 +102,7 @@ t.test('hash index: blocks that are damaged, too, are reported and added later',
   }
   t.strictSame(subject.missing, [5, 7]);
   t.strictSame(await subject.notFound(), [5, 7]);
-  for (const number of [7, 5])
-    subject.index.addRepaired(number, headerHashes[number]!, envelopeIds[number]!);
+  for (const number of [7, 5]) subject.index.addRepaired(number, envelopeIds[number]!);
   t.strictSame(await subject.notFound(), []);
   await subject.index.close();
   t.equal(await subject.open(), blocks, 'no file covers a block without its IDs');

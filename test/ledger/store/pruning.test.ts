@@ -5,6 +5,8 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { diskFolder } from '../../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../../ledger/store/disk-store.ts';
 import type { ChainStart, NewBlock, Store } from '../../../ledger/store/store.ts';
+import { toHex } from '../../../ledger/text.ts';
+import { readKeys } from '../../support/damaged-ledger.ts';
 import { createEarlierLedger } from '../../support/earlier-ledger.ts';
 import { envelopeIdOfName, makeChain } from '../../support/unsigned-chain.ts';
 
@@ -65,11 +67,14 @@ t.test('pruning: deletes segments, and keeps the named blocks across starts', as
     [10, 20, 30, 40],
   );
   t.ok(points.every(({ bytes }, i) => bytes > (points[i + 1]?.bytes ?? 0)));
-  t.strictSame(await store.envelopeCounts(8, 12), [3, 3, 3, 3]);
+  t.strictSame(
+    (await store.records(8, 4)).map(({ count }) => count),
+    [3, 3, 3, 3],
+  );
   await store.prune(startAt(20, [0, 6, 7]));
   await store.prune(startAt(30, [29]));
   await store.prune(startAt(10));
-  for (const when of ['at once', 'after a start']) {
+  for (const when of ['at once', 'after a start', 'after the loss of the database']) {
     t.equal(store.oldest, 30, when);
     t.strictSame(await readable(store), [0, 6, 7, ...range(29, 50)]);
     t.equal(filesIn(home, 'blocks', 'segment').length, 2);
@@ -80,8 +85,20 @@ t.test('pruning: deletes segments, and keeps the named blocks across starts', as
     t.equal(await store.transaction(envelopeIdOfName('28/1')), undefined);
     t.strictSame(await store.transaction(envelopeIdOfName('30/1')), { block: 30, index: 1 });
     t.strictSame(await store.scrub(() => {}), { blocks: 24, damaged: 0 });
+    t.strictSame(
+      (await store.records(6, 10)).map(({ number }) => number),
+      [6, 7],
+    );
+    t.equal(await store.findBlockByTime(0), 30);
+    t.equal(await store.numberOf(toHex(chain[28]!.headerHash)), undefined);
+    t.strictSame(await store.findBlocksByCreator({ mspId: '' }, 0, 3), [30, 31, 32]);
     t.ok(store.conflictsWith({ number: 0, headerHash: chain[1]!.headerHash }));
     await store.close();
+    const keys = await readKeys(home);
+    t.equal(keys.filter((key) => key.startsWith('block/')).length, 24);
+    t.equal(keys.filter((key) => key.startsWith('hash/')).length, 24);
+    t.notOk(keys.some((key) => key.startsWith('msp/') && Number(key.slice(-16)) < 30));
+    if (when === 'after a start') rmSync(join(home, 'ledger/database'), { recursive: true });
     store = await open(home);
     t.strictSame(store.opened.notes, []);
   }
@@ -134,7 +151,7 @@ t.test('pruning: a lost kept block is damaged, and is repaired', async (t) => {
   let store = await createLedger(home, chain.slice(0, 30));
   await store.prune(startAt(20, [7]));
   await store.close();
-  rmSync(join(home, 'ledger/repaired'), { recursive: true });
+  rmSync(join(home, 'ledger/blocks', filesIn(home, 'blocks', 'copies')[0]!));
   store = await openStore({ home: diskFolder(home), crypto: nodeCrypto });
   t.match(await store.block(7), { kind: 'damaged' });
   await store.repair(chain[7]!);
@@ -149,7 +166,7 @@ t.test('pruning: deletes the blocks of an earlier format', async (t) => {
   let store = await open(home);
   t.equal((await store.pruningPoints())[0]?.number, 10);
   await store.prune(startAt(10, [0]));
-  t.strictSame(filesIn(home, '', 'level'), []);
+  t.equal(filesIn(home, 'blocks', 'segment').length, 2);
   await store.close();
   store = await open(home);
   t.strictSame(await readable(store), [0, ...range(10, 30)]);

@@ -1,0 +1,38 @@
+/** Finds the different creators of the envelopes in a block, for the ledger's lists of creators. */
+import { splitBlockData } from '../block.ts';
+import { creatorOf } from '../envelope.ts';
+import { empty, equalBytes, getBytes } from '../protobuf.ts';
+import { nativeStorage } from './native.ts';
+
+export type BlockCreators = {
+  /** Number of envelopes. */
+  readonly count: number;
+  /** Views of the data, in the order of their first envelopes. Undefined if there are too many. */
+  readonly creators: readonly Uint8Array[] | undefined;
+};
+
+const native = nativeStorage();
+/** Offset and length of each creator, after two words for the counts. Allocated at its first use. */
+let words = new Uint32Array(0);
+
+/** `data`: common.BlockData. The creator of an envelope that cannot be parsed is empty. */
+export function findCreators(data: Uint8Array, creatorsMax: number): BlockCreators {
+  if (words.length !== 2 + 2 * creatorsMax) words = new Uint32Array(2 + 2 * creatorsMax);
+  // The addon reads canonical envelopes only. Block 0 and Fabric's own orderers have others.
+  if (!native?.findCreators(data, words)) return referenceFindCreators(data, creatorsMax);
+  const [count, length] = [words[0]!, words[1]!];
+  if (length > creatorsMax) return { count, creators: undefined };
+  const creatorAt = (at: number) => data.subarray(words[at], words[at]! + words[at + 1]!);
+  return { count, creators: Array.from({ length }, (_, i) => creatorAt(2 + 2 * i)) };
+}
+
+export function referenceFindCreators(data: Uint8Array, creatorsMax: number): BlockCreators {
+  const envelopes = splitBlockData(data) ?? [];
+  const creators: Uint8Array[] = [];
+  for (const envelope of envelopes) {
+    const creator = creatorOf(getBytes(envelope, 1)) ?? empty;
+    if (!creators.some((other) => equalBytes(other, creator))) creators.push(creator);
+    if (creators.length > creatorsMax) return { count: envelopes.length, creators: undefined };
+  }
+  return { count: envelopes.length, creators };
+}

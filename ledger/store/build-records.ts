@@ -1,0 +1,174 @@
+/**
+ * Makes the database agree with the files of blocks. One procedure covers all cases: it adds the
+ * records of the blocks that the files have beyond the database. After a crash these are few, and all
+ * if the database is new, lost or damaged. Each write is a valid state, so an interrupted run goes on
+ * at the next start.
+ */
+import type { Crypto } from '../crypto/crypto.ts';
+import { equalBytes } from '../protobuf.ts';
+import type { BlockNumber } from '../types.ts';
+import type { BlockFiles } from './block-files.ts';
+import { markerOf } from './file-names.ts';
+import { DamagedDatabaseError, type OpenDatabase } from './key-value-database.ts';
+import type { StoredRange } from './pruning-marks.ts';
+import { type FoundBlock, RecordDatabase } from './record-database.ts';
+import type { Head } from './record-keys.ts';
+import type { EntryPlace, PlacedEntry, ScanRange } from './scan-entries.ts';
+import { entryHeaderBytes, headerHashOf, parseHeader } from './segment-entry.ts';
+
+export type RecordSources = {
+  readonly crypto: Crypto;
+  readonly files: BlockFiles;
+  readonly openDatabase: OpenDatabase;
+  /** Called for each problem that was found and handled. */
+  readonly onNote: (note: string) => void;
+  /** Called after each step of a long task, such as "indexing", with its blocks so far and in all. */
+  readonly onProgress: (task: string, done: number, total: number) => void;
+};
+
+/** The chain that the database must have at the end. */
+export type Target = {
+  readonly range: StoredRange;
+  /** The blocks below this height are known to be durable. */
+  readonly durableHeight: BlockNumber;
+  /** The newest block, if the store is open. Otherwise the chain ends where the files do. */
+  readonly end?: Pick<Head, 'height' | 'hash'>;
+};
+
+const blocksPerWrite = 256;
+const bytesPerWrite = 8 << 20;
+
+/** Opens the database, and builds it again if it is damaged or does not belong to the files. */
+export async function openRecords(sources: RecordSources, target: Target): Promise<RecordDatabase> {
+  try {
+    return await completeRecords(sources, target, false);
+  } catch (error) {
+    if (!(error instanceof DamagedDatabaseError)) throw error;
+    return rebuildRecords(sources, target, error);
+  }
+}
+
+export function rebuildRecords(
+  sources: RecordSources,
+  target: Target,
+  { message }: DamagedDatabaseError,
+): Promise<RecordDatabase> {
+  sources.onNote(`the database is damaged (${message}): rebuilding it from the files of blocks`);
+  return completeRecords(sources, target, true);
+}
+
+async function completeRecords(
+  sources: RecordSources,
+  target: Target,
+  isCleared: boolean,
+): Promise<RecordDatabase> {
+  const records = new RecordDatabase(await sources.openDatabase(isCleared), sources.crypto);
+  try {
+    await records.load();
+    await checkAgainstFiles(records.head, sources.files, target.range);
+    await addMissingRecords(records, sources, target);
+    return records;
+  } catch (error) {
+    await records.close();
+    throw error;
+  }
+}
+
+/** Detects a database that is newer than the files, or that of another folder. */
+async function checkAgainstFiles(head: Head, files: BlockFiles, range: StoredRange): Promise<void> {
+  if (head.writes === 0) return;
+  if (head.copiesBytes !== files.copiesBytes || head.oldest > range.oldest)
+    throw new DamagedDatabaseError('the files have other repaired or pruned blocks');
+  const entry = head.newestEntry;
+  if (entry === undefined || entry.number < range.oldest) return;
+  const header = await files.read(entry, new Uint8Array(entryHeaderBytes));
+  const isPresent =
+    files.segmentOf(entry.number) === entry.file &&
+    (await files.sizeOf(entry.file)) >= entry.offset + entry.length &&
+    (header && parseHeader(markerOf(entry.file), header))?.number === entry.number;
+  if (!isPresent) throw new DamagedDatabaseError(`the files do not have its block ${entry.number}`);
+}
+
+async function addMissingRecords(
+  records: RecordDatabase,
+  { files, onProgress }: RecordSources,
+  { range, durableHeight, end }: Target,
+): Promise<void> {
+  const isNew = records.head.writes === 0;
+  const from = Math.max(records.head.height, range.oldest);
+  const scan = { from, after: records.head.newestEntry, durableHeight };
+  const isComplete =
+    !isNew &&
+    records.head.oldest === range.oldest &&
+    from >= durableHeight &&
+    (await isEmpty(files.scan(scan)));
+  if (isComplete) return;
+  const { copiesBytes } = files;
+  const copies = await files.findCopies();
+  if (isNew) await records.replace([], copiesBytes);
+  if (records.head.oldest < range.oldest) {
+    const kept = [...range.kept];
+    while (kept.length > 0) {
+      const read = kept.splice(0, blocksPerWrite).map((n) => readCopy(files, copies, n));
+      await records.replace(await Promise.all(read), copiesBytes);
+    }
+    await records.prune(range);
+  }
+  const expectedHeight = Number.isFinite(durableHeight)
+    ? durableHeight
+    : (files.segmentStarts.at(-1) ?? 0);
+  let [blocks, bytes]: [FoundBlock[], number] = [[], 0];
+  for await (const block of readChain(files, copies, scan, end?.height)) {
+    blocks.push(block);
+    bytes += typeof block === 'number' ? 0 : block.bytes.length;
+    if (blocks.length < blocksPerWrite && bytes < bytesPerWrite) continue;
+    await records.add(blocks);
+    [blocks, bytes] = [[], 0];
+    const { height } = records.head;
+    onProgress('indexing', height, Math.max(height, expectedHeight));
+  }
+  await records.add(blocks);
+  const isNewestLost = end?.height === records.head.height && end.hash !== records.head.hash;
+  if (isNewestLost) await records.setNewestHash(end.hash);
+}
+
+async function isEmpty(entries: AsyncIterable<PlacedEntry>): Promise<boolean> {
+  for await (const _ of entries) return false;
+  return true;
+}
+
+type Copies = ReadonlyMap<BlockNumber, EntryPlace>;
+
+export async function readCopy(
+  files: BlockFiles,
+  copies: Copies,
+  number: BlockNumber,
+): Promise<FoundBlock> {
+  const place = copies.get(number);
+  return (place && (await files.readEntry(number, place))) ?? number;
+}
+
+/**
+ * Each block from `scan.from` on, from its segment or from its copy. Ends at `height` if that is given,
+ * and otherwise with the newest intact block.
+ */
+export async function* readChain(
+  files: BlockFiles,
+  copies: Copies,
+  scan: ScanRange,
+  height?: BlockNumber,
+): AsyncGenerator<FoundBlock> {
+  let next = scan.from;
+  for await (const entry of files.scan(scan)) {
+    if (entry.number >= (height ?? Number.POSITIVE_INFINITY)) break;
+    if (entry.number < next) continue;
+    while (next < entry.number) yield readCopy(files, copies, next++);
+    // The copy is preferred: pruning may be about to delete the segment.
+    const copy = copies.has(next) ? await readCopy(files, copies, next) : next;
+    const isSame = typeof copy !== 'number' && equalBytes(headerHashOf(copy), headerHashOf(entry));
+    yield isSame ? copy : entry;
+    next += 1;
+  }
+  while (height === undefined ? copies.has(next) && next < scan.durableHeight : next < height)
+    yield readCopy(files, copies, next++);
+}

@@ -1,0 +1,87 @@
+/** Derives from the bytes of a block what the database stores about it. */
+import { parseRawDataBlock } from '../block.ts';
+import { agreedTimeMs, type BlockRecord } from '../block-record.ts';
+import { findCreators } from '../bulk/block-creators.ts';
+import { parseCertificate } from '../certificate.ts';
+import { describeCreator } from '../creator.ts';
+import type { Crypto } from '../crypto/crypto.ts';
+import { encodeText, listOf, unlisted } from './record-keys.ts';
+import { type Entry, headerHashOf } from './segment-entry.ts';
+
+export type BlockDescription = {
+  readonly record: BlockRecord;
+  readonly isConfig: boolean;
+  /** The lists of creators in which the block must stand. */
+  readonly lists: readonly string[];
+};
+
+/**
+ * A creator costs a key in LevelDB, and a new one the parsing of its public key: much more than
+ * ordering an envelope. A block with more creators than this is a candidate in every search instead.
+ */
+export const listedCreatorsMax = 128;
+/** Longer names would make long keys. Their blocks are not listed either. */
+const mspIdBytesMax = 256;
+const cachedCreatorsMax = 1024;
+const cachedCreatorBytesMax = 4096;
+/** The lists of each creator, for all channels of a thread. Few creators sign most transactions. */
+const cachedLists = new Map<string, readonly string[]>();
+
+/** The blocks that a reader asked for before they were written, by their summaries. */
+const described = new WeakMap<Uint8Array, BlockDescription>();
+
+/**
+ * Like `describeBlock`, for a block that is still in memory. The result is kept for later calls, and has
+ * no views of the block, whose memory is reused.
+ */
+export function describeUnwritten(
+  crypto: Crypto,
+  entry: Entry,
+  timeMsMin: number,
+): BlockDescription {
+  const known = described.get(entry.summary);
+  if (known !== undefined) return known;
+  const description = describeBlock(crypto, entry, timeMsMin);
+  const {
+    header: { number, previousHash, dataHash },
+    metadata,
+  } = description.record;
+  Object.assign(description.record, {
+    header: { number, previousHash: previousHash.slice(), dataHash: dataHash.slice() },
+    metadata: metadata.map((slot) => slot.slice()),
+  });
+  described.set(entry.summary, description);
+  return description;
+}
+
+/** `timeMsMin`: the ledger time of the block before. */
+export function describeBlock(crypto: Crypto, entry: Entry, timeMsMin: number): BlockDescription {
+  const { number, bytes, summary } = entry;
+  const known = described.get(summary);
+  if (known !== undefined) return known;
+  const block = parseRawDataBlock(bytes);
+  if (block === undefined) throw new Error(`block ${number} is malformed`);
+  const { header, metadata } = block;
+  const certificate = parseCertificate(metadata);
+  const { count, creators } = findCreators(block.data, listedCreatorsMax);
+  const hash = encodeText(headerHashOf(entry), 'hex');
+  const timeMs = Math.max(timeMsMin, agreedTimeMs(metadata));
+  const lists = creators?.flatMap((creator) => listsOf(crypto, creator)) ?? [unlisted];
+  return {
+    record: { number, hash, header, metadata, timeMs, count, size: bytes.length },
+    isConfig: number === 0 || certificate?.lastConfig === number,
+    lists: [...new Set(lists)],
+  };
+}
+
+function listsOf({ sha256 }: Crypto, creator: Uint8Array): readonly string[] {
+  const key = creator.length <= cachedCreatorBytesMax ? encodeText(creator, 'base64') : undefined;
+  const cached = key === undefined ? undefined : cachedLists.get(key);
+  if (cached !== undefined) return cached;
+  const { fingerprint, mspId } = describeCreator(sha256, creator);
+  const isListed = Buffer.byteLength(mspId) <= mspIdBytesMax;
+  const lists = [listOf({ fingerprint }), isListed ? listOf({ mspId }) : unlisted];
+  if (cachedLists.size === cachedCreatorsMax) cachedLists.clear();
+  if (key !== undefined) cachedLists.set(key, lists);
+  return lists;
+}

@@ -1,0 +1,201 @@
+/**
+ * The durable chain on disk: LevelDB has the record of each block, and the record names the place of
+ * its bytes in the files. If the database turns out to be damaged, it is rebuilt, and all calls wait.
+ */
+import type { BlockRecord } from '../block-record.ts';
+import type { Folder } from '../io/disk.ts';
+import type { BlockNumber, Digest } from '../types.ts';
+import { openRecords, type RecordSources, rebuildRecords } from './build-records.ts';
+import { DamagedDatabaseError } from './key-value-database.ts';
+import {
+  isStored,
+  readPruningMarks,
+  type StoredRange,
+  writePruningMarks,
+} from './pruning-marks.ts';
+import { readEntries, readEntriesInto, readShortIds } from './read-entries.ts';
+import type { RecordDatabase } from './record-database.ts';
+import { type StoredBlockValue, toBlockRecord } from './record-keys.ts';
+import type { Entry } from './segment-entry.ts';
+import type { PruningPoint } from './store.ts';
+import type { ChainEnd, StoredChain } from './stored-chain.ts';
+
+export type DiskChainOptions = RecordSources & {
+  /** The folder of `files`. */
+  readonly folder: Folder;
+  /** Called if the database cannot be rebuilt while the chain is open. */
+  readonly onFatal: (error: Error) => void;
+};
+
+export class DiskChain implements StoredChain {
+  readonly #options: DiskChainOptions;
+  #range: StoredRange;
+  /** The database that was opened last. During a rebuild it is closed, and keeps its head. */
+  #records: RecordDatabase;
+  #rebuilding: Promise<void> | undefined;
+  /** Settles when the last call of `storeCopies` has ended. */
+  #copied: Promise<unknown> = Promise.resolve();
+  #isClosing = false;
+
+  private constructor(options: DiskChainOptions, range: StoredRange, records: RecordDatabase) {
+    this.#options = options;
+    this.#range = range;
+    this.#records = records;
+  }
+
+  /** `durableHeight`: the blocks below it are known to be durable. */
+  static async open(options: DiskChainOptions, durableHeight: BlockNumber): Promise<DiskChain> {
+    const range = await readPruningMarks(options.folder);
+    const chain = new DiskChain(
+      options,
+      range,
+      await openRecords(options, { range, durableHeight }),
+    );
+    // The last process may have ended while it deleted these.
+    await options.files.removeBelow(range.oldest).catch(async (error) => {
+      await chain.close();
+      throw error;
+    });
+    // Starts a rebuild if the check finds damage. Other errors reach the callers that wait for it.
+    chain.#use(({ checked }) => checked).catch(() => {});
+    return chain;
+  }
+
+  get end(): ChainEnd {
+    return this.#records.head;
+  }
+
+  get range(): StoredRange {
+    return this.#range;
+  }
+
+  /** Runs `action`, and runs it again if the database had to be rebuilt meanwhile. */
+  async #use<T>(action: (records: RecordDatabase) => Promise<T>): Promise<T> {
+    if (this.#rebuilding !== undefined) await this.#rebuilding;
+    const records = this.#records;
+    try {
+      return await action(records);
+    } catch (error) {
+      this.#rebuildIfDamaged(records, error);
+      await this.#rebuilding;
+      return action(this.#records);
+    }
+  }
+
+  /** Throws `error` unless it is explained by damage or by a rebuild. */
+  #rebuildIfDamaged(records: RecordDatabase, error: unknown): void {
+    if (this.#rebuilding !== undefined || records !== this.#records) return;
+    if (!(error instanceof DamagedDatabaseError) || this.#isClosing) throw error;
+    this.#rebuilding = this.#rebuild(error);
+    this.#rebuilding.catch((cause) =>
+      this.#options.onFatal(new Error('ledger database not rebuilt', { cause })),
+    );
+  }
+
+  async #rebuild(damage: DamagedDatabaseError): Promise<void> {
+    await this.#records.close();
+    const { end, range } = this;
+    const target = { range, durableHeight: end.height, end };
+    this.#records = await rebuildRecords(this.#options, target, damage);
+    this.#rebuilding = undefined;
+  }
+
+  /** The values of the blocks [from, to); undefined for a block that is pruned or lost. */
+  #values(from: BlockNumber, to: BlockNumber): Promise<(StoredBlockValue | undefined)[]> {
+    return this.#use(async (records) =>
+      (await records.blocks(from, to)).map((value, i) => {
+        if (value === undefined && isStored(this.#range, from + i))
+          throw new DamagedDatabaseError(`the record of block ${from + i} is missing`);
+        return value?.place && value;
+      }),
+    );
+  }
+
+  async records(from: BlockNumber, to: BlockNumber): Promise<(BlockRecord | undefined)[]> {
+    return (await this.#values(from, to)).map((value) => value && toBlockRecord(value));
+  }
+
+  hashSync(number: BlockNumber): Digest | undefined {
+    try {
+      const value = this.#records.blockSync(number);
+      return value?.place && value.hash;
+    } catch (error) {
+      this.#rebuildIfDamaged(this.#records, error);
+      return undefined;
+    }
+  }
+
+  async entries(from: BlockNumber, to: BlockNumber): Promise<(Entry | undefined)[]> {
+    return readEntries(this.#options.files, await this.#values(from, to));
+  }
+
+  async entriesInto(from: BlockNumber, to: BlockNumber, buffer: Uint8Array) {
+    const [first] = await this.#values(from, from + 1);
+    if (first === undefined) return [];
+    // The first block shows how many records are worth reading.
+    const end = Math.min(to, from + Math.ceil((2 * buffer.length) / first.place.length));
+    return readEntriesInto(this.#options.files, await this.#values(from, end), buffer);
+  }
+
+  async shortIds(from: BlockNumber, to: BlockNumber): Promise<(Uint8Array | undefined)[]> {
+    return readShortIds(this.#options, await this.#values(from, to));
+  }
+
+  configBlock(number: BlockNumber): Promise<Uint8Array | undefined> {
+    return this.#use((records) => records.configBlock(number));
+  }
+
+  numberOf(hash: Digest): Promise<BlockNumber | undefined> {
+    return this.#use(async (records) => {
+      const number = await records.numberOf(hash);
+      if (number === undefined) await records.checked;
+      return number;
+    });
+  }
+
+  listedBlocks(lists: readonly string[], from: BlockNumber, count: number): Promise<BlockNumber[]> {
+    return this.#use(async (records) => {
+      await records.checked;
+      return (
+        await Promise.all(lists.map((list) => records.listedBlocks(list, from, count)))
+      ).flat();
+    });
+  }
+
+  async append(entries: readonly Entry[]): Promise<void> {
+    const placed = await this.#options.files.append(entries);
+    // One sync for each segment bounds what the next start must read after a power failure.
+    await this.#use((records) => records.add(placed, placed[0]!.place.offset === 0));
+  }
+
+  storeCopies(entries: readonly Entry[]): Promise<void> {
+    const { files } = this.#options;
+    const copied = this.#copied.then(async () => {
+      const placed = await files.appendCopies(entries);
+      await this.#use((records) => records.replace(placed, files.copiesBytes));
+    });
+    this.#copied = copied.catch(() => {});
+    return copied;
+  }
+
+  pruningPoints(): Promise<PruningPoint[]> {
+    return this.#options.files.pruningPoints();
+  }
+
+  async markPruned(range: StoredRange): Promise<void> {
+    await writePruningMarks(this.#options.folder, range);
+    this.#range = range;
+  }
+
+  async removePruned(): Promise<void> {
+    await this.#use((records) => records.prune(this.#range));
+    await this.#options.files.removeBelow(this.#range.oldest);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    await this.#copied;
+    await this.#rebuilding?.catch(() => {}); // `onFatal` has the error.
+    await this.#records.close().finally(() => this.#options.files.close());
+  }
+}

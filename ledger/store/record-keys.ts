@@ -1,0 +1,119 @@
+/**
+ * The keys and values in LevelDB, as `README.md` documents them. Each value is a JSON object. Its last
+ * member `crc` is the CRC-32 of the key and of the text before that member, because LevelDB can return
+ * a damaged value without an error.
+ */
+import { crc32 } from 'node:zlib';
+import type { BlockRecord, CreatorName } from '../block-record.ts';
+import type { BlockNumber, Digest } from '../types.ts';
+import { type Change, DamagedDatabaseError } from './key-value-database.ts';
+import type { EntryPlace } from './scan-entries.ts';
+
+/** Such keys sort like their numbers. */
+export const numberedKey = (prefix: string, number: BlockNumber): string =>
+  `${prefix}/${String(number).padStart(16, '0')}`;
+
+export const blockKey = (number: BlockNumber): string => numberedKey('block', number);
+export const configKey = (number: BlockNumber): string => numberedKey('config', number);
+export const hashKey = (hash: Digest): string => `hash/${hash}`;
+export const headKey = 'head';
+
+/** The list of the blocks whose creators are not listed one by one. */
+export const unlisted = 'unlisted';
+
+/** The prefix of the keys that list the blocks of a creator. */
+export const listOf = (name: CreatorName): string =>
+  'mspId' in name
+    ? `msp/${Buffer.from(name.mspId).toString('hex')}`
+    : `creator/${name.fingerprint}`;
+
+/** The value of a block that no file had intact when the database was rebuilt. */
+export type LostBlockValue = {
+  readonly number: BlockNumber;
+  readonly timeMs: number;
+  /** The lists of creators in which the block stands. */
+  readonly lists: readonly string[];
+  readonly place?: undefined;
+};
+
+export type StoredBlockValue = Omit<LostBlockValue, 'place'> & {
+  readonly hash: Digest;
+  readonly previousHash: string;
+  readonly dataHash: string;
+  /** The first metadata slot and the others, in base64. */
+  readonly certificate: string;
+  readonly otherMetadata: readonly string[];
+  readonly count: number;
+  readonly size: number;
+  readonly place: EntryPlace;
+};
+
+export type BlockValue = LostBlockValue | StoredBlockValue;
+
+/** What the database covers. Every write changes it. */
+export type Head = {
+  readonly height: BlockNumber;
+  /** Header hash and ledger time of the newest block. */
+  readonly hash: string;
+  readonly timeMs: number;
+  /** The records below this block were deleted, except those of kept blocks. */
+  readonly oldest: BlockNumber;
+  /** The newest entry in a segment that has a record. */
+  readonly newestEntry?: (EntryPlace & { readonly number: BlockNumber }) | undefined;
+  /** Size of the file of copies. */
+  readonly copiesBytes: number;
+  /** Number of writes to the database. */
+  readonly writes: number;
+};
+
+const crcMember = ',"crc":';
+
+export function put(key: string, value: object): Change {
+  const text = JSON.stringify(value).slice(0, -1);
+  return { key, value: `${text}${crcMember}${crc32(text, crc32(key))}}` };
+}
+
+/** Throws a `DamagedDatabaseError` unless `put` wrote this value for this key. */
+export function parseValue<T>(key: string, value: string): T {
+  const end = value.lastIndexOf(crcMember);
+  if (value.slice(end) !== `${crcMember}${crc32(value.slice(0, end), crc32(key))}}`)
+    throw new DamagedDatabaseError(`the value of ${JSON.stringify(key)} has a wrong checksum`);
+  return JSON.parse(value);
+}
+
+export const encodeText = (bytes: Uint8Array, encoding: 'hex' | 'base64'): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(encoding);
+
+/** A copy, because a small Buffer shares its memory with others. */
+export const decodeText = (text: string, encoding: 'hex' | 'base64'): Uint8Array =>
+  new Uint8Array(Buffer.from(text, encoding));
+
+export function toBlockValue(
+  { number, hash, header, metadata, timeMs, count, size }: BlockRecord,
+  { file, offset, length }: EntryPlace,
+  lists: readonly string[],
+): StoredBlockValue {
+  const [certificate = '', ...otherMetadata] = metadata.map((slot) => encodeText(slot, 'base64'));
+  return {
+    number,
+    hash,
+    previousHash: encodeText(header.previousHash, 'hex'),
+    dataHash: encodeText(header.dataHash, 'hex'),
+    certificate,
+    otherMetadata,
+    timeMs,
+    count,
+    size,
+    place: { file, offset, length },
+    lists,
+  };
+}
+
+export function toBlockRecord(value: StoredBlockValue): BlockRecord {
+  const { number, hash, timeMs, count, size } = value;
+  const previousHash = decodeText(value.previousHash, 'hex');
+  const header = { number, previousHash, dataHash: decodeText(value.dataHash, 'hex') };
+  const slots = [value.certificate, ...value.otherMetadata];
+  const metadata = slots.map((slot) => decodeText(slot, 'base64'));
+  return { number, hash, header, metadata, timeMs, count, size };
+}
