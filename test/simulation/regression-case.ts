@@ -5,9 +5,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../support/sources.ts';
-import type { AttackName } from './byzantine/attacks.ts';
 import { faultProfileOf, type RunKind } from './fault-profiles.ts';
 import { type InjectedBugName, injectedBugs } from './injected-bugs.ts';
+import type { AttackName } from './pbft/attacks.ts';
 import type { ProfileOverrides } from './run-profile.ts';
 import { SeededRandom } from './seeded-random.ts';
 import { type RunResult, simulate } from './simulate.ts';

@@ -6,8 +6,8 @@
 
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import { type AttackName, attacks } from './byzantine/attacks.ts';
 import { drawIncidents, type FaultRates, type Incident } from './faults.ts';
+import { type AttackName, attacks } from './pbft/attacks.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 export type RunProfile = {

@@ -13,9 +13,9 @@ import { type Environment, EpochManager } from '../../orderer/reconfiguration/ep
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 import { pbftStateOf } from '../support/pbft.ts';
-import { type AttackPlan, attacks, createInterceptor } from './byzantine/attacks.ts';
 import type { AttackSetup, Interceptor } from './byzantine/interceptor.ts';
 import { InterceptedTransport } from './intercepted-transport.ts';
+import { type AttackPlan, attacks, createInterceptor } from './pbft/attacks.ts';
 import { createBlockVerifier, createSignatureVerifiers } from './signature-verification.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import { type OpenedStorage, SimulatedStorage } from './simulated-storage.ts';

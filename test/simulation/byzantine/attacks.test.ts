@@ -2,8 +2,8 @@
  * Every third Byzantine strategy in one role. `npm run byzantine` runs all strategies in all roles.
  */
 import t from 'tap';
+import { attacks } from '../pbft/attacks.ts';
 import { createCase, runCase } from '../regression-case.ts';
-import { attacks } from './attacks.ts';
 import { type Placement, singleAttackPlacements } from './placement.ts';
 
 /** Some strategies do not find an opportunity in every run. */

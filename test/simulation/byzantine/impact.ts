@@ -5,10 +5,10 @@
  */
 import { defaultSettings } from '../../../ledger/config/settings.ts';
 import { SimulatedClients } from '../clients.ts';
+import type { AttackName } from '../pbft/attacks.ts';
 import type { ProfileOverrides } from '../run-profile.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import type { SimulatedOrderer } from '../simulated-orderer.ts';
-import type { AttackName } from './attacks.ts';
 
 /**
  * Each correct orderer gets a list in this interval, whether or not earlier lists are certified.

@@ -7,11 +7,11 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { printResult } from '../batch-run.ts';
+import { type AttackName, attacks } from '../pbft/attacks.ts';
 import { createCase } from '../regression-case.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import type { RunResult } from '../simulate.ts';
 import { WorkerPool } from '../worker-pool.ts';
-import { type AttackName, attacks } from './attacks.ts';
 import { measureService } from './impact.ts';
 import { attacksByOrderer, type Placement, singleAttackPlacements } from './placement.ts';
 

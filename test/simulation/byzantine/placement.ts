@@ -1,9 +1,9 @@
 /** Simulation runs for one or two given Byzantine strategies, in given roles. */
 
 import { drawIncidents, type FaultRates } from '../faults.ts';
+import { type AttackName, type AttackPlan, attacks, type Role, roles } from '../pbft/attacks.ts';
 import type { ProfileOverrides } from '../run-profile.ts';
 import type { SeededRandom } from '../seeded-random.ts';
-import { type AttackName, type AttackPlan, attacks, type Role, roles } from './attacks.ts';
 
 /** `B5@primary`, or `B1@primary+B20@backup`. */
 export type Placement = `${string}@${string}`;

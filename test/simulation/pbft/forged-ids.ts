@@ -17,7 +17,7 @@ import {
   encodeSigned,
   otherPeers,
   type WireMessage,
-} from './interceptor.ts';
+} from '../byzantine/interceptor.ts';
 
 export type PayloadMessage = Extract<WireMessage, { lane: 'payload' }>;
 

@@ -5,7 +5,6 @@ import type { Proposal, Reference, Sequence } from '../../../orderer/consensus/t
 import { toHex } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { envelopesOffset, signatureOf } from '../../../orderer/payload/batch.ts';
-import { type PayloadMessage, resealBatch } from './forged-ids.ts';
 import {
   type AttackHooks,
   type AttackSetup,
@@ -16,7 +15,8 @@ import {
   otherPeers,
   viewTimeoutMs,
   type WireMessage,
-} from './interceptor.ts';
+} from '../byzantine/interceptor.ts';
+import { type PayloadMessage, resealBatch } from './forged-ids.ts';
 import { forgeProposals } from './proposals.ts';
 import { withholdPayload } from './selective-sending.ts';
 import { forgeViewChanges } from './view-changes.ts';

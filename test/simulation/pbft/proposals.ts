@@ -15,7 +15,7 @@ import {
   isActivePrimary,
   otherPeers,
   viewTimeoutMs,
-} from './interceptor.ts';
+} from '../byzantine/interceptor.ts';
 
 /**
  * Replaces proposals of its channel by those that `forge` returns. Votes of all Byzantine orderers

@@ -22,7 +22,7 @@ import {
   encodeSigned,
   otherPeers,
   type WireMessage,
-} from './interceptor.ts';
+} from '../byzantine/interceptor.ts';
 
 /** Replaces the view-changes of its channel by those that `forge` returns. */
 export function forgeViewChanges(

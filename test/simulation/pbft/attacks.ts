@@ -4,6 +4,13 @@
  * roles at the start of a run in which the strategy makes a difference.
  */
 
+import {
+  type Attack,
+  type AttackSetup,
+  decodeVote,
+  encodeVote,
+  type Interceptor,
+} from '../byzantine/interceptor.ts';
 import type { FaultRates } from '../faults.ts';
 import {
   claimWithheldPrepared,
@@ -15,13 +22,6 @@ import {
 } from './batches.ts';
 import { exceedLimits, floodWithFutureMessages } from './floods.ts';
 import { equivocateBatches, impersonatePeers, useInvalidReplicaIds } from './forged-ids.ts';
-import {
-  type Attack,
-  type AttackSetup,
-  decodeVote,
-  encodeVote,
-  type Interceptor,
-} from './interceptor.ts';
 import {
   corruptMessages,
   replayMessages,

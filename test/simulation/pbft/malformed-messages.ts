@@ -12,7 +12,7 @@ import {
   encodeSigned,
   otherPeers,
   type WireMessage,
-} from './interceptor.ts';
+} from '../byzantine/interceptor.ts';
 
 /** Flips a bit, truncates the message, appends bytes, or changes the frame kind. */
 export function corruptMessages({ random }: AttackSetup): AttackHooks {

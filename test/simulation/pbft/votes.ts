@@ -13,7 +13,7 @@ import {
   decodeVote,
   encodeVote,
   viewTimeoutMs,
-} from './interceptor.ts';
+} from '../byzantine/interceptor.ts';
 
 type Vote = Prepare | Commit;
 

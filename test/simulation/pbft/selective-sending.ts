@@ -7,7 +7,7 @@ import {
   decodeVote,
   otherPeers,
   type WireMessage,
-} from './interceptor.ts';
+} from '../byzantine/interceptor.ts';
 
 /** The kind of a message, as far as a strategy may withhold it separately. */
 function messageKind(setup: AttackSetup, message: WireMessage): string {

@@ -1,7 +1,6 @@
 /** Attacks by volume: valid messages that are all different and useless. */
 import type { Proposal } from '../../../orderer/consensus/types.ts';
 import { frameBytesMax } from '../../../orderer/transport/frames.ts';
-import { resealBatch } from './forged-ids.ts';
 import {
   type AttackHooks,
   type AttackSetup,
@@ -12,7 +11,8 @@ import {
   encodeVote,
   otherPeers,
   type WireMessage,
-} from './interceptor.ts';
+} from '../byzantine/interceptor.ts';
+import { resealBatch } from './forged-ids.ts';
 
 const messagesPerTick = 20;
 

@@ -13,7 +13,7 @@ import {
   encodeControlMessage,
   encodeSigned,
   type WireMessage,
-} from './interceptor.ts';
+} from '../byzantine/interceptor.ts';
 
 /** Sends checkpoints with a wrong state, a wrong sequence, or invalid signatures. */
 export function forgeCheckpoints(setup: AttackSetup): AttackHooks {
