@@ -26,21 +26,18 @@ export class ServedChains {
     this.#urls = ids.map((id) => apiUrl(network, id));
     this.#genesis = readFileSync(genesisFile(network.home));
     this.#blocksRead = ids.map(() => 0);
-    this.#checker = new InvariantChecker(
-      {
-        genesis: Buffer.from(readBlock(this.#genesis).headerHash, 'hex'),
-        orderers: ids.length,
-        faulty: new Set(),
-        acceptsUnsent: false,
-        config: {
-          members: [...ids.keys()],
-          duplicateWindow: Number.POSITIVE_INFINITY,
-          isSignedBy: (orderer, message, signature) =>
-            keys[orderer] !== undefined && verify(null, message, keys[orderer], signature),
-        },
+    this.#checker = new InvariantChecker({
+      genesis: Buffer.from(readBlock(this.#genesis).headerHash, 'hex'),
+      orderers: ids.length,
+      faulty: new Set(),
+      acceptsUnsent: false,
+      config: {
+        members: [...ids.keys()],
+        duplicateWindow: Number.POSITIVE_INFINITY,
+        isSignedBy: (orderer, message, signature) =>
+          keys[orderer] !== undefined && verify(null, message, keys[orderer], signature),
       },
-      false,
-    );
+    });
   }
 
   get height(): number {

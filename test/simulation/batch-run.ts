@@ -2,12 +2,14 @@
  * Executes many simulation runs in parallel, prints progress and failures, and shrinks one failing
  * run of each kind.
  */
+
 import { mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { root } from '../support/sources.ts';
 import { isPlacement } from './byzantine/placement.ts';
 import { FaultCoverage } from './fault-coverage.ts';
 import { faultProfileOf, type RunKind } from './fault-profiles.ts';
+import { defaultProtocol } from './protocols.ts';
 import {
   createCase,
   failureKindOf,
@@ -24,7 +26,7 @@ const progressIntervalSeconds = 20;
 const shrunkFailuresMax = 3;
 const shrinkAttemptsMax = 150;
 
-export type Run = { readonly kind: RunKind; readonly seed: bigint };
+export type Run = { readonly kind: RunKind; readonly seed: bigint; readonly protocol: string };
 
 export function printResult(result: RunResult, replayArguments: string): void {
   const { seed, failures, traceHash, eventCounts, blocks, envelopes, recoveryMs } = result;
@@ -38,9 +40,10 @@ export function printResult(result: RunResult, replayArguments: string): void {
   for (const failure of failures.slice(0, 10)) console.log(`  ${failure}`);
 }
 
-export function replayArgumentsOf({ kind, seed }: Run): string {
-  if (kind === 'swarm') return `--seed ${seed}`;
-  return `--seed ${seed} ${isPlacement(kind) ? '--byzantine' : '--profile'} ${kind}`;
+export function replayArgumentsOf({ kind, seed, protocol }: Run): string {
+  const run = `--seed ${seed}${protocol === defaultProtocol ? '' : ` --protocol ${protocol}`}`;
+  if (kind === 'swarm') return run;
+  return `${run} ${isPlacement(kind) ? '--byzantine' : '--profile'} ${kind}`;
 }
 
 /** Results of a batch so far. Only counts are stored, because a batch may run for days. */
@@ -63,7 +66,7 @@ class BatchSummary {
     printResult(result, replayArgumentsOf(run));
     const failureKind = failureKindOf(failure);
     if (!this.failedCases.has(failureKind))
-      this.failedCases.set(failureKind, createCase(run.seed, run.kind));
+      this.failedCases.set(failureKind, createCase(run.seed, run.kind, run.protocol));
   }
 
   missingEvents(): string[] {
@@ -92,8 +95,8 @@ export async function runAll(runs: Iterable<Run>, jobs: number): Promise<boolean
   const iterator = runs[Symbol.iterator]();
   const runNextCases = async (): Promise<void> => {
     for (let next = iterator.next(); !next.done; next = iterator.next()) {
-      const { kind, seed } = next.value;
-      summary.add(next.value, await workers.run(createCase(seed, kind)));
+      const { kind, seed, protocol } = next.value;
+      summary.add(next.value, await workers.run(createCase(seed, kind, protocol)));
     }
   };
   await Promise.all(Array.from({ length: jobs }, runNextCases));

@@ -9,7 +9,7 @@ import type { SeededRandom } from './seeded-random.ts';
 
 type FaultProfile = {
   readonly description: string;
-  readonly drawOverrides: (random: SeededRandom) => ProfileOverrides;
+  readonly drawOverrides: (random: SeededRandom, protocol: string) => ProfileOverrides;
   /** Events that must occur in a batch of such runs. */
   readonly expectedEvents: readonly string[];
 };
@@ -79,11 +79,11 @@ export const faultProfiles = {
   },
   byzantine: {
     description: 'f Byzantine orderers, and links that break now and then',
-    drawOverrides: (random) => {
+    drawOverrides: (random, protocol) => {
       const n = random.pick([4, 4, 7, 10]);
       return {
         n,
-        byzantine: drawAttacks(random, n, byzantineFaultModel(n).f),
+        byzantine: drawAttacks(random, n, byzantineFaultModel(n).f, protocol),
         faultRates: { cut: 0.05 },
       };
     },
@@ -115,6 +115,9 @@ export type RunKind = FaultProfileName | Placement;
 
 export function faultProfileOf(kind: RunKind): Omit<FaultProfile, 'description'> {
   return isPlacement(kind)
-    ? { drawOverrides: (random) => profileFor(kind, random), expectedEvents: [] }
+    ? {
+        drawOverrides: (random, protocol) => profileFor(kind, random, protocol),
+        expectedEvents: [],
+      }
     : faultProfiles[kind];
 }

@@ -6,7 +6,7 @@
  * Invariants: one block per number; no gap, no rewrite, no lost block; each block has a valid link
  * and certificate; one vote per position over all incarnations of an orderer; votes are sent after
  * their record is durable; blocks are signed after their sequence is decided; every envelope is
- * ordered once, and was submitted.
+ * ordered once, and was submitted. The rules of votes are the protocol's (`VoteChecker`).
  */
 import { hash, type ReadBlock, readBlock, signerOf } from '../support/block-reader.ts';
 
@@ -43,21 +43,43 @@ type SignedHeader = {
   readonly time: number;
 };
 
-/** Kinds of journal records and of frames, as on disk and on the wire. */
-const recordAndFrameKinds = {
-  prePrepared: 2,
-  prepared: 3,
-  viewChangeRecord: 4,
-  blockSignature: 7,
-  checkpoint: 8,
-  viewChange: 9,
-  newView: 10,
-  epochBegins: 9,
-  epoch: 10,
-};
-const phases = ['', 'prepare', 'commit'];
+/** The rules of one protocol's votes. Like the rest of the checker, it parses the bytes itself. */
+export interface VoteChecker {
+  onRecordDurable(ordererId: number, epoch: string, record: DurableRecord): void;
+  /** These two are called for correct orderers only. */
+  onRegisterWritten(ordererId: number, epoch: string, bytes: Uint8Array): void;
+  onFrameSent(ordererId: number, epoch: string, kind: number, bytes: Uint8Array): void;
+}
 
-function quorumOf({ members: { length: n } }: CheckedConfig): number {
+export type DurableRecord = {
+  readonly kind: number;
+  readonly sequence: number;
+  readonly view: number;
+  readonly bytes: Uint8Array;
+};
+
+/** What a `VoteChecker` learns from the rest of the checker, and tells it. */
+export type VoteContext = {
+  /** False in mode `memory`. */
+  readonly areVotesDurable: boolean;
+  /** Undefined if no ledger has the config block of the epoch. */
+  membersOf(epoch: string): readonly number[] | undefined;
+  quorumOf(members: readonly number[]): number;
+  isFaulty(ordererId: number): boolean;
+  /** True for the first statement at this position. A different second statement is a violation. */
+  isFirstStatement(ordererId: number, position: string, statement: string): boolean;
+  /** Reports a violation if the orderer may have lost its votes of this epoch. */
+  checkAmnesia(ordererId: number, epoch: string, statement: string): void;
+  /** The votes so far suffice to decide the sequence, so its block may be signed from now on. */
+  onDecidable(epoch: string, sequence: number): void;
+  reportViolation(ordererId: number, problem: string): void;
+};
+
+/** Kinds of journal records and of frames, as on disk and on the wire. */
+const epochRecordKinds = [9, 10];
+const blockSignatureFrame = 7;
+
+function quorumOf({ length: n }: readonly number[]): number {
   return Math.ceil((n + Math.floor((n - 1) / 3) + 1) / 2);
 }
 
@@ -75,17 +97,9 @@ export class InvariantChecker {
   /** Height of each orderer's ledger. */
   readonly #heights: number[];
   readonly #statements = new Map<string, string>();
-  /** The highest view that each orderer requested in each epoch. */
-  readonly #requestedViews = new Map<string, number>();
-  /** Durable votes and view-changes of each orderer; undefined in mode `memory`. */
-  readonly #durableRecords: (Set<string> | undefined)[];
   /** Orderers that may have lost their votes, and the number of epochs that this concerns. */
   readonly #amnesiaEpochs = new Map<number, number>();
-  /**
-   * Orderers that voted COMMIT, by epoch, view, sequence and digest; and the time of the quorum, by
-   * epoch and sequence.
-   */
-  readonly #commits = new Map<string, Set<number>>();
+  /** By epoch and sequence: the time from which it could be decided. */
   readonly #decidableAt = new Map<string, number>();
   /** By sequence, the time at which all sequences up to it could be decided. */
   readonly #allDecidableAt: number[] = [0];
@@ -93,9 +107,17 @@ export class InvariantChecker {
   readonly #pendingSignatures = new Map<number, SignedHeader[]>();
   /** IDs of the submitted envelopes, by hash. */
   readonly #submitted = new Map<string, string>();
+  readonly #votes: VoteChecker | undefined;
   #time = 0;
 
-  constructor(options: CheckerOptions, areVotesDurable: boolean) {
+  /** Without `votes`, only ledgers and clients are observed. */
+  constructor(
+    options: CheckerOptions,
+    votes?: {
+      readonly createChecker: (context: VoteContext) => VoteChecker;
+      readonly areDurable: boolean;
+    },
+  ) {
     this.#options = options;
     const genesis = Buffer.from(options.genesis).toString('hex');
     this.#epochs = [{ ...options.config, configHash: genesis, block: 0, sequence: 0 }];
@@ -103,7 +125,19 @@ export class InvariantChecker {
       Array.from({ length: options.orderers }, createValue);
     this.#heights = perOrderer(() => 1);
     this.#journalEpochs = perOrderer(() => genesis);
-    this.#durableRecords = perOrderer(() => (areVotesDurable ? new Set<string>() : undefined));
+    this.#votes = votes?.createChecker({
+      areVotesDurable: votes.areDurable,
+      membersOf: (epoch) => this.#epochs.find(({ configHash }) => configHash === epoch)?.members,
+      quorumOf,
+      isFaulty: (ordererId) => this.#isFaulty(ordererId),
+      isFirstStatement: (...statement) => this.#isFirstStatement(...statement),
+      checkAmnesia: (...statement) => this.#checkAmnesia(...statement),
+      onDecidable: (epoch, sequence) => {
+        const position = `${epoch} ${sequence}`;
+        if (!this.#decidableAt.has(position)) this.#decidableAt.set(position, this.#time);
+      },
+      reportViolation: (ordererId, problem) => this.#reportViolation(ordererId, problem),
+    });
   }
 
   /** Number of certified blocks, block 0 included. */
@@ -197,7 +231,7 @@ export class InvariantChecker {
       if (isSignedBy(consenter, Buffer.concat([value, identifier, der]), signature))
         signers.add(consenter);
     }
-    if (signers.size < quorumOf(epoch) || signatures.length !== signers.size)
+    if (signers.size < quorumOf(members) || signatures.length !== signers.size)
       this.#reportViolation(
         ordererId,
         `block ${number} has ${signers.size} valid signatures of ${members.length}`,
@@ -265,22 +299,10 @@ export class InvariantChecker {
     view: number,
     bytes: Uint8Array,
   ): void {
-    const records = this.#durableRecords[ordererId];
-    if (kind === recordAndFrameKinds.epochBegins || kind === recordAndFrameKinds.epoch)
+    if (epochRecordKinds.includes(kind))
       this.#journalEpochs[ordererId] = readBlock(Buffer.from(bytes)).headerHash;
     const epoch = this.#journalEpochs[ordererId] as string;
-    if (kind === recordAndFrameKinds.prePrepared) {
-      const domain = Buffer.from('verbatim/proposal/1');
-      const digest = hash(domain, Buffer.from(epoch, 'hex'), bytes.subarray(4));
-      records?.add(`${epoch} prepare ${view} ${sequence} ${digest}`);
-    } else if (kind === recordAndFrameKinds.prepared) {
-      const digest = Buffer.from(bytes).toString('hex');
-      records?.add(`${epoch} commit ${view} ${sequence} ${digest}`);
-      // The vote counts for its own replica from now on, even if a crash prevents it from being
-      // sent.
-      this.#countCommit(ordererId, epoch, view, sequence, digest);
-    } else if (kind === recordAndFrameKinds.viewChangeRecord)
-      records?.add(`${epoch} view-change ${hash(bytes)}`);
+    this.#votes?.onRecordDurable(ordererId, epoch, { kind, sequence, view, bytes });
   }
 
   /** An orderer may have lost everything that it sent so far. */
@@ -296,77 +318,15 @@ export class InvariantChecker {
 
   /** An orderer writes a register of the vote board. */
   onRegisterWritten(ordererId: number, epoch: string, bytes: Uint8Array): void {
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    const phase = phases[view.getUint8(2)];
-    if (phase === undefined || this.#isFaulty(ordererId)) return;
-    const [voteView, sequence] = [view.getUint32(4, true), Number(view.getBigUint64(8, true))];
-    const digest = Buffer.from(bytes.subarray(16, 48)).toString('hex');
-    const vote = `${phase} ${voteView} ${sequence}`;
-    if (!this.#isFirstStatement(ordererId, `${epoch} ${vote}`, digest)) return;
-    if (voteView < (this.#requestedViews.get(`${ordererId} ${epoch}`) ?? 0))
-      this.#reportViolation(ordererId, `${vote} after leaving that view`);
-    if (this.#durableRecords[ordererId]?.has(`${epoch} ${vote} ${digest}`) === false)
-      this.#reportViolation(ordererId, `${vote} sent before its record was durable`);
-    this.#checkAmnesia(ordererId, epoch, vote);
-    if (phase === 'commit') this.#countCommit(ordererId, epoch, voteView, sequence, digest);
-  }
-
-  #countCommit(
-    ordererId: number,
-    epochHash: string,
-    view: number,
-    sequence: number,
-    digest: string,
-  ): void {
-    const vote = `${epochHash} ${view} ${sequence} ${digest}`;
-    const voters = this.#commits.get(vote) ?? new Set();
-    this.#commits.set(vote, voters.add(ordererId));
-    const epoch = this.#epochs.find((candidate) => candidate.configHash === epochHash);
-    if (epoch === undefined) {
-      this.#reportViolation(ordererId, `voted in unknown epoch ${epochHash}`);
-      return;
-    }
-    // Byzantine orderers may have sent any vote to any peer.
-    const faultyMembers = epoch.members.filter((member) => this.#isFaulty(member));
-    const position = `${epochHash} ${sequence}`;
-    if (voters.size + faultyMembers.length >= quorumOf(epoch) && !this.#decidableAt.has(position))
-      this.#decidableAt.set(position, this.#time);
+    if (!this.#isFaulty(ordererId)) this.#votes?.onRegisterWritten(ordererId, epoch, bytes);
   }
 
   /** An orderer sends a frame. */
   onFrameSent(ordererId: number, epoch: string, kind: number, bytes: Uint8Array): void {
     this.#time++;
     if (this.#isFaulty(ordererId)) return;
-    const { members = [] } = this.#epochs.find(({ configHash }) => configHash === epoch) ?? {};
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    if (kind === recordAndFrameKinds.checkpoint) {
-      const sequence = view.getBigUint64(0, true);
-      this.#isFirstStatement(ordererId, `${epoch} checkpoint ${sequence}`, hash(bytes));
-    } else if (
-      kind === recordAndFrameKinds.newView &&
-      members[view.getUint32(0, true) % members.length] === ordererId
-    ) {
-      this.#isFirstStatement(
-        ordererId,
-        `${epoch} new-view ${view.getUint32(0, true)}`,
-        hash(bytes),
-      );
-    } else if (
-      kind === recordAndFrameKinds.viewChange &&
-      members[view.getUint32(4, true)] === ordererId
-    ) {
-      this.#checkViewChange(ordererId, epoch, view.getUint32(0, true), bytes);
-    } else if (kind === recordAndFrameKinds.blockSignature)
-      this.#checkBlockSignature(ordererId, Buffer.from(bytes));
-  }
-
-  #checkViewChange(ordererId: number, epoch: string, view: number, bytes: Uint8Array): void {
-    if (!this.#isFirstStatement(ordererId, `${epoch} view-change ${view}`, hash(bytes))) return;
-    const previousView = this.#requestedViews.get(`${ordererId} ${epoch}`) ?? 0;
-    this.#requestedViews.set(`${ordererId} ${epoch}`, Math.max(view, previousView));
-    if (this.#durableRecords[ordererId]?.has(`${epoch} view-change ${hash(bytes)}`) === false)
-      this.#reportViolation(ordererId, `view-change ${view} sent before its record was durable`);
-    this.#checkAmnesia(ordererId, epoch, `view-change ${view}`);
+    if (kind === blockSignatureFrame) this.#checkBlockSignature(ordererId, Buffer.from(bytes));
+    else this.#votes?.onFrameSent(ordererId, epoch, kind, bytes);
   }
 
   /**

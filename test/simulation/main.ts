@@ -2,11 +2,13 @@
  * `npm run sim`: executes one simulation run or a range of them. `npm run sim -- --help` lists the
  * options.
  */
+
 import { availableParallelism } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { printResult, replayArgumentsOf, runAll, shrinkAndSave } from './batch-run.ts';
 import { isPlacement, type Placement } from './byzantine/placement.ts';
 import { type FaultProfileName, faultProfiles, type RunKind } from './fault-profiles.ts';
+import { defaultProtocol, protocols } from './protocols.ts';
 import { createCase, readCase, runCase, type SimulationCase } from './regression-case.ts';
 import { WorkerPool } from './worker-pool.ts';
 
@@ -14,6 +16,7 @@ type CliOptions = {
   readonly seed?: bigint;
   readonly seeds?: readonly [bigint, bigint];
   readonly case?: string;
+  readonly protocol: string;
   readonly profile: FaultProfileName;
   readonly byzantine?: Placement;
   readonly liar?: Placement;
@@ -57,8 +60,8 @@ function parseJobs(text: string): number {
   return Math.min(count, availableParallelism());
 }
 
-function* runsOf(kind: RunKind, [first, last]: readonly [bigint, bigint]) {
-  for (let seed = first; seed <= last; seed++) yield { kind, seed };
+function* runsOf(kind: RunKind, protocol: string, [first, last]: readonly [bigint, bigint]) {
+  for (let seed = first; seed <= last; seed++) yield { kind, seed, protocol };
 }
 
 async function runOne(
@@ -79,13 +82,17 @@ async function runOne(
 }
 
 async function run(options: CliOptions): Promise<boolean> {
-  const { seed, seeds } = options;
+  const { seed, seeds, protocol } = options;
   const kind = options.byzantine ?? options.liar ?? options.profile;
   if (options.case !== undefined)
     return runOne(readCase(options.case), `--case ${options.case}`, options);
   if (seed !== undefined)
-    return runOne(createCase(seed, kind), replayArgumentsOf({ kind, seed }), options);
-  if (seeds !== undefined) return runAll(runsOf(kind, seeds), options.jobs);
+    return runOne(
+      createCase(seed, kind, protocol),
+      replayArgumentsOf({ kind, seed, protocol }),
+      options,
+    );
+  if (seeds !== undefined) return runAll(runsOf(kind, protocol, seeds), options.jobs);
   return command.error('Missing option: --seed, --seeds or --case.', { exitCode: 2 });
 }
 
@@ -102,6 +109,11 @@ const command = new Command('npm run sim --')
       '--seeds <range>',
       'execute a range of runs, such as 1..200; failing ones are shrunk and saved',
     ).argParser(parseSeedRange),
+  )
+  .addOption(
+    new Option('--protocol <name>', 'agreement protocol')
+      .choices(Object.keys(protocols))
+      .default(defaultProtocol),
   )
   .option('--case <file>', 'execute a saved case')
   .addOption(

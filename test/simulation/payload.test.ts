@@ -1,8 +1,9 @@
 /** Batches that a Byzantine orderer withholds or equivocates. */
 import t from 'tap';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
-import type { Attack, WireMessage } from './byzantine/interceptor.ts';
+import type { WireMessage } from './byzantine/interceptor.ts';
 import { equivocateBatches, resealBatch } from './pbft/forged-ids.ts';
+import type { Attack } from './pbft/messages.ts';
 import { Scenario } from './scenario.ts';
 
 const isPayloadResponse = (message: WireMessage): boolean =>

@@ -2,12 +2,13 @@
  * One simulation run as data. A case can be sent to a worker process, shrunk, and saved as a
  * regression test.
  */
+
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../support/sources.ts';
 import { faultProfileOf, type RunKind } from './fault-profiles.ts';
 import { type InjectedBugName, injectedBugs } from './injected-bugs.ts';
-import type { AttackName } from './pbft/attacks.ts';
+import { defaultProtocol } from './protocols.ts';
 import type { ProfileOverrides } from './run-profile.ts';
 import { SeededRandom } from './seeded-random.ts';
 import { type RunResult, simulate } from './simulate.ts';
@@ -23,8 +24,13 @@ export type SimulationCase = {
 /** Shrunk cases of earlier failures. `npm test` runs all of them. */
 export const regressionCasesFolder = join(root, 'test/simulation/cases');
 
-export function createCase(seed: bigint, kind: RunKind): SimulationCase {
-  return { seed, profile: faultProfileOf(kind).drawOverrides(new SeededRandom(seed, 'mix')) };
+export function createCase(
+  seed: bigint,
+  kind: RunKind,
+  protocol = defaultProtocol,
+): SimulationCase {
+  const overrides = faultProfileOf(kind).drawOverrides(new SeededRandom(seed, 'mix'), protocol);
+  return { seed, profile: { protocol, ...overrides } };
 }
 
 export function runCase(
@@ -58,7 +64,7 @@ export function regressionCaseFiles(): string[] {
 
 export function readCase(path: string): RegressionCase {
   const { seed, profile, ...rest } = JSON.parse(readFileSync(path, 'utf8'));
-  const byzantine = Object.entries<AttackName>(profile.byzantine).map(
+  const byzantine = Object.entries<string>(profile.byzantine).map(
     ([id, name]) => [+id, name] as const,
   );
   return { seed: BigInt(seed), profile: { ...profile, byzantine: new Map(byzantine) }, ...rest };

@@ -7,17 +7,19 @@
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { drawIncidents, type FaultRates, type Incident } from './faults.ts';
-import { type AttackName, attacks } from './pbft/attacks.ts';
+import { protocolOf } from './protocols.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 export type RunProfile = {
+  /** A name in `protocols.ts`; the default protocol if absent. */
+  readonly protocol?: string;
   readonly n: number;
   /** Additional orderers that are not consenters at first. */
   readonly spares: number;
   readonly settings: Partial<Omit<ChannelSettings, 'writers'>>;
   readonly writers: 'anyone' | 'listed';
   readonly mode: 'sync' | 'memory';
-  readonly byzantine: ReadonlyMap<number, AttackName>;
+  readonly byzantine: ReadonlyMap<number, string>;
   /** Time during which Byzantine orderers still follow the protocol, ms. */
   readonly honestMs: number;
   /**
@@ -61,7 +63,7 @@ export const quietProfile = {
 
 export function drawProfile(random: SeededRandom, overrides: ProfileOverrides = {}): RunProfile {
   const size = random.pick([4, 4, 4, 4, 5, 7]);
-  const drawn = drawDefaults(random, overrides.n ?? size);
+  const drawn = drawDefaults(random, overrides.n ?? size, overrides.protocol);
   const settings = { ...drawn.settings, ...overrides.settings };
   const { faultRates, ...profile } = { ...drawn, ...overrides, settings };
   const incidents = overrides.incidents ?? drawIncidents(random, { ...profile, faultRates });
@@ -76,9 +78,10 @@ export function drawAttacks(
   random: SeededRandom,
   n: number,
   count: number,
-): Map<number, AttackName> {
+  protocol: string | undefined,
+): Map<number, string> {
   const first = random.below(n);
-  const names = Object.keys(attacks) as AttackName[];
+  const names = Object.keys(protocolOf(protocol).attacks);
   return new Map(
     Array.from({ length: count }, (_, i) => [(first + i) % n, random.pick(names)] as const),
   );
@@ -88,7 +91,7 @@ type DrawnProfile = Omit<RunProfile, 'incidents' | 'amnesiaMax' | 'spares'> & {
   readonly faultRates: FaultRates;
 };
 
-function drawDefaults(random: SeededRandom, n: number): DrawnProfile {
+function drawDefaults(random: SeededRandom, n: number, protocol: string | undefined): DrawnProfile {
   const mode = random.chance(0.85) ? 'sync' : 'memory';
   /**
    * Draws a rate up to `max` with this probability, and 0 otherwise: each fault is off in most
@@ -102,7 +105,7 @@ function drawDefaults(random: SeededRandom, n: number): DrawnProfile {
   return {
     n,
     mode,
-    byzantine: drawAttacks(random, n, random.below(byzantineFaultModel(n).f + 1)),
+    byzantine: drawAttacks(random, n, random.below(byzantineFaultModel(n).f + 1), protocol),
     writers: random.pick(['anyone', 'listed']),
     settings: {
       checkpointInterval,

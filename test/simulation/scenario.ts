@@ -7,7 +7,6 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Channel } from '../../orderer/channel/channel.ts';
 import type { ConsensusStatus } from '../../orderer/consensus/status.ts';
-import { pbftStateOf } from '../support/pbft.ts';
 import { SimulatedClients } from './clients.ts';
 import type { ProfileOverrides } from './run-profile.ts';
 import { recover, type SimulationOptions } from './simulate.ts';
@@ -68,7 +67,7 @@ export class Scenario {
     // Starting takes turns of the real event loop; virtual time must not run ahead of them.
     const isUp = ({ channel }: SimulatedOrderer): boolean =>
       channel !== undefined &&
-      pbftStateOf(channel).ticks > 1 &&
+      scenario.cluster.protocol.ticksOf(channel.protocolState as never) > 1 &&
       !channel.consensus.isAwaitingPeerHistory;
     while (!scenario.orderers.every(isUp)) {
       await setImmediate();

@@ -1,8 +1,12 @@
 /** Whole orderers under random faults. `npm run sim -- --seed N` repeats one of these runs. */
+
 import t from 'tap';
+import type { Protocol } from '../../orderer/consensus/interface.ts';
 import { FaultCoverage } from './fault-coverage.ts';
 import { faultProfiles } from './fault-profiles.ts';
 import { type InjectedBugName, injectedBugs } from './injected-bugs.ts';
+import { simulatedPbft } from './pbft/simulated-pbft.ts';
+import { quietProfile } from './run-profile.ts';
 import { simulate } from './simulate.ts';
 
 const seeds = Array.from({ length: 24 }, (_, i) => BigInt(i + 1));
@@ -58,4 +62,17 @@ t.test('invariant checker: finds injected bugs', async (t) => {
   t.ok(await isBugFound('earlyVotes', /sent before its record was durable/));
   t.ok(await isBugFound('earlyDecisions', /signed block \d+ before sequence \d+ was decided/));
   t.ok(await isBugFound('noDuplicateWindow', /repeats an envelope of block \d+/));
+});
+
+t.test('simulation: runs the protocol that it is given', async (t) => {
+  const { protocol } = simulatedPbft;
+  const hasty: Protocol = {
+    ...protocol,
+    restore: (config, ...rest) => protocol.restore({ ...config, quorum: 1 }, ...rest),
+  };
+  const { failures } = await simulate(1n, {
+    profile: quietProfile,
+    protocol: { ...simulatedPbft, protocol: hasty },
+  });
+  t.match(failures[0], /before sequence \d+ was decided/);
 });

@@ -12,6 +12,7 @@ import type { InjectedBug } from './injected-bugs.ts';
 import type { ProfileOverrides, RunProfile } from './run-profile.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
+import type { SimulatedProtocol } from './simulated-protocol.ts';
 
 export type RunResult = {
   readonly seed: bigint;
@@ -42,12 +43,14 @@ const idleFramesMax = 200;
 export type SimulationOptions = {
   /** Replaces parts of the profile that the seed determines. */
   readonly profile?: ProfileOverrides;
+  /** Replaces the protocol that the profile names. */
+  readonly protocol?: SimulatedProtocol;
   /** Receives every line of the trace. */
   readonly printLine?: (line: string) => void;
   /** A bug that the checker is expected to find. */
   readonly injectedBug?: InjectedBug;
   /** Byzantine orderers besides those of the profile, with attacks written for one test. */
-  readonly attacks?: ReadonlyMap<number, Attack>;
+  readonly attacks?: ReadonlyMap<number, Attack<never>>;
 };
 
 export async function simulate(seed: bigint, options: SimulationOptions = {}): Promise<RunResult> {

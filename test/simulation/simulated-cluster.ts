@@ -15,7 +15,6 @@ import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import type { CodecContext } from '../../orderer/consensus/interface.ts';
-import { pbftFrameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { codecContext, type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
 import { type Attack, Coalition } from './byzantine/interceptor.ts';
@@ -25,10 +24,12 @@ import type { InjectedBug } from './injected-bugs.ts';
 import type { TransportObserver } from './intercepted-transport.ts';
 import { type CheckedConfig, InvariantChecker } from './invariant-checker.ts';
 import { consenterOf, Keyring } from './keys.ts';
+import { protocolOf } from './protocols.ts';
 import { drawProfile, type RunProfile } from './run-profile.ts';
 import { SeededRandom } from './seeded-random.ts';
 import type { SimulationOptions } from './simulate.ts';
 import { SimulatedOrderer } from './simulated-orderer.ts';
+import type { SimulatedProtocol } from './simulated-protocol.ts';
 
 /** Random streams. The values seed the generators: changing one changes every run. */
 const streams = {
@@ -47,6 +48,7 @@ export class SimulatedCluster {
   readonly eventQueue = new EventQueue();
   readonly random: Readonly<Record<keyof typeof streams, SeededRandom>>;
   readonly profile: RunProfile;
+  readonly protocol: SimulatedProtocol;
   readonly keys = new Keyring();
   readonly signers: readonly Signer[];
   readonly client: Signer;
@@ -73,11 +75,11 @@ export class SimulatedCluster {
   readonly #stalledLinks = new Map<string, number>();
 
   readonly injectedBug: InjectedBug;
-  readonly scriptedAttacks: ReadonlyMap<number, Attack>;
+  readonly scriptedAttacks: ReadonlyMap<number, Attack<never>>;
 
   constructor(
     seed: bigint,
-    { profile, printLine, injectedBug = {}, attacks = new Map() }: SimulationOptions,
+    { profile, protocol, printLine, injectedBug = {}, attacks = new Map() }: SimulationOptions,
   ) {
     this.#printLine = printLine;
     this.injectedBug = injectedBug;
@@ -87,6 +89,7 @@ export class SimulatedCluster {
     );
     this.random = Object.fromEntries(random) as SimulatedCluster['random'];
     this.profile = drawProfile(this.random.profile, profile);
+    this.protocol = protocol ?? protocolOf(this.profile.protocol);
     const { n, settings, writers, mode, byzantine } = this.profile;
     this.faultyIds = new Set([...byzantine.keys(), ...attacks.keys()]);
     const orderers = n + this.profile.spares;
@@ -114,7 +117,7 @@ export class SimulatedCluster {
         acceptsUnsent: writers === 'anyone' && this.faultyIds.size > 0,
         config: this.checkedConfigOf(config.consenters, config.settings.duplicateWindow),
       },
-      mode === 'sync',
+      { createChecker: this.protocol.createVoteChecker, areDurable: mode === 'sync' },
     );
     this.epochNetworks = new EpochNetworks({
       sha256: this.keys.sha256,
@@ -238,7 +241,7 @@ export class SimulatedCluster {
         this.trace(ordererId, `frame ${kind} to ${to}`, bytes);
         if (!this.faultyIds.has(ordererAt(to))) this.framesSent[ordererId]!++;
         checker.onFrameSent(ordererId, epoch, kind, bytes);
-        const event = frameEvents.get(kind);
+        const event = frameEvents.get(kind) ?? this.protocol.frameEvents.get(kind);
         if (event !== undefined) this.countEvent(event);
       },
       onBan: (position, reason) => {
@@ -264,12 +267,8 @@ export class SimulatedCluster {
   }
 }
 
-/** Frames that are only sent in exceptional situations. */
+/** Frames of the stages that are only sent in exceptional situations. */
 const frameEvents = new Map<number, string>([
-  [pbftFrameKinds.viewChange, 'view-change sent'],
-  [pbftFrameKinds.newView, 'new-view sent'],
   [frameKinds.payloadResponse, 'payload fetched'],
-  [pbftFrameKinds.proposalResponse, 'proposal fetched'],
-  [pbftFrameKinds.decided, 'decision sent'],
   [frameKinds.blocksResponse, 'blocks fetched'],
 ]);

@@ -12,10 +12,8 @@ import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.t
 import { type Environment, EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
-import { pbftStateOf } from '../support/pbft.ts';
-import type { AttackSetup, Interceptor } from './byzantine/interceptor.ts';
+import { type AttackSetup, createInterceptor, type Interceptor } from './byzantine/interceptor.ts';
 import { InterceptedTransport } from './intercepted-transport.ts';
-import { type AttackPlan, attacks, createInterceptor } from './pbft/attacks.ts';
 import { createBlockVerifier, createSignatureVerifiers } from './signature-verification.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import { type OpenedStorage, SimulatedStorage } from './simulated-storage.ts';
@@ -55,15 +53,16 @@ export class SimulatedOrderer {
     this.#cluster = cluster;
     this.id = id;
     this.storage = new SimulatedStorage(cluster, this);
-    const { profile, scriptedAttacks } = cluster;
+    const { profile, protocol, scriptedAttacks } = cluster;
     const attackName = profile.byzantine.get(id);
-    const attackPlan: AttackPlan | undefined = attackName && attacks[attackName];
+    const attackPlan = protocol.attacks[attackName ?? ''];
     const attack = scriptedAttacks.get(id) ?? attackPlan?.attack;
     this.#paceTicks = attackPlan?.paceTicks ?? 1;
-    this.#interceptor = attack && createInterceptor(attack, this.#attackSetup(), profile.honestMs);
+    this.#interceptor =
+      attack && createInterceptor(attack, protocol.conspire, this.#attackSetup(), profile.honestMs);
   }
 
-  #attackSetup(): AttackSetup {
+  #attackSetup(): AttackSetup<never> {
     const { eventQueue, context, config, bulk, signers, random, coalition } = this.#cluster;
     return {
       self: this.id,
@@ -73,7 +72,7 @@ export class SimulatedOrderer {
       signer: signers[this.id]!,
       random: random.byzantine,
       coalition,
-      getReplica: () => this.channel && pbftStateOf(this.channel),
+      getReplica: () => this.channel?.protocolState as never,
       send: (to, message) => this.#transport?.inject(to, message),
       now: () => eventQueue.now,
       schedule: (delayMs, action) => this.schedule(delayMs, action),
@@ -182,6 +181,7 @@ export class SimulatedOrderer {
         sealTicks: 1,
         poolBytesMax: profile.poolBytesMax,
       },
+      selectProtocol: () => cluster.protocol.protocol,
       crypto: keys,
       bulk,
       rows: allocateColumns(1000),

@@ -1,6 +1,6 @@
 /** Limits for how much one Byzantine orderer may slow down the others. */
 import t from 'tap';
-import type { Attack } from './byzantine/interceptor.ts';
+import type { Attack } from './pbft/messages.ts';
 import { delayProposals, starveOrigin } from './pbft/proposals.ts';
 import { sendSelectively } from './pbft/selective-sending.ts';
 import { Scenario } from './scenario.ts';

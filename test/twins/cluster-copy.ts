@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { Cluster } from './cluster.ts';
 
-const sharedProperties = new Set(['config', 'identities']);
+const sharedProperties = new Set(['config', 'identities', 'protocol']);
 
 /** An object that is referenced twice is copied once. */
 export function deepCopy<T extends object>(value: T): T {

@@ -4,25 +4,42 @@
  * Some replicas are doubled: two correct processes with one identity, which together behave like a
  * Byzantine replica.
  */
+
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
-import type { Effect, Input } from '../../orderer/consensus/pbft/effect.ts';
-import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import type { Message, ViewChange } from '../../orderer/consensus/pbft/message.ts';
-import { nthHighest } from '../../orderer/consensus/pbft/quorum.ts';
-import type { Replica } from '../../orderer/consensus/pbft/state.ts';
-import { step } from '../../orderer/consensus/pbft/step.ts';
-import type { Digest, Proposal, Reference, ReplicaId } from '../../orderer/consensus/types.ts';
+import type { ReplicaConfig } from '../../orderer/consensus/config.ts';
+import type { Effect } from '../../orderer/consensus/effect.ts';
+import type { Input } from '../../orderer/consensus/input.ts';
+import type { Protocol, Tagged } from '../../orderer/consensus/interface.ts';
+import type {
+  CheckpointCertificate,
+  Digest,
+  Reference,
+  ReplicaId,
+} from '../../orderer/consensus/types.ts';
 import { type ChainPoint, SimulatedChain } from '../consensus/core-simulation/simulated-chain.ts';
+
+/** A protocol without bytes and keys, and what the rounds need to know about it. */
+export interface TwinsProtocol<State = unknown, Message = Tagged>
+  extends Pick<Protocol<State, Message>, 'step' | 'status'> {
+  /** Plain data. A property `config` is shared by all copies, and so is each object with a `kind`. */
+  initialState(config: ReplicaConfig, certificate: CheckpointCertificate): State;
+  sign(message: Message, signer: ReplicaId): Message;
+  /** True for proposals and votes, and false for the messages that change the view. */
+  isOrderMessage(message: Message): boolean;
+  /** Lets the view timeouts expire at the next tick. */
+  expireTimers(state: State): void;
+}
 
 /** By process: the replica id that it uses. */
 export type Identities = readonly ReplicaId[];
 
-type PendingMessage = { readonly from: number; readonly to: number; readonly message: Message };
+type PendingMessage = { readonly from: number; readonly to: number; readonly message: Tagged };
 
 export type Cluster = {
   readonly identities: Identities;
-  readonly cores: readonly Replica[];
+  readonly protocol: TwinsProtocol;
+  /** By process: the state of its replica. */
+  readonly cores: readonly unknown[];
   readonly points: ChainPoint[];
   pending: PendingMessage[];
   /** Decisions of correct replicas, by sequence. */
@@ -30,21 +47,8 @@ export type Cluster = {
 };
 
 const chain = new SimulatedChain();
-const names = new Map<string, Digest>();
 
-const digests = {
-  /** Text, so that equal proposals of different processes have equal digests. */
-  proposal: ({ sequence, references }: Proposal): Digest =>
-    `${sequence} ${references.map(({ digest }) => digest).join(' ') || 'null'}`,
-  viewChange(message: ViewChange): Digest {
-    const text = JSON.stringify(message);
-    const name = names.get(text) ?? `v${names.size}`;
-    names.set(text, name);
-    return name;
-  },
-};
-
-const common: Omit<CoreConfig, 'self' | 'n' | 'f' | 'quorum'> = {
+const common: Omit<ReplicaConfig, 'self' | 'n' | 'f' | 'quorum'> = {
   window: 4,
   checkpointInterval: 2,
   depth: 2,
@@ -55,7 +59,6 @@ const common: Omit<CoreConfig, 'self' | 'n' | 'f' | 'quorum'> = {
   viewTimeoutTicks: 1000,
   paceTicks: 1,
   statusTicks: 1,
-  digests,
 };
 
 function batch(origin: ReplicaId): Reference {
@@ -66,13 +69,18 @@ function batch(origin: ReplicaId): Reference {
  * A cluster in its initial state. Correct replicas have two batches. Each of two twins has one of
  * them, so that they propose different batches as primary.
  */
-export function createCluster(n: number, twins: readonly ReplicaId[]): Cluster {
+export function createCluster(
+  protocol: TwinsProtocol,
+  n: number,
+  twins: readonly ReplicaId[],
+): Cluster {
   const identities = [...Array.from({ length: n }, (_, id) => id), ...twins];
   const certificate = { ...chain.genesis, signatures: [] };
   const cluster: Cluster = {
+    protocol,
     identities,
     cores: identities.map((self) =>
-      initialState({ ...common, ...byzantineFaultModel(n), self }, { certificate }),
+      protocol.initialState({ ...common, ...byzantineFaultModel(n), self }, certificate),
     ),
     points: identities.map(() => chain.genesis),
     pending: [],
@@ -95,15 +103,19 @@ function isTwin({ identities }: Cluster, process: number): boolean {
 }
 
 /** Passes an input to a process and executes the effects. Its messages become pending. */
-export function applyInput(cluster: Cluster, process: number, input: Input): void {
+export function applyInput(cluster: Cluster, process: number, input: Input<Tagged>): void {
   const inputs = [input];
   for (let next = inputs.shift(); next !== undefined; next = inputs.shift()) {
-    for (const effect of step(cluster.cores[process] as Replica, next))
+    for (const effect of cluster.protocol.step(cluster.cores[process], next))
       inputs.push(...applyEffect(cluster, process, effect));
   }
 }
 
-function applyEffect(cluster: Cluster, from: number, effect: Effect): Input[] {
+function applyEffect(
+  cluster: Cluster,
+  from: number,
+  effect: Effect<Tagged, Tagged>,
+): Input<Tagged>[] {
   const self = cluster.identities[from] as ReplicaId;
   switch (effect.kind) {
     case 'send':
@@ -116,7 +128,9 @@ function applyEffect(cluster: Cluster, from: number, effect: Effect): Input[] {
       return [];
     }
     case 'sign':
-      return [{ kind: 'message', from: self, message: { ...effect.message, proof: `${self}` } }];
+      return [
+        { kind: 'message', from: self, message: cluster.protocol.sign(effect.message, self) },
+      ];
     case 'fetch':
       return effect.references.map((reference) => ({ kind: 'ready', reference }));
     case 'decide': {
@@ -145,15 +159,15 @@ function applyEffect(cluster: Cluster, from: number, effect: Effect): Input[] {
 
 /** Certifies the sequences that a quorum has assembled. */
 export function certify(cluster: Cluster): void {
-  const { identities, points, cores } = cluster;
+  const { protocol, identities, points, cores } = cluster;
   const builtSequences = new Map<ReplicaId, number>();
   for (const [process, id] of identities.entries())
     builtSequences.set(
       id,
       Math.max(builtSequences.get(id) ?? 0, (points[process] as ChainPoint).sequence),
     );
-  const quorum = (cores[0] as Replica).quorum;
-  const certified = nthHighest([...builtSequences.values()], quorum);
+  const { quorum } = protocol.status(cores[0]).faultModel;
+  const certified = [...builtSequences.values()].sort((a, b) => b - a)[quorum - 1] as number;
   for (const process of identities.keys())
     applyInput(cluster, process, { kind: 'certified', sequence: certified });
 }

@@ -2,9 +2,8 @@
  * Runs schedules of rounds: all of a given length, or random ones. Equal clusters have the same
  * future, so it is explored only once.
  */
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { Random } from '../consensus/core-simulation/random.ts';
-import { type Cluster, createCluster, type Identities } from './cluster.ts';
+import { type Cluster, createCluster, type Identities, type TwinsProtocol } from './cluster.ts';
 import { clusterHash, deepCopy } from './cluster-copy.ts';
 import { deliveryPattern, playRound, type Round } from './rounds.ts';
 
@@ -25,15 +24,14 @@ export class Explorer {
   /** Rounds that were run: fewer than the schedules contain, because equal clusters are skipped. */
   playedRounds = 0;
 
-  constructor(n: number, twins: readonly number[]) {
-    this.#start = createCluster(n, twins);
-    const { identities } = this.#start;
+  constructor(protocol: TwinsProtocol, n: number, twins: readonly number[]) {
+    this.#start = createCluster(protocol, n, twins);
+    const { identities, cores } = this.#start;
+    const { quorum } = protocol.status(cores[0]).faultModel;
     this.#unpartitioned = 'a'.repeat(identities.length);
     this.#choices = partitions(identities).flatMap((groups): Round[] => [
       { kind: 'votes', groups },
-      ...(canChangeView(identities, groups, byzantineFaultModel(n).quorum)
-        ? [{ kind: 'change', groups } as const]
-        : []),
+      ...(canChangeView(identities, groups, quorum) ? [{ kind: 'change', groups } as const] : []),
     ]);
   }
 

@@ -2,9 +2,12 @@
  * `npm run twins`: runs all schedules of 3 rounds, and 10,000 random ones of 8 rounds, with the
  * first primary, the second one and another replica doubled. `-- --all R` and `-- --random N
  * --rounds R --seed S` run more; `-- --twin T --schedule "…"` repeats the schedule of a failure.
+ * `--protocol` selects one of `protocols.ts`.
  */
+
 import { parseArgs } from 'node:util';
 import { Explorer, parseSchedule } from './explorer.ts';
+import { protocols } from './protocols.ts';
 
 const { values } = parseArgs({
   options: {
@@ -12,10 +15,13 @@ const { values } = parseArgs({
     random: { type: 'string', default: '10000' },
     rounds: { type: 'string', default: '8' },
     seed: { type: 'string', default: '1' },
+    protocol: { type: 'string', default: 'pbft' },
     twin: { type: 'string' },
     schedule: { type: 'string' },
   },
 });
+const protocol = protocols[values.protocol];
+if (protocol === undefined) throw new Error(`there is no protocol "${values.protocol}"`);
 const n = 4;
 const [all, random, rounds, seed] = [values.all, values.random, values.rounds, values.seed].map(
   Number,
@@ -23,7 +29,7 @@ const [all, random, rounds, seed] = [values.all, values.random, values.rounds, v
 const twins = values.twin === undefined ? [0, 1, 2] : [Number(values.twin)];
 
 for (const twin of twins) {
-  const explorer = new Explorer(n, [twin]);
+  const explorer = new Explorer(protocol, n, [twin]);
   if (values.schedule !== undefined) {
     explorer.replay(parseSchedule(values.schedule));
     console.log('no fork, and everything was decided');

@@ -3,15 +3,12 @@
  * are lost. In a `votes` round pending messages are delivered once; in a `change` round the view
  * timeouts expire, and views change.
  */
-import type { Message } from '../../orderer/consensus/pbft/message.ts';
+import type { Tagged } from '../../orderer/consensus/interface.ts';
 import { applyInput, type Cluster, certify } from './cluster.ts';
 
 /** `groups`: a letter per process. Processes with the same letter are connected. */
 export type Round = { readonly kind: 'votes' | 'change'; readonly groups: string };
 
-const orderMessages: readonly Message['kind'][] = ['pre-prepare', 'prepare', 'commit', 'decided'];
-/** More than any timeout. */
-const pastTimeoutTicks = 1e9;
 /** One tick to suspect the primary, and one to request lost data again. */
 const ticksPerChange = 2;
 
@@ -23,16 +20,13 @@ export function playRound(cluster: Cluster, { kind, groups }: Round): void {
   }
   // Pending messages are lost, and have to be sent again.
   cluster.pending = [];
-  for (const core of cluster.cores) {
-    core.timers.noProgress = pastTimeoutTicks;
-    core.timers.viewChange = pastTimeoutTicks;
-  }
+  for (const core of cluster.cores) cluster.protocol.expireTimers(core);
   for (let tick = 0; tick < ticksPerChange; tick++) {
     certify(cluster);
     const connected = cluster.cores.map(() => true);
     for (const process of cluster.cores.keys())
       applyInput(cluster, process, { kind: 'tick', clock: 0, missedTicks: 0, connected });
-    const isControl = (message: Message): boolean => !orderMessages.includes(message.kind);
+    const isControl = (message: Tagged): boolean => !cluster.protocol.isOrderMessage(message);
     while (cluster.pending.some(({ message }) => isControl(message)))
       deliver(cluster, groups, isControl);
   }
@@ -47,7 +41,7 @@ export function deliveryPattern({ pending }: Cluster, groups: string): string {
 function deliver(
   cluster: Cluster,
   groups: string,
-  isDelivered: (message: Message) => boolean,
+  isDelivered: (message: Tagged) => boolean,
 ): void {
   const { pending, identities } = cluster;
   cluster.pending = pending.filter(({ message }) => !isDelivered(message));

@@ -11,7 +11,7 @@ const seedsMax = 8;
 
 for (const [i, attackName] of Object.keys(attacks).entries()) {
   if (i % 3 !== 0) continue;
-  const placements = singleAttackPlacements().filter((placement) =>
+  const placements = singleAttackPlacements('pbft').filter((placement) =>
     placement.startsWith(`${attackName}@`),
   );
   const placement = placements[i % placements.length]!;

@@ -3,9 +3,10 @@
  * that submit at a fixed rate on a good network. All in virtual time, so that the result is the
  * same on every machine.
  */
+
 import { defaultSettings } from '../../../ledger/config/settings.ts';
 import { SimulatedClients } from '../clients.ts';
-import type { AttackName } from '../pbft/attacks.ts';
+import { defaultProtocol } from '../protocols.ts';
 import type { ProfileOverrides } from '../run-profile.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import type { SimulatedOrderer } from '../simulated-orderer.ts';
@@ -50,10 +51,11 @@ export type ServiceQuality = {
 export async function measureService(
   measuredMs: number,
   excludedIds: readonly number[],
-  byzantine: ReadonlyMap<number, AttackName> = new Map(),
+  byzantine: ReadonlyMap<number, string> = new Map(),
+  protocol = defaultProtocol,
 ): Promise<ServiceQuality> {
   const cluster = new SimulatedCluster(1n, {
-    profile: { ...defaultProfile, byzantine, honestMs: warmupMs },
+    profile: { ...defaultProfile, protocol, byzantine, honestMs: warmupMs },
   });
   const { eventQueue, orderers, checker } = cluster;
   const clients = new SimulatedClients(cluster);

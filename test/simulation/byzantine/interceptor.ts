@@ -8,35 +8,8 @@ import type { BulkOperations } from '../../../ledger/bulk/bulk.ts';
 import type { ChannelSettings } from '../../../ledger/config/settings.ts';
 import type { Signer } from '../../../ledger/crypto/crypto.ts';
 import type { CodecContext } from '../../../orderer/consensus/interface.ts';
-import type {
-  Checkpoint,
-  Commit,
-  NewView,
-  PrePrepare,
-  Prepare,
-  ViewChange,
-} from '../../../orderer/consensus/pbft/message.ts';
-import { primaryOf, type Replica } from '../../../orderer/consensus/pbft/state.ts';
-import { timeoutTicks } from '../../../orderer/consensus/pbft/suspicion.ts';
-import {
-  decodeFrame,
-  encodeFrame,
-  type FrameMessage,
-} from '../../../orderer/consensus/pbft/wire/codec.ts';
-import {
-  decodePrePrepare,
-  encodePrePrepare,
-} from '../../../orderer/consensus/pbft/wire/proposals.ts';
-import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
-import type { Digest, Proposal, View } from '../../../orderer/consensus/types.ts';
-import { toHex } from '../../../orderer/encoding/bytes.ts';
+import type { Digest } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
-import {
-  decodeRegister,
-  encodeRegister,
-  type Register,
-  registerIndex,
-} from '../../support/pbft.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 
 /** One message from one orderer to another. */
@@ -63,7 +36,8 @@ export interface Interceptor {
  */
 export type AttackHooks = Partial<Interceptor>;
 
-export type AttackSetup = {
+/** `State`: that of a replica of the protocol. */
+export type AttackSetup<State = unknown> = {
   readonly self: PeerId;
   readonly context: CodecContext;
   readonly settings: ChannelSettings;
@@ -72,7 +46,7 @@ export type AttackSetup = {
   readonly random: SeededRandom;
   readonly coalition: Coalition;
   /** State of its own replica; undefined while the process is down. */
-  readonly getReplica: () => Readonly<Replica> | undefined;
+  readonly getReplica: () => Readonly<State> | undefined;
   /** Sends a message that its channel did not send. */
   readonly send: (to: PeerId, message: WireMessage) => void;
   /** Virtual time, ms. */
@@ -82,7 +56,7 @@ export type AttackSetup = {
   readonly restartWithAmnesia: () => void;
 };
 
-export type Attack = (setup: AttackSetup) => AttackHooks;
+export type Attack<State = unknown> = (setup: AttackSetup<State>) => AttackHooks;
 
 /** State that all Byzantine orderers of a run share. */
 export class Coalition {
@@ -116,70 +90,25 @@ export function correctPeers(setup: AttackSetup): PeerId[] {
   return otherPeers(setup).filter((peer) => !setup.coalition.members.has(peer));
 }
 
-/** True if this orderer is the primary of an active view. */
-export function isActivePrimary({ self, getReplica }: AttackSetup): boolean {
-  const replica = getReplica();
-  if (replica === undefined || replica.view !== replica.requestedView) return false;
-  return primaryOf(replica, replica.view) === self;
-}
-
-/** Time after which peers suspect a primary, as estimated by its own replica. */
-export function viewTimeoutMs({ getReplica }: AttackSetup): number {
-  const replica = getReplica();
-  return replica === undefined ? 0 : 10 * timeoutTicks(replica);
-}
-
-// Well-formed and signed messages.
-
-export function encodeVote({ context }: AttackSetup, vote: Register): WireMessage {
+/** Combines a strategy with what all Byzantine orderers do. Until `honestMs` nothing is changed. */
+export function createInterceptor<State>(
+  attack: Attack<State>,
+  conspire: (setup: AttackSetup<State>, to: PeerId, message: WireMessage) => WireMessage,
+  setup: AttackSetup<State>,
+  honestMs: number,
+): Interceptor {
+  const hooks = attack(setup);
+  const isStillHonest = (): boolean => setup.now() < honestMs;
   return {
-    lane: 'register',
-    register: registerIndex(context.window, vote),
-    bytes: encodeRegister(vote),
+    transformSent(to, message) {
+      if (isStillHonest()) return [message];
+      const rewritten = conspire(setup, to, message);
+      return hooks.transformSent?.(to, rewritten) ?? [rewritten];
+    },
+    shouldDeliver: (from, message) =>
+      isStillHonest() || (hooks.shouldDeliver?.(from, message) ?? true),
+    tick() {
+      if (!isStillHonest()) hooks.tick?.();
+    },
   };
-}
-
-export function decodeVote(
-  { context }: AttackSetup,
-  message: WireMessage,
-): Prepare | Commit | undefined {
-  const vote =
-    message.lane === 'register'
-      ? decodeRegister(context.window, message.register, message.bytes)
-      : undefined;
-  return vote?.kind === 'attest' ? undefined : vote;
-}
-
-export function encodeProposal(view: View, proposal: Proposal): WireMessage {
-  const prePrepare = { kind: 'pre-prepare', view, proposal, digest: '' } as const;
-  return { lane: 'proposal', bytes: encodePrePrepare(prePrepare) };
-}
-
-export function decodeProposal(
-  { context }: AttackSetup,
-  message: WireMessage,
-): PrePrepare | undefined {
-  return message.lane === 'proposal' ? decodePrePrepare(context, message.bytes) : undefined;
-}
-
-export function encodeControlMessage(message: FrameMessage): WireMessage {
-  return { lane: 'frame', ...encodeFrame(message) };
-}
-
-export function decodeControlMessage(
-  { context }: AttackSetup,
-  message: WireMessage,
-): FrameMessage | undefined {
-  return message.lane === 'frame' ? decodeFrame(context, message.kind, message.bytes) : undefined;
-}
-
-/** Signs with its own key. Signatures for other replicas are not valid. */
-export function encodeSigned(
-  { context, signer }: Pick<AttackSetup, 'context' | 'signer'>,
-  message: Checkpoint | ViewChange | NewView,
-): WireMessage {
-  return encodeControlMessage({
-    ...message,
-    proof: toHex(signer.sign(signedBody(context, message))),
-  });
 }

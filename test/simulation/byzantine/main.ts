@@ -2,12 +2,13 @@
  * `npm run byzantine` runs every Byzantine strategy in every role and prints one table row for
  * each. `--runs N` sets the number of runs of each, `--from SEED` the first seed, `--pairs N` adds
  * pairs of strategies, `--only B5,B6` selects strategies, `--costs` adds what each costs clients.
- * The older names `npm run liars` and `--worlds` still work.
+ * `--protocol` selects the protocol. The older names `npm run liars` and `--worlds` still work.
  */
+
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { printResult } from '../batch-run.ts';
-import { type AttackName, attacks } from '../pbft/attacks.ts';
+import { printResult, replayArgumentsOf } from '../batch-run.ts';
+import { defaultProtocol, protocolOf } from '../protocols.ts';
 import { createCase } from '../regression-case.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import type { RunResult } from '../simulate.ts';
@@ -15,10 +16,24 @@ import { WorkerPool } from '../worker-pool.ts';
 import { measureService } from './impact.ts';
 import { attacksByOrderer, type Placement, singleAttackPlacements } from './placement.ts';
 
+const { values } = parseArgs({
+  options: {
+    runs: { type: 'string' },
+    worlds: { type: 'string', default: '1' },
+    from: { type: 'string', default: '1' },
+    pairs: { type: 'string', default: '0' },
+    protocol: { type: 'string', default: defaultProtocol },
+    only: { type: 'string' },
+    costs: { type: 'boolean', default: false },
+  },
+});
+const { protocol } = values;
+const { attacks } = protocolOf(protocol);
+
 const measuredMs = 2000;
 const extraSeedsMax = 30;
 
-/** Pairs that attack different parts of the protocol at once, such as views, votes and blocks. */
+/** Pairs that attack different parts of PBFT at once, such as views, votes and blocks. */
 const fixedPairs: readonly Placement[] = [
   'B1@primary+B20@backup',
   'B5@primary+B31@backup',
@@ -32,16 +47,16 @@ const fixedPairs: readonly Placement[] = [
  */
 function drawPairs(count: number): Placement[] {
   const random = new SeededRandom(1n, 'pairs');
-  const names = Object.keys(attacks) as AttackName[];
-  const placeRandomly = (name: AttackName): Placement =>
-    `${name}@${random.pick<string>(attacks[name].roles)}`;
+  const names = Object.keys(attacks);
+  const placeRandomly = (name: string): Placement =>
+    `${name}@${random.pick<string>(attacks[name]!.roles)}`;
   const allPairs = names.flatMap((one, i) =>
     names.slice(i + 1).map((other) => ({ one, other, sortKey: random.next() })),
   );
   const drawnPairs = allPairs
     .sort((a, b) => a.sortKey - b.sortKey)
     .map(({ one, other }): Placement => `${placeRandomly(one)}+${placeRandomly(other)}`);
-  return [...fixedPairs, ...drawnPairs].slice(0, count);
+  return [...(protocol === 'pbft' ? fixedPairs : []), ...drawnPairs].slice(0, count);
 }
 
 /**
@@ -52,25 +67,15 @@ async function formatImpact(placement: Placement): Promise<string> {
   const byzantine = attacksByOrderer(placement);
   const excludedIds = [...byzantine.keys()];
   const [baseline, attacked] = [
-    await measureService(measuredMs, excludedIds),
-    await measureService(measuredMs, excludedIds, byzantine),
+    await measureService(measuredMs, excludedIds, undefined, protocol),
+    await measureService(measuredMs, excludedIds, byzantine, protocol),
   ];
   const servedPercent = Math.round((100 * attacked.envelopes) / baseline.envelopes);
   return ` ${servedPercent} % | ${Math.round(attacked.longestWaitMs)} ms | ${attacked.views} |`;
 }
 
-const { values } = parseArgs({
-  options: {
-    runs: { type: 'string' },
-    worlds: { type: 'string', default: '1' },
-    from: { type: 'string', default: '1' },
-    pairs: { type: 'string', default: '0' },
-    only: { type: 'string' },
-    costs: { type: 'boolean', default: false },
-  },
-});
 const onlyNames = values.only?.split(',');
-const placements = [...singleAttackPlacements(), ...drawPairs(Number(values.pairs))].filter(
+const placements = [...singleAttackPlacements(protocol), ...drawPairs(Number(values.pairs))].filter(
   (placement) =>
     onlyNames?.some((attackName) => placement.split(/[@+]/).includes(attackName)) ?? true,
 );
@@ -86,7 +91,7 @@ const hasAttacked = ({ enabledEvents, eventCounts }: RunResult): boolean =>
  */
 async function runPlacement(placement: Placement): Promise<RunResult[]> {
   const runSeed = (i: number): Promise<RunResult> =>
-    workers.run(createCase(firstSeed + BigInt(i), placement));
+    workers.run(createCase(firstSeed + BigInt(i), placement, protocol));
   const results = await Promise.all(
     Array.from({ length: seedsPerPlacement }, (_, i) => runSeed(i)),
   );
@@ -111,7 +116,7 @@ for (const { placement, pendingResults } of pendingRuns) {
     `| ${placement} | ${results.length} | ${attackedRuns} | ${failed.length} |${impactColumns}`,
   );
   for (const result of failed)
-    printResult(result, `--seed ${result.seed} --byzantine ${placement}`);
+    printResult(result, replayArgumentsOf({ kind: placement, seed: result.seed, protocol }));
   hasPassed &&= failed.length === 0 && attackedRuns > 0;
 }
 workers.close();

@@ -1,17 +1,12 @@
 /**
- * All Byzantine strategies that orderers must withstand, by permanent ID: B for what one replica
+ * The Byzantine strategies that orderers with PBFT must withstand, by permanent ID: B for what one replica
  * does, S for what a primary and an origin do together. `test/ids.tsv` lists them. `roles`: the
  * roles at the start of a run in which the strategy makes a difference.
  */
 
-import {
-  type Attack,
-  type AttackSetup,
-  decodeVote,
-  encodeVote,
-  type Interceptor,
-} from '../byzantine/interceptor.ts';
-import type { FaultRates } from '../faults.ts';
+import type { PeerId } from '../../../orderer/transport/transport.ts';
+import type { WireMessage } from '../byzantine/interceptor.ts';
+import { type AttackPlan, roles } from '../simulated-protocol.ts';
 import {
   claimWithheldPrepared,
   corruptBatchSignatures,
@@ -29,6 +24,7 @@ import {
   sendInvalidSignatures,
   sendOffByOneNumbers,
 } from './malformed-messages.ts';
+import { type AttackSetup, decodeVote, encodeVote } from './messages.ts';
 import {
   delayProposals,
   equivocateProposals,
@@ -58,21 +54,6 @@ import {
   voteForMinority,
   withholdBlockSignatures,
 } from './votes.ts';
-
-/**
- * Roles of an orderer at the start of a run: primary of view 0, primary of view 1, or later ones.
- */
-export const roles = ['primary', 'next', 'backup', 'origin'] as const;
-export type Role = (typeof roles)[number];
-
-export type AttackPlan = {
-  readonly attack: Attack;
-  readonly roles: readonly Role[];
-  /** Faults without which the strategy would find no opportunity. */
-  readonly faultRates?: FaultRates;
-  /** Ticks between two proposals of its own channel, unless no sequence is in flight. */
-  readonly paceTicks?: number;
-};
 
 const laggingPeers = { lostLedger: 0.6 };
 const viewChanges = { freeze: 0.15 };
@@ -126,34 +107,11 @@ export const attacks = {
   S1: { attack: equivocateBatches, roles: ['primary', 'origin'] },
   S4: { attack: withholdPayload, roles: ['primary', 'origin'] },
 } as const satisfies Readonly<Record<string, AttackPlan>>;
-export type AttackName = keyof typeof attacks;
 
-/**
- * Combines a strategy with the behaviour of all Byzantine orderers: their votes support the
- * proposal that another one forged for the receiver. Until `honestMs` nothing is changed.
- */
-export function createInterceptor(
-  attack: Attack,
-  setup: AttackSetup,
-  honestMs: number,
-): Interceptor {
-  const hooks = attack(setup);
-  const isStillHonest = (): boolean => setup.now() < honestMs;
-  return {
-    transformSent(to, message) {
-      if (isStillHonest()) return [message];
-      const originalVote = decodeVote(setup, message);
-      const digest = originalVote && setup.coalition.digestFor(to, originalVote.digest);
-      const rewritten =
-        digest === originalVote?.digest
-          ? message
-          : encodeVote(setup, { ...originalVote!, digest: digest! });
-      return hooks.transformSent?.(to, rewritten) ?? [rewritten];
-    },
-    shouldDeliver: (from, message) =>
-      isStillHonest() || (hooks.shouldDeliver?.(from, message) ?? true),
-    tick() {
-      if (!isStillHonest()) hooks.tick?.();
-    },
-  };
+/** The votes of a Byzantine orderer support the proposal that another one forged for the receiver. */
+export function supportForgery(setup: AttackSetup, to: PeerId, message: WireMessage): WireMessage {
+  const vote = decodeVote(setup, message);
+  if (vote === undefined) return message;
+  const digest = setup.coalition.digestFor(to, vote.digest);
+  return digest === vote.digest ? message : encodeVote(setup, { ...vote, digest });
 }

@@ -7,16 +7,18 @@ import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { envelopesOffset, signatureOf } from '../../../orderer/payload/batch.ts';
 import {
   type AttackHooks,
-  type AttackSetup,
   correctPeers,
-  encodeProposal,
-  encodeVote,
-  isActivePrimary,
   otherPeers,
-  viewTimeoutMs,
   type WireMessage,
 } from '../byzantine/interceptor.ts';
 import { type PayloadMessage, resealBatch } from './forged-ids.ts';
+import {
+  type AttackSetup,
+  encodeProposal,
+  encodeVote,
+  isActivePrimary,
+  viewTimeoutMs,
+} from './messages.ts';
 import { forgeProposals } from './proposals.ts';
 import { withholdPayload } from './selective-sending.ts';
 import { forgeViewChanges } from './view-changes.ts';

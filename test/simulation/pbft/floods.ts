@@ -1,18 +1,16 @@
 /** Attacks by volume: valid messages that are all different and useless. */
 import type { Proposal } from '../../../orderer/consensus/types.ts';
 import { frameBytesMax } from '../../../orderer/transport/frames.ts';
+import { type AttackHooks, otherPeers, type WireMessage } from '../byzantine/interceptor.ts';
+import { resealBatch } from './forged-ids.ts';
 import {
-  type AttackHooks,
   type AttackSetup,
   decodeProposal,
   encodeControlMessage,
   encodeProposal,
   encodeSigned,
   encodeVote,
-  otherPeers,
-  type WireMessage,
-} from '../byzantine/interceptor.ts';
-import { resealBatch } from './forged-ids.ts';
+} from './messages.ts';
 
 const messagesPerTick = 20;
 

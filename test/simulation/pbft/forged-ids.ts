@@ -7,17 +7,15 @@ import { signatureFrame } from '../../../orderer/blocks/certifier.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { type Batch, type BatchHeader, sealBatch } from '../../../orderer/payload/batch.ts';
+import { type AttackHooks, otherPeers, type WireMessage } from '../byzantine/interceptor.ts';
 import {
-  type AttackHooks,
   type AttackSetup,
   decodeControlMessage,
   decodeProposal,
   encodeControlMessage,
   encodeProposal,
   encodeSigned,
-  otherPeers,
-  type WireMessage,
-} from '../byzantine/interceptor.ts';
+} from './messages.ts';
 
 export type PayloadMessage = Extract<WireMessage, { lane: 'payload' }>;
 

@@ -6,16 +6,14 @@ import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.ts';
 import type { Proposal, Reference } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
+import { type AttackHooks, correctPeers, otherPeers } from '../byzantine/interceptor.ts';
 import {
-  type AttackHooks,
   type AttackSetup,
-  correctPeers,
   decodeProposal,
   encodeProposal,
   isActivePrimary,
-  otherPeers,
   viewTimeoutMs,
-} from '../byzantine/interceptor.ts';
+} from './messages.ts';
 
 /**
  * Replaces proposals of its channel by those that `forge` returns. Votes of all Byzantine orderers

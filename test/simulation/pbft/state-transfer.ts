@@ -6,14 +6,13 @@ import {
 } from '../../../orderer/catch-up/peer-source.ts';
 import type { Checkpoint } from '../../../orderer/consensus/pbft/message.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
+import type { AttackHooks, WireMessage } from '../byzantine/interceptor.ts';
 import {
-  type AttackHooks,
   type AttackSetup,
   decodeControlMessage,
   encodeControlMessage,
   encodeSigned,
-  type WireMessage,
-} from '../byzantine/interceptor.ts';
+} from './messages.ts';
 
 /** Sends checkpoints with a wrong state, a wrong sequence, or invalid signatures. */
 export function forgeCheckpoints(setup: AttackSetup): AttackHooks {

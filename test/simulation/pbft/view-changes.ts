@@ -14,15 +14,13 @@ import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.t
 import { viewChangeDigest } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
 import type { Digest } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
+import { type AttackHooks, otherPeers, type WireMessage } from '../byzantine/interceptor.ts';
 import {
-  type AttackHooks,
   type AttackSetup,
   decodeControlMessage,
   encodeControlMessage,
   encodeSigned,
-  otherPeers,
-  type WireMessage,
-} from '../byzantine/interceptor.ts';
+} from './messages.ts';
 
 /** Replaces the view-changes of its channel by those that `forge` returns. */
 export function forgeViewChanges(

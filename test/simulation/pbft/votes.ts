@@ -7,13 +7,8 @@ import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.t
 import type { Digest } from '../../../orderer/consensus/types.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
-import {
-  type AttackHooks,
-  type AttackSetup,
-  decodeVote,
-  encodeVote,
-  viewTimeoutMs,
-} from '../byzantine/interceptor.ts';
+import type { AttackHooks } from '../byzantine/interceptor.ts';
+import { type AttackSetup, decodeVote, encodeVote, viewTimeoutMs } from './messages.ts';
 
 type Vote = Prepare | Commit;
 

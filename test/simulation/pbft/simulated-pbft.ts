@@ -1,0 +1,21 @@
+/** PBFT in the simulator. */
+import { pbft } from '../../../orderer/consensus/pbft/pbft.ts';
+import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
+import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import type { SimulatedProtocol } from '../simulated-protocol.ts';
+import { attacks, supportForgery } from './attacks.ts';
+import { PbftVoteChecker } from './vote-checker.ts';
+
+export const simulatedPbft: SimulatedProtocol = {
+  protocol: pbft,
+  createVoteChecker: (context) => new PbftVoteChecker(context),
+  attacks,
+  conspire: supportForgery,
+  frameEvents: new Map([
+    [pbftFrameKinds.viewChange, 'view-change sent'],
+    [pbftFrameKinds.newView, 'new-view sent'],
+    [pbftFrameKinds.proposalResponse, 'proposal fetched'],
+    [pbftFrameKinds.decided, 'decision sent'],
+  ]),
+  ticksOf: ({ ticks }: Replica) => ticks,
+};
