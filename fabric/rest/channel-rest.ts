@@ -6,8 +6,8 @@ import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buildServer } from '../../api/rest/server.ts';
 import { type ApiDependencies, createApiPort } from '../../orderer/api-adapter/api-adapter.ts';
+import { createClientRules } from '../channels/client-rules.ts';
 import type { RestOptions } from '../channels/thread-messages.ts';
-import { createClientRules } from './client-rules.ts';
 
 export type ChannelRest = {
   /** The path of the socket, valid in this process only. */

@@ -14,7 +14,7 @@ import {
 } from '../../ledger/envelope.ts';
 import { type FabricConfig, readFabricConfig } from '../../ledger/fabric/config.ts';
 import type { ClientRules, Refusal } from '../../orderer/api-adapter/client-check.ts';
-import { hasExpired, isInMaintenance } from '../channels/envelope-filters.ts';
+import { hasExpired, isInMaintenance } from './envelope-filters.ts';
 
 const refusals = {
   config: {

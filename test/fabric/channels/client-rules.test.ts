@@ -1,6 +1,6 @@
 import t from 'tap';
 import type { ItemResult, ListResult } from '../../../api/port.ts';
-import { createClientRules } from '../../../fabric/rest/client-rules.ts';
+import { createClientRules } from '../../../fabric/channels/client-rules.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import {
