@@ -71,6 +71,8 @@ export type SubmitOptions = {
   readonly wait: TransactionStage;
   readonly timeoutMs: number;
   readonly signal?: CancelSignal;
+  /** False if `item` is called only for a list with rejected envelopes. Default: true. */
+  readonly needsItems?: boolean;
 };
 
 export type TransactionStatus = {
@@ -235,8 +237,6 @@ export interface ChannelPort {
   writersAt(number: BlockNumber): 'listed' | 'anyone';
   /** The record of a block, from the ledger's database. The block itself is not read. */
   record(number: BlockNumber): Promise<RecordResult>;
-  /** Consecutive records: at most `countMax`, ending before one that is missing or damaged. */
-  records(from: BlockNumber, countMax: number): Promise<readonly BlockRecord[]>;
   findBlockNumber(hash: Digest): Promise<BlockNumber | undefined>;
   /** The first stored block whose ledger time is `timeMs` or later; undefined if there is none yet. */
   findBlockByTime(timeMs: number): Promise<BlockNumber | undefined>;
@@ -337,5 +337,4 @@ export interface Port {
    * ready if all pass.
    */
   checks(channel?: ChannelId): readonly Check[];
-  metrics?(): unknown;
 }

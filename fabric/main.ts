@@ -5,7 +5,6 @@
 import type { Socket } from 'node:net';
 import { MetricRegistry } from '../orderer/host/operations/metric-registry.ts';
 import { runProcess } from '../orderer/host/process.ts';
-import type { LogLevel } from '../orderer/observability/log.ts';
 import { describeError, LogOutput } from '../orderer/observability/log-output.ts';
 import { SharedPorts } from '../orderer/transport/shared-port.ts';
 import { openRegistrar } from './channels/registrar.ts';
@@ -25,11 +24,11 @@ Commands:
 Settings: orderer.yaml in FABRIC_CFG_PATH, and ORDERER_* environment variables.
 `;
 
-/** Opens the channels of the ledger folder, each with a thread of its own. */
-function channelOpener(logLevel: LogLevel): OpenChannels {
+/** Opens the channels of the ledger folder, with the port that they share. */
+function channelOpener(hasDebugLog: boolean): OpenChannels {
   return async (options) => {
     const ports = new SharedPorts();
-    const registrar = await openRegistrar({ ...options, logLevel, ports });
+    const registrar = await openRegistrar({ ...options, hasDebugLog, ports });
     return Object.assign(registrar, {
       createPort: (onClient: (socket: Socket) => void, timeoutMs: number) =>
         ports.createServer(onClient, timeoutMs),
@@ -53,7 +52,7 @@ function start() {
   const starting = startOrderer({
     settings,
     readSettings: (previous) => readOrdererSettings(settings.file, process.env, previous).host,
-    openChannels: channelOpener(levels.isEnabled('orderer.consensus', 'debug') ? 'debug' : 'info'),
+    openChannels: channelOpener(levels.isEnabled('orderer.consensus', 'debug')),
     logs,
     levels,
     metrics,

@@ -1,8 +1,9 @@
 /** Connects the settings, the channels and the servers of an orderer. `main.ts` runs it as a process. */
-import type { Server as HttpServer } from 'node:http';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { hostname } from 'node:os';
+import type { Port } from '../api/port.ts';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
+import { buildApiServer } from '../orderer/host/api-servers.ts';
 import { Host } from '../orderer/host/host.ts';
 import { listen } from '../orderer/host/listen.ts';
 import { channelMetrics } from '../orderer/host/operations/host-metrics.ts';
@@ -11,9 +12,10 @@ import { MetricRegistry } from '../orderer/host/operations/metric-registry.ts';
 import type { RunningOrderer } from '../orderer/host/process.ts';
 import type { Log } from '../orderer/observability/log.ts';
 import type { HostSettings } from '../orderer/settings/host-settings.ts';
-import type { LocalIdentity, Registrar } from './channels/channel.ts';
+import type { Channel, LocalIdentity, Registrar } from './channels/channel.ts';
 import { submitConfigUpdate } from './channels/config-update.ts';
-import type { Credentials, RestOptions } from './channels/thread-messages.ts';
+import type { Credentials } from './channels/own-credentials.ts';
+import type { RegistrarOptions } from './channels/registrar.ts';
 import { createGrpcServer, type GrpcServer } from './grpc/server.ts';
 import { addChannelMetrics, addDurations, addStorageTimes } from './operations/channel-metrics.ts';
 import type { LogLevels } from './operations/log-levels.ts';
@@ -22,7 +24,6 @@ import { createFabricOperations } from './operations/routes.ts';
 import { startStatsd } from './operations/statsd.ts';
 import type { Version } from './operations/version.ts';
 import { createParticipationServer } from './participation/participation-server.ts';
-import { createRestServer } from './rest/rest-server.ts';
 import type { OrdererSettings } from './settings/orderer-settings.ts';
 import type { Address } from './settings/settings-file.ts';
 import { spellKey } from './settings/verbatim-settings.ts';
@@ -34,26 +35,15 @@ export interface OrdererChannels extends Registrar {
   createPort(onClient: (socket: Socket) => void, timeoutMs: number): Server;
   /** Adds renewed credentials. The previous ones stay valid in configs that list them. */
   addCredentials(credentials: Credentials<LocalIdentity>): Promise<void>;
-  /** The Unix socket of a channel's REST interface; undefined while the channel does not run. */
-  openRest(channel: string, options: RestOptions): Promise<string | undefined>;
+  /** As `channels`, with the failed ones whose config cannot be read. */
+  readonly joined: readonly Channel[];
+  /** For the REST interface. */
+  readonly port: Port;
   close(): Promise<void>;
 }
 
 export type OpenChannels = (
-  options: Credentials<LocalIdentity> & {
-    readonly settings: HostSettings;
-    /** Holds the ledgers. */
-    readonly folder: string;
-    /** A channel refuses envelopes when it could order none for this long. */
-    readonly standstillMs: number;
-    /** True if envelopes wait for `BatchTimeout` or a full batch. */
-    readonly honoursBatchTimeout: boolean;
-    readonly log: Log;
-    readonly logs: (component: string) => Log;
-    /** Blocks of a channel are on disk, after as many seconds since their certificate. */
-    readonly onStored: (channel: string, seconds: readonly number[]) => void;
-    readonly onDurations: ReturnType<typeof addDurations>;
-  },
+  options: Required<Omit<RegistrarOptions, 'ports' | 'hasDebugLog'>>,
 ) => Promise<OrdererChannels>;
 
 export type OrdererOptions = {
@@ -133,7 +123,7 @@ async function open(
     levels,
     version,
     hasMetrics: settings.hasMetrics,
-    channels: () => serving?.channels,
+    channels: () => serving?.joined,
     standstillMs: settings.standstillMs,
   });
   closers.push(() => closeHttpServer(operationsServer));
@@ -143,16 +133,14 @@ async function open(
     'Operations.ListenAddress',
   );
 
-  // Closed after the channels, which tell the clients of streams where to continue.
-  let restServer: HttpServer | undefined;
-  closers.push(async () => {
-    if (restServer !== undefined) await closeHttpServer(restServer);
-  });
   const registrar = await openChannels({
     settings: settings.host,
     folder: settings.ledgerFolder,
     standstillMs: settings.standstillMs,
     honoursBatchTimeout: settings.honoursBatchTimeout,
+    hasExpirationChecks: general.hasExpirationChecks,
+    version: version.version,
+    localStatus: () => host.status(),
     identity,
     clientTls: credentials.clientTls,
     log: logs('orderer.consensus'),
@@ -162,7 +150,7 @@ async function open(
   });
   closers.push(() => registrar.close());
   addChannelMetrics(metrics, registrar);
-  metrics.add(() => channelMetrics(registrar.channels));
+  metrics.add(() => channelMetrics(registrar.joined));
   if (settings.statsd !== undefined) {
     closers.push(addCollectionCount(metrics));
     closers.push(startStatsd(metrics, settings.statsd, logs('orderer.operations')));
@@ -212,15 +200,13 @@ async function open(
   let restAddress: AddressInfo | undefined;
   if (settings.rest !== undefined) {
     const { listen: address } = settings.rest;
-    restServer = createRestServer({
-      registrar,
-      version: version.version,
-      browsers: { names: [address.host, hostname()], hosts: settings.host.api.hosts },
-      hasExpirationChecks,
-      getTls: credentials.ofHttpServer('rest', logs('orderer.rest')),
-      log: logs('orderer.rest'),
-    });
-    restAddress = await listenAt(restServer, address, 'Verbatim.ListenAddress');
+    const restLog = logs('orderer.rest');
+    const getTls = credentials.ofHttpServer('rest', restLog);
+    const rest = buildApiServer(registrar.port, [address.host], { host, getTls, log: restLog });
+    // fastify ends the streams and waits, but closes only a server that it has made listen.
+    closers.push(() => rest.close().then(() => closeHttpServer(rest.server)));
+    await rest.ready();
+    restAddress = await listenAt(rest.server, address, 'Verbatim.ListenAddress');
   }
 
   const openPort = (address: Address, key: string, server: GrpcServer): Promise<AddressInfo> => {

@@ -36,7 +36,7 @@ type Request = {
   readonly client: Client;
   readonly api: Pick<Api, 'crypto' | 'limits'>;
 };
-type Options = Required<SubmitOptions>;
+type Options = Required<Omit<SubmitOptions, 'needsItems'>>;
 /** `index`: in the array of the request. */
 type Item = { readonly index: number; readonly data: Uint8Array; readonly nonce: Uint8Array };
 type Outcome = ItemResult | Problem;

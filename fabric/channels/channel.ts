@@ -1,13 +1,15 @@
 /**
- * The channels of an orderer, as the services in `fabric/` see them. Each channel runs in a thread
- * of its own (`channel-thread.ts`).
+ * The channels of an orderer, as the services in `fabric/` see them. `fabric-channel.ts` and
+ * `registrar.ts` implement them with the channels of the host (`orderer/host/channels/`).
  */
 
 import type { KeyObject } from 'node:crypto';
-import type { Check } from '../../api/port.ts';
+import type { ChannelStatus } from '../../api/port.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { BlockNumber, ChannelId } from '../../ledger/types.ts';
+import type { ChannelHealth } from '../../orderer/host/channels/channel-health.ts';
+import type { Metric } from '../../orderer/observability/metric.ts';
 import type { RestartAnswer, RestartStep } from './restart-steps.ts';
 
 export type OrderResult =
@@ -43,21 +45,11 @@ export type ConsenterStatus = {
   readonly active: readonly boolean[];
 };
 
-/** Whether a channel can order at this orderer. */
-export type ChannelHealth = {
-  /** The channel is ready if all pass. */
-  readonly checks: readonly Check[];
-  /** For how long a check has failed and no block has been added; 0 if the channel is ready. */
-  readonly standstillMs: number;
-  /** True after a start, while blocks that were certified before may be missing from `height`. */
-  readonly isRebuilding: boolean;
-};
-
 export interface Channel {
   readonly name: ChannelId;
   /** Followers copy blocks and order nothing. */
   readonly relation: 'consenter' | 'follower';
-  readonly status: 'active' | 'onboarding' | 'inactive' | 'failed';
+  readonly status: ChannelStatus;
   /** Number of certified blocks here. A config block counts once its config is in force. */
   readonly height: number;
   readonly consenters: ConsenterStatus;
@@ -78,6 +70,7 @@ export interface Channel {
    * `bytesMax`, or before one that is missing.
    */
   blocks(from: BlockNumber, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]>;
+  metrics(): Promise<readonly Metric[]>;
   /** One step of a restart by the operator. */
   restart(step: RestartStep): Promise<RestartAnswer>;
   /** Calls back after each certified block. Returns the unsubscribe function. */
@@ -94,16 +87,6 @@ export function isRaft({ config }: Pick<Channel, 'config'>): boolean {
  */
 export function isLeaderless(channel: Channel): boolean {
   return channel.consenters.hasLostLeader && isRaft(channel);
-}
-
-/** Why a channel was not joined or removed. The participation API has a status for each. */
-export class ParticipationError extends Error {
-  readonly kind: 'exists' | 'missing' | 'pending-removal' | 'invalid' | 'failed';
-
-  constructor(kind: ParticipationError['kind'], message: string) {
-    super(message);
-    this.kind = kind;
-  }
 }
 
 export interface Registrar {

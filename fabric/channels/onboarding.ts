@@ -13,6 +13,8 @@ import { empty } from '../../ledger/protobuf.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
+import { genesisFile } from '../../orderer/host/channels/channel-folders.ts';
+import { smallJournal } from '../../orderer/host/channels/open-storage.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
 import { sharedBlockVerifier } from '../../orderer/verification/block-verifier-pool.ts';
 import {
@@ -23,16 +25,10 @@ import {
   trySources,
 } from './chain-download.ts';
 import type { ChainHashes } from './chain-hashes.ts';
-import { genesisFile, joinFile, journalOwner } from './channel-folder.ts';
+import { joinFile, journalOwner } from './channel-folder.ts';
 import { isOwnBlock } from './takeover.ts';
 
 const hashesFile = 'join.hashes';
-
-/** The config block with which this orderer joined; undefined if the ledger contains it. */
-export async function readJoinBlock(folder: string): Promise<Uint8Array | undefined> {
-  const file = join(folder, joinFile);
-  return existsSync(file) ? readFile(file) : undefined;
-}
 
 export type OnboardingOptions = CopyContext & {
   /** The channel's folder. */
@@ -77,7 +73,7 @@ export async function copyChain(options: OnboardingOptions): Promise<void> {
       // Followers, and consenters that this config adds, get an empty journal. Earlier consenters
       // have lost theirs, and must not vote in this epoch. An interrupted call may have created it.
       if ((wasOrderedByOthers || isNew) && !existsSync(journal.path))
-        await createJournal({ folder: journal, orderer: journalOwner, genesis });
+        await createJournal({ folder: journal, orderer: journalOwner, genesis, ...smallJournal });
     } finally {
       await hashes.close();
     }

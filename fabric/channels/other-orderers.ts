@@ -6,23 +6,16 @@ import { fromUtf8 } from '../../ledger/protobuf.ts';
 import type { ChannelConnections } from '../../orderer/host/open-channel.ts';
 import { joinAddress } from '../../orderer/transport/listen-addresses.ts';
 import { DeliverClient } from '../grpc/deliver-client.ts';
-import type { LocalIdentity } from './channel.ts';
-import type { Credentials } from './thread-messages.ts';
+import type { OwnCredentials } from './own-credentials.ts';
 
 export class OtherOrderers {
-  readonly #credentials: () => Credentials<LocalIdentity>;
-  readonly #isSelf: (consenter: { readonly identity: string }) => boolean;
+  readonly #credentials: OwnCredentials;
   #config: FabricConfig;
 
   /** `configBlock`: the newest one that is known. */
-  constructor(
-    configBlock: Uint8Array,
-    credentials: () => Credentials<LocalIdentity>,
-    isSelf: (consenter: { readonly identity: string }) => boolean,
-  ) {
+  constructor(configBlock: Uint8Array, credentials: OwnCredentials) {
     this.#config = fabricConfigOfBlock(fastestCrypto, configBlock);
     this.#credentials = credentials;
-    this.#isSelf = isSelf;
   }
 
   get config(): FabricConfig {
@@ -37,7 +30,7 @@ export class OtherOrderers {
 
   /** Addresses of all other orderers. */
   get addresses(): readonly string[] {
-    const own = this.#config.consenters.filter(this.#isSelf).map(joinAddress);
+    const own = this.#config.consenters.filter(this.#credentials.isSelf).map(joinAddress);
     const consenters = this.#config.consenters.map(joinAddress);
     const endpoints = this.#config.ordererEndpoints.flatMap((each) => each.endpoints);
     return [...new Set([...consenters, ...endpoints])].filter((address) => !own.includes(address));
@@ -53,7 +46,7 @@ export class OtherOrderers {
 
   open(address: string): DeliverClient {
     const { channel, tlsRoots } = this.#config;
-    const { identity, clientTls } = this.#credentials();
+    const { identity, clientTls } = this.#credentials.newest;
     const tls = clientTls && {
       ...clientTls,
       roots: [...tlsRoots.map(fromUtf8), ...clientTls.roots],

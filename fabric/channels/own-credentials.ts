@@ -2,13 +2,36 @@
  * The identities and TLS certificates that this orderer has had since its start. The config of a
  * channel decides which of them are in force there.
  */
-import { createPrivateKey } from 'node:crypto';
+import { createPrivateKey, type KeyObject } from 'node:crypto';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { identitySignerFromKey, signerFromKey } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { LocalIdentity } from './channel.ts';
-import type { Credentials } from './thread-messages.ts';
+
+/** An identity in a form that can be sent to a thread. */
+export type SentIdentity = {
+  readonly mspId: string;
+  readonly certificate: string;
+  readonly privateKey: KeyObject;
+};
+
+/** The certificate that this orderer presents to others, in PEM. */
+export type ClientTls = {
+  readonly certificate: string;
+  readonly privateKey: string;
+  /** Authorities of other orderers, besides those that the channel config lists. */
+  readonly roots: readonly string[];
+  /** Their certificates may have expired this long ago. */
+  readonly handshakeTimeShiftMs?: number;
+};
+
+/** What this orderer presents to others. */
+export type Credentials<Identity = SentIdentity> = {
+  readonly identity: Identity;
+  /** Undefined: the orderers of this network use no TLS. */
+  readonly clientTls?: ClientTls | undefined;
+};
 
 /** An entry of a config. `identity`: its certificate, in PEM. */
 type Listed = { readonly identity: string };
@@ -34,17 +57,23 @@ export function isListed(
 
 /** For the thread of a channel. */
 export class OwnCredentials {
-  /** The newest last. */
-  readonly #all: Credentials<LocalIdentity>[] = [];
+  readonly #read: () => readonly Credentials[];
+  readonly #withSigners: Credentials<LocalIdentity>[] = [];
 
-  constructor(all: readonly Credentials[]) {
-    for (const credentials of all) this.add(credentials);
+  /** `read` returns a list that only grows, the newest last. */
+  constructor(read: () => readonly Credentials[]) {
+    this.#read = read;
   }
 
-  add({ identity, clientTls }: Credentials): void {
-    const signer = identitySignerFromKey(identity.privateKey);
-    this.#all.push({ identity: { ...identity, signer }, clientTls });
+  get #all(): readonly Credentials<LocalIdentity>[] {
+    for (const { identity, clientTls } of this.#read().slice(this.#withSigners.length)) {
+      const signer = identitySignerFromKey(identity.privateKey);
+      this.#withSigners.push({ identity: { ...identity, signer }, clientTls });
+    }
+    return this.#withSigners;
   }
+
+  readonly isSelf = (consenter: Listed): boolean => this.signerOf(consenter) !== undefined;
 
   get newest(): Credentials<LocalIdentity> {
     return this.#all.at(-1) as Credentials<LocalIdentity>;

@@ -12,19 +12,18 @@ type Submission = {
   readonly resolve: (result: OrderResult) => void;
 };
 
-type Send = (id: number, list: ReturnType<EnvelopeList['take']>) => void;
+/** Resolves to one result for each envelope of the list; undefined if it was accepted. */
+type Send = (list: Uint8Array) => Promise<readonly (OrderResult | undefined)[]>;
 
 export class PendingOrders {
   /** Since the start: envelopes that were submitted, and those that could not be taken. */
   readonly counts = { transactions: 0, configs: 0, failures: 0 };
   readonly #send: Send;
-  #nextId = 0;
   /** Submitted in this turn. */
   #waiting: Submission[] = [];
   /** The envelopes of `#waiting`. */
   readonly #envelopes = new EnvelopeList();
   #pendingBytes = 0;
-  readonly #sent = new Map<number, readonly Submission[]>();
 
   constructor(send: Send) {
     this.#send = send;
@@ -49,33 +48,28 @@ export class PendingOrders {
     return Promise.resolve({ kind: 'unavailable', why });
   }
 
-  /** One result for each envelope of a list; undefined if it was accepted. */
-  onResults(id: number, results: readonly (OrderResult | undefined)[]): void {
-    this.#sent.get(id)?.forEach(({ bytes, resolve }, index) => {
+  #sendWaiting(): void {
+    const submissions = this.#waiting;
+    if (submissions.length === 0) return;
+    this.#waiting = [];
+    this.#send(this.#envelopes.take()).then(
+      (results) => this.#settle(submissions, results),
+      ({ message }: Error) => {
+        const why = `${message}: the transaction may or may not be ordered`;
+        this.#settle(
+          submissions,
+          submissions.map(() => ({ kind: 'unavailable', why })),
+        );
+      },
+    );
+  }
+
+  #settle(submissions: readonly Submission[], results: Awaited<ReturnType<Send>>): void {
+    submissions.forEach(({ bytes, resolve }, index) => {
       const result = results[index] ?? { kind: 'accepted' };
       this.#pendingBytes -= bytes;
       if (result.kind === 'unavailable') this.counts.failures++;
       resolve(result);
     });
-    this.#sent.delete(id);
-  }
-
-  /** The thread has ended, and sends no more results. */
-  failAll(why: string): void {
-    const submissions = [...this.#sent.values(), this.#waiting].flat();
-    for (const { resolve } of submissions) resolve({ kind: 'unavailable', why });
-    this.counts.failures += submissions.length;
-    this.#sent.clear();
-    this.#waiting = [];
-    this.#envelopes.take();
-    this.#pendingBytes = 0;
-  }
-
-  #sendWaiting(): void {
-    if (this.#waiting.length === 0) return;
-    const id = this.#nextId++;
-    this.#sent.set(id, this.#waiting);
-    this.#waiting = [];
-    this.#send(id, this.#envelopes.take());
   }
 }

@@ -1,8 +1,9 @@
 /** The requests of the participation API about channels: list, join, update, remove, fetch a block. */
 import type { IncomingMessage } from 'node:http';
+import { ParticipationError } from '../../api/port.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
-import { type Channel, isRaft, ParticipationError, type Registrar } from '../channels/channel.ts';
+import { type Channel, isRaft, type Registrar } from '../channels/channel.ts';
 import { readBody } from '../operations/request-body.ts';
 import { ApiError } from './api-error.ts';
 import { checkBlockId, findBlock } from './block-lookup.ts';

@@ -21,7 +21,7 @@ const ciphers = [
   'ECDHE-RSA-AES256-GCM-SHA384',
 ];
 const grpcCiphers = [...ciphers, 'AES128-GCM-SHA256', 'AES256-GCM-SHA384'];
-const protocols = { grpc: ['h2'], management: ['http/1.1'], rest: ['http/1.1'] };
+const protocols = { grpc: ['h2'], management: ['http/1.1'], rest: ['h2', 'http/1.1'] };
 const noRoots: readonly string[] = [];
 
 /**

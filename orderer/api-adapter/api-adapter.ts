@@ -1,11 +1,12 @@
-/** Implements the API's view of an orderer (`api/port.ts`) with the running channel. */
+/** Implements the API's view of a channel (`api/port.ts`), in the thread of the channel. */
 import type {
   Administration,
   BlockResult,
+  CancelSignal,
+  ChainStatus,
   ChannelPort,
   ClusterStatus,
   ListResult,
-  Port,
   RecordResult,
   Sample,
   SignedForClient,
@@ -13,29 +14,37 @@ import type {
   TransactionStatus,
 } from '../../api/port.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
-import { agreedTimeMs, type BlockRecord, type CreatorName } from '../../ledger/block-record.ts';
+import type { CreatorName } from '../../ledger/block-record.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { Channel } from '../channel/channel.ts';
 import { parseDigest, toHex } from '../encoding/bytes.ts';
 import { submitChecked } from './client-check.ts';
-import { ClientSigner } from './client-signer.ts';
+import { ClientSigner, type SigningConsenter } from './client-signer.ts';
 import { clusterStatus } from './cluster-status.ts';
 import type { ApiDependencies } from './dependencies.ts';
-import { collectMetrics } from './prometheus-metrics.ts';
-import { readinessChecks } from './readiness-checks.ts';
 import { createRejectionDescriber } from './rejection-details.ts';
 
-export type { ApiDependencies };
+/** What the API reads without waiting, as plain data for another thread. */
+export type ChannelState = Pick<ChannelPort, 'isCatchingUp' | 'isPoolFull' | 'envelopeBytesMax'> & {
+  readonly chain: ChainStatus;
+  /** Each change of the rule for writers, with the first block that is made under it. */
+  readonly writers: readonly { readonly from: number; readonly writers: 'listed' | 'anyone' }[];
+  /** Undefined if this orderer is not a consenter. */
+  readonly signsAs: SigningConsenter | undefined;
+  readonly isAdministered: boolean;
+};
 
-class ChannelApi implements ChannelPort {
+export class ChannelApi implements ChannelPort {
   readonly #dependencies: ApiDependencies;
   readonly #clientSigner: ClientSigner;
   readonly channel: string;
-  readonly stopped = new AbortController().signal;
+  readonly stopped: CancelSignal;
   readonly administration: Administration | undefined;
 
   constructor(dependencies: ApiDependencies) {
     this.#dependencies = dependencies;
+    this.stopped = dependencies.stopped;
     this.administration = dependencies.administration;
     this.#clientSigner = new ClientSigner(dependencies);
     this.channel = dependencies.epochs.channel.config.channel;
@@ -62,13 +71,40 @@ class ChannelApi implements ChannelPort {
     return this.#dependencies.epochs.watchNewestBlocks();
   }
 
-  get isPoolFull(): boolean {
+  get #isPoolFull(): boolean {
     const { pool, admission } = this.#activeChannel;
     const { incoming, queue } = admission;
-    const isFull = pool.isFull(queue.envelopes + incoming.envelopes, queue.bytes + incoming.bytes);
+    return pool.isFull(queue.envelopes + incoming.envelopes, queue.bytes + incoming.bytes);
+  }
+
+  get isPoolFull(): boolean {
+    const isFull = this.#isPoolFull;
     // The API reads this once for each request that it turns away.
     if (isFull) this.#dependencies.log.debug?.('request rejected', { reason: 'pool-full' });
     return isFull;
+  }
+
+  /** Returns `last` if that is still true. */
+  readState(last?: ChannelState): ChannelState {
+    const { store, epochs } = this.#dependencies;
+    const { config } = this.#activeChannel;
+    const { isCatchingUp, envelopeBytesMax } = this;
+    const isPoolFull = this.#isPoolFull;
+    const isSameConfig = last?.chain.lastConfigBlock === config.block;
+    const isSameChain =
+      isSameConfig && last.chain.height === store.height && last.chain.oldest === store.oldest;
+    if (isSameChain && last.isCatchingUp === isCatchingUp && last.isPoolFull === isPoolFull)
+      return last;
+    const own = config.consenters[epochs.self];
+    return {
+      isCatchingUp,
+      isPoolFull,
+      envelopeBytesMax,
+      chain: this.chain(),
+      writers: writerChanges(epochs.configs.upTo(store.height)),
+      signsAs: own && { id: own.id, mspId: own.mspId, identity: own.identity },
+      isAdministered: this.administration !== undefined,
+    };
   }
 
   submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
@@ -144,32 +180,23 @@ class ChannelApi implements ChannelPort {
   }
 
   async record(number: number): Promise<RecordResult> {
-    const found = await this.block(number);
-    if (!('bytes' in found)) return found;
-    const { header, metadata, data } = parseBlock(found.bytes)!;
-    const [timeMs, size] = [agreedTimeMs(metadata), found.bytes.length];
-    return { number, hash: found.hash, header, metadata, timeMs, count: data.length, size };
+    const { store } = this.#dependencies;
+    const isAppended = number < store.height;
+    const [record] = await store.records(number, 1);
+    const isLost = isAppended && (number >= store.oldest || store.kept.has(number));
+    return record ?? (isLost ? { damaged: 'no file has it intact' } : { missing: true });
   }
 
-  async records(from: number, countMax: number): Promise<readonly BlockRecord[]> {
-    const records: BlockRecord[] = [];
-    while (records.length < countMax) {
-      const record = await this.record(from + records.length);
-      if (!('hash' in record)) break;
-      records.push(record);
-    }
-    return records;
+  findBlockByTime(timeMs: number): Promise<number | undefined> {
+    return this.#dependencies.store.findBlockByTime(timeMs);
   }
 
-  async findBlockByTime(timeMs: number): Promise<number | undefined> {
-    const { oldest, height } = this.#dependencies.store;
-    return (await this.records(oldest, height)).find((record) => record.timeMs >= timeMs)?.number;
-  }
-
-  async findBlocksByCreator(_name: CreatorName, from: number, countMax: number): Promise<number[]> {
-    const { oldest, height } = this.#dependencies.store;
-    const first = Math.max(from, oldest);
-    return Array.from({ length: Math.min(countMax, height - first) }, (_, i) => first + i);
+  findBlocksByCreator(
+    name: CreatorName,
+    from: number,
+    countMax: number,
+  ): Promise<readonly number[]> {
+    return this.#dependencies.store.findBlocksByCreator(name, from, countMax);
   }
 
   onHeight(callback: (height: number) => void): () => void {
@@ -203,17 +230,11 @@ class ChannelApi implements ChannelPort {
   }
 }
 
-export function createApiPort(dependencies: ApiDependencies): Port & { defaultChannel: string } {
-  const channelApi = new ChannelApi(dependencies);
-  return {
-    version: dependencies.version,
-    defaultChannel: channelApi.channel,
-    channels: () => {
-      const { channel: name, height } = channelApi;
-      return [{ name, status: 'active', height, checks: readinessChecks(dependencies) }];
-    },
-    channel: (name) => (name === channelApi.channel ? channelApi : undefined),
-    checks: () => readinessChecks(dependencies),
-    metrics: () => collectMetrics({ ...dependencies, checks: readinessChecks(dependencies) }),
-  };
+function writerChanges(configs: readonly ChannelConfig[]): ChannelState['writers'] {
+  return configs
+    .map(({ block, settings }) => ({
+      from: block === 0 ? 0 : block + 1,
+      writers: settings.writers,
+    }))
+    .filter(({ writers }, index, all) => writers !== all[index - 1]?.writers);
 }

@@ -3,9 +3,12 @@
  * a transaction follows from nonce and creator, so the indexes of the pool and the ledger suffice.
  */
 import type { SignedForClient } from '../../api/port.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
+import type { Signer } from '../../ledger/crypto/crypto.ts';
 import {
   encodeEnvelope,
   encodePayload,
+  type Headers,
   headerTypes,
   serializedIdentity,
 } from '../../ledger/envelope.ts';
@@ -14,6 +17,24 @@ import type { ApiDependencies } from './dependencies.ts';
 
 /** Keys of consenters that are tried for a nonce: the present ones, then the newest earlier ones. */
 const creatorsMax = 256;
+
+export type SigningConsenter = Pick<Consenter, 'id' | 'mspId' | 'identity'>;
+
+/** An envelope of type MESSAGE whose creator is this consenter. */
+export function signAs(
+  { mspId, identity }: SigningConsenter,
+  signer: Signer,
+  {
+    channel,
+    timestampMs,
+    nonce,
+    data,
+  }: Pick<Headers, 'channel' | 'timestampMs' | 'nonce' | 'data'>,
+): Uint8Array {
+  const [type, creator] = [headerTypes.message, serializedIdentity(mspId, identity)];
+  const payload = encodePayload({ type, channel, timestampMs, creator, nonce, data });
+  return encodeEnvelope(payload, signer.sign(payload));
+}
 
 export class ClientSigner {
   readonly #dependencies: ApiDependencies;
@@ -30,15 +51,8 @@ export class ClientSigner {
     const { channel, consenters } = epochs.channel.config;
     const ownConsenter = consenters[epochs.self];
     if (ownConsenter === undefined) return undefined;
-    const payload = encodePayload({
-      type: headerTypes.message,
-      channel,
-      timestampMs: clock(),
-      creator: serializedIdentity(ownConsenter.mspId, ownConsenter.identity),
-      nonce: nonce ?? random(24),
-      data,
-    });
-    return encodeEnvelope(payload, epochs.signer.sign(payload));
+    const content = { channel, timestampMs: clock(), nonce: nonce ?? random(24), data };
+    return signAs(ownConsenter, epochs.signer, content);
   }
 
   /** If several consenters have used the nonce, the first transaction in the chain counts. */

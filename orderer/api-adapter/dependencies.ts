@@ -1,5 +1,5 @@
 /** The parts of a running orderer that the API reads and calls. */
-import type { Administration } from '../../api/port.ts';
+import type { Administration, CancelSignal } from '../../api/port.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
@@ -13,6 +13,8 @@ import type { ReadinessMonitor } from './readiness-monitor.ts';
 
 export type ApiDependencies = {
   readonly version: string;
+  /** Aborts when the channel stops. */
+  readonly stopped: CancelSignal;
   readonly epochs: EpochManager;
   readonly crypto: Crypto;
   readonly store: Store;

@@ -11,7 +11,6 @@ export type MetricsSources = {
   readonly metrics: Metrics;
   readonly journal: Pick<Journal, 'waitMs' | 'statistics'>;
   readonly evidence: { readonly list: readonly unknown[] };
-  readonly checks?: unknown;
 };
 
 /** Reasons for disconnects without a violation. */

@@ -1,12 +1,22 @@
 /**
- * Observes the readiness of an orderer once a second: detects that the others have left it behind,
- * and logs when it becomes ready or ceases to be.
+ * Observes the readiness of a channel once a second: detects that the other orderers have left this
+ * one behind, reports the checks, and logs when the channel becomes ready or ceases to be.
  */
 import type { Check } from '../../api/port.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
 import type { Log } from '../observability/log.ts';
 
+export type ReadinessSources = {
+  readonly consensus: () => ConsensusStatus;
+  readonly checks: () => readonly Check[];
+  readonly log: Log;
+  /** Called each second, and when a result has changed. */
+  readonly onReport: (checks: readonly Check[]) => void;
+};
+
 const intervalMs = 1_000;
+/** While a check fails, so that the end of a start or of a view change shows soon. */
+const unreadyIntervalMs = 100;
 /** An orderer is left behind if it lacks after this time what the others had certified before it. */
 const behindSeconds = 5;
 /** A change is logged when it has lasted for this long. */
@@ -19,17 +29,39 @@ export class ReadinessMonitor {
   /** The state that was logged last, and for how long another one has lasted. */
   #loggedReady: boolean | undefined;
   #secondsChanged = 0;
+  #sources: ReadinessSources | undefined;
+  #reportedResults = '';
   #timer: NodeJS.Timeout | undefined;
+  #unreadyTimer: NodeJS.Timeout | undefined;
 
-  start(consensus: () => ConsensusStatus, checks: () => readonly Check[], log: Log): void {
+  start(sources: ReadinessSources): void {
+    this.#sources = sources;
     this.#timer = setInterval(() => {
-      this.observe(consensus());
-      this.#logChange(checks(), log);
+      this.observe(sources.consensus());
+      this.#reportedResults = '';
+      this.#logChange(this.reportChange(), sources.log);
     }, intervalMs);
+    this.reportChange();
   }
 
   stop(): void {
+    this.#sources = undefined;
     clearInterval(this.#timer);
+    clearTimeout(this.#unreadyTimer);
+  }
+
+  /** Reports the checks if a result has changed, and returns them. */
+  reportChange(): readonly Check[] {
+    if (this.#sources === undefined) return [];
+    const checks = this.#sources.checks();
+    const results = checks.map(({ name, pass }) => `${name} ${pass}`).join();
+    if (results !== this.#reportedResults) this.#sources.onReport(checks);
+    this.#reportedResults = results;
+    clearTimeout(this.#unreadyTimer);
+    // An orderer that only follows a channel is never ready, and need not look often.
+    if (checks.some(({ name, pass }) => !pass && name !== 'consenter'))
+      this.#unreadyTimer = setTimeout(() => this.reportChange(), unreadyIntervalMs);
+    return checks;
   }
 
   /** To be called once a second. */

@@ -32,7 +32,7 @@ const warningIntervalMs = 60_000;
  * because its callers treat every failure like an orderer that is down.
  */
 export function peerFetchOf(
-  settings: LiveFiles<OrdererConfig>,
+  settings: Pick<LiveFiles<OrdererConfig>, 'get'>,
   current: LiveFiles<Fetch>,
   log: Log,
 ): Fetch {

@@ -14,15 +14,20 @@ const idleIntervalTicks = 25;
 /** Calls `tick` in every tick while the target is busy, else every 25 ticks to save wake-ups. */
 export class Ticker {
   readonly #tickMs: number;
+  readonly #onFatal: (error: Error) => void;
   #target: TickTarget | undefined;
   #timer: NodeJS.Timeout | undefined;
   #isFast = false;
+  #isStopped = false;
 
-  constructor(tickMs: number) {
+  /** `onFatal` gets the errors that a tick throws. */
+  constructor(tickMs: number, onFatal: (error: Error) => void) {
     this.#tickMs = tickMs;
+    this.#onFatal = onFatal;
   }
 
   start(target: TickTarget): void {
+    if (this.#isStopped) return;
     this.#target = target;
     this.#schedule();
   }
@@ -37,6 +42,7 @@ export class Ticker {
   stop(): void {
     clearTimeout(this.#timer);
     this.#target = undefined;
+    this.#isStopped = true;
   }
 
   #schedule(): void {
@@ -48,8 +54,12 @@ export class Ticker {
       const missedTicks = Math.floor((performance.now() - dueAt) / this.#tickMs);
       // Prevents `onTurnEnd` from rescheduling when `tick` ends a turn.
       this.#isFast = true;
-      target?.tick(Math.max(0, missedTicks));
-      if (this.#target !== undefined) this.#schedule();
+      try {
+        target?.tick(Math.max(0, missedTicks));
+        if (!this.#isStopped) this.#schedule();
+      } catch (error) {
+        this.#onFatal(error as Error);
+      }
     }, ms);
   }
 }

@@ -104,7 +104,6 @@ Metrics: { Provider: prometheus }
       Object.assign(new MemoryRegistrar([new MemoryChannel({ config })]), {
         createPort: (onClient: (socket: Socket) => void) => createServer(onClient),
         addCredentials: async () => {},
-        openRest: async () => undefined,
         close: async () => {},
       }),
     logs: () => (entry) => logged.push(entry),

@@ -8,7 +8,7 @@ import { ChannelCredentials } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import type { LocalIdentity } from '../../fabric/channels/channel.ts';
-import type { Credentials } from '../../fabric/channels/thread-messages.ts';
+import type { Credentials } from '../../fabric/channels/own-credentials.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
 import { type OpenChannels, type OrdererOptions, startOrderer } from '../../fabric/orderer.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
@@ -69,7 +69,6 @@ function memoryChannels() {
       createPort: (onClient: (socket: Socket) => void) => createServer(onClient),
       addCredentials: async (credentials: Credentials<LocalIdentity>) =>
         void added.push(credentials),
-      openRest: async () => undefined,
       close: async () => void closed++,
     });
   };

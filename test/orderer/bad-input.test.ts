@@ -17,7 +17,7 @@ import {
   serializedIdentity,
 } from '../../ledger/envelope.ts';
 import { concat } from '../../ledger/protobuf.ts';
-import { createApiPort } from '../../orderer/api-adapter/api-adapter.ts';
+import { ChannelApi } from '../../orderer/api-adapter/api-adapter.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
@@ -106,7 +106,8 @@ const rows: Readonly<Record<string, Row>> = {
 
 function createApi(self: number): Port {
   const { epochs, store, metrics } = cluster.orderers[self] as TestOrderer;
-  return createApiPort({
+  const channel = new ChannelApi({
+    stopped: new AbortController().signal,
     epochs,
     store,
     metrics,
@@ -122,6 +123,13 @@ function createApi(self: number): Port {
     evidence: { list: [] },
     log: () => undefined,
   });
+  return {
+    version: 'test',
+    defaultChannel: channel.channel,
+    channel: (name) => (name === channel.channel ? channel : undefined),
+    channels: () => [],
+    checks: () => [],
+  };
 }
 
 async function serve(self: number, limits: Partial<Limits> = {}): Promise<string> {

@@ -6,7 +6,7 @@ t.test('ticker: the interval is short while the target is busy, and long otherwi
   mock.timers.enable({ apis: ['setTimeout'] });
   t.teardown(() => mock.timers.reset());
   const target = { isBusy: false, ticks: 0, tick: () => target.ticks++ };
-  const ticker = new Ticker(10);
+  const ticker = new Ticker(10, (error) => t.error(error));
   ticker.start(target);
   mock.timers.tick(240);
   t.equal(target.ticks, 0);
@@ -39,7 +39,7 @@ t.test('ticker: a late tick reports how many ticks were missed', async (t) => {
   mock.method(performance, 'now', () => now);
   t.teardown(() => mock.reset());
   const seen: number[] = [];
-  const ticker = new Ticker(10);
+  const ticker = new Ticker(10, (error) => t.error(error));
   ticker.start({ isBusy: true, tick: (missedTicks) => seen.push(missedTicks) });
   for (const ms of [10, 19, 45]) {
     now += ms;

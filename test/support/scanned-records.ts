@@ -6,12 +6,14 @@ import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { creatorOf } from '../../ledger/envelope.ts';
 import { empty, getBytes } from '../../ledger/protobuf.ts';
+import type { Store } from '../../ledger/store/store.ts';
 import { toHex } from '../../ledger/text.ts';
 
 export type ScannedRecords = Pick<
   ChannelPort,
-  'record' | 'records' | 'findBlockByTime' | 'findBlocksByCreator'
->;
+  'record' | 'findBlockByTime' | 'findBlocksByCreator'
+> &
+  Pick<Store, 'records'>;
 
 /** `chain` returns the encoded blocks from block 0 on, and `oldest` the first one that is not pruned. */
 export function scannedRecords(

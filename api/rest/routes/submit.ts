@@ -118,6 +118,8 @@ export async function submit(api: Api, request: SubmitRequest): Promise<HttpResp
   const submitted = port.submit(list, {
     wait,
     timeoutMs: query.timeout * 1000,
+    // A list with invalid items is answered item by item, too.
+    needsItems: isSingle || results === 'all' || invalidItems.size > 0,
     ...(wait !== 'admitted' && { signal: getSignal() }),
   });
   // The callback must not use `list`, so that it can be freed while the client waits.

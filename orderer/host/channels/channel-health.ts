@@ -3,7 +3,16 @@
  * channel has stood still.
  */
 import type { Check } from '../../../api/port.ts';
-import type { ChannelHealth } from '../../../fabric/channels/channel.ts';
+
+/** Whether a channel can order at this orderer. */
+export type ChannelHealth = {
+  /** The channel is ready if all pass. */
+  readonly checks: readonly Check[];
+  /** For how long a check has failed and no block has been added; 0 if the channel is ready. */
+  readonly standstillMs: number;
+  /** True after a start, while blocks that were certified before may be missing from `height`. */
+  readonly isRebuilding: boolean;
+};
 
 /** A thread reports each second. After this time without a report, its last one no longer counts. */
 const silenceMsMax = 10_000;
@@ -72,13 +81,13 @@ export class HealthWatch implements ChannelHealth {
     this.#reportedAtMs = this.#stillSinceMs = this.#blockedSinceMs = undefined;
   }
 
-  /** The thread has ended on request, and may be started again at once. */
+  /** The channel was closed on request, and may be opened again at once. */
   onStop(): void {
     this.onChecks(failed('inactive', 'the channel is closed'), true);
     this.#reportedAtMs = undefined;
   }
 
-  /** The thread has ended with an error, and will be started again. */
+  /** The channel has failed, and will be opened again. */
   onFailure(why: string): void {
     this.onChecks(failed('failed', why), true);
     this.#reportedAtMs = undefined;

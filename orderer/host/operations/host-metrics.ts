@@ -11,7 +11,7 @@ export type MonitoredChannel = {
   /** Followers of a Fabric channel copy its blocks, and are not expected to be ready. */
   readonly relation?: 'consenter' | 'follower';
   /** Asks the channel's thread. */
-  metrics?(): Promise<readonly Metric[]>;
+  metrics(): Promise<readonly Metric[]>;
 };
 
 /** A thread that hangs must not hide the metrics of the others, nor its own failed check. */
@@ -45,7 +45,8 @@ function askChannel(channel: MonitoredChannel): Promise<readonly Metric[]> {
   const request = new Promise<readonly Metric[]>((resolve) => {
     const timer = setTimeout(resolve, threadTimeoutMs, []);
     // A channel that stops meanwhile has no metrics, and its checks say so.
-    void (channel.metrics?.() ?? Promise.resolve([]))
+    void channel
+      .metrics()
       .catch(() => [])
       .then((metrics) => {
         clearTimeout(timer);

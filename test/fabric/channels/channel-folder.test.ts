@@ -4,6 +4,7 @@ import t from 'tap';
 import {
   createChannelFolder,
   listChannelFolders,
+  readGenesisBlock,
 } from '../../../fabric/channels/channel-folder.ts';
 import { fabricGenesis } from '../../ledger/vectors.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
@@ -39,6 +40,14 @@ t.test('channel folders: a channel that would be missed is an error', async (t) 
   await t.rejects(listChannelFolders(folder), {
     message: /own orderer, in chains: trade\. Set FileLedger\.Location to an empty folder/,
   });
-  rmSync(join(await createChannelFolder(folder, 'mychannel', fabricGenesis), 'genesis.block'));
-  await t.rejects(listChannelFolders(folder), { message: /mychannel .* has no genesis\.block/ });
+});
+
+t.test('channel folders: a channel without block 0 is listed, and cannot be opened', async (t) => {
+  const folder = await makeTempFolder(t);
+  const channelFolder = await createChannelFolder(folder, 'mychannel', fabricGenesis);
+  rmSync(join(channelFolder, 'genesis.block'));
+  t.strictSame(await listChannelFolders(folder), ['mychannel']);
+  await t.rejects(readGenesisBlock(channelFolder), {
+    message: /mychannel .* has no genesis\.block/,
+  });
 });

@@ -40,9 +40,9 @@ t.test('channel thread: gets no envelopes before it is open again', async (t) =>
   const { registrar } = network.orderers[0]!;
   await registrar.join(network.configBlock);
   const [channel] = registrar.channels;
-  await Promise.all([channel!.close(), channel!.close()]);
+  await Promise.all([channel!.hosted.close(), channel!.hosted.close()]);
   t.equal(channel!.status, 'inactive');
-  const opening = channel!.open();
+  const opening = channel!.hosted.open();
   t.match(await channel!.order(network.envelope('early')), { why: /is not running/ });
   await opening;
   t.equal(channel!.status, 'active');

@@ -3,15 +3,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { ChainSource } from '../../../fabric/channels/chain-download.ts';
-import {
-  createChannelFolder,
-  genesisFile,
-  joinFile,
-} from '../../../fabric/channels/channel-folder.ts';
+import { createChannelFolder, joinFile } from '../../../fabric/channels/channel-folder.ts';
 import { copyChain } from '../../../fabric/channels/onboarding.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { diskFolder } from '../../../ledger/io/disk.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
+import { genesisFile } from '../../../orderer/host/channels/channel-folders.ts';
 import { fabricChain, fabricGenesis } from '../../ledger/vectors.ts';
 import { raftChain } from '../../support/raft-chain.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';

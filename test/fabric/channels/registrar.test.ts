@@ -1,4 +1,4 @@
-/** Four orderers with a channel under Fabric's rules, each channel in a thread of its own. */
+/** Four orderers with a channel under Fabric's rules. */
 
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -21,8 +21,8 @@ import { concat, messageField, textField } from '../../../ledger/protobuf.ts';
 import { SharedPorts } from '../../../orderer/transport/shared-port.ts';
 import { batchSize, changed, value } from '../../ledger/fabric/test-channel.ts';
 import { computeUpdate } from '../../ledger/fabric/test-update.ts';
+import { defaultHostSettings } from '../../support/host-settings.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
-import { transportSettings } from '../../support/transport-settings.ts';
 import { source } from '../support/chain-source.ts';
 import { type ChannelKind, FabricOrderers } from '../support/registrars.ts';
 
@@ -170,7 +170,7 @@ t.test(
 t.test('registrar: an orderer that the config does not list follows the channel', async (t) => {
   const network = await FabricOrderers.start(t);
   const registrar = await openRegistrar({
-    settings: { transport: transportSettings() },
+    settings: defaultHostSettings,
     ports: new SharedPorts(),
     folder: join(network.home, 'ledger-follower'),
     identity: await network.renewIdentity(1),

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { ParticipationError } from '../../../fabric/channels/channel.ts';
+import { ParticipationError } from '../../../api/port.ts';
 import { findBlock } from '../../../fabric/participation/block-lookup.ts';
 import {
   createParticipationServer,

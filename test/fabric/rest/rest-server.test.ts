@@ -4,31 +4,24 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { Client } from '../../../api/client/client.ts';
 import { createEnvelope } from '../../../api/client/create-envelope.ts';
-import { createRestServer } from '../../../fabric/rest/rest-server.ts';
+import { buildServer } from '../../../api/rest/server.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { Auditor } from '../../../ledger/verify/audit.ts';
 import { verifyReceipt } from '../../../ledger/verify/receipt.ts';
 import { verbatim } from '../../support/command-line.ts';
 import { TestAuthority } from '../support/certificates.ts';
-import { listen } from '../support/http.ts';
 import { FabricOrderers } from '../support/registrars.ts';
 
 /** Starts four orderers with a REST server each. Returns their addresses. */
 async function start(t: Test) {
   // There, blocks name their signers by whole identities.
-  const network = await FabricOrderers.start(t, '2.5');
+  const network = await FabricOrderers.start(t, '2.5', { version: '1.2.3' });
   const addresses: string[] = [];
   for (const { registrar } of network.orderers) {
-    const server = createRestServer({
-      registrar,
-      version: '1.2.3',
-      browsers: {},
-      hasExpirationChecks: true,
-      getTls: undefined,
-      log: () => {},
-    });
-    addresses.push(`http://127.0.0.1:${await listen(t, server)}`);
+    const server = buildServer(registrar.port, { crypto: nodeCrypto });
+    t.teardown(() => server.close());
+    addresses.push(await server.listen({ host: '127.0.0.1', port: 0 }));
   }
   return { network, addresses };
 }

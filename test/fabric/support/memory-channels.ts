@@ -1,11 +1,10 @@
 /** Channels in memory: the interfaces of `fabric/channels/channel.ts` without consensus and disk. */
-import {
-  type Channel,
-  type ChannelHealth,
-  type ConsenterStatus,
-  type OrderResult,
-  ParticipationError,
-  type Registrar,
+import { ParticipationError, type Port } from '../../../api/port.ts';
+import type {
+  Channel,
+  ConsenterStatus,
+  OrderResult,
+  Registrar,
 } from '../../../fabric/channels/channel.ts';
 import {
   type Block,
@@ -19,6 +18,7 @@ import { computeEnvelopeId, parseEnvelope, parseHeaders } from '../../../ledger/
 import type { FabricConfig } from '../../../ledger/fabric/config.ts';
 import { empty } from '../../../ledger/protobuf.ts';
 import { toHex } from '../../../ledger/text.ts';
+import type { ChannelHealth } from '../../../orderer/host/channels/channel-health.ts';
 
 const { sha256 } = nodeCrypto;
 const emptyMetadata = Array.from({ length: 5 }, () => empty);
@@ -142,6 +142,10 @@ export class MemoryChannel implements Channel {
     return { kind: 'refused', why: 'a channel in memory loses no votes' } as const;
   }
 
+  async metrics() {
+    return [];
+  }
+
   onHeight(listener: (height: number) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -166,6 +170,20 @@ export class MemoryRegistrar implements Registrar {
   ) {
     for (const channel of channels) this.#channels.set(channel.name, channel);
     this.#readConfig = readConfig;
+  }
+
+  /** No channel runs for the REST interface. */
+  readonly port: Port = {
+    version: '',
+    defaultChannel: undefined,
+    channel: () => undefined,
+    channels: () =>
+      this.channels.map(({ name, status, height }) => ({ name, status, height, checks: [] })),
+    checks: () => [],
+  };
+
+  get joined() {
+    return this.channels;
   }
 
   get channels(): readonly MemoryChannel[] {

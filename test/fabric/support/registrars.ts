@@ -24,9 +24,9 @@ import { createIdentity, identityFolder } from '../../../cli/fabric/organisation
 import { findFreeBasePort } from '../../../cli/machine/ports.ts';
 import type { LocalIdentity } from '../../../fabric/channels/channel.ts';
 import {
+  type FabricRegistrar,
   openRegistrar,
   type RegistrarOptions,
-  type ThreadRegistrar,
 } from '../../../fabric/channels/registrar.ts';
 import { createGrpcServer, type GrpcServer } from '../../../fabric/grpc/server.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
@@ -40,11 +40,11 @@ import { MetricRegistry } from '../../../orderer/host/operations/metric-registry
 import type { LogEntry } from '../../../orderer/observability/log.ts';
 import { SharedPorts } from '../../../orderer/transport/shared-port.ts';
 import { changed, policy } from '../../ledger/fabric/test-channel.ts';
-import { transportSettings } from '../../support/transport-settings.ts';
+import { defaultHostSettings } from '../../support/host-settings.ts';
 import { settings } from './grpc-fixture.ts';
 
 export type Orderer = {
-  readonly registrar: ThreadRegistrar;
+  readonly registrar: FabricRegistrar;
   readonly port: Server;
   readonly grpc: GrpcServer;
 };
@@ -104,7 +104,7 @@ export class FabricOrderers {
       readFileSync(join(ordererFolder(this.home, id), 'tls', file), 'utf8');
     const ports = new SharedPorts();
     const registrar = await openRegistrar({
-      settings: { transport: transportSettings() },
+      settings: defaultHostSettings,
       ports,
       clientTls: { certificate: tls('server.crt'), privateKey: tls('server.key'), roots: [] },
       folder: join(this.home, `ledger-${id}`),

@@ -1,0 +1,189 @@
+/**
+ * A channel of the host as Fabric's services see it in the main thread: with its config, its leader and
+ * Fabric's log lines. It follows the events of `channel-kind.ts`.
+ */
+import { strict as assert } from 'node:assert';
+import { ChannelStoppedError } from '../../api/port.ts';
+import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import {
+  type FabricConfig,
+  fabricConfigOfBlock,
+  lastUpdateOfBlock,
+} from '../../ledger/fabric/config.ts';
+import {
+  HostedChannel,
+  type HostedChannelOptions,
+} from '../../orderer/host/channels/hosted-channel.ts';
+import type { Log } from '../../orderer/observability/log.ts';
+import type { DurationName } from '../../orderer/observability/metrics.ts';
+import type { Channel, OrderResult } from './channel.ts';
+import type { FabricCalls, FabricEvent } from './channel-kind.ts';
+import { ClusterLog } from './cluster-log.ts';
+import { ClusterWatch } from './cluster-watch.ts';
+import { type Credentials, isListed } from './own-credentials.ts';
+import { PendingOrders } from './pending-orders.ts';
+import type { RestartAnswer, RestartStep } from './restart-steps.ts';
+
+export type FabricChannelOptions = Pick<
+  HostedChannelOptions<FabricEvent, FabricCalls>,
+  'name' | 'log' | 'run'
+> & {
+  /** The config with which this orderer joined; undefined if its file is damaged. */
+  readonly config: FabricConfig | undefined;
+  readonly credentials: readonly Credentials[];
+  /** Envelopes are refused when none could be ordered for this long. */
+  readonly standstillMs: number;
+  /** The log of another component. */
+  readonly logs: (component: string) => Log;
+  /** Relation, status, config or `hasLostLeader` have changed. */
+  readonly onChange: () => void;
+  /** Blocks are on disk, after as many seconds since their certificate. */
+  readonly onStored: (seconds: readonly number[]) => void;
+  readonly onDurations: (name: DurationName, seconds: readonly number[]) => void;
+};
+
+export class FabricChannel implements Channel {
+  readonly name: string;
+  readonly hosted: HostedChannel<FabricEvent, FabricCalls>;
+  readonly consenters: ClusterWatch;
+  lastUpdate: Uint8Array | undefined;
+  relation: Channel['relation'];
+  height = 0;
+  #config: FabricConfig | undefined;
+  readonly #options: FabricChannelOptions;
+  readonly #clusterLog: ClusterLog;
+  readonly #listeners = new Set<(height: number) => void>();
+  readonly #orders = new PendingOrders(async (list) => this.#calls.order(list));
+
+  constructor(options: FabricChannelOptions) {
+    const { name, log, run, config, credentials, onChange } = options;
+    this.name = name;
+    this.#config = config;
+    this.#options = options;
+    this.#clusterLog = new ClusterLog(this, options.logs);
+    this.consenters = new ClusterWatch(this.#clusterLog, onChange);
+    this.relation = config && !isListed(config, credentials) ? 'follower' : 'consenter';
+    this.hosted = new HostedChannel({
+      name,
+      log,
+      run,
+      onEvent: (event) => this.#onEvent(event),
+      onStatus: (status) => {
+        if (status === 'failed' || status === 'inactive') this.consenters.stop();
+        onChange();
+      },
+    });
+  }
+
+  /** False until a damaged channel has been opened. Fabric's services cannot use it before. */
+  get hasConfig(): boolean {
+    return this.#config !== undefined;
+  }
+
+  get config(): FabricConfig {
+    assert(this.#config !== undefined, 'the services get only channels with a config');
+    return this.#config;
+  }
+
+  get status(): Channel['status'] {
+    return this.hosted.status;
+  }
+
+  get health(): Channel['health'] {
+    return this.hosted.health;
+  }
+
+  get submitted(): Channel['submitted'] {
+    return this.#orders.counts;
+  }
+
+  get #calls(): FabricCalls {
+    const { running } = this.hosted;
+    if (running === undefined)
+      throw new ChannelStoppedError(`channel ${this.name} is ${this.status}`);
+    return running.calls;
+  }
+
+  metrics(): ReturnType<HostedChannel['metrics']> {
+    return this.hosted.metrics();
+  }
+
+  order(envelope: Uint8Array, isConfig = false): Promise<OrderResult> {
+    const orders = this.#orders;
+    if (isConfig) orders.counts.configs++;
+    else orders.counts.transactions++;
+    if (this.status !== 'active') return orders.refuse(`channel ${this.name} is not running`);
+    if (this.hosted.health.blockedMs < this.#options.standstillMs) return orders.add(envelope);
+    return orders.refuse(
+      `channel ${this.name} cannot order: /readyz at the operations port names the cause`,
+    );
+  }
+
+  async blocks(from: number, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]> {
+    try {
+      return await this.#calls.blocksForPeers(from, countMax, bytesMax);
+    } catch (error) {
+      const [level, why] = ['error', (error as Error).message] as const;
+      if (!(error instanceof ChannelStoppedError))
+        this.#options.log({ level, message: 'blocks not read', channel: this.name, why });
+      return [];
+    }
+  }
+
+  async restart(step: RestartStep): Promise<RestartAnswer> {
+    try {
+      return await this.#calls.takeRestartStep(step);
+    } catch (error) {
+      return { kind: 'refused', why: (error as Error).message };
+    }
+  }
+
+  onHeight(listener: (height: number) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** The channel signs with renewed credentials as soon as its config lists them. */
+  async onRenewedCredentials(credentials: Credentials): Promise<void> {
+    this.hosted.refresh();
+    // The config was changed before the files: only a new start takes part with the new key.
+    if (this.relation === 'follower' && isListed(this.config, [credentials]))
+      await this.hosted.restart();
+  }
+
+  /** Ignores the configs before the one with which this orderer joined. */
+  #setConfig(block: Uint8Array, isConsenter: boolean): void {
+    const config = fabricConfigOfBlock(fastestCrypto, block);
+    if (config.sequence < (this.#config?.sequence ?? 0)) return;
+    this.#config = config;
+    this.lastUpdate = lastUpdateOfBlock(block);
+    this.relation = isConsenter ? 'consenter' : 'follower';
+    this.#options.onChange();
+  }
+
+  #onEvent(event: FabricEvent): void {
+    switch (event.kind) {
+      case 'height':
+        if (event.height === this.height) break;
+        if (this.consenters.leader !== 0) this.#clusterLog.onBlock(event.height - 1);
+        this.height = event.height;
+        for (const listener of [...this.#listeners]) listener(event.height);
+        break;
+      case 'stored':
+        this.#options.onStored(event.seconds);
+        break;
+      case 'durations':
+        this.#options.onDurations(event.name, event.seconds);
+        break;
+      case 'config':
+        this.#setConfig(event.block, event.self > 0);
+        this.consenters.onConfig(event.ids, event.self);
+        break;
+      case 'cluster-report':
+        this.consenters.onClusterReport(event.report);
+        break;
+      default:
+        event satisfies never;
+    }
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * The folders of channels: `<parent>/<channel>/` with block 0, ledger and journal. A folder is built
+ * and deleted under another name, so after a power cut a channel is either complete or absent.
+ */
+import { randomUUID } from 'node:crypto';
+import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ParticipationError } from '../../../api/port.ts';
+import { channelNameError } from '../../../ledger/fabric/config-map.ts';
+import { diskFolder } from '../../../ledger/io/disk.ts';
+import { makeDurable } from '../../../ledger/io/durable-folder.ts';
+import { createStore } from '../../../ledger/store/disk-store.ts';
+import { createJournal, type JournalLocation } from '../../journal/disk-journal.ts';
+import { createIncarnation } from '../../recovery/incarnation.ts';
+import { smallJournal } from './open-storage.ts';
+
+export const genesisFile = 'genesis.block';
+
+/** How the names of folders begin that are being created or deleted. No channel has such a name. */
+const unfinished = '.unfinished';
+const deleted = '.deleted';
+
+/**
+ * Creates the folder of a channel, with these files. `journalOwner`: undefined if this orderer may have
+ * voted in the channel before. It then has no journal, and does not vote until a new epoch begins.
+ */
+export async function createChannelFolder(
+  parent: string,
+  channel: string,
+  files: Readonly<Record<string, Uint8Array>>,
+  journalOwner: Pick<JournalLocation, 'orderer' | 'genesis'> | undefined,
+): Promise<string> {
+  const folder = join(parent, channel);
+  // An empty folder is replaced.
+  if ((await listFolder(folder).catch(() => undefined))?.length !== 0)
+    throw new ParticipationError('exists', `channel already exists, or other data is in ${folder}`);
+  const building = join(parent, `${unfinished}.${randomUUID()}`);
+  await mkdir(building, { recursive: true });
+  try {
+    for (const [name, bytes] of Object.entries(files)) await writeFile(join(building, name), bytes);
+    const home = diskFolder(building);
+    await createIncarnation(home);
+    await createStore(home);
+    if (journalOwner)
+      await createJournal({ folder: home.folder('journal'), ...journalOwner, ...smallJournal });
+    await makeDurable(building);
+    await rename(building, folder);
+  } finally {
+    await rm(building, { recursive: true, force: true });
+  }
+  await diskFolder(parent).sync();
+  return folder;
+}
+
+/**
+ * The names of all channels, sorted. Removes what an interrupted call left behind. A folder that is
+ * incomplete or unreadable counts as a channel, which then fails; other folders are ignored.
+ */
+export async function listChannelFolders(parent: string): Promise<string[]> {
+  const names: string[] = [];
+  for (const name of (await listFolder(parent)).sort((a, b) => (a < b ? -1 : 1))) {
+    const path = join(parent, name);
+    if (name.startsWith(unfinished) || name.startsWith(deleted))
+      await rm(path, { recursive: true, force: true });
+    else if (channelNameError(name) === undefined && (await isChannelFolder(path)))
+      names.push(name);
+  }
+  return names;
+}
+
+const isChannelFolder = (folder: string): Promise<boolean> =>
+  listFolder(folder).then(
+    (files) => [genesisFile, 'boot', 'journal'].some((file) => files.includes(file)),
+    () => true,
+  );
+
+/** Follows symbolic links. Empty if there is no such folder. */
+export async function listFolder(folder: string): Promise<string[]> {
+  try {
+    return await readdir(folder);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') return [];
+    throw new Error(`${folder} cannot be read: ${message}. Give it to the user of the orderer.`);
+  }
+}
+
+export async function deleteChannelFolder(parent: string, channel: string): Promise<void> {
+  const trash = join(parent, `${deleted}.${randomUUID()}`);
+  await rename(join(parent, channel), trash);
+  await diskFolder(parent).sync();
+  await rm(trash, { recursive: true, force: true });
+}

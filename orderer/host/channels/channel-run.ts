@@ -1,0 +1,174 @@
+/**
+ * One run of a channel: from its opening until it is closed or fails. It takes place in the thread
+ * that calls `runChannel`. A `ChannelKind` supplies what differs between the channels of a REST
+ * orderer (`../rest-channel.ts`) and those of Fabric (`fabric/channels/channel-kind.ts`).
+ */
+import type { MessagePort } from 'node:worker_threads';
+import type { ChannelPort, Check } from '../../../api/port.ts';
+import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
+import { ChannelApi } from '../../api-adapter/api-adapter.ts';
+import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
+import { collectMetrics } from '../../api-adapter/prometheus-metrics.ts';
+import { readinessChecks } from '../../api-adapter/readiness-checks.ts';
+import { ReadinessMonitor } from '../../api-adapter/readiness-monitor.ts';
+import type { Log } from '../../observability/log.ts';
+import type { Metric } from '../../observability/metric.ts';
+import { randomNonce } from '../../runtime/nonces.ts';
+import { version } from '../../runtime/version.ts';
+import {
+  type ChannelConnections,
+  type ChannelSettings,
+  type OpenChannel,
+  openChannel,
+} from '../open-channel.ts';
+
+/** What a kind of channel is given for one run. `Setup` and `Event` can be sent to a thread. */
+export type RunContext<Setup, Event> = {
+  readonly name: string;
+  readonly folder: string;
+  /** The newest setup, which can change while the channel runs. */
+  readonly setup: () => Setup;
+  /** Brings the connections of other orderers (`transport/shared-port.ts`). */
+  readonly sharedPorts: MessagePort;
+  readonly log: Log;
+  /** Aborts when the run is to end. */
+  readonly signal: AbortSignal;
+  /** Ends the run with an error. */
+  readonly onFatal: (error: Error) => void;
+  readonly emit: (event: Event) => void;
+  /** Reports that the channel copies earlier blocks before it opens. */
+  readonly onOnboarding: () => void;
+  /** Opens ledger, journal and stages, at most once. The end of the run closes them. */
+  readonly open: (
+    settings: Omit<ChannelSettings, 'home'>,
+    genesisBlock: Uint8Array,
+    connections: ChannelConnections,
+  ) => Promise<ApiDependencies & OpenChannel>;
+};
+
+/**
+ * Functions that the main thread can call in the thread of a channel. Byte arrays are moved instead
+ * of copied if they are an argument, a result, or an item of a result: each needs a buffer of its own.
+ */
+export type ChannelCalls = Readonly<Record<string, (...args: never[]) => Promise<unknown>>>;
+
+/** Opens a channel. Resolves to undefined if the run ends before it is open. */
+export type ChannelKind<Setup, Event, Calls extends ChannelCalls> = (
+  context: RunContext<Setup, Event>,
+) => Promise<{ readonly dependencies: ApiDependencies; readonly calls: Calls } | undefined>;
+
+export type RunningChannel<Calls, Port extends ChannelPort = ChannelPort> = {
+  readonly port: Port;
+  readonly calls: Calls;
+  metrics(): Promise<readonly Metric[]>;
+  /** The checks at this moment. Undefined in other threads, which have only the last report. */
+  readonly checks?: () => readonly Check[];
+};
+
+export type RunEvent<Event, Running> =
+  | { readonly kind: 'onboarding' }
+  | { readonly kind: 'open'; readonly channel: Running }
+  /** The readiness checks: each second, and when a result has changed. */
+  | { readonly kind: 'checks'; readonly checks: readonly Check[]; readonly isRebuilding: boolean }
+  | { readonly kind: 'own'; readonly event: Event }
+  /** The channel has stopped working. `closed` follows when it has released its folder. */
+  | { readonly kind: 'failed'; readonly error: Error }
+  | { readonly kind: 'closed' };
+
+export type RunStart<Setup> = Pick<
+  RunContext<Setup, never>,
+  'name' | 'folder' | 'setup' | 'sharedPorts' | 'log'
+>;
+
+export type ChannelRun = {
+  /** Ends the run. Everything certified is on disk at the event `closed`. */
+  close(): void;
+  /** Passes on a changed setup now, instead of within a second. */
+  refresh?(): void;
+};
+
+/** `onTurnEnd` is called whenever the state of the channel may have changed. */
+export function runChannel<Setup, Event, Calls extends ChannelCalls>(
+  kind: ChannelKind<Setup, Event, Calls>,
+  start: RunStart<Setup>,
+  onEvent: (event: RunEvent<Event, RunningChannel<Calls, ChannelApi>>) => void,
+  onTurnEnd?: () => void,
+): ChannelRun {
+  const { folder, log } = start;
+  const ending = new AbortController();
+  const { signal } = ending;
+  const readinessMonitor = new ReadinessMonitor();
+  /** Each closes a part of the channel. They are called in reverse order. */
+  const closers: (() => unknown)[] = [];
+  let hasFailed = false;
+
+  function onFatal(error: Error): void {
+    if (hasFailed) return;
+    hasFailed = true;
+    onEvent({ kind: 'failed', error });
+    close();
+  }
+
+  const open: RunContext<Setup, Event>['open'] = async (settings, genesisBlock, connections) => {
+    const onClusterReport: ChannelConnections['onClusterReport'] = (report) => {
+      connections.onClusterReport?.(report);
+      readinessMonitor.reportChange();
+    };
+    const onOpened = (close: () => unknown) => closers.push(close);
+    const host = { ...connections, onClusterReport, log, onFatal, onTurnEnd, onOpened };
+    const opened = await openChannel({ ...settings, home: folder }, genesisBlock, host);
+    return {
+      ...opened,
+      stopped: signal,
+      readinessMonitor,
+      version,
+      crypto: fastestCrypto,
+      log,
+      durability: settings.durability,
+      signForClients: false,
+      random: randomNonce,
+      clock: Date.now,
+      endpoints: () => ({}),
+    };
+  };
+
+  async function begin(): Promise<void> {
+    const emit = (event: Event): void => onEvent({ kind: 'own', event });
+    const onOnboarding = (): void => onEvent({ kind: 'onboarding' });
+    const result = await kind({ ...start, signal, onFatal, emit, onOnboarding, open });
+    if (result === undefined || signal.aborted) return;
+    const { dependencies, calls } = result;
+    const { epochs } = dependencies;
+    const checks = () => readinessChecks(dependencies);
+    readinessMonitor.start({
+      consensus: () => epochs.channel.consensus,
+      checks,
+      log,
+      onReport: (checks) =>
+        onEvent({ kind: 'checks', checks, isRebuilding: epochs.backlog.isStarting }),
+    });
+    const metrics = async () => collectMetrics(dependencies);
+    const port = new ChannelApi(dependencies);
+    onEvent({ kind: 'open', channel: { port, calls, metrics, checks } });
+  }
+
+  // After the caller has the run: it may get an event at once.
+  const beginning = Promise.resolve().then(begin).catch(onFatal);
+
+  async function end(): Promise<void> {
+    await beginning;
+    for (const closePart of closers.reverse())
+      await Promise.resolve().then(closePart).catch(onFatal);
+    start.sharedPorts.close();
+    onEvent({ kind: 'closed' });
+  }
+
+  function close(): void {
+    if (signal.aborted) return;
+    ending.abort();
+    readinessMonitor.stop();
+    void end();
+  }
+
+  return { close };
+}

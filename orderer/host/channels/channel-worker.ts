@@ -1,0 +1,62 @@
+/** A thread that runs channels for the main thread (`channel-threads.ts`). */
+import { strict as assert } from 'node:assert';
+import { parentPort } from 'node:worker_threads';
+import type { Log, LogEntry } from '../../observability/log.ts';
+import { describeError } from '../../observability/log-output.ts';
+import { ChannelMirror } from './channel-mirror.ts';
+import { type ChannelCalls, type ChannelKind, runChannel } from './channel-run.ts';
+import {
+  movableBuffers,
+  type RunRequest,
+  type ThreadCall,
+  type ToMain,
+  type ToThread,
+} from './thread-messages.ts';
+
+assert(parentPort !== null, 'started as a worker thread');
+parentPort.on('message', serve);
+
+function serve({ kindUrl, name, folder, setup, hasDebugLog, port, sharedPorts }: RunRequest): void {
+  const send = (message: ToMain, buffers?: ArrayBuffer[]) => port.postMessage(message, buffers);
+  const write = (entry: LogEntry): void => send({ kind: 'log', entry });
+  const debug: Log['debug'] = (message, details) => write({ level: 'debug', message, ...details });
+  const log = Object.assign(write, { debug: hasDebugLog ? debug : undefined });
+  const kind: ChannelKind<unknown, unknown, ChannelCalls> = async (context) =>
+    (await import(kindUrl)).openKind(context);
+  let newestSetup = setup;
+  let mirror: ChannelMirror | undefined;
+  let calls: ChannelCalls = {};
+
+  const run = runChannel(
+    kind,
+    { name, folder, setup: () => newestSetup, sharedPorts, log },
+    (event) => {
+      if (event.kind === 'open') {
+        const { port: api, calls: own, metrics } = event.channel;
+        mirror = new ChannelMirror(api, (state) => send({ kind: 'state', state }));
+        calls = { ...own, ...mirror.calls, metrics };
+        send({ kind: 'open', channel: { state: mirror.state, callNames: Object.keys(own) } });
+      } else if (event.kind === 'failed') {
+        // The cause of an error may hold values that cannot be sent.
+        send({ kind: 'failed', error: new Error(describeError(event.error)) });
+      } else send(event);
+    },
+    () => mirror?.update(),
+  );
+
+  async function answer({ id, name, args }: ThreadCall): Promise<void> {
+    try {
+      const value = await calls[name]?.(...(args as never[]));
+      mirror?.update();
+      send({ kind: 'result', id, value }, movableBuffers(Array.isArray(value) ? value : [value]));
+    } catch (error) {
+      send({ kind: 'rejection', id, why: describeError(error) });
+    }
+  }
+
+  port.on('message', (message: ToThread) => {
+    if (message.kind === 'call') void answer(message);
+    else if (message.kind === 'setup') newestSetup = message.setup;
+    else run.close();
+  });
+}

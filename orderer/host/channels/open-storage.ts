@@ -1,0 +1,143 @@
+/**
+ * Opens what a channel has on disk: its ledger, its journal and its evidence. Decides whether the
+ * journal can be trusted, and marks the folder as used by this run.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
+import { diskFolder } from '../../../ledger/io/disk.ts';
+import { openStore } from '../../../ledger/store/disk-store.ts';
+import type { Store } from '../../../ledger/store/store.ts';
+import { toHex } from '../../../ledger/text.ts';
+import { readGenesis } from '../../../ledger/verify/audit.ts';
+import { EvidenceFile } from '../../evidence/evidence-file.ts';
+import { FileError } from '../../files/stored-file.ts';
+import { readStoredFormat } from '../../files/stored-format.ts';
+import { openJournal } from '../../journal/disk-journal.ts';
+import type { Log } from '../../observability/log.ts';
+import { HeightMark, isOverwrittenFolder } from '../../recovery/height-mark.ts';
+import {
+  isCopiedFolder,
+  isSameMachineStart,
+  nextIncarnation,
+  readIncarnation,
+  readMachineStart,
+} from '../../recovery/incarnation.ts';
+import { JournalReplay } from '../../recovery/journal-replay.ts';
+import type { OrdererConfig } from '../../settings/config.ts';
+
+/** `home` is the folder of the channel. */
+export type StorageSettings = Pick<OrdererConfig, 'id' | 'home' | 'durability' | 'copiedFolder'> & {
+  /** The file with block 0, for errors. */
+  readonly genesis?: string;
+  readonly segmentBytesMin?: number;
+};
+
+/** For channels of which an orderer may have many: the start reads the journal of each. */
+export const smallJournal = { segmentBytesMin: 4 << 20 } as const;
+
+export type StorageHost = {
+  readonly log: Log;
+  readonly onFatal: (error: Error) => void;
+  readonly onJournalWrite: (ms: number) => void;
+  /** Is given a function that closes it for each part that has been opened. */
+  readonly onOpened: (close: () => unknown) => void;
+};
+
+/** How often an orderer checks that no other process has started in its folder. */
+const folderCheckMs = 2_000;
+const copyCause =
+  'the folder was copied, or restored from a copy, since the last start. If it is certainly the newest state, the setting copiedFolder=vote avoids this';
+
+export async function openStorage(
+  settings: StorageSettings,
+  genesisBlock: Uint8Array,
+  { log, onFatal, onJournalWrite, onOpened }: StorageHost,
+) {
+  readStoredFormat(settings.home);
+  const home = diskFolder(settings.home);
+  const { hash: genesis } = readGenesis(fastestCrypto, genesisBlock);
+  let heightMark: HeightMark | undefined;
+  onOpened(() => heightMark?.close());
+
+  const onNote = (note: string): void => log({ level: 'warn', message: 'ledger', note });
+  const store = await openStore({ home, crypto: fastestCrypto, onFatal, onNote });
+  onOpened(() => store.close());
+  store.opened.notes.forEach(onNote);
+  if (store.conflictsWith({ number: 0, headerHash: genesis }))
+    throw await otherGenesisError(settings, store, genesis);
+  const envelopeIds = new Uint8Array(0);
+  store.append({ number: 0, headerHash: genesis, parts: [genesisBlock], envelopeIds });
+
+  const journalReplay = new JournalReplay();
+  const intactHeight = store.opened.notes.length === 0 ? store.opened.height : undefined;
+  const isCopy =
+    settings.copiedFolder === 'recover' &&
+    ((await isCopiedFolder(home)) || (await isOverwrittenFolder(home, intactHeight)));
+  const { journal, state, isCut } = await openJournal(
+    {
+      folder: home.folder('journal'),
+      orderer: settings.id,
+      genesis,
+      mode: settings.durability,
+      segmentBytesMin: settings.segmentBytesMin,
+      lossCause: isCopy ? copyCause : undefined,
+      onFatal,
+      onWritten: onJournalWrite,
+    },
+    (record) => journalReplay.visit(record),
+  );
+  onOpened(() => journal.close());
+  if (isCut) log({ level: 'info', message: 'journal: the last write was incomplete' });
+
+  // Only now: this marks the folder as known, and the journal must have recorded a loss before.
+  const machineStart = readMachineStart();
+  const mayBeSnapshot =
+    settings.copiedFolder !== 'recover' || // copies are not recognised
+    machineStart === undefined ||
+    !(await isSameMachineStart(home, machineStart));
+  const incarnation = await nextIncarnation(home, Date.now, sleep, machineStart);
+  heightMark = await HeightMark.create(home, ({ message: why }) =>
+    log({ level: 'warn', message: 'height mark not renamed', why }),
+  );
+  heightMark?.advance(store.durableHeight);
+  store.onDurable((height) => heightMark?.advance(height));
+
+  // The ledger's lock prevents this, except on some network file systems.
+  const folderCheck = setInterval(async () => {
+    const newest = await readIncarnation(home).catch(() => undefined);
+    if (newest === undefined || newest <= incarnation) return;
+    onFatal(new Error(`a newer process uses ${settings.home}: this one ends`));
+  }, folderCheckMs);
+  onOpened(() => clearInterval(folderCheck));
+
+  const evidence = await EvidenceFile.open(home, onFatal);
+  onOpened(() => evidence.close());
+  if (evidence.isReplaced) {
+    const why = 'the file cannot be read: moved it to evidence.aside';
+    log({ level: 'warn', message: 'evidence lost', why });
+  }
+  return {
+    store,
+    journal,
+    journalReplay,
+    journalState: state,
+    evidence,
+    incarnation,
+    mayBeSnapshot,
+  };
+}
+
+async function otherGenesisError(
+  { home, genesis: file = 'the genesis block' }: StorageSettings,
+  store: Store,
+  hash: Uint8Array,
+): Promise<FileError> {
+  const stored = await store.block(0);
+  const own =
+    stored.kind === 'block' ? toHex(readGenesis(fastestCrypto, stored.bytes).hash) : 'another one';
+  const hashes = `its hash is ${toHex(hash)}, and block 0 of the ledger has ${own}`;
+  const remedy = 'copy the right file from another orderer, or give this orderer a new folder';
+  return new FileError(
+    `${file} belongs to another network than the ledger in ${home} (${hashes}): ${remedy}`,
+  );
+}

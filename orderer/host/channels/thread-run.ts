@@ -1,0 +1,129 @@
+/** A run of a channel in another thread, as the main thread sees it: its messages and calls. */
+import { MessageChannel, type Worker } from 'node:worker_threads';
+import { ChannelStoppedError } from '../../../api/port.ts';
+import type { ChannelState } from '../../api-adapter/api-adapter.ts';
+import type { ChannelMirror } from './channel-mirror.ts';
+import { ChannelProxy, type ProxyOptions } from './channel-proxy.ts';
+import type {
+  ChannelCalls,
+  ChannelRun,
+  RunEvent,
+  RunningChannel,
+  RunStart,
+} from './channel-run.ts';
+import { movableBuffers, type RunRequest, type ToMain, type ToThread } from './thread-messages.ts';
+
+export type ThreadStart = RunStart<unknown> & ProxyOptions & { readonly hasDebugLog?: boolean };
+
+export type ThreadRun = ChannelRun & {
+  /** Ends the run with this error, after its thread has ended. */
+  onThreadEnd(error: Error): void;
+};
+
+type PendingCall = { resolve(value: unknown): void; reject(error: Error): void };
+
+const mirrorCallNames: readonly (keyof ChannelMirror['calls'])[] = [
+  'invoke',
+  'submit',
+  'cancelSubmission',
+  'waitForNewestBlocks',
+];
+
+/** As `runChannel`. `kindUrl`: a module that exports the `ChannelKind` as `openKind`. */
+export function runInThread<Event, Calls extends ChannelCalls>(
+  worker: Worker,
+  start: ThreadStart & { readonly kindUrl: string },
+  onEvent: (event: RunEvent<Event, RunningChannel<Calls>>) => void,
+): ThreadRun {
+  const { kindUrl, name, folder, log, hasDebugLog = false, sharedPorts } = start;
+  const { port1: port, port2 } = new MessageChannel();
+  const send = (message: ToThread, buffers?: ArrayBuffer[]) => port.postMessage(message, buffers);
+  const stopping = new AbortController();
+  const pendingCalls = new Map<number, PendingCall>();
+  let callCount = 0;
+  let proxy: ChannelProxy | undefined;
+  let setup = start.setup();
+
+  function refresh(): void {
+    const newest = start.setup();
+    if (newest !== setup) send({ kind: 'setup', setup: newest });
+    setup = newest;
+  }
+
+  const call = (name: string, args: readonly unknown[]): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      stopping.signal.throwIfAborted();
+      refresh();
+      const id = callCount++;
+      pendingCalls.set(id, { resolve, reject });
+      send({ kind: 'call', id, name, args }, movableBuffers(args));
+    });
+  const callsOf = (names: readonly string[]): unknown =>
+    Object.fromEntries(names.map((name) => [name, (...args: unknown[]) => call(name, args)]));
+
+  function stop(): void {
+    stopping.abort(new ChannelStoppedError(`channel ${name} has stopped`));
+    for (const { reject } of pendingCalls.values()) reject(stopping.signal.reason);
+    pendingCalls.clear();
+  }
+
+  function onThreadEnd(error: Error): void {
+    onMessage({ kind: 'failed', error });
+    onMessage({ kind: 'closed' });
+  }
+
+  function onOpen(state: ChannelState, callNames: readonly string[]): void {
+    const mirrorCalls = callsOf(mirrorCallNames) as ChannelMirror['calls'];
+    proxy = new ChannelProxy(state, mirrorCalls, stopping.signal, start);
+    const { metrics } = callsOf(['metrics']) as RunningChannel<Calls>;
+    onEvent({
+      kind: 'open',
+      channel: { port: proxy, calls: callsOf(callNames) as Calls, metrics },
+    });
+  }
+
+  function onMessage(message: ToMain): void {
+    switch (message.kind) {
+      case 'result':
+        pendingCalls.get(message.id)?.resolve(message.value);
+        pendingCalls.delete(message.id);
+        break;
+      case 'rejection':
+        pendingCalls.get(message.id)?.reject(new Error(message.why));
+        pendingCalls.delete(message.id);
+        break;
+      case 'state':
+        proxy?.onState(message.state);
+        break;
+      case 'log':
+        log({ ...message.entry, channel: name });
+        break;
+      case 'open':
+        onOpen(message.channel.state, message.channel.callNames);
+        break;
+      default:
+        if (message.kind === 'checks') refresh();
+        if (message.kind === 'failed' || message.kind === 'closed') stop();
+        if (message.kind === 'closed') port.removeAllListeners('message').close();
+        onEvent(message as RunEvent<Event, never>);
+    }
+  }
+
+  port.on('message', onMessage);
+  const request: RunRequest = {
+    kindUrl,
+    name,
+    folder,
+    setup,
+    hasDebugLog,
+    port: port2,
+    sharedPorts,
+  };
+  worker.postMessage(request, [port2, sharedPorts]);
+  function close(): void {
+    stop();
+    send({ kind: 'close' });
+  }
+
+  return { close, refresh, onThreadEnd };
+}

@@ -1,0 +1,178 @@
+/**
+ * The channels of a REST orderer. The first one has the folder of the orderer, and runs in the main
+ * thread, so that its requests need no hand-over. Further ones run in the threads of the host.
+ */
+import { join } from 'node:path';
+import type { Fetch } from '../../api/client/request.ts';
+import type { ChannelSummary, Check, Port } from '../../api/port.ts';
+import type { SigningConsenter } from '../api-adapter/client-signer.ts';
+import type { ApiDependencies } from '../api-adapter/dependencies.ts';
+import type { Log } from '../observability/log.ts';
+import { describeError } from '../observability/log-output.ts';
+import { version } from '../runtime/version.ts';
+import type { OrdererConfig } from '../settings/config.ts';
+import { SharedPorts } from '../transport/shared-port.ts';
+import { listChannelFolders } from './channels/channel-folders.ts';
+import { ChannelRegistry } from './channels/channel-registry.ts';
+import { type RunContext, runChannel } from './channels/channel-run.ts';
+import { ChannelThreads } from './channels/channel-threads.ts';
+import { HostedChannel } from './channels/hosted-channel.ts';
+import type { Host } from './host.ts';
+import { findSigner, openRestChannel, type RestSetup } from './rest-channel.ts';
+import { channelsFolderOf, createParticipation } from './rest-participation.ts';
+
+export type RestChannelsOptions = {
+  readonly config: OrdererConfig;
+  readonly host: Host<OrdererConfig>;
+  readonly firstChannel: string;
+  readonly peerFetch: Fetch;
+  readonly log: Log;
+  /** Called if the only channel fails. With several, a failed one is opened again. */
+  readonly onFatal: (error: Error) => void;
+};
+
+export type RestChannels = {
+  readonly port: Port;
+  readonly first: HostedChannel;
+  readonly registry: ChannelRegistry<{ readonly hosted: HostedChannel }>;
+  /** False if the only channel does not allow pruning. Further channels may allow it. */
+  isPruningAllowed(): boolean;
+  /** Of the first channel; undefined if it has failed. */
+  readonly incarnation: number | undefined;
+};
+
+/** For this time after its start, an orderer is ready only if all channels are that it has resumed. */
+const startMsMax = 30_000;
+
+/** Resolves when the first channel is open. Throws its error if there is no other. */
+export async function openRestChannels(options: RestChannelsOptions): Promise<RestChannels> {
+  const { config, host, firstChannel, peerFetch, log } = options;
+  const parent = channelsFolderOf(config.home);
+  const names = (await listChannelFolders(parent)).filter((name) => name !== firstChannel);
+  const registry: RestChannels['registry'] = new ChannelRegistry();
+  const ports = new SharedPorts();
+  const threads = new ChannelThreads(
+    new URL('./rest-channel.js', import.meta.url),
+    config.channelThreads,
+  );
+  let lastSetup: RestSetup = { atStart: config, current: config };
+  const setup = (): RestSetup => {
+    const current = host.settings.get();
+    if (current !== lastSetup.current) lastSetup = { atStart: config, current };
+    return lastSetup;
+  };
+  let firstRun: (ApiDependencies & { readonly incarnation: number }) | undefined;
+  const localStatus = () => host.status();
+
+  const findClientSigner = (consenter: SigningConsenter) => {
+    try {
+      return config.api.signForClients ? findSigner(config.key, consenter) : undefined;
+    } catch (error) {
+      log({
+        level: 'error',
+        message: 'key to sign for clients not read',
+        why: describeError(error),
+      });
+      return undefined;
+    }
+  };
+  const createChannel = (name: string) => {
+    const start = {
+      name,
+      folder: join(parent, name),
+      setup,
+      log,
+      hasDebugLog: log.debug !== undefined,
+    };
+    const proxy = { localStatus, findSigner: findClientSigner };
+    const hosted: HostedChannel = new HostedChannel({
+      name,
+      log,
+      run: (onEvent) =>
+        threads.run({ ...start, ...proxy, sharedPorts: ports.connectChannel() }, onEvent),
+    });
+    return { hosted };
+  };
+
+  const openFirst = async (context: RunContext<RestSetup, never>) => {
+    const { dependencies, calls } = await openRestChannel(context, config.genesis, peerFetch);
+    firstRun = { ...dependencies, localStatus };
+    return { dependencies: firstRun, calls };
+  };
+  let startError: Error | undefined;
+  let isStarted = false;
+  const start = { name: firstChannel, folder: config.home, setup, log };
+  const first: HostedChannel = new HostedChannel({
+    name: firstChannel,
+    log,
+    run: (onEvent) =>
+      runChannel(openFirst, { ...start, sharedPorts: ports.connectChannel() }, onEvent),
+    onFailure(error) {
+      if (registry.size > 1) return false;
+      if (isStarted) options.onFatal(error);
+      else startError = error;
+      return true;
+    },
+  });
+
+  const resumed = names.map(createChannel);
+  const opening = registry.open({ hosted: first });
+  // Not awaited: the channels of other orderers need this one's API to start.
+  for (const channel of resumed) void registry.open(channel);
+  await opening;
+  isStarted = true;
+  if (startError !== undefined) {
+    await registry.close();
+    throw startError;
+  }
+
+  const isStarting = watchStart(resumed.map(({ hosted }) => hosted));
+  const port: RestChannels['port'] = {
+    version,
+    defaultChannel: firstChannel,
+    ...registry.port,
+    participation: createParticipation({ config, firstChannel, registry, createChannel, log }),
+    checks(name) {
+      if (name !== undefined) return registry.find(name)?.hosted.summary.checks ?? [];
+      const { checks } = first.summary;
+      if (registry.size === 1) return checks;
+      return [...checks, channelsCheck(registry.port.channels(), isStarting())];
+    },
+  };
+  const isPruningAllowed = (): boolean =>
+    registry.size > 1 || firstRun?.epochs.channel.config.settings.pruning === 'allowed';
+  return { port, first, registry, isPruningAllowed, incarnation: firstRun?.incarnation };
+}
+
+const isReady = ({ checks }: ChannelSummary): boolean => checks.every(({ pass }) => pass);
+
+/**
+ * Returns a test that is true while one of these channels may still become ready soon. A rolling
+ * restart must not stop the next orderer before this one votes in all channels again.
+ */
+function watchStart(channels: readonly HostedChannel[]): () => boolean {
+  const startMs = performance.now();
+  let starting = channels;
+  const isOver = (summary: ChannelSummary): boolean =>
+    isReady(summary) || summary.status === 'failed' || summary.checks[0]?.name === 'consenter';
+  return () => {
+    if (performance.now() - startMs > startMsMax) return false;
+    starting = starting.filter(({ summary }) => !isOver(summary));
+    return starting.length > 0;
+  };
+}
+
+/**
+ * Names the channels that are not ready. After the start it passes nevertheless: a load balancer would
+ * otherwise take the orderer away from the clients of all other channels.
+ */
+function channelsCheck(channels: readonly ChannelSummary[], isStarting: boolean): Check {
+  const unready = channels.filter((channel) => !isReady(channel)).map(({ name }) => name);
+  return {
+    name: 'channels',
+    pass: !isStarting,
+    observed: `${channels.length - unready.length} of ${channels.length} ready`,
+    hint:
+      unready.length === 0 ? '' : `not ready: ${unready.join(', ')}; /v1/channels has the causes`,
+  };
+}
