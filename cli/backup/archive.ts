@@ -37,6 +37,7 @@ export type Contents = {
   /** Of a Fabric orderer: `FileLedger.Location`, from the orderer's folder if it is inside. */
   readonly ledgerFolder: string;
   readonly files: readonly FileEntry[];
+  /** Of a REST orderer, its first channel comes first. Versions before format 10 read no further ones. */
   readonly channels: readonly ChannelEntry[];
 };
 
@@ -175,7 +176,7 @@ function parseContents(text: string): Contents | undefined {
     const contents: Contents = JSON.parse(text);
     const { kind, orderer, time, ledgerFolder, files, channels } = contents;
     const isValid =
-      (kind === 'fabric' || (kind === 'rest' && channels.length === 1)) &&
+      (kind === 'fabric' || (kind === 'rest' && channels.length > 0)) &&
       isName(orderer) &&
       new Date(time).toISOString() === time &&
       typeof ledgerFolder === 'string' &&

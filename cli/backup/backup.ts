@@ -20,6 +20,7 @@ import {
   findLocalNetwork,
   findOrderer,
   folderIn,
+  furtherChannelsIn,
   isNumbered,
   type LocalNetwork,
   listChannels,
@@ -70,11 +71,10 @@ export async function findSource(
 
 /** The folders of an orderer that contain a ledger, one for each channel. */
 function channelFolders({ kind, home }: OrdererLocation): string[] {
-  if (kind === 'rest') return existsSync(join(home, 'ledger')) ? [home] : [];
-  const ledgerFolder = readLedgerFolder(home);
-  return ledgerFolder === undefined
-    ? []
-    : listChannels(ledgerFolder).map((name) => join(ledgerFolder, name));
+  const foldersIn = (parent: string | undefined): string[] =>
+    parent === undefined ? [] : listChannels(parent).map((name) => join(parent, name));
+  if (kind === 'fabric') return foldersIn(readLedgerFolder(home));
+  return existsSync(join(home, 'ledger')) ? [home, ...foldersIn(furtherChannelsIn(home))] : [];
 }
 
 async function countBlocks(orderer: OrdererLocation): Promise<number> {

@@ -65,7 +65,10 @@ export function findOrderer(home: string): OrdererLocation | undefined {
   return has('tip') ? { kind: 'rest', home } : undefined;
 }
 
-/** The folders in the ledger folder of a Fabric orderer that hold a channel. */
+/** The folder in which a REST orderer has the folder of each channel but its first. */
+export const furtherChannelsIn = (home: string): string => join(home, 'channels');
+
+/** The names of the channels in that folder, or in the ledger folder of a Fabric orderer. */
 export const listChannels = (ledgerFolder: string): string[] =>
   listNames(ledgerFolder).filter(
     (name) =>

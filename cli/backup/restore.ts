@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { cp, mkdir, rename, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
@@ -100,7 +100,8 @@ export async function restore(
     created = [];
     const replaced = [];
     for (const target of plan.targets)
-      for (const channel of contents.channels) replaced.push(...(await install(target, channel)));
+      for (const channel of contents.channels)
+        replaced.push(...(await install(target, contents, channel)));
     return { files: written, replaced };
   } catch (error) {
     if (!isDiskFull(error)) throw error;
@@ -127,7 +128,7 @@ const scratchOf = ({ dataFolder }: RestoreTarget): string => join(dataFolder, sc
 /** Throws a Failure if the orderer runs. Otherwise it cannot start until the locks are released. */
 async function requireStopped(
   target: RestoreTarget,
-  { channels }: Contents,
+  contents: Contents,
   onLock: (unlock: () => Promise<void>) => void,
 ): Promise<void> {
   const running = new Failure(
@@ -135,9 +136,9 @@ async function requireStopped(
     `The orderer in ${target.home} is running. Stop it first: nothing was changed.`,
   );
   if (findRunningPid(pidFileIn(target.home)) !== undefined) throw running;
-  for (const { name } of channels) {
+  for (const { name } of contents.channels) {
     const unlock = await lockLedger(
-      diskFolder(join(channelFolderOf(target, name), 'ledger')),
+      diskFolder(join(channelFolderOf(target, contents, name), 'ledger')),
       join(scratchOf(target), 'locks', name),
     );
     if (unlock === undefined) throw running;
@@ -167,16 +168,18 @@ async function buildLedger(
 /** Moves a ledger that was built into its place, and the files that were there into a folder beside it. */
 async function install(
   target: RestoreTarget,
+  contents: Contents,
   { name, height }: ChannelEntry,
 ): Promise<RestoreResult['replaced']> {
   const [built, folder] = [
     join(scratchOf(target), 'channels', name),
-    channelFolderOf(target, name),
+    channelFolderOf(target, contents, name),
   ];
   await makeDurable(built);
   if (!existsSync(folder)) {
+    await mkdir(dirname(folder), { recursive: true, mode: 0o700 });
     await rename(built, folder);
-    await syncEntry(target.dataFolder);
+    await Promise.all([dirname(folder), target.dataFolder].map(syncEntry));
     return [];
   }
   const laterBlocks = Math.max(0, ((await readDurableHeight(folder)) ?? 0) - height);
@@ -188,8 +191,8 @@ async function install(
     await rename(join(folder, file), join(aside, file));
     await Promise.all([aside, folder].map(syncEntry));
   }
-  // Only the orderers for Fabric have block 0 in this folder.
-  for (const file of ['ledger', 'tip', ...(target.kind === 'fabric' ? ['genesis.block'] : [])])
+  // Block 0 of the first channel of a REST orderer is where its settings say.
+  for (const file of ['ledger', 'tip', ...(folder === target.dataFolder ? [] : ['genesis.block'])])
     await rename(join(built, file), join(folder, file));
   await syncEntry(folder);
   return present.length > 0 ? [{ folder: aside, laterBlocks }] : [];

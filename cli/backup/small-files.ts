@@ -22,7 +22,7 @@ const wanted: Readonly<Record<Contents['kind'], Partial<Record<FileEntry['base']
   rest: {
     orderer: /^(orderer\.json|format|key\.pem\.next)$|\.(pem|crt|key)$/,
     parent: new RegExp(`^(${shared})$`),
-    network: new RegExp(`^(${shared}|network\\.json|admin|client|orderer\\d+)$`),
+    network: new RegExp(`^(${shared}|network\\.json|admin|client|channels|orderer\\d+)$`),
   },
   fabric: {
     orderer: /^(orderer\.yaml|msp|tls)$/,
@@ -31,7 +31,7 @@ const wanted: Readonly<Record<Contents['kind'], Partial<Record<FileEntry['base']
 };
 /** What running orderers and peers write into those folders. It must not come back with a restore. */
 const state =
-  /^(ledger|journal|mark|tip|boot|evidence|production|pid|log|joining|restart\.block|replaced-\d+|\..*)$|\.(old|new|aside|unfinished)$/;
+  /^(ledger|journal|channels|mark|tip|boot|evidence|production|pid|log|joining|restart\.block|replaced-\d+|\..*)$|\.(old|new|aside|unfinished)$/;
 /** Larger files are no settings or keys. */
 const fileBytesMax = 16 << 20;
 

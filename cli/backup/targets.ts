@@ -14,6 +14,7 @@ import {
   findLocalNetwork,
   findOrderer,
   folderIn,
+  furtherChannelsIn,
   isNumbered,
   type LocalNetwork,
   listNames,
@@ -36,8 +37,15 @@ export type RestorePlan = {
   readonly isLocalNetwork: boolean;
 };
 
-export const channelFolderOf = ({ kind, dataFolder }: RestoreTarget, channel: string): string =>
-  kind === 'rest' ? dataFolder : join(dataFolder, channel);
+/** The first channel of a REST orderer is in the orderer's own folder. */
+export function channelFolderOf(
+  { kind, dataFolder }: RestoreTarget,
+  { channels }: Contents,
+  channel: string,
+): string {
+  if (kind === 'fabric') return join(dataFolder, channel);
+  return channel === channels[0]!.name ? dataFolder : join(furtherChannelsIn(dataFolder), channel);
+}
 
 /** `ids`: orderers of a local network. By default, the one that the backup was made of. */
 export function planRestore(
@@ -150,9 +158,9 @@ function requireKind({ kind }: Contents, found: Pick<OrdererLocation, 'kind' | '
 }
 
 /** Throws a Failure if the target has a block 0 that differs from the one in the backup. */
-export function requireSameChains(target: RestoreTarget, { channels }: Contents): void {
-  for (const { name, genesis } of channels) {
-    const file = genesisFileOf(target, name);
+export function requireSameChains(target: RestoreTarget, contents: Contents): void {
+  for (const { name, genesis } of contents.channels) {
+    const file = genesisFileOf(target, channelFolderOf(target, contents, name));
     const header = existsSync(file) ? parseBlock(readFileSync(file))?.header : undefined;
     if (header === undefined || toHex(headerHash(nodeCrypto.sha256, header)) === genesis) continue;
     throw new Failure(
@@ -162,9 +170,8 @@ export function requireSameChains(target: RestoreTarget, { channels }: Contents)
   }
 }
 
-function genesisFileOf(target: RestoreTarget, channel: string): string {
-  const { kind, home } = target;
-  if (kind === 'fabric') return join(channelFolderOf(target, channel), 'genesis.block');
+function genesisFileOf({ home, dataFolder }: RestoreTarget, channelFolder: string): string {
+  if (channelFolder !== dataFolder) return join(channelFolder, 'genesis.block');
   const settings = join(home, settingsNames.rest);
   return existsSync(settings)
     ? readFolderConfig(home).genesis

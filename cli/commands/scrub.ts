@@ -20,11 +20,13 @@ import { supervise } from '../network/orderers.ts';
 import { findOtherMachine, requireThisMachine } from '../network/other-machines.ts';
 import { exitCodes, Failure, throwFailures } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
-import { type ScrubResult, scrubRunning, scrubStopped } from '../volume/scrub.ts';
+import { channelsOfRunning, channelsOfStopped, type ScrubbedChannel } from '../volume/scrub.ts';
 
 type Target = {
   readonly id: number;
-  readonly scrub: (onMessage: (message: string) => void) => Promise<ScrubResult>;
+  readonly findChannels: () => Promise<readonly ScrubbedChannel[]>;
+  /** The error if its first channel has no blocks. */
+  readonly whyEmpty?: string;
 };
 
 async function findTargets(folder: string | undefined): Promise<Target[]> {
@@ -43,14 +45,13 @@ function folderTarget(folder: string): Target {
   const config = readFolderConfig(folder);
   return {
     id: config.id,
-    async scrub(onMessage) {
+    whyEmpty: `${folder} has no blocks: the orderer was never started in this folder`,
+    async findChannels() {
       if (findLedgerProcess(folder) !== undefined) {
         useCredentialsOf(config);
-        return scrubRunning(ownApiUrl(config), onMessage);
+        return channelsOfRunning(ownApiUrl(config));
       }
-      const result = await scrubStopped(folder, onMessage);
-      if (result.blocks + result.damaged > 0) return result;
-      throw new Error(`${folder} has no blocks: the orderer was never started in this folder`);
+      return channelsOfStopped(folder);
     },
   };
 }
@@ -59,11 +60,11 @@ function localTarget(network: Network, id: number): Target {
   const folder = ordererHome(network.home, id);
   return {
     id,
-    async scrub(onMessage) {
+    async findChannels() {
       if (supervise(network).isRunning(id) || findLedgerProcess(folder) !== undefined)
-        return scrubRunning(apiUrl(network, id), onMessage);
+        return channelsOfRunning(apiUrl(network, id));
       const address = await findOtherMachine(network, id);
-      if (address === undefined) return scrubStopped(folder, onMessage);
+      if (address === undefined) return channelsOfStopped(folder);
       throw new Error(`it runs on another machine, ${address}. Set VERBATIM_API to its URL`);
     },
   };
@@ -75,9 +76,9 @@ async function remoteTargets(urls: readonly string[]): Promise<Target[]> {
   const responders = await findResponders(urls, consenters);
   return consenters.map(({ id }) => ({
     id,
-    async scrub(onMessage) {
+    async findChannels() {
       const url = responders.find((found) => found.id === id)?.url;
-      if (url !== undefined) return scrubRunning(url, onMessage);
+      if (url !== undefined) return channelsOfRunning(url);
       throw new Error('it does not respond. On its machine, `verbatim scrub` checks its folder');
     },
   }));
@@ -93,19 +94,24 @@ export const scrubCommand = new Command('scrub')
     `\nOn the machine of an orderer, it checks that orderer.\n${exampleHelp('verbatim scrub')}`,
   )
   .action(async ({ home }: { readonly home?: string }) => {
-    const failures = new Map<number, Failure>();
-    for (const { id, scrub } of await findTargets(home)) {
-      try {
-        const { blocks, damaged } = await scrub((message) =>
-          console.error(`Orderer ${id}: ${message}`),
-        );
-        console.log(`Orderer ${id}: ${blocks} blocks, ${damaged} damaged`);
-        if (damaged > 0) process.exitCode = exitCodes.unverified;
-      } catch (error) {
-        // The others are checked all the same.
-        const { message } = requestFailure(error) as Error;
-        failures.set(id, new Failure('failed', `Orderer ${id} was not checked: ${message}`));
+    const failures: Failure[] = [];
+    /** The others are checked all the same. */
+    const noteFailure = (subject: string) => (error: unknown) => {
+      const { message } = requestFailure(error) as Error;
+      failures.push(new Failure('failed', `${subject} was not checked: ${message}`));
+    };
+    for (const { id, findChannels, whyEmpty } of await findTargets(home)) {
+      const channels = await findChannels().catch(noteFailure(`Orderer ${id}`));
+      for (const { name, scrub } of channels ?? []) {
+        const subject = name === undefined ? `Orderer ${id}` : `Orderer ${id}, channel ${name}`;
+        await scrub((message) => console.error(`${subject}: ${message}`))
+          .then(({ blocks, damaged }) => {
+            if (blocks === 0 && name === undefined && whyEmpty) throw new Error(whyEmpty);
+            console.log(`${subject}: ${blocks} blocks, ${damaged} damaged`);
+            if (damaged > 0) process.exitCode = exitCodes.unverified;
+          })
+          .catch(noteFailure(subject));
       }
     }
-    throwFailures(failures.values());
+    throwFailures(failures);
   });

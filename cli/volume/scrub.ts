@@ -10,7 +10,9 @@ import { ProblemError, request } from '../../api/client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
+import { furtherChannelsIn, listChannels as listChannelFolders } from '../backup/location.ts';
 import { asOwner } from '../machine/orderer-folder.ts';
+import { channelUrl, listChannels } from '../network/channels.ts';
 
 export type ScrubResult = {
   readonly blocks: number;
@@ -18,13 +20,45 @@ export type ScrubResult = {
   readonly damaged: number;
 };
 
+/** A channel of an orderer. `name` is undefined for its first one. */
+export type ScrubbedChannel = {
+  readonly name?: string;
+  /** `onMessage` is called for each damaged block. */
+  readonly scrub: (onMessage: (message: string) => void) => Promise<ScrubResult>;
+};
+
 /** Blocks read in parallel. */
 const concurrentReads = 16;
 /** Maximum time for a running orderer to repair a block from the others. */
 const repairTimeoutMs = 10_000;
 
-/** `onMessage` is called for each damaged block. */
-export async function scrubStopped(
+export function channelsOfStopped(folder: string): ScrubbedChannel[] {
+  const parent = furtherChannelsIn(folder);
+  return [
+    { scrub: (onMessage) => scrubStopped(folder, onMessage) },
+    ...listChannelFolders(parent).map(
+      (name): ScrubbedChannel => ({
+        name,
+        scrub: (onMessage) => scrubStopped(join(parent, name), onMessage),
+      }),
+    ),
+  ];
+}
+
+export async function channelsOfRunning(url: string): Promise<ScrubbedChannel[]> {
+  const listed = await listChannels(url).catch((error) => {
+    // Earlier versions have one channel, and no list.
+    if (error instanceof ProblemError && error.problem.status === 404) return [];
+    throw error;
+  });
+  const further = listed.filter((channel) => !channel.default).map(({ name }) => name);
+  return [undefined, ...further].map((name) => ({
+    ...(name !== undefined && { name }),
+    scrub: (onMessage) => scrubRunning(channelUrl(url, name), onMessage),
+  }));
+}
+
+async function scrubStopped(
   folder: string,
   onMessage: (message: string) => void,
 ): Promise<ScrubResult> {
@@ -53,7 +87,7 @@ async function scrubStore(
   return scrubbed;
 }
 
-export async function scrubRunning(
+async function scrubRunning(
   url: string,
   onMessage: (message: string) => void,
 ): Promise<ScrubResult> {

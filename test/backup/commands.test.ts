@@ -12,9 +12,10 @@ import {
 import { join } from 'node:path';
 import t from 'tap';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { makeGenesis } from '../../ledger/config/genesis.ts';
+import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
-import { openStore } from '../../ledger/store/disk-store.ts';
+import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { toHex } from '../../ledger/text.ts';
 import { verbatim } from '../support/command-line.ts';
 import {
@@ -24,6 +25,7 @@ import {
 } from '../support/released-network.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { toNewBlock } from '../support/unsigned-chain.ts';
 
 const open = (folder: string) => openStore({ home: diskFolder(folder), crypto: nodeCrypto });
 /** Names, sizes and contents of all files. */
@@ -176,4 +178,39 @@ t.test('restore: keeps newer keys and earlier ledgers, and the owner of the fold
   ]);
   t.match(readFileSync(join(home, 'orderer3/orderer.json'), 'utf8'), /"id": 3/);
   t.equal(execFileSync('find', [home, '!', '-uid', String(uid)]).toString(), '');
+});
+
+t.test('backup, restore and scrub: cover the further channels of a REST orderer', async (t) => {
+  const home = await makeTempFolder(t);
+  await unpackReleased('format-6', home);
+  const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: home });
+  const [file, folder] = [join(home, 'backup'), join(home, 'orderer1/channels/second')];
+  const identity = generateSigner('ed25519').signer.publicKeyPem;
+  const genesis = makeGenesis({
+    channel: 'second',
+    consenters: [{ id: 1, host: 'localhost', port: 1, mspId: 'Orderers', identity }],
+    writers: 'anyone',
+    administrators: [],
+    timestampMs: 0,
+    nonce: new Uint8Array(24),
+  });
+  await createStore(diskFolder(folder));
+  writeFileSync(join(folder, 'genesis.block'), genesis);
+  const store = await open(folder);
+  store.append(toNewBlock(genesis));
+  await store.close();
+  t.match(await run('backup', file, '--orderer', '1'), { stdout: /0 to 0 of channel "second"/ });
+  t.match(await run('restore', file, '--orderer', '1', '2'), {
+    code: 0,
+    stdout: /second\/replaced-1/,
+  });
+  t.strictSame(readdirSync(join(home, 'orderer2/channels/second')).sort(), [
+    'genesis.block',
+    'ledger',
+    'tip',
+  ]);
+  t.match(await run('scrub', '--home', join(home, 'orderer2')), {
+    code: 0,
+    stdout: /^Orderer 2: \d+ blocks, 0 damaged\nOrderer 2, channel second: 1 blocks, 0 damaged$/m,
+  });
 });
