@@ -57,7 +57,7 @@ function filesOf(folder: string, pattern: RegExp): string[] {
 }
 
 const segments = (): string[] => filesOf('ledger/blocks', /^segment/);
-const tables = (): string[] => filesOf('ledger/level', /\.ldb$/);
+const tables = (): string[] => filesOf('ledger/database', /\.ldb$/);
 
 function change(file: string, edit: (bytes: Buffer) => unknown): void {
   const bytes = readFileSync(file);
@@ -171,7 +171,7 @@ t.test('scrub: reports a damaged block, and the running orderer repairs it', asy
 t.test('ledger: a truncated and a missing segment', async (t) => {
   const truncated = await damageAndRestart(t, () => {
     const newest = segments().at(-1)!;
-    // Half of the file may be zeros that fill the last sector, before the footer.
+    // Half of the file may be zeros that fill the last sector.
     truncateSync(newest, Math.max(0, readFileSync(newest).indexOf('transaction ')));
   });
   t.match(truncated, /blocks \d+ to \d+ are lost/);
@@ -196,42 +196,22 @@ t.test('ledger: stored in LevelDB by an earlier version', async (t) => {
   await checkChain(t);
 });
 
-t.test('LevelDB: damage at which it aborts the process does so only once', async (t) => {
-  await stopOrderer();
-  // An invalid key length: LevelDB has an assertion for it.
-  change(tables()[0]!, (bytes) => (bytes[1] = 1));
-  // The last process has read the block, so that it would be checked at the next start.
-  rmSync(pathOf('ledger/reads'));
-  await supervise(network).launch(network.orderers, { detached: false });
-  // The process aborts during its start, or when the block is read.
-  while (supervise(network).isRunning(id)) {
-    await readBlock(0).catch(() => {});
-    await sleep(20);
-  }
-  const log = await damageAndRestart(t, () => {});
-  t.match(log, /damaged parts that may have made LevelDB abort the last process/);
-});
-
-t.test('LevelDB: a table without its index', async (t) => {
-  const log = await damageAndRestart(t, () => {
-    change(tables()[0]!, (bytes) => bytes.fill(0, bytes.length - 100));
-  });
-  t.match(log, /damaged block found|LevelDB repaired it/);
-});
-
-t.test('LevelDB: a missing table, and a damaged manifest', async (t) => {
-  await stopOrderer();
-  await moveToLevelDB();
-  await startOrderer();
-  t.match(
-    await damageAndRestart(t, () => rmSync(tables()[0]!)),
-    /missing files.*LevelDB repaired it/,
-  );
-  const log = await damageAndRestart(t, () => {
-    change(filesOf('ledger/level', /^MANIFEST/)[0]!, (bytes) => bytes.fill(7, 20));
-  });
-  t.match(log, /could not be opened/);
-});
+t.test(
+  'database: is rebuilt after damage at which LevelDB aborts, and after its loss',
+  async (t) => {
+    // At this start, LevelDB moves the records from its log into a table.
+    await damageAndRestart(t, () => {});
+    // An invalid key length: LevelDB has an assertion for it.
+    const damaged = await damageAndRestart(t, () =>
+      change(tables()[0]!, (bytes) => (bytes[1] = 1)),
+    );
+    t.match(damaged, /the database is damaged .*wrong checksum/);
+    const lost = await damageAndRestart(t, () =>
+      rmSync(pathOf('ledger/database'), { recursive: true }),
+    );
+    t.notMatch(damaged + lost, /damaged block found|are lost|may have been lost/);
+  },
+);
 
 t.test('tip file: damaged, and missing', async (t) => {
   const flipped = await damageAndRestart(t, () =>
