@@ -63,6 +63,7 @@ export class BlockFiles {
   readonly #sizes = new Map<string, number>();
   #copies: string | undefined;
   #copiesBytes = 0;
+  #isCopiesNameDurable = false;
   #active: ActiveSegment | undefined;
   #writeBuffer: Uint8Array | undefined;
 
@@ -145,7 +146,8 @@ export class BlockFiles {
       const start = await file.size();
       await file.write(start, Buffer.concat(encodeEntries(markerOf(name), entries)));
       await file.sync();
-      await this.#folder.sync();
+      if (!this.#isCopiesNameDurable) await this.#folder.sync();
+      this.#isCopiesNameDurable = true;
       const placed = placeEntries(name, start, entries);
       this.#copiesBytes = endOf(placed);
       return placed;

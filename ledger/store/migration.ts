@@ -7,6 +7,7 @@
 import { mkdtemp } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Folder } from '../io/disk.ts';
+import { writeFileDurably } from '../io/durable-write.ts';
 import { BlockFiles, type BlockFilesOptions } from './block-files.ts';
 import type { RecordSources } from './build-records.ts';
 import { type EarlierDatabase, hasBlocksInLevel, openEarlierDatabase } from './earlier-database.ts';
@@ -15,7 +16,7 @@ import { lockLedger } from './ledger-lock.ts';
 import { LockedLedgerError } from './level-database.ts';
 import { readPruningMarks } from './pruning-marks.ts';
 import { type Entry, encodeEntries, entryLength, markerBytes } from './segment-entry.ts';
-import { hasGuards, writeFileDurably, writeGuards } from './version-guards.ts';
+import { hasGuards, writeGuards } from './version-guards.ts';
 
 export type MigrationOptions = BlockFilesOptions & Pick<RecordSources, 'onNote' | 'onProgress'>;
 
@@ -86,6 +87,7 @@ async function writeSegments(
   folder: Folder,
   { segmentBytes, randomBytes, onProgress }: MigrationOptions,
 ): Promise<void> {
+  for (const name of await folder.list()) if (name.endsWith('.new')) await folder.remove(name);
   const height = await database.height();
   let first = Math.min(height, (await BlockFiles.open(folder)).segmentStarts[0] ?? height);
   while (first > 0) {
@@ -101,7 +103,7 @@ async function writeSegments(
     const name = segmentName(first, randomBytes(markerBytes));
     // Each block counts as a write of its own: all were durable before.
     const pieces = entries.reverse().flatMap((entry) => encodeEntries(markerOf(name), [entry]));
-    await writeFileDurably(folder, name, Buffer.concat(pieces));
+    await writeFileDurably(join(folder.path, name), Buffer.concat(pieces));
     onProgress('converting', height - first, height);
   }
 }

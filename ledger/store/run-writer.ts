@@ -45,8 +45,7 @@ export class RunWriter {
     this.#to = to;
     this.#entries = entries;
     const pages = Math.ceil(entries / entriesPerPage);
-    // Each block has one entry for its header hash, which is not in the filter.
-    const filterWords = BloomFilter.wordsFor(entries - (to - from));
+    const filterWords = BloomFilter.wordsFor(entries);
     this.#tail = new Uint32Array(2 * pages + filterWords + footerWords);
     this.#checksums = this.#tail.subarray(0, pages);
     this.#fences = this.#tail.subarray(pages, 2 * pages);

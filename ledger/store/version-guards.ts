@@ -5,6 +5,7 @@
  * names an unknown order of keys. LevelDB refuses to open it, with an error that contains this name.
  */
 import type { Folder } from '../io/disk.ts';
+import { writeFileDurably } from '../io/durable-write.ts';
 import { maskedCrc32c } from './crc32c.ts';
 import { fileNames } from './file-names.ts';
 
@@ -39,26 +40,9 @@ export async function writeGuards(
     await ledger.sync();
     const obsolete = name === fileNames.repaired ? await folder.list() : [];
     for (const file of obsolete) if (file !== 'LOCK') await folder.remove(file);
-    await writeFileDurably(folder, guardNames[name], encodeManifest());
-    await writeFileDurably(folder, currentFile, Buffer.from(`${guardNames[name]}\n`));
+    await writeFileDurably(`${folder.path}/${guardNames[name]}`, encodeManifest());
+    await writeFileDurably(`${folder.path}/${currentFile}`, `${guardNames[name]}\n`);
   }
-}
-
-/** After a power failure, the file is either complete or as it was before. */
-export async function writeFileDurably(
-  folder: Folder,
-  name: string,
-  bytes: Uint8Array,
-): Promise<void> {
-  const file = await folder.open('unfinished', 'w+');
-  try {
-    await file.write(0, bytes);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await folder.rename('unfinished', name);
-  await folder.sync();
 }
 
 /** A log with one record: masked CRC-32C · length u16 · type 1 · (tag 1 · name of the order). */
