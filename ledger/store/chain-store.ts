@@ -1,18 +1,18 @@
 /**
  * The implementation of `Store`. Appended blocks are buffered and written in the background, several
- * in one write; the tip file is updated after each write. The newest blocks are read from memory, all
- * others from the disk, and verified.
+ * in one write; the tip file is updated after each write. Reads are passed on to `block-reader.ts`
+ * and `lookups.ts`.
  */
 import type { BlockRecord, CreatorName } from '../block-record.ts';
-import { readEnvelopeIds } from '../bulk/block-envelope-ids.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import type { DualSlotFile } from '../io/dual-slot-file.ts';
-import { fromHex, toHex } from '../text.ts';
+import { toHex } from '../text.ts';
 import type { BlockNumber, Digest, Place } from '../types.ts';
-import { assertFollows, entryError, intactBlocks, verifiedEntry } from './block-integrity.ts';
+import { assertFollows, verifiedEntry } from './block-integrity.ts';
+import { BlockReader } from './block-reader.ts';
 import type { HashIndex } from './hash-index.ts';
 import { Lookups } from './lookups.ts';
-import { isStored, type StoredRange } from './pruning-marks.ts';
+import type { StoredRange } from './pruning-marks.ts';
 import { RecentBlocks } from './recent-blocks.ts';
 import { type Entry, encodeSummary, headerHashOf } from './segment-entry.ts';
 import type {
@@ -35,7 +35,6 @@ const writeDelayMs = 100;
  * because the memory is fresh.
  */
 const writeBatchBytes = 3 << 19;
-const blocksPerRead = 64;
 
 /** Calls `action` after a delay. Returns a function that cancels it. */
 export type SetTimer = (action: () => void, delayMs: number) => () => void;
@@ -58,9 +57,9 @@ export class ChainStore implements Store {
   readonly opened: OpenReport;
   readonly #dependencies: ChainStoreDependencies;
   readonly #recent: RecentBlocks;
+  readonly #reader: BlockReader;
   readonly #lookups: Lookups;
   readonly #onDurable = new Set<(height: number) => void>();
-  readonly #onDamage = new Set<(number: BlockNumber, why: string) => void>();
   /** Appended blocks that are not durable yet, in ascending order. */
   readonly #waiting = new Map<BlockNumber, Entry>();
   #waitingBytes = 0;
@@ -83,11 +82,8 @@ export class ChainStore implements Store {
     this.#tip = dependencies.opened.tip;
     this.#recent = new RecentBlocks(dependencies.recentBytes);
     this.#recent.markDurable(this.#height);
-    this.#lookups = new Lookups(dependencies, {
-      block: (number) => this.block(number),
-      fromMemory: (number) => this.#fromMemory(number),
-      waiting: this.#waiting,
-    });
+    this.#reader = new BlockReader(dependencies, this, this.#recent, this.#waiting);
+    this.#lookups = new Lookups(dependencies, this.#reader, this.#waiting);
     dependencies.index.onMissingBlock = (number) => {
       this.block(number).catch(dependencies.onFatal); // reports the damage
     };
@@ -122,11 +118,6 @@ export class ChainStore implements Store {
     return () => this.#onDurable.delete(callback);
   }
 
-  onDamage(callback: (number: BlockNumber, why: string) => void): () => void {
-    this.#onDamage.add(callback);
-    return () => this.#onDamage.delete(callback);
-  }
-
   append(block: NewBlock): void {
     const { number, headerHash, envelopeIds, parts } = block;
     if (number > this.#height) {
@@ -148,96 +139,31 @@ export class ChainStore implements Store {
   }
 
   conflictsWith({ number, headerHash }: Pick<NewBlock, 'number' | 'headerHash'>): boolean {
-    if (number >= this.#height || this.#isPruned(number)) return false;
+    if (number >= this.#height || this.#reader.isPruned(number)) return false;
     const waiting = this.#waiting.get(number);
     const hash = waiting ? toHex(headerHashOf(waiting)) : this.#dependencies.chain.hashSync(number);
     // Without a hash there is nothing to compare. The damage is repaired when the block is read.
     return hash !== undefined && hash !== toHex(headerHash);
   }
 
-  async block(number: BlockNumber): Promise<BlockReadResult> {
-    const { crypto, chain } = this.#dependencies;
-    if (number >= this.#height) return { kind: 'missing' };
-    if (this.#isPruned(number)) return { kind: 'pruned' };
-    const recent = this.#fromMemory(number);
-    if (recent !== undefined) return { kind: 'block', bytes: recent };
-    const [entry] = await chain.entries(number, number + 1);
-    const why = entryError(crypto, entry);
-    if (why === undefined) return { kind: 'block', bytes: entry!.bytes };
-    if (this.#isPruned(number)) return { kind: 'pruned' };
-    const config = await this.#restoreConfigBlock(number, why);
-    if (config !== undefined) return { kind: 'block', bytes: config };
-    for (const callback of this.#onDamage) callback(number, why);
-    return { kind: 'damaged', why };
+  onDamage(callback: (number: BlockNumber, why: string) => void): () => void {
+    return this.#reader.onDamage(callback);
   }
 
-  /**
-   * The database has a second copy of each config block, since an orderer needs the configs to verify
-   * what other orderers send for a repair.
-   */
-  async #restoreConfigBlock(number: BlockNumber, why: string): Promise<Uint8Array | undefined> {
-    const { crypto, chain, onNote } = this.#dependencies;
-    const bytes = await chain.configBlock(number);
-    const [record] = bytes === undefined ? [] : await chain.records(number, number + 1);
-    if (bytes === undefined || record === undefined) return undefined;
-    const [headerHash, envelopeIds] = [fromHex(record.hash)!, readEnvelopeIds(crypto, bytes)];
-    const outcome = await this.repair({ number, headerHash, parts: [bytes], envelopeIds }).then(
-      () => 'restored it from the database',
-      ({ message }: Error) => `the database has it, but no copy was written: ${message}`,
-    );
-    onNote(`config block ${number} is damaged (${why}): ${outcome}`);
-    return bytes;
+  block(number: BlockNumber): Promise<BlockReadResult> {
+    return this.#reader.block(number);
   }
 
-  #isPruned(number: BlockNumber): boolean {
-    return !isStored(this.#dependencies.chain.range, number);
+  blocks(from: BlockNumber, countMax: number, bytes: number): Promise<Uint8Array[]> {
+    return this.#reader.blocks(from, countMax, bytes);
   }
 
-  async blocks(from: BlockNumber, countMax: number, bytes: number): Promise<Uint8Array[]> {
-    const blocks: Uint8Array[] = [];
-    const end = Math.min(from + countMax, this.#height);
-    let length = 0;
-    while (from + blocks.length < end && length < bytes) {
-      const next = from + blocks.length;
-      // Estimate the number of blocks that fit from the size of those read so far.
-      const expectedCount =
-        length === 0 ? 4 : Math.ceil(((bytes - length) * blocks.length) / length);
-      const nextBlocks = await this.#readConsecutive(
-        next,
-        Math.min(end, next + Math.min(expectedCount, blocksPerRead)),
-      );
-      if (nextBlocks.length === 0) break;
-      for (const block of nextBlocks) {
-        if (length >= bytes) break;
-        blocks.push(block);
-        length += block.length;
-      }
-    }
-    return blocks;
+  blocksInto(from: BlockNumber, countMax: number, buffer: Uint8Array): Promise<Uint8Array[]> {
+    return this.#reader.blocksInto(from, countMax, buffer);
   }
 
-  async blocksInto(from: BlockNumber, countMax: number, buffer: Uint8Array): Promise<Uint8Array[]> {
-    const to = Math.min(from + countMax, this.#durableHeight);
-    const isOnDisk = from >= this.oldest && from < to && !this.#recent.has(from);
-    const { crypto, chain } = this.#dependencies;
-    const entries = isOnDisk ? await chain.entriesInto(from, to, buffer) : [];
-    const blocks = intactBlocks(crypto, entries);
-    const areIntact = blocks.length > 0 && blocks.length === entries.length;
-    return areIntact ? blocks : this.blocks(from, countMax, buffer.length / 2);
-  }
-
-  async #readConsecutive(from: BlockNumber, to: BlockNumber): Promise<readonly Uint8Array[]> {
-    if (this.#isPruned(from)) return [];
-    const recent = this.#fromMemory(from);
-    if (recent !== undefined) return [recent];
-    const { crypto, chain } = this.#dependencies;
-    const entries =
-      from < this.oldest ? [] : await chain.entries(from, Math.min(to, this.#durableHeight));
-    const written = intactBlocks(crypto, entries);
-    if (written.length > 0) return written;
-    // Either it is a kept block, or this call reports it as damaged.
-    const found = await this.block(from);
-    return found.kind === 'block' ? [found.bytes] : [];
+  scrub(progress: (number: BlockNumber, damage: string | undefined) => void) {
+    return this.#reader.scrub(progress);
   }
 
   records(from: BlockNumber, countMax: number): Promise<BlockRecord[]> {
@@ -270,7 +196,7 @@ export class ChainStore implements Store {
     if (number >= this.#height) throw new Error(`block ${number} is not in the ledger yet`);
     const entry = verifiedEntry(crypto, block);
     if (this.conflictsWith(block)) throw new Error(`the ledger has another block ${number}`);
-    if (this.#isPruned(number) || this.#waiting.has(number)) return;
+    if (this.#reader.isPruned(number) || this.#waiting.has(number)) return;
     await chain.storeCopies([entry]);
     index.addRepaired(number, envelopeIds);
   }
@@ -313,23 +239,6 @@ export class ChainStore implements Store {
     await Promise.all([index.prune(oldest), chain.removePruned()]);
   }
 
-  async scrub(
-    progress: (number: BlockNumber, damage: string | undefined) => void,
-  ): Promise<{ blocks: number; damaged: number }> {
-    let damaged = 0;
-    let blocks = 0;
-    const check = async (number: BlockNumber): Promise<void> => {
-      const found = await this.block(number);
-      const damage = found.kind === 'damaged' ? found.why : undefined;
-      if (damage !== undefined) damaged += 1;
-      blocks += 1;
-      progress(number, damage);
-    };
-    for (const number of [...this.kept].sort((a, b) => a - b)) await check(number);
-    for (let number = this.oldest; number < this.#height; number += 1) await check(number);
-    return { blocks, damaged };
-  }
-
   close(): Promise<void> {
     this.#closed ??= this.#flushAndClose();
     return this.#closed;
@@ -345,11 +254,6 @@ export class ChainStore implements Store {
     } finally {
       await tip.close().finally(() => chain.close());
     }
-  }
-
-  /** A copy of a block, if it is still in memory. */
-  #fromMemory(number: BlockNumber): Uint8Array | undefined {
-    return this.#recent.get(number) ?? this.#waiting.get(number)?.bytes.slice();
   }
 
   #schedule(): void {

@@ -8,12 +8,12 @@ import type { Crypto } from '../crypto/crypto.ts';
 import { computeEnvelopeId } from '../envelope.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber, Digest, Place } from '../types.ts';
+import type { BlockReader } from './block-reader.ts';
 import { type BlockDescription, describeUnwritten } from './describe-block.ts';
 import type { HashIndex } from './hash-index.ts';
 import { isStored } from './pruning-marks.ts';
 import { listOf, unlisted } from './record-keys.ts';
 import { type Entry, matchingIndexes, shortIdsOf } from './segment-entry.ts';
-import type { Store } from './store.ts';
 import type { StoredChain } from './stored-chain.ts';
 
 export type LookupDependencies = {
@@ -22,27 +22,27 @@ export type LookupDependencies = {
   readonly index: HashIndex;
 };
 
-export type LookupPort = Pick<Store, 'block'> & {
-  /** The appended blocks that are not durable yet, ascending. */
-  readonly waiting: ReadonlyMap<BlockNumber, Entry>;
-  /** A copy of a block, if it is still in memory. */
-  fromMemory(number: BlockNumber): Uint8Array | undefined;
-};
-
 export class Lookups {
   readonly #dependencies: LookupDependencies;
-  readonly #store: LookupPort;
+  readonly #reader: BlockReader;
+  /** The appended blocks that are not durable yet, ascending. */
+  readonly #waiting: ReadonlyMap<BlockNumber, Entry>;
 
-  constructor(dependencies: LookupDependencies, store: LookupPort) {
+  constructor(
+    dependencies: LookupDependencies,
+    reader: BlockReader,
+    waiting: ReadonlyMap<BlockNumber, Entry>,
+  ) {
     this.#dependencies = dependencies;
-    this.#store = store;
+    this.#reader = reader;
+    this.#waiting = waiting;
   }
 
   /** The blocks that follow those in the database. */
   #unwritten(): BlockDescription[] {
     const { crypto, chain } = this.#dependencies;
     const found: BlockDescription[] = [];
-    for (const entry of this.#store.waiting.values()) {
+    for (const entry of this.#waiting.values()) {
       if (entry.number < chain.end.height) continue;
       found.push(describeUnwritten(crypto, entry, (found.at(-1)?.record ?? chain.end).timeMs));
     }
@@ -59,7 +59,7 @@ export class Lookups {
       from < Math.min(to, height) ? await chain.records(from, Math.min(to, height)) : [];
     const end = written.findIndex((record, i) => !record || !isStored(chain.range, from + i));
     if (end < 0) return [...(written as BlockRecord[]), ...unwritten];
-    await this.#store.block(from + end); // reports the damage
+    await this.#reader.block(from + end); // reports the damage
     return written.slice(0, end) as BlockRecord[];
   }
 
@@ -113,11 +113,11 @@ export class Lookups {
   async transaction(envelopeId: Uint8Array): Promise<Place | undefined> {
     const { chain, index: transactions } = this.#dependencies;
     for (const block of await transactions.find(envelopeId)) {
-      const waiting = this.#store.waiting.get(block);
+      const waiting = this.#waiting.get(block);
       const [shortIds] = waiting
         ? [shortIdsOf(waiting.summary)]
         : await chain.shortIds(block, block + 1);
-      if (shortIds === undefined) await this.#store.block(block); // reports the damage
+      if (shortIds === undefined) await this.#reader.block(block); // reports the damage
       for (const index of shortIds ? matchingIndexes(shortIds, envelopeId) : [])
         if (await this.#isTransactionAt(envelopeId, block, index)) return { block, index };
     }
@@ -139,11 +139,11 @@ export class Lookups {
       return !!envelope && equalBytes(computeEnvelopeId(crypto.sha256, envelope), envelopeId);
     };
     const unverified =
-      this.#store.fromMemory(number) ?? (await chain.entries(number, number + 1))[0]?.bytes;
+      this.#reader.fromMemory(number) ?? (await chain.entries(number, number + 1))[0]?.bytes;
     if (isAt(unverified)) return true;
     // Rare: another ID with the same first bytes, or a damaged block. Only an intact block can
     // prove the transaction absent.
-    const found = await this.#store.block(number);
+    const found = await this.#reader.block(number);
     return found.kind !== 'block' || isAt(found.bytes);
   }
 }
