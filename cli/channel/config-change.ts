@@ -14,10 +14,9 @@ import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { verifyStart } from '../client/block-source.ts';
 import { loadKey } from '../client/envelopes.ts';
 import { fetchChain } from '../network/health.ts';
-import { apiUrl, keyFile, type Network } from '../network/home.ts';
-import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { requireQuorum } from './quorum-check.ts';
@@ -37,17 +36,6 @@ export type ChannelAccess = {
 
 /** Returns the change of this config; undefined if the config needs none. */
 export type CreateChange = (config: ChannelConfig) => ConfigChange | undefined;
-
-/** The running orderers of a local network. Throws a Failure if there are none. */
-export function localAccess(network: Network): ChannelAccess {
-  const running = network.orderers.filter((id) => supervise(network).isRunning(id));
-  const adminKey = keyFile(network.home, 'admin');
-  if (running.length > 0) return { urls: running.map((id) => apiUrl(network, id)), adminKey };
-  throw new Failure(
-    'unreachable',
-    `No orderer of the network in ${network.home} is running on this machine. Start them with \`verbatim network up\`. If they run on other machines, set VERBATIM_API to the URL of one of them.`,
-  );
-}
 
 /**
  * Fetches the newest config block that one of the orderers has. Its certificate is not verified: an
@@ -71,6 +59,24 @@ export function hasDataOfHeader(blockBytes: Uint8Array): boolean {
 
 export async function fetchConfig(urls: readonly string[]): Promise<ChannelConfig> {
   return channelConfig(nodeCrypto, await fetchConfigBlock(urls));
+}
+
+/** The config in force, verified by the chain of config blocks from the trusted block 0 on. */
+export async function fetchVerifiedConfig(
+  urls: readonly string[],
+  genesis: Uint8Array,
+): Promise<ChannelConfig> {
+  const first = channelConfig(nodeCrypto, genesis);
+  const bytes = await fetchConfigBlock(urls);
+  const config = channelConfig(nodeCrypto, bytes);
+  if (equalBytes(bytes, genesis)) return first;
+  if (config.block === 0)
+    throw new Failure('unverified', 'The orderers have another block 0 than the trusted one.');
+  const client = new Client({ orderers: urls, firstRetryMs: 0 });
+  await verifyStart(first, config.block, async (number) =>
+    number === config.block ? bytes : client.blockBytes(number),
+  );
+  return config;
 }
 
 /**

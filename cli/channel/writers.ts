@@ -150,9 +150,13 @@ export function writersAfterAnyone(
       ? 'The channel had no list of writers before.'
       : 'An earlier list of writers could not be verified, and was not restored.';
   const note = `${cause} \`verbatim network writers add\` extends this one:`;
-  const clientKey = keyFile(networkHome(), 'client');
   // After an unknown list, the key may have been removed from it.
-  const hasClient = last === 'none' && existsSync(clientKey);
-  const writers = hasClient ? listedWriters(loadKey(clientKey).publicKeyPem, consenters) : present;
-  return { writers, note };
+  const clientKey = last === 'none' ? findClientKey(networkHome()) : undefined;
+  return { writers: listedWriters(clientKey, consenters), note };
+}
+
+/** The public key of the network's client; undefined if this machine does not have it. */
+export function findClientKey(home: string): string | undefined {
+  const file = keyFile(home, 'client');
+  return existsSync(file) ? loadKey(file).publicKeyPem : undefined;
 }

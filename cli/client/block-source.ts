@@ -6,9 +6,10 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '../../api/client/client.ts';
 import { parseBlock } from '../../ledger/block.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Auditor } from '../../ledger/verify/audit.ts';
-import { verifyChainStart } from '../../ledger/verify/chain-start.ts';
+import { type VerifiedChainStart, verifyChainStart } from '../../ledger/verify/chain-start.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { Failure } from '../terminal/failure.ts';
 import { createClient, parseUrl } from './connection.ts';
@@ -44,7 +45,11 @@ async function* readFolder(folder: string): AsyncGenerator<Uint8Array> {
 async function* readOrderers(client: Client, auditor: Auditor): AsyncGenerator<Uint8Array> {
   const chain = await client.chain();
   const [oldest, height] = [Number(chain.oldest), Number(chain.height)];
-  if (oldest > 0) await skipPruned(client, auditor, oldest);
+  if (oldest > 0) {
+    const start = await verifyStart(auditor.config, oldest, (number) => client.blockBytes(number));
+    const config = start.configs.at(-1) ?? auditor.config;
+    auditor.skipTo({ height: oldest, tip: start.previousHash, config });
+  }
   for (let number = oldest; number < height; ) {
     const blocks = await client.storedBlocks(number);
     yield* blocks.slice(0, height - number);
@@ -52,16 +57,15 @@ async function* readOrderers(client: Client, auditor: Auditor): AsyncGenerator<U
   }
 }
 
-async function skipPruned(client: Client, auditor: Auditor, oldest: number): Promise<void> {
-  const { config } = auditor;
-  const verification = verifyChainStart({ crypto: nodeCrypto, config }, 1, oldest);
+/** Verifies block `number` by the config blocks before it. `config`: that of the trusted block 0. */
+export async function verifyStart(
+  config: ChannelConfig,
+  number: number,
+  fetchBlock: (number: number) => Promise<Uint8Array>,
+): Promise<VerifiedChainStart> {
+  const verification = verifyChainStart({ crypto: nodeCrypto, config }, 1, number);
   let step = verification.next();
-  while (!step.done) step = verification.next(await client.blockBytes(step.value));
-  const start = step.value;
-  if (typeof start === 'string') throw new Failure('unverified', `Verification failed: ${start}.`);
-  auditor.skipTo({
-    height: oldest,
-    tip: start.previousHash,
-    config: start.configs.at(-1) ?? config,
-  });
+  while (!step.done) step = verification.next(await fetchBlock(step.value));
+  if (typeof step.value !== 'string') return step.value;
+  throw new Failure('unverified', `Verification failed: ${step.value}.`);
 }

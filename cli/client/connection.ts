@@ -2,6 +2,7 @@
  * Selects the orderers that a command uses and the block 0 it trusts, and explains failed requests.
  */
 import { existsSync } from 'node:fs';
+import { type Command, Option } from 'commander';
 import { Client } from '../../api/client/client.ts';
 import { isTlsFailure, ProblemError, ResponseError } from '../../api/client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -11,6 +12,9 @@ import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import { describeInstalled } from '../machine/unit.ts';
 import {
   apiUrl,
+  channelFile,
+  channelUrl,
+  findAddedChannels,
   findNetwork,
   genesisFile,
   type Network,
@@ -20,8 +24,32 @@ import {
 } from '../network/home.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 
-/** The URLs in `$VERBATIM_API`, separated by commas, else those of the network, else that of this machine. */
+/** The value of `--channel`. Undefined stands for the channel in the URLs, or else the first one. */
+let selectedChannel: string | undefined;
+
+/** The option `--channel`. It selects the channel for all functions of this file. */
+export function channelOption(): Option {
+  const about = "the channel (default: that in VERBATIM_API, or the network's first)";
+  return new Option('--channel <name>', about).argParser((name: string) => {
+    selectedChannel = name;
+    return name;
+  });
+}
+
+/** Gives the option `--channel` to a command, or else to each of its subcommands. */
+export function withChannelOption(command: Command): Command {
+  command.commands.forEach(withChannelOption);
+  return command.commands.length > 0 ? command : command.addOption(channelOption());
+}
+
+/** The base URLs of the selected channel. Earlier versions have such a URL for no channel but the first. */
 export function ordererUrls(): string[] {
+  const isInUrls = selectedChannel === (channelInUrls() ?? readNetwork()?.channel);
+  return networkUrls().map((url) => channelUrl(url, isInUrls ? undefined : selectedChannel));
+}
+
+/** The URLs in `$VERBATIM_API`, separated by commas, else those of the network, else that of this machine. */
+export function networkUrls(): string[] {
   const urls = process.env['VERBATIM_API'];
   const addresses = urls?.split(',').filter((address) => address.trim() !== '') ?? [];
   if (addresses.length > 0) return addresses.map(parseUrl);
@@ -65,10 +93,11 @@ export function parseUrl(text: string): string {
  * Creates a client. It verifies receipts if the local network has a block 0 and no URL names another
  * channel. It fails at once if no orderer is running, but waits for orderers that restart later.
  */
-export function createClient(urls = ordererUrls()): Client {
+export function createClient(urls = networkUrls()): Client {
   const genesis = channelInUrls() === undefined ? findLocalGenesis() : undefined;
   return new Client({
     orderers: urls,
+    ...(selectedChannel !== undefined && { channel: selectedChannel }),
     firstRetryMs: 0,
     ...(genesis && { trust: { crypto: nodeCrypto, genesis } }),
   });
@@ -85,22 +114,37 @@ export function readTrustedGenesis(file?: string): Uint8Array {
   } catch {
     throw new Failure(
       'configuration',
-      `${file ?? genesisFile(networkHome())} is not a block 0 in stored form. Copy it again, as a binary file.`,
+      `${file ?? findGenesisFile()} is not a block 0 in stored form. Copy it again, as a binary file.`,
     );
   }
   if (genesis) return genesis;
   throw new Failure(
     'configuration',
-    'No trusted block 0 found. Name its file with --genesis <file>.',
+    `No trusted block 0 found in ${findGenesisFile()}. Name its file with --genesis <file>.`,
   );
 }
 
+/** The file with block 0 of the selected channel. It need not exist. */
+function findGenesisFile(): string {
+  const [home, name] = [networkHome(), selectedChannel ?? channelInUrls()];
+  if (name === undefined) return genesisFile(home);
+  const isOfFirst = selectedChannel === undefined || name === readFirstChannel(home);
+  const isAdded = findAddedChannels(home).includes(name);
+  return isOfFirst && !isAdded ? genesisFile(home) : channelFile(home, name);
+}
+
 function findLocalGenesis(): Uint8Array | undefined {
+  const file = findGenesisFile();
+  return existsSync(file)
+    ? readStoredFile(file, 'copy it from any machine of the network')
+    : undefined;
+}
+
+function readFirstChannel(home: string): string | undefined {
   try {
-    return readGenesisFile(networkHome());
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return undefined;
-    throw error;
+    return readGenesis(nodeCrypto, readGenesisFile(home)).config.channel;
+  } catch {
+    return selectedChannel; // The caller reports a missing or damaged file.
   }
 }
 

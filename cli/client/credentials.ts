@@ -12,6 +12,7 @@ import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { findInstalledConfig } from '../machine/orderer-folder.ts';
 import { caFile, networkHome, tokenFile } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
+import { channelInUrls } from './connection.ts';
 
 /** The files that count if the environment has no credentials. */
 type CredentialFiles = { readonly token: string; readonly ca: string | undefined };
@@ -25,7 +26,11 @@ const filesOf = ({ api, tls }: OrdererConfig): CredentialFiles => ({
 function findFiles(): CredentialFiles {
   const home = networkHome();
   const own = { token: tokenFile(home), ca: caFile(home) };
-  if (process.env['VERBATIM_API'] || existsSync(own.token)) return own;
+  if (existsSync(own.token)) return own;
+  // A URL with a channel may be that of the local Fabric network, which has another default folder.
+  if (channelInUrls() !== undefined)
+    return { ...own, token: tokenFile(networkHome('verbatim-fabric')) };
+  if (process.env['VERBATIM_API']) return own;
   try {
     const installed = findInstalledConfig(home);
     return installed === undefined ? own : filesOf(installed);

@@ -6,7 +6,9 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { keyProofMessage } from '../../ledger/key-proof.ts';
+import { formatAddress } from '../machine/addresses.ts';
 import { fetchJson } from '../network/health.ts';
+import { inChannelOf } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 
 /** An orderer that responds as a member of the channel. */
@@ -75,9 +77,11 @@ export function urlsOf({ id, host, port }: ConsenterEntry, others: readonly Resp
   const endpoints = others.flatMap(
     ({ cluster }) => cluster.members.find((member) => member.id === id)?.endpoint || [],
   );
-  if (endpoints.length > 0 || others[0] === undefined) return byFrequency(endpoints);
-  const { protocol } = new URL(others[0].url);
-  return [`${protocol}//${host.includes(':') ? `[${host}]` : host}:${port}`];
+  if (others[0] === undefined) return [];
+  const { url } = others[0];
+  const fromConfig = `${new URL(url).protocol}//${formatAddress(host, port)}`;
+  const urls = endpoints.length > 0 ? byFrequency(endpoints) : [fromConfig];
+  return urls.map((endpoint) => inChannelOf(url, endpoint));
 }
 
 export async function fetchReport(url: string): Promise<Report> {
@@ -104,7 +108,7 @@ export async function fetchReport(url: string): Promise<Report> {
 
 /** The installations of those that report one. */
 export async function fetchInstallations(
-  responders: readonly Responder[],
+  responders: readonly Pick<Responder, 'url'>[],
 ): Promise<InstallationJson[]> {
   const reports = await Promise.all(responders.map(({ url }) => fetchReport(url)));
   return reports.flatMap((report) => (report.kind === 'reported' ? [report.installation] : []));

@@ -1,5 +1,6 @@
 /** The output of `verbatim status`: a table of the orderers, and sentences about what needs attention. */
 import type { OrdererStatus } from '../network/health.ts';
+import { describeProviders } from '../supervisor/orderer-state.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
 type Reachable = Extract<OrdererStatus, { readonly role: unknown }>;
@@ -33,6 +34,7 @@ export function statusRows(states: readonly OrdererStatus[]): object[] {
       'tx/s': transactionsPerSecond,
       version: version || undefined,
       protocol,
+      provider: describeProviders(known.providers),
     };
     const row = { id: state.id, ...columns, ...cells, readiness: state.readiness };
     return Object.fromEntries(Object.entries(row).map(([name, value]) => [name, value ?? '-']));

@@ -1,48 +1,33 @@
-/** What the commands that change the channel config share: the key, the lock, and the orderers. */
+/** What the commands that change a channel config share: the key, and the channel. */
 import { Command } from 'commander';
-import { type ChannelAccess, localAccess } from '../channel/config-change.ts';
-import { withLock } from '../machine/processes.ts';
-import { remoteAccess } from '../members/remote-members.ts';
-import { keyFile, type Network, networkHome, openNetwork } from '../network/home.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { accessTo, administer, openAdministration } from '../channel/administration.ts';
+import { type ChannelAccess, fetchConfig } from '../channel/config-change.ts';
+import { channelOption } from '../client/connection.ts';
 
 export type KeyOption = { readonly key?: string };
+export type ChangeFlags = KeyOption & { readonly channel?: string };
 
-/**
- * Runs one change at a time, because each is based on the config that the previous one created.
- * With VERBATIM_API, the orderers may be on other machines.
- */
-export function runChange<T>(
-  { key }: KeyOption,
-  changes: {
-    readonly local: (network: Network, access: () => ChannelAccess) => Promise<T>;
-    readonly remote: (access: ChannelAccess) => Promise<T>;
-  },
-  isReading = false,
-): Promise<T> {
-  const home = networkHome();
-  const adminKey = key ?? keyFile(home, 'admin');
-  const run = async (): Promise<T> => {
-    const access = await remoteAccess(adminKey);
-    if (access !== undefined) return changes.remote(access);
-    const network = openNetwork(home);
-    return changes.local(network, () => ({ ...localAccess(network), adminKey }));
-  };
-  return isReading ? run() : withLock(`change ${home}`, run);
-}
-
-/** Like `runChange`, for a change that is the same on this machine and on others. */
-export function withAccess<T>(
-  flags: KeyOption,
-  change: (access: ChannelAccess) => Promise<T>,
-  isReading = false,
-): Promise<T> {
-  return runChange(flags, { local: (_, access) => change(access()), remote: change }, isReading);
-}
-
-/** Creates a command that changes the channel config. */
+/** Creates a command that changes a channel config. */
 export function changeCommand(name: string): Command {
   return new Command(name).option(
     '--key <file>',
     "private key of the administrator (default: the network's)",
   );
+}
+
+/** The same, for a change of one channel. */
+export const channelCommand = (name: string): Command =>
+  changeCommand(name).addOption(channelOption());
+
+export function withAccess<T>(
+  { key, channel }: ChangeFlags,
+  change: (access: ChannelAccess) => Promise<T>,
+): Promise<T> {
+  return administer(key, (administration) => change(accessTo(administration, channel)));
+}
+
+/** The config in force. It does not wait for a change that is under way. */
+export async function readConfig({ channel }: ChangeFlags): Promise<ChannelConfig> {
+  return fetchConfig(accessTo(await openAdministration(), channel).urls);
 }

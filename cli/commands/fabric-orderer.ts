@@ -16,10 +16,10 @@ import {
 } from '../fabric/change-consenters.ts';
 import { addOrderer, removeOrderer, replaceOrderer } from '../fabric/change-orderers.ts';
 import type { ConsenterChange } from '../fabric/config-update.ts';
-import { formatAddress } from '../fabric/consenters.ts';
 import { readCertificates } from '../fabric/create-network.ts';
 import { type FabricNetwork, fabricHome, openFabricNetwork } from '../fabric/home.ts';
-import { parseAddress, parseMspFolder } from '../fabric/options.ts';
+import { parseMspFolder } from '../fabric/options.ts';
+import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { withLock } from '../machine/processes.ts';
 import { Failure } from '../terminal/failure.ts';

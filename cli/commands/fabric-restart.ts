@@ -3,15 +3,16 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { Command } from 'commander';
-import { formatAddress } from '../fabric/consenters.ts';
 import { administratorFolder, fabricHome, openFabricNetwork } from '../fabric/home.ts';
-import { parseAddress, parseMspFolder, requireChannelName } from '../fabric/options.ts';
+import { parseMspFolder } from '../fabric/options.ts';
 import { participationClient, superviseFabric } from '../fabric/orderers.ts';
 import { ParticipationClient, readAdminTls } from '../fabric/participation.ts';
 import type { PeerAccess } from '../fabric/peer-blocks.ts';
 import { createdOrganisations, peerEnvironment } from '../fabric/peer-environment.ts';
 import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
+import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { withLock } from '../machine/processes.ts';
+import { requireChannelName } from '../network/channels.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 

@@ -1,6 +1,6 @@
 /** `verbatim fabric …`: orderers for the peers and clients of Hyperledger Fabric. */
 import { Command, Option } from 'commander';
-import { createFabricNetwork } from '../fabric/create-network.ts';
+import { changeOwnSettings, createFabricNetwork } from '../fabric/create-network.ts';
 import {
   blockFile,
   type FabricNetwork,
@@ -10,13 +10,10 @@ import {
   ordererAddress,
   ordererFolder,
   restUrl,
+  settingsFile,
 } from '../fabric/home.ts';
-import {
-  parseOrganisations,
-  requireChannelName,
-  requireHosts,
-  requireSameNetwork,
-} from '../fabric/options.ts';
+import { parseOrganisations, requireSameNetwork } from '../fabric/options.ts';
+import { readAccessRule } from '../fabric/orderer-yaml.ts';
 import { portsOf, superviseFabric } from '../fabric/orderers.ts';
 import {
   createdOrganisations,
@@ -24,12 +21,16 @@ import {
   findOrganisation,
   peerEnvironment,
 } from '../fabric/peer-environment.ts';
-import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { requireHosts } from '../machine/addresses.ts';
+import { idsUpTo, orderersMax, orderersMin } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
-import { networkBasePort } from '../network/home.ts';
+import { requireChannelName } from '../network/channels.ts';
+import { createOwnClients } from '../network/clients.ts';
+import { networkBasePort, type Provider } from '../network/home.ts';
 import { hasQuorum } from '../supervisor/supervisor.ts';
-import { throwFailures } from '../terminal/failure.ts';
-import { exampleHelp, integerParser } from '../terminal/output.ts';
+import { Failure, throwFailures } from '../terminal/failure.ts';
+import { exampleHelp, integerParser, providerOption } from '../terminal/output.ts';
+import { accessCommands } from './access.ts';
 import { orderer } from './fabric-orderer.ts';
 import { restart } from './fabric-restart.ts';
 import { processCommands } from './processes.ts';
@@ -40,13 +41,14 @@ type CreationFlags = {
   readonly orderers?: number;
   readonly hosts?: readonly string[];
   readonly peers?: FabricNetwork['peers'];
+  readonly provider?: Provider;
 };
 
 /** Only the options that were given. */
 function networkOptions(flags: CreationFlags): Partial<Omit<FabricNetwork, 'home'>> {
-  const { channel, org, hosts, peers } = flags;
+  const { channel, org, hosts, peers, provider } = flags;
   if (channel !== undefined) requireChannelName(channel);
-  if (hosts !== undefined) requireHosts(hosts, orderersMax);
+  if (hosts !== undefined) requireHosts(hosts, provider);
   const count = hosts?.length ?? flags.orderers;
   return {
     ...(channel !== undefined && { channel }),
@@ -54,6 +56,7 @@ function networkOptions(flags: CreationFlags): Partial<Omit<FabricNetwork, 'home
     ...(count !== undefined && { orderers: idsUpTo(count) }),
     ...(hosts && { hosts }),
     ...(peers && { peers }),
+    ...(provider && { provider }),
     ...(process.env['VERBATIM_BASE_PORT'] && { basePort: networkBasePort(0) }),
   };
 }
@@ -69,8 +72,9 @@ function creatingCommand(name: string): Command {
     .option(
       '--orderers <n>',
       'number of orderers; 3f+1 tolerate f faulty ones (default: 4)',
-      integerParser(4, orderersMax),
+      integerParser(orderersMin, orderersMax),
     )
+    .addOption(providerOption('tcp'))
     .option('--hosts <addresses...>', 'for several machines: the address of each orderer')
     .addOption(
       new Option(
@@ -105,6 +109,7 @@ const up = creatingCommand('up')
     exampleHelp(
       'verbatim fabric network',
       'verbatim fabric network --org Org1 Org2 --channel trade',
+      'verbatim fabric network --provider shm',
     ),
   )
   .action(async (flags: CreationFlags) => {
@@ -112,6 +117,7 @@ const up = creatingCommand('up')
     const options = networkOptions(flags);
     const existing = findFabricNetwork(home);
     if (existing) requireSameNetwork(existing, options);
+    if (existing && options.provider) await changeProvider(existing, options.provider);
     const network = existing ?? (await create(home, options));
     if (!existing && network.hosts) return console.log(hostsMessage(network));
     const { failures } = await superviseFabric(network).start();
@@ -125,6 +131,23 @@ const up = creatingCommand('up')
     else console.error(`Channel "${network.channel}" has no quorum of ready orderers.`);
     throwFailures(failures.values());
   });
+
+async function changeProvider(network: FabricNetwork, provider: Provider): Promise<void> {
+  const { provider: current = 'tcp', hosts, orderers } = network;
+  if (provider === current) return;
+  if (hosts !== undefined) {
+    throw new Failure(
+      'configuration',
+      'The orderers run on other machines. Set Verbatim.Transport.Provider in the orderer.yaml of each, and restart it.',
+    );
+  }
+  if (!orderers.some(superviseFabric(network).isRunning))
+    return changeOwnSettings(network, { provider });
+  throw new Failure(
+    'failed',
+    `Orderers are already running with the provider ${current}. Stop them with \`verbatim fabric network down\`.`,
+  );
+}
 
 async function create(
   home: string,
@@ -181,8 +204,8 @@ const openNetwork = (): FabricNetwork => openFabricNetwork(fabricHome());
 function fetchRows() {
   const network = openNetwork();
   const fetchRow = async (id: number) => {
-    const { state, height = '', why } = await superviseFabric(network).state(id);
-    return { id, state, height, address: ordererAddress(network, id), why };
+    const { state, height = '', why, providers = {} } = await superviseFabric(network).state(id);
+    return { id, state, height, address: ordererAddress(network, id), providers, why };
   };
   return Promise.all(network.orderers.map(fetchRow));
 }
@@ -191,6 +214,22 @@ const processes = processCommands({
   command: 'verbatim fabric network',
   open: () => superviseFabric(openNetwork()),
   fetchRows,
+});
+
+const access = accessCommands({
+  command: 'verbatim fabric network',
+  open: openNetwork,
+  async setAccess(network, access) {
+    if (access === 'clients') await createOwnClients(network.home, { hasOrderersToken: false });
+    await changeOwnSettings(network, { access });
+  },
+  fetchAccess: async ({ home, hosts, orderers }) =>
+    hosts ? [] : orderers.map((id) => ({ id, access: readAccessRule(settingsFile(home, id)) })),
+  elsewhere: {
+    setting: (rule) => `Verbatim.Access${rule ? ` to ${rule}` : ''} in orderer.yaml`,
+    files: 'clients.json',
+    place: 'beside orderer.yaml',
+  },
 });
 
 const env = new Command('env')
@@ -210,7 +249,7 @@ const env = new Command('env')
 const network = new Command('network')
   .description('create and run a network of orderers for Fabric on this machine')
   .addCommand(up, { isDefault: true });
-for (const command of [init, ...processes, env, restart]) network.addCommand(command);
+for (const command of [init, ...processes, ...access, env, restart]) network.addCommand(command);
 
 const fabric = new Command('fabric')
   .description('orderers for the peers and clients of Hyperledger Fabric')

@@ -1,34 +1,41 @@
-/**
- * `verbatim network add | remove | replace | rekey | restart`: changes the consenters while the
- * orderers are running. `changeCommands` has all commands that change the channel config.
- */
+/** `verbatim network add | remove | replace | rekey | restart`: changes the orderers of all channels. */
 import type { Command } from 'commander';
-import { addOrderer, rekeyOrderer, removeOrderer, replaceOrderer } from '../members/members.ts';
-import { joinRemote, type TypedOptions } from '../members/remote-join.ts';
-import {
-  openRemoteChannel,
-  type RekeyOptions,
-  rekeyRemote,
-  removeRemote,
-} from '../members/remote-members.ts';
-import { restartRemote } from '../members/remote-restart.ts';
-import type { RemoteResult } from '../members/remote-steps.ts';
+import { type Administration, administer, surveyNetwork } from '../channel/administration.ts';
+import type { TypedOptions } from '../members/joining-folder.ts';
+import { joinOrderer, removeOrderer } from '../members/members.ts';
+import { type RekeyOptions, rekeyOrderer } from '../members/rekey.ts';
+import type { Outcome } from '../members/remote-steps.ts';
 import { restartNetwork } from '../members/restart.ts';
-import { findNetwork, keyFile, type Network, networkHome, openNetwork } from '../network/home.ts';
+import type { Network } from '../network/home.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser } from '../terminal/output.ts';
-import { changeCommand, type KeyOption, runChange } from './change-command.ts';
-import { parseOrdererId } from './processes.ts';
-import { settingsCommand } from './settings.ts';
-import { allowCommand, writersCommand } from './writers.ts';
+import { changeCommand, type KeyOption } from './change-command.ts';
 
-/** Prints what was done, or what must be done on other machines first. */
-function printResult({ isDone, message }: RemoteResult): void {
+/** Runs a change, and prints what was done, or what must be done on other machines first. */
+async function runChange(
+  { key, ...remoteFlags }: KeyOption,
+  ids: readonly number[],
+  change: (administration: Administration) => Promise<Outcome>,
+): Promise<void> {
+  const { isDone, message } = await administer(key, (administration) => {
+    if (administration.local) requireLocalChange(administration.local, ids, remoteFlags);
+    return change(administration);
+  });
   console.log(message);
   if (!isDone) process.exitCode = exitCodes.failed;
 }
 
-const done = (message: string): RemoteResult => ({ isDone: true, message });
+/** A local network chooses addresses and keys by itself, and would ignore these flags. */
+function requireLocalChange({ orderers }: Network, ids: readonly number[], flags: object): void {
+  if (!ids.every((id) => orderers.includes(id)))
+    throw new Failure('usage', `Orderers of this network: ${orderers.join(', ')}.`);
+  const [name] = Object.keys(flags);
+  if (name === undefined) return;
+  throw new Failure(
+    'usage',
+    `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()} is for orderers on other machines. This network runs on this one, and needs no such option.`,
+  );
+}
 
 /** Adds the options for an orderer on another machine. */
 function withAddresses(command: Command): Command {
@@ -42,31 +49,11 @@ function withAddresses(command: Command): Command {
     );
 }
 
-/** Parses the number of an orderer. Those of another machine are checked with the channel config. */
-function parseMember(text: string): number {
-  const isRemote = process.env['VERBATIM_API'] || findNetwork(networkHome())?.hosts !== undefined;
-  return isRemote
-    ? integerParser(1, 2 ** 32 - 1)(text)
-    : parseOrdererId(text, openNetwork(networkHome()).orderers);
-}
-
-function requireLocal({ orderers }: Network, id: number): void {
-  if (orderers.includes(id)) return;
-  throw new Failure('usage', `Orderers of this network: ${orderers.join(', ')}.`);
-}
-
-/** A local network chooses addresses and keys by itself, and would ignore these flags. */
-function rejectRemoteFlags({ key: _, ...flags }: KeyOption): void {
-  const [name] = Object.keys(flags);
-  if (name === undefined) return;
-  throw new Failure(
-    'usage',
-    `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()} is for orderers on other machines. This network runs on this one, and needs no such option.`,
-  );
-}
+/** Whether it is a member is checked later. */
+const parseMember = integerParser(1, 2 ** 32 - 1);
 
 const add = withAddresses(changeCommand('add'))
-  .description('create another orderer, add it to the channel, and start it')
+  .description('create another orderer, add it to all channels, and start it')
   .addHelpText(
     'after',
     exampleHelp(
@@ -74,51 +61,27 @@ const add = withAddresses(changeCommand('add'))
       'VERBATIM_API=10.0.0.1:8001 verbatim network add --api 10.0.0.5:8001 --transport 10.0.0.5:7001',
     ),
   )
-  .action(async (flags: KeyOption & TypedOptions) => {
-    const result = await runChange(flags, {
-      local: async (network, access) => {
-        rejectRemoteFlags(flags);
-        return done(`Orderer ${await addOrderer(network, access().adminKey)} was added.`);
-      },
-      remote: async (access) => joinRemote(await openRemoteChannel(access), flags),
-    });
-    printResult(result);
-  });
+  .action((flags: KeyOption & TypedOptions) =>
+    runChange(flags, [], async (orderers) => joinOrderer(await surveyNetwork(orderers), flags)),
+  );
 
 const remove = changeCommand('remove')
-  .description('remove an orderer from the channel, and stop it; its folder is kept')
+  .description('remove an orderer from all channels, and stop it; its folder is kept')
   .argument('<orderer>', 'number of the orderer', parseMember)
   .addHelpText('after', exampleHelp('verbatim network remove 2'))
-  .action(async (id: number, flags: KeyOption) => {
-    const result = await runChange(flags, {
-      local: async (network, access) => {
-        requireLocal(network, id);
-        await removeOrderer(network, id, access());
-        return done(`Orderer ${id} was removed.`);
-      },
-      remote: async (access) => removeRemote(await openRemoteChannel(access), id),
-    });
-    printResult(result);
-  });
+  .action((id: number, flags: KeyOption) =>
+    runChange(flags, [id], async (orderers) => removeOrderer(await surveyNetwork(orderers), id)),
+  );
 
 const replace = withAddresses(changeCommand('replace'))
   .description('replace a broken or lost orderer by a new one with a new key')
   .argument('<orderer>', 'number of the orderer', parseMember)
   .addHelpText('after', exampleHelp('verbatim network replace 2'))
-  .action(async (id: number, flags: KeyOption & TypedOptions) => {
-    const result = await runChange(flags, {
-      local: async (network, access) => {
-        requireLocal(network, id);
-        rejectRemoteFlags(flags);
-        await replaceOrderer(network, id, access().adminKey);
-        return done(
-          `Orderer ${id} was replaced. The folder of the old one was renamed to orderer${id}.old.`,
-        );
-      },
-      remote: async (access) => joinRemote(await openRemoteChannel(access), flags, id),
-    });
-    printResult(result);
-  });
+  .action((id: number, flags: KeyOption & TypedOptions) =>
+    runChange(flags, [id], async (orderers) =>
+      joinOrderer(await surveyNetwork(orderers), flags, id),
+    ),
+  );
 
 const rekey = changeCommand('rekey')
   .description('change the key of an orderer')
@@ -126,18 +89,11 @@ const rekey = changeCommand('rekey')
   .option('--public-key <file>', 'for an orderer on another machine: its new public key')
   .option('--without-proof', 'also if it does not respond, and cannot prove that it holds the key')
   .addHelpText('after', exampleHelp('verbatim network rekey 2'))
-  .action(async (id: number, flags: KeyOption & RekeyOptions) => {
-    const result = await runChange(flags, {
-      local: async (network, access) => {
-        requireLocal(network, id);
-        rejectRemoteFlags(flags);
-        await rekeyOrderer(network, id, access());
-        return done(`Orderer ${id} uses a new key.`);
-      },
-      remote: async (access) => rekeyRemote(await openRemoteChannel(access), id, flags),
-    });
-    printResult(result);
-  });
+  .action((id: number, flags: KeyOption & RekeyOptions) =>
+    runChange(flags, [id], async (orderers) =>
+      rekeyOrderer(await surveyNetwork(orderers), id, flags),
+    ),
+  );
 
 type RestartFlags = { readonly replace: readonly number[]; readonly dryRun?: true };
 
@@ -156,29 +112,9 @@ const restart = changeCommand('restart')
     'after',
     exampleHelp('verbatim network restart', 'verbatim network restart --replace 3 4'),
   )
-  .action(async (flags: KeyOption & RestartFlags) => {
-    const lost = [...new Set(flags.replace)];
-    const options = { lost, isDryRun: flags.dryRun === true };
-    const result = await runChange(flags, {
-      local: async (network) => {
-        for (const id of lost) requireLocal(network, id);
-        const adminKey = flags.key ?? keyFile(network.home, 'admin');
-        const block = await restartNetwork(network, options, adminKey);
-        if (options.isDryRun) return done('The channel was not changed.');
-        return done(`Ordering continues with block ${block}, signed by the administrator.`);
-      },
-      remote: (access) => restartRemote(access, options),
-    });
-    printResult(result);
+  .action(({ replace, dryRun, ...flags }: KeyOption & RestartFlags) => {
+    const options = { lost: [...new Set(replace)], isDryRun: dryRun === true };
+    return runChange(flags, replace, (orderers) => restartNetwork(orderers, options));
   });
 
-export const changeCommands = [
-  add,
-  remove,
-  replace,
-  rekey,
-  settingsCommand,
-  writersCommand,
-  allowCommand,
-  restart,
-];
+export const memberCommands = [add, remove, replace, rekey, restart];

@@ -1,11 +1,14 @@
 /** `verbatim network …`: creates and runs a local network, for evaluation and development. */
 import { existsSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { Command, Option } from 'commander';
 import { fetchConfig } from '../channel/config-change.ts';
-import { findResponders, urlsOf } from '../client/installations.ts';
-import { orderersMax } from '../machine/orderer-ids.ts';
+import { fetchInstallations, findResponders, urlsOf } from '../client/installations.ts';
+import { requireHosts } from '../machine/addresses.ts';
+import { orderersMax, orderersMin } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
-import { unitName } from '../machine/unit.ts';
+import { unitHome, unitName } from '../machine/unit.ts';
+import { readAccess, setAccess } from '../network/access-and-tls.ts';
 import { initNetwork, type NetworkOptions } from '../network/create-network.ts';
 import { prepareNetwork, runNetwork } from '../network/foreground.ts';
 import {
@@ -26,11 +29,16 @@ import {
   exampleHelp,
   integerParser,
   providerOption,
+  writersOption,
 } from '../terminal/output.ts';
 import { accessCommands } from './access.ts';
 import { addressCommand } from './address.ts';
-import { changeCommands } from './members.ts';
+import { channelsCommand } from './channels.ts';
+import { memberCommands } from './members.ts';
 import { type NetworkKind, processCommands } from './processes.ts';
+import { settingsCommand } from './settings.ts';
+import { tlsCommand } from './tls.ts';
+import { allowCommand, writersCommand } from './writers.ts';
 
 const defaults: Omit<NetworkOptions, 'basePort'> = {
   channel: 'main',
@@ -46,19 +54,12 @@ function networkOptions(flags: Partial<NetworkOptions> = {}): NetworkOptions {
 const init = new Command('init')
   .description('create a network: keys, block 0 and a folder for each orderer')
   .option('--channel <name>', 'name of the channel', defaults.channel)
-  .addOption(
-    new Option(
-      '--writers <policy>',
-      'listed: only the client and the orderers may sign transactions. anyone: no signature is verified, so any creator can be forged',
-    )
-      .choices(['listed', 'anyone'])
-      .default(defaults.writers),
-  )
+  .addOption(writersOption())
   .addOption(providerOption())
   .option(
     '--orderers <n>',
     'number of orderers; 3f+1 tolerate f faulty ones',
-    integerParser(4, orderersMax),
+    integerParser(orderersMin, orderersMax),
     4,
   )
   .option('--hosts <addresses...>', 'for several machines: the address of each orderer')
@@ -104,19 +105,14 @@ function requireValidHosts(
 ): void {
   if (access === 'owner')
     throw new Failure('usage', 'With --hosts, --access must be clients or anyone.');
-  const invalid = hosts.find((host) => {
-    const url = `http://${host}:1`;
-    return !URL.canParse(url) || new URL(url).port !== '1' || new URL(url).pathname !== '/';
-  });
-  if (invalid !== undefined) {
-    throw new Failure('usage', `"${invalid}" is not the name or IP address of a machine.`);
-  }
-  if (hosts.length < 4 || hosts.length > orderersMax || new Set(hosts).size < hosts.length) {
-    throw new Failure('usage', `--hosts needs 4 to ${orderersMax} different machines.`);
-  }
-  if (provider === 'shm') {
-    throw new Failure('usage', 'With --hosts, the provider must be tcp or verbs.');
-  }
+  requireHosts(hosts, provider);
+  // The addresses become parts of URLs.
+  const bare = hosts.find((host) => isIP(host) === 6);
+  if (bare !== undefined)
+    throw new Failure(
+      'usage',
+      `"${bare}" is not the name or IP address of a machine: write [${bare}].`,
+    );
 }
 
 const start = new Command('start')
@@ -183,6 +179,23 @@ const adviseElsewhere: NonNullable<NetworkKind['adviseElsewhere']> = (name, id) 
   return `On the machine of each, use ${advice[name]}.`;
 };
 
+const access = accessCommands({
+  command: 'verbatim network',
+  open: () => openNetwork(networkHome()),
+  setAccess,
+  // The folders of a network on several machines are only models: its orderers report their rules.
+  fetchAccess: (network) =>
+    network.hosts === undefined
+      ? readAccess(network)
+      : fetchInstallations(network.orderers.map((id) => ({ url: apiUrl(network, id) }))),
+  elsewhere: {
+    setting: (rule) =>
+      rule ? `"access": "${rule}" under "api" in orderer.json` : 'api.access in orderer.json',
+    files: 'clients.json and orderers.token',
+    place: `beside genesis.block (with the unit: \`install -o verbatim -m 600 clients.json ${unitHome}/\`)`,
+  },
+});
+
 const network = new Command('network').description(
   'create, run and change a network of orderers on this machine',
 );
@@ -196,9 +209,14 @@ for (const command of [
     fetchRows,
     adviseElsewhere,
   }),
-  ...changeCommands,
+  ...memberCommands,
+  channelsCommand,
+  settingsCommand,
+  writersCommand,
+  allowCommand,
   addressCommand,
-  ...accessCommands,
+  ...access,
+  tlsCommand,
 ]) {
   network.addCommand(command);
 }

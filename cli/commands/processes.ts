@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Command, InvalidArgumentError } from 'commander';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
-import { isReady, type OrdererState } from '../supervisor/orderer-state.ts';
+import { describeProviders, isReady, type OrdererState } from '../supervisor/orderer-state.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, printJson, printTable } from '../terminal/output.ts';
@@ -14,20 +14,19 @@ export type NetworkKind = {
   /** Throws a Failure if there is no such network. */
   open(): Supervisor;
   /** A row of `status` for each orderer. */
-  fetchRows(): Promise<readonly Pick<OrdererState, 'state' | 'why'>[]>;
+  fetchRows(): Promise<readonly Pick<OrdererState, 'state' | 'why' | 'providers'>[]>;
   /** What does the work of a command on the machine of an orderer. */
   adviseElsewhere?(name: 'down' | 'kill' | 'logs', id: number | '<i>'): string;
 };
 
-/** Parses the number of an orderer of the network. */
-export function parseOrdererId(text: string, orderers: readonly number[]): number {
-  if (orderers.includes(Number(text))) return Number(text);
-  throw new InvalidArgumentError(`Orderers of this network: ${orderers.join(', ')}.`);
-}
-
 export function processCommands(kind: NetworkKind): Command[] {
   const { command } = kind;
-  const parseId = (text: string): number => parseOrdererId(text, kind.open().network.orderers);
+
+  function parseId(text: string): number {
+    const { orderers } = kind.open().network;
+    if (orderers.includes(Number(text))) return Number(text);
+    throw new InvalidArgumentError(`Orderers of this network: ${orderers.join(', ')}.`);
+  }
 
   function openLocal(name: 'down' | 'kill' | 'logs', id?: number): Supervisor {
     const supervisor = kind.open();
@@ -68,7 +67,14 @@ export function processCommands(kind: NetworkKind): Command[] {
       const states = await kind.fetchRows();
       const rows = states.map((row) => ({ ...row, why: row.why.replaceAll('\n', ' ') }));
       if (json) printJson(rows);
-      else printTable(rows);
+      else
+        printTable(
+          rows.map(({ providers, why, ...row }) => ({
+            ...row,
+            ...(providers && { provider: describeProviders(providers) }),
+            why,
+          })),
+        );
       if (!rows.every(isReady)) process.exitCode = exitCodes.failed;
     });
 

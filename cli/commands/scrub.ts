@@ -1,13 +1,13 @@
 /** `verbatim scrub`: finds the real ledgers of the orderers, and checks their blocks. */
 import { resolve } from 'node:path';
 import { Command } from 'commander';
+import { remoteAccess } from '../channel/administration.ts';
 import { fetchConfig } from '../channel/config-change.ts';
 import { requestFailure } from '../client/connection.ts';
 import { useCredentialsOf } from '../client/credentials.ts';
 import { findResponders } from '../client/installations.ts';
 import { findLedgerProcess, ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { findInstalledFolders } from '../machine/unit.ts';
-import { remoteAccess } from '../members/remote-members.ts';
 import {
   apiUrl,
   findNetwork,

@@ -6,22 +6,21 @@ import { findResponders } from '../client/installations.ts';
 import { unverifiedSettings } from '../network/create-network.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, printTable } from '../terminal/output.ts';
-import { changeCommand, type KeyOption, withAccess } from './change-command.ts';
+import { type ChangeFlags, channelCommand, readConfig, withAccess } from './change-command.ts';
 import { anyoneWarning, printWriters } from './writers.ts';
 
-export const settingsCommand = changeCommand('settings')
+export const settingsCommand = channelCommand('settings')
   .description('show or change the settings of the channel, which are the same for all orderers')
   .argument('[name=value...]', 'settings to change')
   .addHelpText('after', `\n${anyoneWarning}`)
   .addHelpText('after', exampleHelp('verbatim network settings window=512 verify=all'))
-  .action(async (assignments: readonly string[], flags: KeyOption) => {
+  .action(async (assignments: readonly string[], flags: ChangeFlags) => {
     const requested = parseSettings(assignments);
-    const isReading = assignments.length === 0;
-    const change = async (access: ChannelAccess) => {
-      const writersNote = isReading ? undefined : await changeSettings(access, requested);
-      return { writersNote, config: await fetchConfig(access.urls) };
-    };
-    const { writersNote, config } = await withAccess(flags, change, isReading);
+    const writersNote =
+      assignments.length > 0
+        ? await withAccess(flags, (access) => changeSettings(access, requested))
+        : undefined;
+    const config = await readConfig(flags);
     printTable(Object.entries(config.settings).map(([name, value]) => ({ name, value })));
     if (config.settings.writers === 'anyone') console.log(`\n${anyoneWarning}`);
     else if (writersNote !== undefined) {

@@ -14,7 +14,7 @@ import { verifyEvidence } from '../../ledger/verify/evidence.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
 import { readChain } from '../client/block-source.ts';
-import { readTrustedGenesis } from '../client/connection.ts';
+import { channelOption, readTrustedGenesis } from '../client/connection.ts';
 import { openInput } from '../client/envelopes.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
@@ -22,10 +22,9 @@ import { exampleHelp } from '../terminal/output.ts';
 type TrustFlags = { readonly genesis?: string };
 
 function verifyCommand(name: string): Command {
-  return new Command(name).option(
-    '--genesis <file>',
-    "trusted block 0 of the chain (default: the network's)",
-  );
+  return new Command(name)
+    .option('--genesis <file>', "trusted block 0 of the chain (default: the network's)")
+    .addOption(channelOption());
 }
 
 const receipt = verifyCommand('receipt')

@@ -5,7 +5,7 @@ import type { ItemJson } from '../../api/json-types.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { toBase64 } from '../../ledger/text.ts';
-import { createClient } from '../client/connection.ts';
+import { channelOption, createClient, requestFailure } from '../client/connection.ts';
 import {
   createEnvelopeSigner,
   groupEnvelopes,
@@ -47,10 +47,7 @@ function signingCommand(name: string): Command {
       'MSP folder with the certificate and the key of an identity of Hyperledger Fabric',
     )
     .option('--msp <name>', `MSP id, the organisation of the key (default: "${clientMsp}")`)
-    .option(
-      '--channel <name>',
-      "channel to write to (default: that in VERBATIM_API, or the network's)",
-    )
+    .addOption(channelOption())
     .option('--allow-empty', 'create transactions without data from empty files and lines');
 }
 
@@ -120,9 +117,17 @@ const submit = signingCommand('submit')
     for await (const envelopes of groupEnvelopes(
       signAll(readInputs(flags.file ?? [], flags), signEnvelope),
     )) {
-      for (const item of await submitGroup(client, envelopes, flags)) printResult(item, flags);
+      const items = await submitGroup(client, envelopes, flags).catch(rejectUnknownChannel);
+      for (const item of items) printResult(item, flags);
     }
   });
+
+/** Other commands report an unknown channel as not found. For a transaction it is a rejection. */
+function rejectUnknownChannel(error: unknown): never {
+  const failure = requestFailure(error);
+  const isUnknown = failure instanceof Failure && failure.message.includes('(no-such-channel)');
+  throw isUnknown ? new Failure('rejected', failure.message) : failure;
+}
 
 async function* signAll(
   data: AsyncIterable<Uint8Array>,

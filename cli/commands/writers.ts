@@ -16,13 +16,14 @@ import {
   withoutKey,
   withWriter,
 } from '../channel/writers.ts';
+import { channelOption } from '../client/connection.ts';
 import { loadKey } from '../client/envelopes.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, printJson, printTable } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
-import { changeCommand, type KeyOption, withAccess } from './change-command.ts';
+import { type ChangeFlags, channelCommand, readConfig, withAccess } from './change-command.ts';
 
 export const anyoneWarning = `With writers=anyone, signatures of transactions are not verified:
 - Any program that may submit to an orderer can do so in any name, and so can a faulty orderer.
@@ -71,9 +72,11 @@ function parseMsp(text: string): string {
 const withMsp = (command: Command): Command =>
   command.option('--msp <name>', 'MSP id, the organisation of the key', parseMsp, clientMsp);
 
-type AddFlags = KeyOption & { readonly msp: string; readonly new?: boolean };
+type AddFlags = ChangeFlags & { readonly msp: string; readonly new?: boolean };
 
-async function addWriter(file: string, flags: AddFlags): Promise<void> {
+async function addWriter(file: string, _: unknown, command: Command): Promise<void> {
+  // `--channel` may stand before the subcommand, too.
+  const flags = command.optsWithGlobals<AddFlags>();
   if (flags.new && existsSync(file)) {
     throw new Failure(
       'configuration',
@@ -100,15 +103,16 @@ async function addWriter(file: string, flags: AddFlags): Promise<void> {
   });
   console.log(`Writer ${fingerprintOf(pem)} ${isAdded ? 'was added' : 'is listed already'}.`);
   const mspFlag = flags.msp === clientMsp ? '' : ` --msp ${flags.msp}`;
+  const channelFlag = flags.channel === undefined ? '' : ` --channel ${flags.channel}`;
   const keyName = created === undefined ? '<its private key>' : file;
   console.log(
     isCertificate(pem)
       ? `The client can submit transactions whose creator is ${flags.msp} with exactly this certificate.`
-      : `The client can submit transactions: \`verbatim submit --key ${keyName}${mspFlag}\`.`,
+      : `The client can submit transactions: \`verbatim submit --key ${keyName}${mspFlag}${channelFlag}\`.`,
   );
 }
 
-const add = withMsp(changeCommand('add'))
+const add = withMsp(channelCommand('add'))
   .description('let another client submit transactions, signed with its own key')
   .argument('<file>', "the client's public key or certificate in PEM")
   .option('--new', 'create a private key in this file first')
@@ -121,7 +125,7 @@ const add = withMsp(changeCommand('add'))
   )
   .action(addWriter);
 
-const remove = changeCommand('remove')
+const remove = channelCommand('remove')
   .description('reject further transactions of a key; those in the chain remain')
   .argument('<writer>', 'file with its key or certificate, or 8 to 64 digits of its fingerprint')
   .option('--force', 'also remove the key of an orderer, or the last client')
@@ -132,7 +136,8 @@ const remove = changeCommand('remove')
       'verbatim network writers remove 4de8ac95',
     ),
   )
-  .action(async (name: string, flags: KeyOption & { readonly force?: boolean }) => {
+  .action(async (name: string, _: unknown, command: Command) => {
+    const flags = command.optsWithGlobals<ChangeFlags & { readonly force?: boolean }>();
     const isFile = existsSync(name);
     if (!isFile && !/^[0-9a-f]{8,64}$/i.test(name)) {
       throw new Failure(
@@ -151,12 +156,13 @@ const remove = changeCommand('remove')
 export const writersCommand = new Command('writers')
   .description('list, add or remove the keys that may submit transactions')
   .option('--json', 'print the list as JSON')
+  .addOption(channelOption())
   .allowExcessArguments(false)
   .addHelpText('after', exampleHelp('verbatim network writers'))
   .addCommand(add)
   .addCommand(remove)
-  .action(async ({ json }: { readonly json?: boolean }) => {
-    const config = await withAccess({}, ({ urls }) => fetchConfig(urls), true);
+  .action(async ({ json, ...flags }: ChangeFlags & { readonly json?: boolean }) => {
+    const config = await readConfig(flags);
     requireOwnRules(config);
     const policy = config.settings.writers;
     if (json) printJson({ policy, writers: describeWriters(config) });
@@ -164,7 +170,7 @@ export const writersCommand = new Command('writers')
     else printWriters(config);
   });
 
-export const allowCommand = withMsp(changeCommand('allow'))
+export const allowCommand = withMsp(channelCommand('allow'))
   .description('the same as `writers add`')
   .argument('<file>', "the client's public key, certificate or private key in PEM")
   .addHelpText('after', exampleHelp('verbatim network allow partner.pem'))

@@ -10,7 +10,7 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { ordererUrls, readTrustedGenesis } from '../client/connection.ts';
+import { channelOption, networkUrls, readTrustedGenesis } from '../client/connection.ts';
 import { readCredentials } from '../client/credentials.ts';
 import { loadKey } from '../client/envelopes.ts';
 import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';
@@ -44,6 +44,7 @@ export const chainCommand = (name: string): Command =>
 
 const addChainFlags = (command: Command): Command =>
   command
+    .addOption(channelOption())
     .option('--genesis <file>', 'the trusted block 0 (default: that of the local network)')
     .option(
       '--key <file>',
@@ -62,7 +63,7 @@ function defaultSnapshots(): string {
 }
 
 export function followerOptions(flags: ChainFlags, log: Log): FollowerOptions {
-  const urls = ordererUrls();
+  const urls = networkUrls();
   const genesis = readTrustedGenesis(flags.genesis);
   const { config, hash } = readGenesis(fastestCrypto, genesis);
   if (config.fabricConfig !== undefined)

@@ -6,10 +6,10 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { proposeUpdate } from '../../ledger/fabric/update.ts';
 import type { Consenter } from '../../ledger/fabric/values.ts';
+import { formatAddress } from '../machine/addresses.ts';
 import { orderersMin } from '../machine/orderer-ids.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';
-import { formatAddress } from './consenters.ts';
 import { broadcast, fetchConfig, type OrdererAccess } from './orderer-client.ts';
 
 /** Time for a config update to be ordered. */
@@ -38,19 +38,24 @@ const ordererAccess = (access: ChannelAccess): OrdererAccess => ({
 export const fetchChannelConfig = (access: ChannelAccess): Promise<FabricConfig> =>
   fetchConfig(ordererAccess(access), access.channel);
 
+type CreateChange = (config: FabricConfig) => ConsenterChange;
+
+/** Signs the update, if the config needs one. Throws a Failure if the orderers would reject it. */
+export async function checkChange(access: ChannelAccess, change: CreateChange) {
+  const config = await fetchChannelConfig(access);
+  const envelope = signChange(config, change(config), access.administrators);
+  const proposal = envelope && proposeUpdate(nodeCrypto, config, envelope);
+  if (proposal?.kind === 'rejected') throw new Failure('rejected', proposal.why);
+  return { config, envelope };
+}
+
 /**
  * Changes the consenters, and resolves when the change is in force. Does nothing if the config has
  * them already.
  */
-export async function changeConsenters(
-  access: ChannelAccess,
-  change: (config: FabricConfig) => ConsenterChange,
-): Promise<void> {
-  const config = await fetchChannelConfig(access);
-  const envelope = signChange(config, change(config), access.administrators);
+export async function changeConsenters(access: ChannelAccess, change: CreateChange): Promise<void> {
+  const { config, envelope } = await checkChange(access, change);
   if (envelope === undefined) return;
-  const proposal = proposeUpdate(nodeCrypto, config, envelope);
-  if (proposal.kind === 'rejected') throw new Failure('rejected', proposal.why);
   await broadcast(ordererAccess(access), envelope);
   const deadline = performance.now() + updateTimeoutMs;
   while ((await fetchChannelConfig(access)).sequence <= config.sequence) {

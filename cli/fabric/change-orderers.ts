@@ -1,23 +1,31 @@
 /**
- * Adds, removes and replaces orderers of a network that `verbatim fabric network` made. Each command
- * can be repeated after an interruption.
+ * Adds, removes and replaces orderers of a network that `verbatim fabric network` made, by the
+ * procedure of `members/procedure.ts`.
  */
 import { X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { Consenter } from '../../ledger/fabric/values.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
-import { describeState, isReady, type OrdererState } from '../supervisor/orderer-state.ts';
+import {
+  admitOrderer,
+  changeEntry,
+  inEach,
+  keepOldFolder,
+  type MemberChannel,
+} from '../members/procedure.ts';
+import { describeState, isReady, listening } from '../supervisor/orderer-state.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
-import { Progress } from '../terminal/progress.ts';
 import {
   addConsenter,
   type ChannelAccess,
   changeConsenters,
+  checkChange,
   fetchChannelConfig,
   loadAdministrator,
   removeConsenter,
@@ -35,24 +43,20 @@ import {
   ordererTlsRoot,
   settingsFile,
 } from './home.ts';
-import { superviseFabric } from './orderers.ts';
+import { fetchFabricState, participationClient, superviseFabric } from './orderers.ts';
 
-/** Maximum time without a new block while an orderer copies the chain. */
-const copyTimeoutMs = 60_000;
 /** After a config block or the loss of the primary, no orderer is ready for a moment. */
 const settleTimeoutMs = 10_000;
-const pollIntervalMs = 200;
 
-/** Creates another orderer and adds it to the channel. Returns its number. */
+type Channel = MemberChannel<Consenter> & {
+  readonly access: ChannelAccess;
+  join(): Promise<unknown>;
+};
+
+/** Creates another orderer and adds it to the channels. Returns its number. */
 export async function addOrderer(network: FabricNetwork, host?: string): Promise<number> {
   const { id, extended } = nextOrderer(network, host);
-  const consenter = await prepareOrderer(extended, id);
-  const access = await openAccess(network, id);
-  await startOrderer(extended, id, network.orderers);
-  await changeConsenters(access, (config) => addConsenter(config, consenter));
-  const orderers = [...network.orderers, id].sort((a, b) => a - b);
-  await save({ ...extended, orderers });
-  await superviseFabric(extended).waitUntilReady([id]);
+  await admit(extended, id, await openChannels(extended, id));
   return id;
 }
 
@@ -84,15 +88,11 @@ function nextOrderer(
   return { id, extended: allHosts ? { ...network, hosts: allHosts } : network };
 }
 
-/** Removes an orderer from the channel and stops it. Its folder is kept as `.old`. */
+/** Removes an orderer from the channels and stops it. Its folder is kept as `.old`. */
 export async function removeOrderer(network: FabricNetwork, id: number): Promise<void> {
-  const access = await openAccess(network, id);
-  await changeConsenters(access, (config) =>
-    removeConsenter(config, findConsenter(network, id, config)?.id ?? 0),
-  );
+  await changeEntry(await openChannels(network, id), undefined);
   await save({ ...network, orderers: network.orderers.filter((other) => other !== id) });
-  await superviseFabric(network).stop([id]);
-  keepOldFolder(ordererFolder(network.home, id));
+  await retire(network, id);
 }
 
 /**
@@ -100,29 +100,109 @@ export async function removeOrderer(network: FabricNetwork, id: number): Promise
  * old one is kept as `.old`.
  */
 export async function replaceOrderer(network: FabricNetwork, id: number): Promise<void> {
-  const access = await openAccess(network, id);
-  const listed = findConsenter(network, id, await fetchChannelConfig(access));
+  const channels = await openChannels(network, id);
+  const listed = findEntry(network, id, await fetchChannelConfig(channels.at(-1)!.access));
   // After an interruption, the folder has certificates that the channel does not list yet.
   const isNew =
     existsSync(settingsFile(network.home, id)) &&
     readOrderer(network.home, network, id).identity !== listed?.identity;
-  if (!isNew) {
-    await superviseFabric(network).stop([id]);
-    keepOldFolder(ordererFolder(network.home, id));
-  }
-  const consenter = await prepareOrderer(network, id);
-  await startOrderer(network, id, network.orderers);
-  await changeConsenters(access, (config) =>
-    replaceConsenter(config, findConsenter(network, id, config)?.id ?? 0, consenter),
+  if (!isNew) await retire(network, id);
+  await admit(network, id, channels);
+}
+
+async function retire(network: FabricNetwork, id: number): Promise<void> {
+  await superviseFabric(network).stop([id]);
+  keepOldFolder(ordererFolder(network.home, id));
+}
+
+async function admit(
+  network: FabricNetwork,
+  id: number,
+  channels: readonly Channel[],
+): Promise<void> {
+  const supervisor = superviseFabric(network);
+  const admission = await admitOrderer<{ readonly member: Consenter }>({
+    id,
+    channels,
+    async prepare(check) {
+      const member = await prepareOrderer(network, id);
+      await check(member);
+      return { member };
+    },
+    async start() {
+      if (network.hosts && (await supervisor.state(id)).state === 'unreachable')
+        return `Copy ${supervisor.folder(id)} to ${ordererHost(network, id)}, start \`orderer\` there with FABRIC_CFG_PATH set to the folder, and run the same command again.`;
+      throwFailures((await supervisor.start([id], listening)).failures.values());
+      await inEach(channels, (channel) => channel.join());
+      return undefined;
+    },
+    fetchState: (_, channel) =>
+      network.hosts || supervisor.isRunning(id)
+        ? fetchFabricState(network, id, channel)
+        : supervisor.state(id),
+    record: () =>
+      save({ ...network, orderers: [...new Set([...network.orderers, id])].sort((a, b) => a - b) }),
+  });
+  if (admission.kind === 'waiting') throw new Failure('failed', admission.steps);
+}
+
+/**
+ * The channels of all orderers of the network, as its administrator sees them at an orderer other than
+ * `id`. Those with other orderer organisations or other consenters are left to `--admin`.
+ */
+async function openChannels(network: FabricNetwork, id: number): Promise<Channel[]> {
+  const ready = await findReadyOrderer(
+    network,
+    network.orderers.filter((other) => other !== id),
   );
-  await superviseFabric(network).waitUntilReady([id]);
+  const client = participationClient(network, ready);
+  const further: Channel[] = [];
+  for (const name of (await client.list()).filter((name) => name !== network.channel)) {
+    const config = fabricConfigOfBlock(nodeCrypto, await client.configBlock(name));
+    const isOwn =
+      config.ordererEndpoints.every(({ mspId }) => mspId === ordererMsp) &&
+      network.orderers.every((member) => findEntry(network, member, config));
+    if (isOwn) further.push(openChannel(network, id, ready, name));
+    else
+      console.error(`Channel "${name}" has other orderers than this network, and is not changed.`);
+  }
+  return [...further, openChannel(network, id, ready, undefined)];
+}
+
+function openChannel(
+  network: FabricNetwork,
+  id: number,
+  ready: number,
+  name: string | undefined,
+): Channel {
+  const channel = name ?? network.channel;
+  const access: ChannelAccess = {
+    address: ordererAddress(network, ready),
+    tlsRoot: readFileSync(ordererTlsRoot(network.home)),
+    channel,
+    administrators: [loadAdministrator(ordererMsp, administratorMspFolder(network.home))],
+  };
+  const createChange = (entry: Consenter | undefined) => (config: FabricConfig) => {
+    const present = findEntry(network, id, config);
+    if (entry === undefined) return removeConsenter(config, present?.id ?? 0);
+    return present ? replaceConsenter(config, present.id, entry) : addConsenter(config, entry);
+  };
+  const [own, other] = [participationClient(network, id), participationClient(network, ready)];
+  return {
+    name,
+    access,
+    check: async (entry) => void (await checkChange(access, createChange(entry))),
+    change: (entry) => changeConsenters(access, createChange(entry)),
+    fetchHeight: async () => (await other.find(channel))?.height ?? 0,
+    join: async () => (await own.find(channel)) ?? own.join(await other.configBlock(channel)),
+  };
 }
 
 /**
  * The entry of an orderer in the channel config, found by its address: in Raft channels, the id of a
  * consenter is its position in the list.
  */
-function findConsenter(
+function findEntry(
   network: FabricNetwork,
   id: number,
   { consenters }: FabricConfig,
@@ -133,22 +213,6 @@ function findConsenter(
 
 const save = ({ home, ...options }: FabricNetwork): Promise<void> =>
   writeFabricNetwork(home, options);
-
-/**
- * Renames the folder of an orderer to `.old`. A folder without a ledger does not replace an earlier
- * one: an interrupted command has left it after it had renamed the first.
- */
-export function keepOldFolder(folder: string): void {
-  const oldFolder = `${folder}.old`;
-  if (!existsSync(folder)) return;
-  const isUsed = existsSync(join(folder, 'ledger'));
-  if (!isUsed && existsSync(oldFolder)) {
-    rmSync(folder, { recursive: true });
-    return;
-  }
-  rmSync(oldFolder, { recursive: true, force: true });
-  renameSync(folder, oldFolder);
-}
 
 /** Creates the folder of an orderer, unless an interrupted command has done so. */
 async function prepareOrderer(network: FabricNetwork, id: number): Promise<Consenter> {
@@ -166,41 +230,6 @@ async function prepareOrderer(network: FabricNetwork, id: number): Promise<Conse
   return consenter;
 }
 
-/** The channel as an administrator sees it at an orderer that takes part, other than `id`. */
-async function openAccess(network: FabricNetwork, id: number): Promise<ChannelAccess> {
-  const others = network.orderers.filter((other) => other !== id);
-  const ready = await findReadyOrderer(network, others);
-  const folder = administratorMspFolder(network.home);
-  return {
-    address: ordererAddress(network, ready),
-    tlsRoot: readFileSync(ordererTlsRoot(network.home)),
-    channel: network.channel,
-    administrators: [loadAdministrator(ordererMsp, folder)],
-  };
-}
-
-/** Starts an orderer, and waits until it has copied the chain of the others. */
-async function startOrderer(
-  network: FabricNetwork,
-  id: number,
-  orderers: readonly number[],
-): Promise<void> {
-  if (network.hosts && (await superviseFabric(network).state(id)).state === 'unreachable') {
-    throw new Failure(
-      'failed',
-      `Copy ${ordererFolder(network.home, id)} to ${ordererHost(network, id)}, start \`orderer\` there with FABRIC_CFG_PATH set to the folder, and run the same command again.`,
-    );
-  }
-  const isReached = ({ height }: OrdererState): boolean => height !== undefined;
-  throwFailures((await superviseFabric(network).start([id], { isReached })).failures.values());
-  const others = orderers.filter((other) => other !== id);
-  const states = await Promise.all(others.map((other) => superviseFabric(network).state(other)));
-  const target = Math.max(...states.map(({ height = 0 }) => height));
-  await waitFor(network, id, `copies the chain of ${target} blocks`, ({ height }) => {
-    return Number(height) >= target;
-  });
-}
-
 /** One of these orderers that is ready. Throws a Failure with the states if there is none. */
 async function findReadyOrderer(network: FabricNetwork, ids: readonly number[]): Promise<number> {
   for (const deadline = performance.now() + settleTimeoutMs; ; await sleep(100)) {
@@ -212,30 +241,5 @@ async function findReadyOrderer(network: FabricNetwork, ids: readonly number[]):
     if (running.length > 0 && performance.now() < deadline) continue;
     const advice = 'No orderer is ready. Start them with `verbatim fabric network`.';
     throw new Failure('failed', [advice, ...running].join('\n'));
-  }
-}
-
-async function waitFor(
-  network: FabricNetwork,
-  id: number,
-  goal: string,
-  isReached: (state: OrdererState) => boolean,
-): Promise<void> {
-  const progress = new Progress(copyTimeoutMs);
-  for (;;) {
-    const state = await superviseFabric(network).state(id);
-    if (isReached(state)) return;
-    const reason = state.why || state.state;
-    if (state.state === 'stopped') {
-      throw new Failure('failed', `Orderer ${id} has exited: ${reason}`);
-    }
-    progress.update(Number(state.height), `Orderer ${id} ${goal}: ${state.height} blocks so far`);
-    if (progress.hasTimedOut) {
-      throw new Failure(
-        'timeout',
-        `Orderer ${id} has received no block for ${copyTimeoutMs / 1000} s: ${reason}. Run the same command again to continue.`,
-      );
-    }
-    await sleep(pollIntervalMs);
   }
 }

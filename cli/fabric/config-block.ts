@@ -2,7 +2,6 @@
  * Creates the config block with which orderers and peers join a new channel, with the content that
  * Fabric's `configtxgen` writes and its default settings.
  */
-
 import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
 import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
 import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
@@ -17,8 +16,9 @@ import {
   uintField,
 } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
+import { formatAddress } from '../machine/addresses.ts';
 import { metaPolicy, rolePolicy } from './config-group.ts';
-import { encodeConsenter, encodeItems, encodeRaftConsenter, formatAddress } from './consenters.ts';
+import { encodeConsenter, encodeItems, encodeRaftConsenter } from './consenters.ts';
 
 export type Address = { readonly host: string; readonly port: number };
 

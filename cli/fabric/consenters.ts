@@ -1,5 +1,4 @@
 /** Encodes the consenters of a channel config in the two forms that it can have. */
-
 import type { Consenter } from '../../ledger/fabric/values.ts';
 import { concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
@@ -30,9 +29,4 @@ export function encodeRaftConsenter(consenter: Consenter): Uint8Array {
 /** common.Orderers, and the first field of etcdraft.ConfigMetadata */
 export function encodeItems(items: readonly Uint8Array[]): Uint8Array {
   return concat(items.map((item) => messageField(proto.Orderers.consenterMapping, item)));
-}
-
-/** `host:port`, with an IPv6 address in brackets. */
-export function formatAddress(host: string, port: number): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }

@@ -1,6 +1,6 @@
 /** Creates the files of a network: certificates, config block, and a folder for each orderer. */
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readMspFolder, readPemFiles } from '../../fabric/settings/msp-folder.ts';
@@ -10,6 +10,7 @@ import type { Consenter } from '../../ledger/fabric/values.ts';
 import { readMsp } from '../../ledger/msp/msp.ts';
 import { createHome } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type ChannelOptions, createConfigBlock } from './config-block.ts';
 import {
@@ -30,7 +31,7 @@ import {
   peerOrganisation,
   settingsFile,
 } from './home.ts';
-import { ordererYaml } from './orderer-yaml.ts';
+import { ordererYaml, withOwnSettings, type YamlOptions } from './orderer-yaml.ts';
 import { createIdentity, createOrganisation, organisationFolder } from './organisation.ts';
 
 export type FabricNetworkOptions = Omit<FabricNetwork, 'home'>;
@@ -83,6 +84,21 @@ export function writeFabricNetwork(home: string, options: FabricNetworkOptions):
   return writeDurably(networkFile(home), `${JSON.stringify(options, null, 2)}\n`);
 }
 
+/** Changes the provider or the access rule of all orderers. If one file is invalid, none is changed. */
+export async function changeOwnSettings(
+  { home, ...network }: FabricNetwork,
+  change: Pick<FabricNetwork, 'provider' | 'access'>,
+): Promise<void> {
+  // The folders of orderers on other machines may have been moved there.
+  const files = idsUpTo(orderersMax)
+    .map((id) => settingsFile(home, id))
+    .filter(existsSync);
+  const options = { ...(network.hosts && { hosts: network.hosts }), ...change };
+  const texts = files.map((file) => withOwnSettings(readFileSync(file, 'utf8'), options, file));
+  for (const [index, file] of files.entries()) await writeDurably(file, texts[index]!);
+  await writeFabricNetwork(home, { ...network, ...change });
+}
+
 /** msp.MSPConfig. Throws a Failure that names the folder if channels would refuse it. */
 function readOrganisation(
   folder: string,
@@ -102,7 +118,7 @@ function readOrganisation(
 /** Creates the folder of an orderer, with its certificates. Returns its entry for the config. */
 export async function createOrderer(
   home: string,
-  network: Pick<FabricNetwork, 'basePort' | 'hosts'>,
+  network: YamlOptions,
   id: number,
 ): Promise<Consenter> {
   const host = ordererHost(network, id);

@@ -4,10 +4,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { apiHost, apiPort, networkHome } from '../network/home.ts';
+import { formatAddress, withoutBrackets } from '../machine/addresses.ts';
+import { type Access, apiHost, apiPort, networkHome, type Provider } from '../network/home.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import type { ChannelOptions } from './config-block.ts';
-import { formatAddress } from './consenters.ts';
 import {
   identityFolder,
   type Organisation,
@@ -26,6 +26,10 @@ export type FabricNetwork = {
   readonly hosts?: readonly string[];
   /** The oldest version of peers that can join the channel. */
   readonly peers: ChannelOptions['peers'];
+  /** Undefined if the settings of the orderers name none: they use tcp then. */
+  readonly provider?: Provider;
+  /** Undefined if they name no rule: anyone has access then. */
+  readonly access?: Access;
   /** The organisations whose peers and clients use the channel. */
   readonly organisations: readonly (PeerOrganisation | ExistingOrganisation)[];
 };
@@ -88,7 +92,7 @@ export const restPort = (network: Endpoints, id: number): number => apiPort(netw
 export const restUrl = (network: FabricNetwork, id: number): string =>
   `127.0.0.1:${restPort(network, id)}/channels/${network.channel}`;
 export const ordererHost = (network: Endpoints, id: number): string =>
-  apiHost(network, id).replace(/[[\]]/g, '');
+  withoutBrackets(apiHost(network, id));
 export const ordererAddress = (network: Endpoints, id: number): string =>
   formatAddress(ordererHost(network, id), ordererPort(network, id));
 export const adminAddress = (network: Endpoints, id: number): string =>
@@ -105,7 +109,8 @@ export function findFabricNetwork(home: string): FabricNetwork | undefined {
     throw error;
   }
   try {
-    const { channel, basePort, orderers, hosts, peers, organisations } = JSON.parse(text);
+    const { channel, basePort, orderers, hosts, peers, organisations, provider, access } =
+      JSON.parse(text);
     const isValid =
       typeof channel === 'string' &&
       Number.isInteger(basePort) &&
@@ -113,7 +118,12 @@ export function findFabricNetwork(home: string): FabricNetwork | undefined {
       orderers.every(Number.isInteger);
     if (isValid) {
       const network = { home, channel, basePort, orderers, peers, organisations };
-      return { ...network, ...(Array.isArray(hosts) && { hosts }) };
+      return {
+        ...network,
+        ...(Array.isArray(hosts) && { hosts }),
+        ...(provider && { provider }),
+        ...(access && { access }),
+      };
     }
   } catch {
     // Reported below, like any other invalid content.

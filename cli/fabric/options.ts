@@ -1,7 +1,6 @@
 /** Checks the options with which a network is created. */
-import { isIP } from 'node:net';
 import { resolve } from 'node:path';
-import { channelNameError, nameError } from '../../ledger/fabric/config-map.ts';
+import { nameError } from '../../ledger/fabric/config-map.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { FabricNetwork } from './home.ts';
 
@@ -44,41 +43,8 @@ export function parseMspFolder(
   throw new Failure('usage', `${option} ${text}: use MSPID=FOLDER, such as OrdererMSP=admin/msp.`);
 }
 
-/** An address with a port, such as `10.0.0.5:7050` or `[fd00::5]:7050`. */
-export function parseAddress(text: string): { readonly host: string; readonly port: number } {
-  const [, address = '', digits = ''] = /^(.+):(\d{1,5})$/.exec(text) ?? [];
-  const host = /^\[.*\]$/.test(address) ? address.slice(1, -1) : address;
-  const isAddress = isIP(host) === (host === address ? 4 : 6) || isHostName(address);
-  const port = Number(digits);
-  if (isAddress && port >= 1 && port <= 65_535) return { host, port };
-  throw new Failure('usage', `"${text}" is not an address with a port, such as 10.0.0.5:7050.`);
-}
-
 /** Keeps the ports of their peers below 65536. */
 const organisationsMax = 29;
-
-/** Throws a Failure unless Fabric accepts this name of a channel. */
-export function requireChannelName(name: string): void {
-  if (channelNameError(name) === undefined) return;
-  throw new Failure(
-    'usage',
-    `--channel ${name}: use lowercase letters, digits, dots and hyphens, and begin with a letter.`,
-  );
-}
-
-export function requireHosts(hosts: readonly string[], hostsMax: number): void {
-  const invalid = hosts.find((host) => isIP(host) === 0 && !isHostName(host));
-  if (invalid !== undefined) {
-    throw new Failure('usage', `"${invalid}" is not the name or IP address of a machine.`);
-  }
-  if (hosts.length < 4 || hosts.length > hostsMax || new Set(hosts).size < hosts.length) {
-    throw new Failure('usage', `--hosts needs 4 to ${hostsMax} different machines.`);
-  }
-}
-
-const isHostName = (text: string): boolean =>
-  text.length <= 253 &&
-  text.split('.').every((label) => /^[a-z\d-]{1,63}$/i.test(label) && !/^-|-$/.test(label));
 
 /** Throws a Failure if an option contradicts the network that exists already. */
 export function requireSameNetwork(

@@ -1,5 +1,10 @@
-/** Writes the `orderer.yaml` of an orderer. Its paths are relative to the folder of the file. */
-import { formatAddress } from './consenters.ts';
+/** Writes and changes the `orderer.yaml` of an orderer. Its paths are relative to the folder of the file. */
+import { readFileSync } from 'node:fs';
+import { parseDocument } from 'yaml';
+import { formatAddress } from '../machine/addresses.ts';
+import { findNicAddress } from '../machine/nics.ts';
+import type { Access } from '../network/home.ts';
+import { Failure } from '../terminal/failure.ts';
 import {
   adminPort,
   type FabricNetwork,
@@ -9,10 +14,37 @@ import {
   ordererPort,
 } from './home.ts';
 
-export function ordererYaml(
-  network: Pick<FabricNetwork, 'basePort' | 'hosts'>,
-  id: number,
+export type YamlOptions = Pick<FabricNetwork, 'basePort' | 'hosts' | 'provider' | 'access'>;
+
+export const ordererYaml = (network: YamlOptions, id: number): string =>
+  withOwnSettings(fabricSettings(network, id), network, `the settings of orderer ${id}`);
+
+/**
+ * Sets the provider and the access rule, and keeps all other settings and comments. Fabric's own
+ * orderers refuse the section `Verbatim`, so it is written only if one of the two was chosen.
+ */
+export function withOwnSettings(
+  text: string,
+  { hosts, provider, access }: Partial<YamlOptions>,
+  file: string,
 ): string {
+  if (provider === undefined && access === undefined) return text;
+  const document = parseDocument(text);
+  try {
+    if (access !== undefined) document.setIn(['Verbatim', 'Access'], access);
+    if (provider !== undefined) document.setIn(['Verbatim', 'Transport', 'Provider'], provider);
+    // On a machine of its own, an orderer uses the RDMA device that has its address.
+    if (provider === 'verbs' && hosts === undefined)
+      document.setIn(['Verbatim', 'Transport', 'NicAddress'], findNicAddress());
+    return document.toString({ flowCollectionPadding: false });
+  } catch (error) {
+    if (error instanceof Failure) throw error;
+    const { message } = document.errors[0] ?? (error as Error);
+    throw new Failure('configuration', `${file} cannot be changed: ${message.split('\n')[0]}`);
+  }
+}
+
+function fabricSettings(network: YamlOptions, id: number): string {
   // On a machine of its own, an orderer is reached at addresses that it may not have itself.
   const everywhere = ordererHost(network, id).includes(':') ? '::' : '0.0.0.0';
   const host = network.hosts === undefined ? '127.0.0.1' : everywhere;
@@ -49,4 +81,10 @@ Operations:
 Metrics:
   Provider: prometheus
 `;
+}
+
+/** The access rule in a file of settings. */
+export function readAccessRule(file: string): Access {
+  const rule = parseDocument(readFileSync(file, 'utf8')).getIn(['Verbatim', 'Access']);
+  return rule === 'owner' || rule === 'clients' ? rule : 'anyone';
 }

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { clientsFile } from '../network/home.ts';
 import type { OrdererState } from '../supervisor/orderer-state.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
 import {
@@ -56,8 +57,9 @@ function ordererEnvironment(network: FabricNetwork, id: number, base: NodeJS.Pro
   return {
     ...Object.fromEntries(Object.entries(base).filter(([name]) => !isOfShell(name))),
     FABRIC_CFG_PATH: ordererFolder(network.home, id),
-    // Fabric's own orderers refuse a file with this setting.
+    // Fabric's own orderers refuse a file with these two settings.
     ORDERER_VERBATIM_LISTENADDRESS: `127.0.0.1:${restPort(network, id)}`,
+    ORDERER_VERBATIM_CLIENTSFILE: clientsFile(network.home),
     // `exitReasonIn` tells log entries from errors by their first character.
     FABRIC_LOGGING_FORMAT: 'json',
   };
@@ -74,20 +76,30 @@ export function describeFailedChecks({ checks }: ChannelState): string {
   return failed.map(({ name, observed, hint }) => `${name}: ${hint || observed}`).join('; ');
 }
 
-async function fetchFabricState(network: FabricNetwork, id: number): Promise<OrdererState> {
+export async function fetchFabricState(
+  network: FabricNetwork,
+  id: number,
+  channel = network.channel,
+): Promise<OrdererState> {
   try {
     const client = participationClient(network, id);
-    const info = await client.find(network.channel);
+    const info = await client.find(channel);
     if (info === undefined) return { state: 'not joined', why: '' };
     const { consensusRelation: relation, status, height } = info;
     const isOpening = status !== 'active';
     if (relation !== 'consenter' || isOpening)
       return { state: 'not ready', why: `${relation}, ${status}`, height, isOpening };
-    const state = await client.state(network.channel);
+    const state = await client.state(channel);
     if (state === undefined)
       return { state: 'ready', why: 'its version does not report whether it can order', height };
     const why = describeFailedChecks(state);
-    return { state: state.isRecovering ? 'recovering' : why ? 'not ready' : 'ready', why, height };
+    const { isRecovering, providers } = state;
+    return {
+      state: isRecovering ? 'recovering' : why ? 'not ready' : 'ready',
+      why,
+      height,
+      providers,
+    };
   } catch (error) {
     return { state: 'unreachable', why: (error as Error).message };
   }

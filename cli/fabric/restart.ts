@@ -10,6 +10,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { waitForCommonChain } from '../members/common-chain.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { describeFailedChecks } from './orderers.ts';
@@ -30,13 +31,13 @@ export type RestartOptions = {
 type Orderer = { readonly client: ParticipationClient; readonly state: ChannelState };
 type Peer = { readonly chain: PeerChain; readonly height: number };
 
-/** Maximum time without a new block until all orderers have the newest one, and until they are ready. */
+/** Maximum time without a new block while blocks are copied, and until the orderers are ready. */
 const timeoutMs = 60_000;
 
 /** Returns a sentence about the result; undefined if the channel orders and needs no restart. */
 export async function restartChannel(options: RestartOptions): Promise<string | undefined> {
   const { channel, blockFile } = options;
-  let orderers = await waitForCommonChain(options);
+  let orderers = await waitForOrderers(options);
   if (orderers === undefined) return undefined;
   const { quorum } = orderers[0]!.state;
   if (consentersAmong(orderers).length < quorum && blockFile === undefined) {
@@ -53,7 +54,7 @@ export async function restartChannel(options: RestartOptions): Promise<string | 
   } finally {
     for (const { chain } of peers) chain.close();
   }
-  orderers = await waitForCommonChain(options);
+  orderers = await waitForOrderers(options);
   return orderers && signAndAppend(options, orderers);
 }
 
@@ -73,44 +74,38 @@ async function fetchStates({ channel, orderers }: RestartOptions): Promise<Order
   );
 }
 
-/**
- * Waits until the orderers, which copy blocks from each other without voting, have the same chain.
- * Undefined if a quorum of them votes.
- */
-async function waitForCommonChain(options: RestartOptions): Promise<Orderer[] | undefined> {
-  const { channel, blockFile } = options;
-  for (const progress = new Progress(timeoutMs); ; await sleep(100)) {
+/** The orderers when they have the same chain; undefined if a quorum of them votes. */
+async function waitForOrderers(options: RestartOptions): Promise<Orderer[] | undefined> {
+  const report = await waitForCommonChain(async () => {
     const orderers = await fetchStates(options);
     const states = orderers.map(({ state }) => state);
-    if (states.some((state) => state.hasVotingQuorum && describeFailedChecks(state) === ''))
-      return undefined;
-    const [first] = states as [ChannelState];
     const voters = states.filter(({ consenter, isRecovering }) => consenter > 0 && !isRecovering);
     // Orderers that are only disconnected keep their votes, and continue without a restart.
-    const hasLostVotes = blockFile !== undefined || states.some((state) => state.isRecovering);
+    const hasLostVotes =
+      options.blockFile !== undefined || states.some((state) => state.isRecovering);
     const isStopped =
-      hasLostVotes && voters.length < first.quorum && !states.some((each) => each.hasVotingQuorum);
-    const isCommon = states.every(
-      ({ tip, isConfigInForce }) => tip === first.tip && isConfigInForce,
+      hasLostVotes &&
+      voters.length < states[0]!.quorum &&
+      !states.some((each) => each.hasVotingQuorum);
+    const isOrdering = states.some(
+      (state) => state.hasVotingQuorum && !describeFailedChecks(state),
     );
-    if (isStopped && isCommon) return orderers;
-    const blocks = states.reduce((sum, { height }) => sum + height, 0);
-    progress.update(blocks, `The orderers are copying blocks from each other: ${blocks} together`);
-    if (!progress.hasTimedOut) continue;
-    const cause = isStopped
-      ? 'did not reach the same newest block. Check that they reach each other'
-      : 'have lost too few votes for a restart to help';
-    throw new Failure('timeout', `The orderers of "${channel}" ${cause}:\n${describe(orderers)}`);
-  }
+    return {
+      verdict: isOrdering ? 'ordering' : isStopped ? 'stopped' : 'disconnected',
+      orderers: orderers.map(({ client, state }) => ({
+        client,
+        state,
+        tip: state.isConfigInForce ? state.tip : undefined,
+        height: state.height,
+        description: describe({ client, state }),
+      })),
+    } as const;
+  });
+  return report?.orderers;
 }
 
-const describe = (orderers: readonly Orderer[]): string =>
-  orderers
-    .map(
-      ({ client, state }) =>
-        `  ${client.address}: ${state.height} blocks; ${describeFailedChecks(state) || 'ready'}`,
-    )
-    .join('\n');
+const describe = ({ client, state }: Orderer): string =>
+  `  ${client.address}: ${state.height} blocks; ${describeFailedChecks(state) || 'ready'}`;
 
 /** The peers that answer, and a note about each of the others. */
 async function openPeers({ channel, orderers, tls, peers: wanted }: RestartOptions) {
@@ -202,7 +197,7 @@ async function signAndAppend(options: RestartOptions, orderers: readonly Orderer
     if (performance.now() > deadline)
       throw new Failure(
         'timeout',
-        `Block ${number} is stored, but "${channel}" is not ready:\n${describe(now)}`,
+        `Block ${number} is stored, but "${channel}" is not ready:\n${now.map(describe).join('\n')}`,
       );
   }
 }

@@ -1,6 +1,7 @@
 /** The folder of one orderer on this machine, whichever program runs it: settings, owner and process. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { Owner } from '../../ledger/io/durable-write.ts';
 import { lockFiles } from '../../ledger/store/file-names.ts';
 import { formatFileName } from '../../orderer/files/stored-format.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
@@ -8,8 +9,6 @@ import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { Failure } from '../terminal/failure.ts';
 import { findInstalledFolders, readUnitVariables, unitOrdererOf } from './unit.ts';
-
-export type Owner = { readonly uid: number; readonly gid: number };
 
 /** The environment of the orderer in this folder: with the variables of the unit, if that runs it. */
 export function environmentOf(folder: string): NodeJS.ProcessEnv {
@@ -21,10 +20,12 @@ export function environmentOf(folder: string): NodeJS.ProcessEnv {
 export function readFolderConfig(
   folder: string,
   text = readTextFile(join(folder, 'orderer.json')),
+  {
+    environment = environmentOf(folder),
+    isEarlierFolder = !existsSync(join(folder, formatFileName)),
+  } = {},
 ): OrdererConfig {
-  const isEarlierFolder = !existsSync(join(folder, formatFileName));
   try {
-    const environment = environmentOf(folder);
     return loadConfig({ home: folder, file: text, environment, flags: {}, isEarlierFolder });
   } catch (error) {
     if (!(error instanceof SettingsError)) throw error;

@@ -1,6 +1,8 @@
 /** Sets the addresses of one orderer in the files of this machine. */
 import { existsSync } from 'node:fs';
-import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import type { Survey } from '../channel/administration.ts';
+import { fetchConfig } from '../channel/config-change.ts';
+import { formatAddress } from '../machine/addresses.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { findNetwork, findOrdererFolders, ordererHome } from '../network/home.ts';
 import {
@@ -89,15 +91,13 @@ export async function recordAddresses(
 }
 
 /** Makes the commands of the administrator's machine use the orderers that the channel has now. */
-export async function recordMembers(
-  home: string,
-  consenters: readonly ConsenterEntry[],
-): Promise<void> {
+export async function recordMembers({ home, local, urls }: Survey): Promise<void> {
   const network = findNetwork(home);
-  if (network?.hosts === undefined) return;
+  if (network === undefined || (network.hosts ?? local) === undefined) return;
+  const { consenters } = await fetchConfig(urls);
   const added = consenters
-    .filter(({ id }) => network.hosts![id - 1] === undefined)
-    .map(({ id, host, port }) => [id, `${host.includes(':') ? `[${host}]` : host}:${port}`]);
+    .filter(({ id }) => network.hosts !== undefined && network.hosts[id - 1] === undefined)
+    .map(({ id, host, port }) => [id, formatAddress(host, port)]);
   const addresses = { ...Object.fromEntries(added), ...network.addresses };
   const orderers = consenters.map(({ id }) => id).sort((a, b) => a - b);
   await writeNetwork(home, { ...network, orderers, ...(added.length > 0 && { addresses }) });

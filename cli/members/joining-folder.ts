@@ -1,13 +1,34 @@
-/** The folder of a new orderer for another machine, from its creation until the orderer has joined. */
+/** The folder of a new orderer of a REST network, from its creation until the orderer has joined. */
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
+import { findEndpoints, type Survey } from '../channel/administration.ts';
 import { loadKey } from '../client/envelopes.ts';
+import { withoutBrackets } from '../machine/addresses.ts';
+import { requireFreePorts } from '../machine/ports.ts';
 import { createOrdererFolder, makeKey, ordererKeyFile } from '../network/create-network.ts';
-import { joiningFile, ordererHome, ordererMsp, readGenesisFile } from '../network/home.ts';
-import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
+import {
+  findOrdererFolders,
+  joiningFile,
+  type Network,
+  ordererHome,
+  ordererMsp,
+  readGenesisFile,
+} from '../network/home.ts';
+import {
+  createSettings,
+  type OrdererSettings,
+  readSettings,
+  readSettingsFile,
+  settingsFile,
+} from '../network/orderer-settings.ts';
+import { supervise } from '../network/orderers.ts';
+import { Failure } from '../terminal/failure.ts';
+import { isListed } from './consenter-change.ts';
+import { keepOldFolder } from './procedure.ts';
 import { createRemoteSettings, mostFrequent, type RemoteOptions } from './remote-settings.ts';
 import type { Addresses } from './remote-steps.ts';
+import { addressFlags } from './remote-steps.ts';
 
 /** The content of the file `joining`. Earlier versions leave it empty. */
 type JoiningRecord = {
@@ -28,41 +49,105 @@ export type JoiningOrderer = Omit<JoiningRecord, 'publicKey'> & {
   readonly addresses: Addresses;
 };
 
+export type TypedOptions = Addresses & Pick<RemoteOptions, 'settings'>;
+
 /**
- * Creates the folder, unless `check` throws. An existing folder is kept as `.old`.
+ * Creates the folder, unless `check` throws. An orderer with this id is stopped if it runs here, and
+ * its folder is kept as `.old`.
  */
-export async function createRemoteFolder(
-  home: string,
+export async function createJoiningFolder(
+  survey: Survey,
   id: number,
-  options: RemoteOptions & Pick<JoiningRecord, 'command'>,
-  check: (orderer: JoiningOrderer) => Promise<void>,
+  { command, ...typed }: TypedOptions & Required<Pick<JoiningRecord, 'command'>>,
+  check?: (entry: ConsenterEntry) => Promise<void>,
 ): Promise<JoiningOrderer> {
-  const settings = createRemoteSettings(home, id, options);
+  const { home, local, installations, responders } = survey;
+  const settings = local
+    ? await createLocalSettings(local, id)
+    : createRemoteSettings(home, id, {
+        ...typed,
+        isReplacement: command !== 'add',
+        running: responders[0]?.cluster,
+        endpoints: findEndpoints(survey),
+        installations,
+      });
   const folder = ordererHome(home, id);
   const newFolder = `${folder}.new`;
   const genesis = readGenesisFile(home);
-  const usual = mostFrequent((options.installations ?? []).map(({ addresses }) => addresses))[id];
+  const usual = mostFrequent(installations.map(({ addresses }) => addresses))[id];
   const address = (settings.transport.addresses as Record<number, string>)[id];
-  const hasNewAddress = usual === undefined ? options.transport !== undefined : usual !== address;
+  const hasNewAddress = usual === undefined ? typed.transport !== undefined : usual !== address;
   rmSync(newFolder, { recursive: true, force: true });
   try {
     const publicKey = await makeKey(ordererKeyFile(newFolder));
     await createOrdererFolder(newFolder, genesis, settings);
-    const record = { command: options.command, publicKey, hasNewAddress };
-    writeFileSync(joiningFile(newFolder), JSON.stringify(record));
+    writeFileSync(joiningFile(newFolder), JSON.stringify({ command, publicKey, hasNewAddress }));
     await makeDurable(newFolder);
-    await check(readJoining(newFolder, id)!);
+    const orderer = readJoining(newFolder, id)!;
+    if (!local) requireFreeAddresses(survey, orderer);
+    await check?.(orderer.member);
   } catch (error) {
     rmSync(newFolder, { recursive: true, force: true });
     throw error;
   }
-  if (existsSync(folder)) {
-    rmSync(`${folder}.old`, { recursive: true, force: true });
-    renameSync(folder, `${folder}.old`);
-  }
+  if (local) await supervise(local).stop([id]);
+  keepOldFolder(folder);
   renameSync(newFolder, folder);
   await syncEntry(home);
   return readJoining(folder, id)!;
+}
+
+/** Copies the settings of another orderer. Throws a Failure if the ports are in use. */
+async function createLocalSettings(network: Network, id: number): Promise<OrdererSettings> {
+  const supervisor = supervise(network);
+  if (!supervisor.isRunning(id)) await requireFreePorts(supervisor.network, [id]);
+  const otherId = network.orderers.find((other) => existsSync(supervisor.folder(other)))!;
+  return createSettings(await readSettings(network, otherId), network, id);
+}
+
+function requireFreeAddresses(survey: Survey, { member, url, addresses }: JoiningOrderer): void {
+  const hasAddress = (id: number): boolean =>
+    findEndpoints(survey)[id] === url ||
+    survey.installations.some(
+      (other) => other.id === id && other.addresses[id] === addresses.transport,
+    );
+  const other = survey.config.consenters.find(({ id }) => id !== member.id && hasAddress(id));
+  if (other === undefined) return;
+  throw new Failure(
+    'usage',
+    `Orderer ${other.id} of the channel has this address. \`verbatim network replace ${other.id}\` puts a new orderer in its place.`,
+  );
+}
+
+/** The orderer that an earlier run of this command has created. Throws if other addresses were typed. */
+export function findUnfinished(
+  { home, config, local }: Survey,
+  typed: Addresses,
+  replacedId: number | undefined,
+): JoiningOrderer | undefined {
+  const isAsTyped = ({ addresses }: JoiningOrderer): boolean =>
+    (['api', 'transport', 'fallback'] as const).every(
+      (name) => typed[name] === undefined || typed[name] === addresses[name],
+    );
+  const isOfCommand = (orderer: JoiningOrderer): boolean => {
+    const { command, member } = orderer;
+    if (isListed(config, member)) {
+      const own = replacedId === undefined ? 'add' : 'replace';
+      return (command ?? own) === own && isAsTyped(orderer);
+    }
+    if (replacedId !== undefined) return command !== 'add';
+    return (command ?? 'add') === 'add' && !config.consenters.some(({ id }) => id === member.id);
+  };
+  // The members of a local network are in its file once they were added.
+  const added = findOrdererFolders(home).filter((id) => !local?.orderers.includes(id));
+  const ids = replacedId === undefined ? added : [replacedId];
+  const found = ids.flatMap((id) => readJoining(ordererHome(home, id), id) ?? []).find(isOfCommand);
+  if (found === undefined || isAsTyped(found)) return found;
+  const command = replacedId === undefined ? 'add' : `replace ${replacedId}`;
+  throw new Failure(
+    'failed',
+    `\`verbatim network ${command} ${addressFlags(found.addresses)}\` is unfinished for orderer ${found.member.id}. Run it again to finish it, or delete ${found.folder} to give it up. Nothing was changed.`,
+  );
 }
 
 /** Undefined if the folder is not that of a joining orderer, or its key is no longer known. */
@@ -75,7 +160,7 @@ export function readJoining(folder: string, id: number): JoiningOrderer | undefi
   const { api, transport } = readSettingsFile(settingsFile(folder));
   const url = api.endpoints![id]!;
   const { hostname, port, protocol } = new URL(url);
-  const host = hostname.replace(/^\[|\]$/g, '');
+  const host = withoutBrackets(hostname);
   const apiPort = Number(port || (protocol === 'https:' ? 443 : 80));
   const own = (list: object | undefined) => (list as Record<number, string> | undefined)?.[id];
   return {

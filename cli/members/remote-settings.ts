@@ -2,13 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { ClusterJson, InstallationJson } from '../../api/json-types.ts';
 import { byFrequency } from '../client/installations.ts';
-import {
-  clientsFile,
-  findNetwork,
-  findOrdererFolders,
-  metricsAddress,
-  ordererHome,
-} from '../network/home.ts';
+import { clientsFile, findNetwork, metricsAddress } from '../network/home.ts';
 import {
   createSettings,
   type OrdererSettings,
@@ -16,7 +10,7 @@ import {
   settingsFile,
 } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
-import { requireValidAddresses } from './addresses.ts';
+import { findConfiguredFolders, requireValidAddresses } from './addresses.ts';
 import type { Addresses } from './remote-steps.ts';
 
 /** The addresses are those that were typed. */
@@ -143,8 +137,7 @@ function operationsAddress(
 
 /** The settings files of the orderers with a folder on this machine. */
 function findSettings(home: string): string[] {
-  const ids = existsSync(home) ? findOrdererFolders(home) : [];
-  return ids.map((id) => settingsFile(ordererHome(home, id))).filter(existsSync);
+  return findConfiguredFolders(home).map(settingsFile);
 }
 
 /** The settings with which `network init --hosts` creates an orderer. */

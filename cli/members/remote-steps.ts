@@ -1,6 +1,8 @@
 /** The steps that commands print for the machines of orderers, in the form that fits their installation. */
 import { basename, dirname } from 'node:path';
 import type { InstallationJson } from '../../api/json-types.ts';
+import { findEndpoints, type Survey } from '../channel/administration.ts';
+import { withoutBrackets } from '../machine/addresses.ts';
 import { unitFolder, unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
 import { findNetwork, isOwnAddress, networkHome, sharedFiles } from '../network/home.ts';
 
@@ -8,7 +10,15 @@ import { findNetwork, isOwnAddress, networkHome, sharedFiles } from '../network/
 export type Layout = 'unit' | 'other' | 'unknown';
 
 /** `isDone` is false if the steps in the message must be done before the command is run again. */
-export type RemoteResult = { readonly isDone: boolean; readonly message: string };
+export type Outcome = { readonly isDone: boolean; readonly message: string };
+
+export const done = (message: string): Outcome => ({ isDone: true, message });
+
+/** Where the orderer runs, for a message. */
+export function placeOf(survey: Survey, id: number): string {
+  const endpoint = findEndpoints(survey)[id];
+  return endpoint ? ` on its machine (${endpoint})` : ' on its machine';
+}
 
 export function layoutOf(installations: readonly InstallationJson[], id?: number): Layout {
   const installation = installations.find((found) => found.id === id) ?? installations[0];
@@ -34,7 +44,7 @@ const quote = (word: string): string =>
 /** Brings the folder of a new orderer from this machine to its own, and starts it. `api`: its URL. */
 export function installSteps(layout: Layout, folder: string, id: number, api: string): string[] {
   const { hostname } = new URL(api);
-  const host = hostname.replace(/^\[|\]$/g, '');
+  const host = withoutBrackets(hostname);
   const files = [...sharedFiles(dirname(folder)), folder];
   if (layout === 'unit') {
     const archive = `orderer${id}.tgz`;

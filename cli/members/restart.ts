@@ -1,29 +1,40 @@
 /**
- * `verbatim network restart`: restarts ordering in a local network after orderers are lost, or have
- * lost their votes, and the others are not a quorum.
+ * `verbatim network restart`: continues each channel in which too many orderers are lost, or have lost
+ * their votes. The administrator signs the block after the newest one that is left.
  */
-import { existsSync, rmSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '../../api/client/client.ts';
-import type { ChainJson } from '../../api/json-types.ts';
-import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
+import {
+  type Administration,
+  findConsenter,
+  type Survey,
+  surveyNetwork,
+} from '../channel/administration.ts';
+import { findAdministrator } from '../channel/config-change.ts';
+import { fetchFurtherChannels } from '../channel/network-channels.ts';
+import { describeMissingKey, holdsKey } from '../client/installations.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { fetchHealth, fetchJson } from '../network/health.ts';
-import { apiUrl, joiningFile, type Network, ordererHome } from '../network/home.ts';
-import { supervise } from '../network/orderers.ts';
-import { Failure } from '../terminal/failure.ts';
-import { Progress } from '../terminal/progress.ts';
-import { prepareMember, replaceMember } from './members.ts';
+import { unitHome, unitName } from '../machine/unit.ts';
+import { channelUrl, ordererHome } from '../network/home.ts';
+import { fetchChannelState, supervise } from '../network/orderers.ts';
+import { listening, waitForState } from '../supervisor/orderer-state.ts';
+import { Failure, throwFailures } from '../terminal/failure.ts';
+import { recordAddresses } from './addresses.ts';
+import { isListed, memberChannels } from './consenter-change.ts';
+import {
+  createJoiningFolder,
+  endJoining,
+  type JoiningOrderer,
+  readJoining,
+} from './joining-folder.ts';
+import { changeEntry, inEach } from './procedure.ts';
+import { stepsForOthers, stepsToInstall } from './remote-join.ts';
+import { done, layoutOf, listSteps, type Outcome, step } from './remote-steps.ts';
+import { createRestartBlock, findRestartNumber, handOver, type Survivor } from './restart-block.ts';
+import { findSurvivors } from './survivors.ts';
 
-/** Maximum time without a new block until all orderers have the newest one. */
-const syncTimeoutMs = 60_000;
 /** An orderer reads this file in its folder when it starts. */
-export const restartFile = 'restart.block';
+const restartFile = 'restart.block';
 
 export type RestartOptions = {
   /** Orderers to replace by new ones, which copy the chain from the others. */
@@ -32,60 +43,117 @@ export type RestartOptions = {
   readonly isDryRun: boolean;
 };
 
-/** An orderer that is left. */
-export type Survivor = { readonly id: number; readonly url: string };
+/** `number`: that of the restart block. */
+type StoppedChannel = {
+  readonly name: string | undefined;
+  readonly survivors: Survivor[];
+  readonly number: number;
+};
 
-/**
- * Signs a restart block as administrator, with which ordering continues after the newest common
- * block, and puts it into the folder of every orderer. Returns the number of the restart block.
- */
 export async function restartNetwork(
-  network: Network,
+  administration: Administration,
   { lost, isDryRun }: RestartOptions,
-  adminKey: string,
-): Promise<number> {
-  const { home, orderers } = network;
-  const left = orderers.filter((id) => !lost.includes(id));
-  if (left.length === 0) {
-    throw new Failure('usage', 'At least one orderer must be left: it has the chain.');
-  }
-  const missing = left.filter((id) => !existsSync(ordererHome(home, id)));
-  if (missing.length > 0) {
-    const all = [...lost, ...missing].join(' ');
-    throw new Failure(
-      'configuration',
-      `The folder of orderer ${missing.join(', ')} is missing. If it is lost for good, continue with new orderers: \`verbatim network restart --replace ${all}\`.`,
+): Promise<Outcome> {
+  const { home, local, adminKey } = administration;
+  const { survivors, quorum } = await findSurvivors(administration, lost);
+  const left = { ...administration, urls: survivors.map(({ url }) => url) };
+  const further = await fetchFurtherChannels(await surveyNetwork(left));
+  const stopped = await findStoppedChannels(further, survivors, quorum);
+  // Only now: the survivors may have fetched a newer config meanwhile.
+  const survey = await surveyNetwork(left);
+  requireKeys(survey, survivors);
+  const running = survey.responders.map(({ id }) => id).filter((id) => lost.includes(id));
+  console.error(describeRisks(stopped, lost, running));
+  if (isDryRun) return done('The channel was not changed.');
+
+  const joining: JoiningOrderer[] = [];
+  for (const id of lost) joining.push(await prepareReplacement(survey, id, stopped));
+  const members = joining.map(({ member }) => member);
+  for (const member of members) {
+    const channels = memberChannels(survey, further, member.id, true);
+    const ordering = channels.filter(
+      ({ name }) => !stopped.some((channel) => channel.name === name),
     );
+    await changeEntry(ordering, member);
   }
-  const remaining = { ...network, orderers: left };
-  await supervise(remaining).launch();
-  const survivors = left.map((id) => ({ id, url: apiUrl(network, id) }));
-  const urls = survivors.map(({ url }) => url);
-  const number = await waitForCommonHeight(survivors, orderers.length);
-  findAdministrator(await fetchConfig(urls), adminKey);
-  const running = lost.filter((id) => supervise(network).isRunning(id));
-  console.error(describeRisks(number, lost, running));
-  if (isDryRun) return number;
-  const members = await Promise.all(lost.map((id) => prepareMember(network, id, async () => {})));
-  const block = await createRestartBlock(urls, number, adminKey, members);
-  await supervise(network).stop();
-  await Promise.all(
-    left.map((id) => writeDurably(join(ordererHome(home, id), restartFile), block)),
-  );
-  for (const id of lost) rmSync(joiningFile(ordererHome(home, id)), { force: true });
-  await supervise(network).launch();
-  await supervise(network).waitUntilReady(orderers);
-  return number;
+  const { signer } = findAdministrator(survey.config, adminKey);
+  const steps: string[] = [];
+  await inEach(stopped, async ({ name, survivors, number }) => {
+    const block = await createRestartBlock(
+      survivors.map(({ url }) => url),
+      number,
+      adminKey,
+      members,
+    );
+    if (await handOver(survivors, signer, block)) return;
+    if (name !== undefined)
+      throw new Failure(
+        'failed',
+        'An orderer does not accept the block: this command needs the role operator.',
+      );
+    steps.push(...(await handOverAsFile(survey, survivors, block)));
+  });
+
+  const blocks = stopped.map(({ name, number }) => `block ${number}${ofChannel(name)}`);
+  const result = `Ordering continues with ${blocks.join(', ')}`;
+  if (local !== undefined) {
+    joining.forEach(endJoining);
+    const supervisor = supervise(local);
+    throwFailures((await supervisor.start(local.orderers, listening)).failures.values());
+    for (const id of local.orderers) await waitForState(id, () => supervisor.state(id));
+    return done(`${result}, signed by the administrator.`);
+  }
+  for (const orderer of joining) {
+    if (orderer.hasNewAddress) await recordAddresses(home, orderer.member.id, orderer.addresses);
+    steps.push(...stepsForOthers(survey, orderer), ...stepsToInstall(survey, orderer));
+  }
+  if (lost.length > 0 && further.length > 0) {
+    const commands = further.map((name) => `verbatim network channels add ${name}`);
+    steps.push(step('On this machine, join the new orderers to the other channels:', ...commands));
+  }
+  if (steps.length > 0) {
+    steps.push('`verbatim status` shows when all are ready.');
+    const list = listSteps(steps, layoutOf(survey.installations));
+    return done(`${result}, which the administrator has signed, after these steps:\n${list}`);
+  }
+  for (const { id, url } of stopped.flatMap(({ survivors }) => survivors))
+    await waitForState(id, () => fetchChannelState(url, id));
+  return done(`${result}, which the administrator has signed. All orderers are ready.`);
 }
 
-/** `number`: that of the restart block. `running`: those of the lost orderers that still run. */
-export function describeRisks(
-  number: number,
+const ofChannel = (name: string | undefined): string => (name ? ` of channel "${name}"` : '');
+
+/** The first channel comes last, as in each change of the members. Throws a Failure if all are ordering. */
+async function findStoppedChannels(
+  further: readonly string[],
+  orderers: readonly Survivor[],
+  quorum: number,
+): Promise<StoppedChannel[]> {
+  const stopped: StoppedChannel[] = [];
+  await inEach(
+    [...further, undefined].map((name) => ({ name })),
+    async ({ name }) => {
+      const survivors = orderers.map(({ id, url }) => ({ id, url: channelUrl(url, name) }));
+      const number = await findRestartNumber(survivors, quorum);
+      if (number !== undefined) stopped.push({ name, survivors, number });
+    },
+  );
+  if (stopped.length > 0) return stopped;
+  throw new Failure(
+    'failed',
+    'A quorum of the orderers is voting: there is nothing to restart. `verbatim network replace` replaces an orderer.',
+  );
+}
+
+/** `running`: those of the lost orderers that still respond. */
+function describeRisks(
+  stopped: readonly StoppedChannel[],
   lost: readonly number[],
   running: readonly number[],
 ): string {
+  const blocks = stopped.map(({ name, number }) => `block ${number - 1}${ofChannel(name)}`);
   return [
-    `The restart continues after block ${number - 1}, the newest that is left. If later blocks were certified, their transactions are lost, and their receipts no longer match the chain.`,
+    `The restart continues after ${blocks.join(', ')}, the newest that is left. If later blocks were certified, their transactions are lost, and their receipts no longer match the chain.`,
     ...(lost.length > 0
       ? [`If the orderers ${lost.join(', ')} continue elsewhere, there will be two chains.`]
       : []),
@@ -93,82 +161,55 @@ export function describeRisks(
   ].join('\n');
 }
 
-/**
- * Signs block `number`, with which ordering continues. `urls`: of the orderers that are left.
- * `members`: new orderers that take the places of lost ones.
- */
-export async function createRestartBlock(
-  urls: readonly string[],
-  number: number,
-  adminKey: string,
-  members: readonly ConsenterEntry[],
-): Promise<Uint8Array> {
-  const newest = await new Client({ orderers: urls }).blockBytes(number - 1);
-  const config = await fetchConfig(urls);
-  const administrator = findAdministrator(config, adminKey);
-  let next = config;
-  for (const member of members)
-    next = { ...next, ...replaceMember(next, member.id, member) } as typeof config;
-  const { consenters, writers } = next;
-  return operatorRestartBlock(nodeCrypto, config, newest, [administrator], { consenters, writers });
-}
-
-/**
- * Waits until all orderers that are left have the same blocks, and returns the height. They fetch
- * blocks without voting, too. `total`: number of orderers in the channel.
- */
-export async function waitForCommonHeight(
-  survivors: readonly Survivor[],
-  total: number,
-): Promise<number> {
-  const progress = new Progress(syncTimeoutMs);
-  for (;;) {
-    const states = await Promise.all(survivors.map(({ url }) => fetchState(url)));
-    if (states.some((state) => state?.hasQuorum)) {
-      throw new Failure(
-        'failed',
-        'A quorum of the orderers is voting: there is nothing to restart. `verbatim network replace` replaces an orderer.',
-      );
-    }
-    // Orderers that still have their votes may have decided sequences that are in no ledger yet. A
-    // quorum of them continues by itself, so a restart is allowed only without one.
-    const recoveringCount = states.filter((state) => state?.isRecovering).length;
-    const isRestartNeeded = states.length - recoveringCount < byzantineFaultModel(total).quorum;
-    const tips = new Set(states.map((state) => state?.tip));
-    if (isRestartNeeded && tips.size === 1 && states[0] !== undefined) return states[0].height;
-    const blocks = states.reduce((sum, state) => sum + (state?.height ?? 0), 0);
-    progress.update(
-      blocks,
-      `Waiting until all orderers have the newest block: ${blocks} blocks in all ledgers together`,
+/** An orderer reads its key again when the restart block begins an epoch. */
+function requireKeys({ config, installations }: Survey, survivors: readonly Survivor[]): void {
+  for (const { id } of survivors) {
+    const installation = installations.find((found) => found.id === id);
+    if (installation === undefined || holdsKey(installation, findConsenter(config, id))) continue;
+    throw new Failure(
+      'failed',
+      `Orderer ${id} lacks its key: ${describeMissingKey(installation)}. Nothing was changed.`,
     );
-    if (progress.hasTimedOut) {
-      const reports = survivors.map(({ id, url }, index) => {
-        const state = states[index];
-        return state === undefined
-          ? `Orderer ${id} does not respond at ${url}.`
-          : `Orderer ${id} has ${state.height} blocks, the newest with the hash ${state.tip}.`;
-      });
-      const problem = isRestartNeeded
-        ? 'The orderers are not voting, and did not reach the same newest block.'
-        : 'A quorum of the orderers is left and has its votes, but does not vote. `verbatim network status` shows why.';
-      throw new Failure('timeout', [problem, ...reports].join('\n'));
-    }
-    await sleep(100);
   }
 }
 
-/** Undefined if the orderer does not respond. */
-async function fetchState(url: string) {
-  const health = await fetchHealth(url);
-  if (health === undefined) return undefined;
-  const chain = await fetchJson<ChainJson>(`${url}/v1/chain`).catch(() => undefined);
-  if (chain === undefined) return undefined;
-  const { height, tip } = chain;
-  const hasPassed = (name: string): boolean => health.checks[name]?.status === 'pass';
-  return {
-    height: Number(height),
-    tip,
-    hasQuorum: hasPassed('quorum'),
-    isRecovering: !hasPassed('recovering'),
-  };
+/** The new orderer in place of a lost one. */
+async function prepareReplacement(
+  survey: Survey,
+  id: number,
+  stopped: readonly StoppedChannel[],
+): Promise<JoiningOrderer> {
+  const { home, config } = survey;
+  const earlier = readJoining(ordererHome(home, id), id);
+  // If blocks were ordered since an earlier command listed its key, that orderer is the lost one.
+  const isNewestBlock = stopped.some(({ name, number }) => !name && config.block === number - 1);
+  if (earlier && (!isListed(config, earlier.member) || isNewestBlock)) return earlier;
+  return createJoiningFolder(survey, id, { command: 'restart' });
+}
+
+/**
+ * For orderers of earlier versions, which read the block at their start. All are stopped first: one
+ * that gets the block from another orderer does not vote. Returns the steps for other machines.
+ */
+async function handOverAsFile(
+  { home, local, installations }: Survey,
+  survivors: readonly Survivor[],
+  block: Uint8Array,
+): Promise<string[]> {
+  if (local !== undefined) {
+    await supervise(local).stop();
+    for (const { id } of survivors)
+      await writeDurably(join(ordererHome(home, id), restartFile), block);
+    return [];
+  }
+  const file = join(home, restartFile);
+  await mkdir(home, { recursive: true, mode: 0o700 });
+  await writeDurably(file, block);
+  const copy = `Copy ${file} into the folder of each orderer that is left, beside its orderer.json`;
+  if (layoutOf(installations) !== 'unit') return ['Stop all orderers.', `${copy}.`, 'Start them.'];
+  return [
+    step('Stop all orderers:', `systemctl stop ${unitName('<i>')}`),
+    step(`${copy}:`, `install -o verbatim ${restartFile} ${unitHome}/orderer<i>/`),
+    step('When all are stopped, start them:', `systemctl start ${unitName('<i>')}`),
+  ];
 }

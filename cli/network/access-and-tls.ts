@@ -3,17 +3,15 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { readFile, rename } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { connect, createServer } from 'node:tls';
-import { formatFileName } from '../../orderer/files/stored-format.ts';
 import { type KeyPair, readCertificates, readKeyPair } from '../../orderer/files/tls-files.ts';
-import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
-import { SettingsError } from '../../orderer/settings/settings-reader.ts';
+import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { findLedgerProcess } from '../machine/orderer-folder.ts';
+import { findLedgerProcess, readFolderConfig } from '../machine/orderer-folder.ts';
 import { Failure } from '../terminal/failure.ts';
 import { createOwnClients } from './clients.ts';
-import { caFile, findOrdererFolders, type Network, ordererHome } from './home.ts';
+import { type Access, caFile, findOrdererFolders, type Network, ordererHome } from './home.ts';
 import {
   type OrdererSettings,
   readSettings,
@@ -23,8 +21,6 @@ import {
 } from './orderer-settings.ts';
 import { supervise } from './orderers.ts';
 
-export type Access = OrdererConfig['api']['access'];
-
 export type TlsFlags = {
   readonly certificate: string;
   readonly key: string;
@@ -33,29 +29,22 @@ export type TlsFlags = {
 };
 
 /** The orderers with settings on this machine. */
-export const findConfigured = ({ home }: Network): number[] =>
+const findConfigured = ({ home }: Network): number[] =>
   findOrdererFolders(home).filter((id) => existsSync(settingsFile(ordererHome(home, id))));
 
 /** The settings as the orderer reads them, without its environment and flags. */
-export function loadSettings(
-  network: Network,
-  id: number,
-  settings: OrdererSettings,
-): OrdererConfig {
-  const home = ordererHome(network.home, id);
-  const isEarlierFolder = !existsSync(join(home, formatFileName));
-  try {
-    return loadConfig({
-      home,
-      file: JSON.stringify(settings),
-      environment: {},
-      flags: {},
-      isEarlierFolder,
-    });
-  } catch (error) {
-    if (!(error instanceof SettingsError)) throw error;
-    throw new Failure('configuration', `Orderer ${id}: ${error.message}. Nothing was changed.`);
-  }
+const loadSettings = ({ home }: Network, id: number, settings: OrdererSettings): OrdererConfig =>
+  readFolderConfig(ordererHome(home, id), JSON.stringify(settings), { environment: {} });
+
+export type AccessRow = { readonly id: number; readonly access: Access };
+
+/** The rule in the settings of each orderer with a folder here. */
+export function readAccess(network: Network): Promise<AccessRow[]> {
+  const read = async (id: number) => {
+    const { api } = loadSettings(network, id, await readSettings(network, id));
+    return { id, access: api.access };
+  };
+  return Promise.all(findConfigured(network).map(read));
 }
 
 /** Throws if an orderer would reject its new settings. Returns the function that writes them. */

@@ -17,10 +17,6 @@ export type ChannelItem = {
   readonly notReady: readonly string[];
 };
 
-/** The base URL of a channel at an orderer. Undefined stands for the first channel. */
-export const channelUrl = (url: string, name: string | undefined): string =>
-  name === undefined ? url : `${url}/channels/${name}`;
-
 /** Throws if the orderer does not respond with such a list. Earlier versions have none. */
 export async function listChannels(url: string): Promise<readonly ChannelItem[]> {
   const { channels } = await fetchJson<{ channels: ChannelItem[] }>(`${url}/v1/channels`);
@@ -37,7 +33,7 @@ export function joinChannel(url: string, id: number, genesis: Uint8Array): Promi
   return changeChannels(id, `${url}/v1/channels`, { method: 'POST', headers, body: genesis });
 }
 
-/** Deletes the ledger of the channel at orderer `id`. */
+/** Deletes the ledger of the channel at orderer `id`, if it has one. */
 export function leaveChannel(url: string, id: number, name: string): Promise<void> {
   return changeChannels(id, `${url}/v1/channels/${name}`, { method: 'DELETE' });
 }
@@ -47,14 +43,24 @@ async function changeChannels(id: number, url: string, init: FetchInit): Promise
   const response = await fetch(url, { ...init, signal } as RequestInit).catch(() => {
     throw new Failure('unreachable', `Orderer ${id} does not respond at ${new URL(url).origin}.`);
   });
-  if (response.ok) return void (await response.body?.cancel());
+  if (response.ok || (init.method === 'DELETE' && response.status === 404))
+    return void (await response.body?.cancel());
   const detail = (await readProblem(response))?.detail ?? `HTTP status ${response.status}.`;
   const advice =
     response.status === 403
-      ? ' `verbatim network clients add command-line --replace --role reader,writer,operator,administrator` prints a token for client/token that has the role.'
+      ? ' On several machines, copy clients.json of the network to each.'
       : '';
   throw new Failure(
     'rejected',
     `Orderer ${id}: ${escapeForTerminal(Buffer.from(detail))}${advice}`,
+  );
+}
+
+/** Throws a Failure unless a channel may have this name. */
+export function requireChannelName(name: string): void {
+  if (channelNameError(name) === undefined) return;
+  throw new Failure(
+    'usage',
+    `Channel "${name}": use lowercase letters, digits, dots and hyphens, and begin with a letter.`,
   );
 }

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type ClientEntries,
   type ClientEntry,
@@ -10,10 +11,12 @@ import {
   hashToken,
   parseClients,
 } from '../../api/access/client-list.ts';
-import { roles } from '../../api/access/roles.ts';
+import { type Role, roles } from '../../api/access/roles.ts';
+import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { withLock } from '../machine/processes.ts';
 import { Failure } from '../terminal/failure.ts';
 import { clientsFile, orderersTokenFile, tokenFile } from './home.ts';
 
@@ -49,14 +52,34 @@ export function hasOrderersEntry(home: string): boolean {
   );
 }
 
+/** Orderers of earlier versions reject a file that names the role `administrator`. */
+const commonRoles = roles.filter((role) => role !== 'administrator');
+
+/** Gives the command line that role, if it has an entry. For orderers that have several channels. */
+export async function grantAdministratorRole(home: string): Promise<void> {
+  const file = clientsFile(home);
+  await withLock(`clients ${file}`, async () => {
+    const entries = readClients(file);
+    const entry = entries.get(commandLineName);
+    if (!entry?.roles.includes('operator') || entry.roles.includes('administrator')) return;
+    entries.set(commandLineName, { ...entry, roles: [...entry.roles, 'administrator'] });
+    await writeClients(file, entries);
+    console.error(`Client "${commandLineName}" in ${file} has the role administrator now.`);
+    await sleep(liveFilesAgeMaxMs);
+  });
+}
+
 /** Gives the orderers and the command line a token and an entry, unless they have them. */
-export async function createOwnClients(home: string): Promise<void> {
+export async function createOwnClients(
+  home: string,
+  { ownRoles = commonRoles as readonly Role[], hasOrderersToken = true } = {},
+): Promise<void> {
   const entries = readClients(clientsFile(home));
   const own = [
     [orderersName, orderersTokenFile(home), ['reader']],
-    [commandLineName, tokenFile(home), roles],
+    [commandLineName, tokenFile(home), ownRoles],
   ] as const;
-  for (const [name, file, roles] of own) {
+  for (const [name, file, roles] of own.slice(hasOrderersToken ? 0 : 1)) {
     if (!existsSync(file)) {
       // The orderers on other machines may still use the token of the entry.
       if (name === orderersName && entries.has(name)) continue;

@@ -1,8 +1,8 @@
 /** Creates the files of a local network: keys, block 0, and a folder for each orderer. */
-
 import { randomBytes } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { roles } from '../../api/access/roles.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
@@ -15,6 +15,7 @@ import { createJournal } from '../../orderer/journal/disk-journal.ts';
 import { createIncarnation } from '../../orderer/recovery/incarnation.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
+import { withoutBrackets } from '../machine/addresses.ts';
 import { createHome } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { idsUpTo } from '../machine/orderer-ids.ts';
@@ -40,10 +41,12 @@ import {
   writeNetwork,
 } from './orderer-settings.ts';
 
+export type Writers = 'listed' | 'anyone';
+
 export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts'> & {
   /** Number of orderers. */
   readonly orderers: number;
-  readonly writers: 'listed' | 'anyone';
+  readonly writers: Writers;
   readonly durability: 'sync' | 'memory';
   /** Transport between the orderers. Default: shm. */
   readonly provider?: Provider;
@@ -72,20 +75,26 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
   const network = { home, channel, basePort, orderers, ...(hosts && { hosts }), version };
   const consenters: ConsenterEntry[] = [];
   for (const id of network.orderers) {
-    consenters.push(await makeConsenter(ordererKeyFile(ordererHome(folder, id)), network, id));
+    const identity = await makeKey(ordererKeyFile(ordererHome(folder, id)));
+    consenters.push({
+      id,
+      host: withoutBrackets(apiHost(network, id)),
+      port: apiPort(network, id),
+      mspId: ordererMsp,
+      identity,
+    });
   }
-  const block = makeGenesis({
+  const administrators = [serializedIdentity(clientMsp, administrator)];
+  const block = createGenesisBlock({
     channel,
+    writers,
     consenters,
-    writers: writers === 'anyone' ? 'anyone' : listedWriters(client, consenters),
-    administrators: [serializedIdentity(clientMsp, administrator)],
-    settings: writers === 'anyone' ? unverifiedSettings : {},
-    timestampMs: Date.now(),
-    nonce: randomBytes(24),
+    administrators,
+    clientKey: client,
   });
   await writeFile(genesisFile(folder), block);
   const { access = hosts === undefined ? 'owner' : 'clients' } = options;
-  if (access === 'clients') await createOwnClients(folder);
+  if (access === 'clients') await createOwnClients(folder, { ownRoles: roles });
   // Not for all hosts that reach the API.
   const api = { access, signForClients: hosts === undefined || access === 'clients' };
   const settings = { api, transport: { provider }, durability };
@@ -97,40 +106,40 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
   await writeNetwork(folder, network);
 }
 
+export function createGenesisBlock(options: {
+  readonly channel: string;
+  readonly writers: Writers;
+  readonly consenters: readonly ConsenterEntry[];
+  readonly administrators: readonly Uint8Array[];
+  readonly clientKey: string | undefined;
+}): Uint8Array {
+  const { channel, writers, consenters, administrators, clientKey } = options;
+  return makeGenesis({
+    channel,
+    consenters,
+    writers: writers === 'anyone' ? 'anyone' : listedWriters(clientKey, consenters),
+    administrators,
+    settings: writers === 'anyone' ? unverifiedSettings : {},
+    timestampMs: Date.now(),
+    nonce: randomBytes(24),
+  });
+}
+
 /**
  * Writers of the policy `listed`: the client, and the orderers, which may sign for clients without
  * a key.
  */
 export function listedWriters(
-  clientKey: string,
+  clientKey: string | undefined,
   consenters: readonly ConsenterEntry[],
 ): Uint8Array[] {
   return [
-    serializedIdentity(clientMsp, clientKey),
+    ...(clientKey === undefined ? [] : [serializedIdentity(clientMsp, clientKey)]),
     ...consenters.map(({ mspId, identity }) => serializedIdentity(mspId, identity)),
   ];
 }
 
 export const ordererKeyFile = (folder: string): string => join(folder, 'key.pem');
-
-/** Creates the key of an orderer. Returns its entry for the channel config. */
-export async function makeConsenter(
-  file: string,
-  network: Pick<Network, 'basePort' | 'hosts'>,
-  id: number,
-): Promise<ConsenterEntry> {
-  return createConsenter(await makeKey(file), network, id);
-}
-
-/** The entry of an orderer for the channel config. `identity`: its public key. */
-export function createConsenter(
-  identity: string,
-  network: Pick<Network, 'basePort' | 'hosts'>,
-  id: number,
-): ConsenterEntry {
-  const [host, port] = [apiHost(network, id).replace(/[[\]]/g, ''), apiPort(network, id)];
-  return { id, host, port, mspId: ordererMsp, identity };
-}
 
 /** See `docs/compatibility.md`. */
 const storedFormat = 6;

@@ -8,6 +8,8 @@ import type {
   ProblemJson,
 } from '../../api/json-types.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
+import type { Providers } from '../supervisor/orderer-state.ts';
+import { inChannelOf } from './home.ts';
 
 /** After this time, an orderer counts as unreachable. */
 const requestTimeoutMs = 2_000;
@@ -36,6 +38,7 @@ type ReachableOrderer = Pick<ClusterJson, 'role' | 'view' | 'transactionsPerSeco
     readonly version: string;
     readonly protocol: number;
     readonly height: string;
+    readonly providers?: Providers;
     readonly readiness:
       | 'ready'
       | 'not ready'
@@ -55,7 +58,10 @@ export async function fetchOrdererStates(
   { withReasons = false } = {},
 ): Promise<OrdererStatus[]> {
   const { members } = await Promise.any(urls.map(fetchCluster));
-  const endpoints = new Set([...urls, ...members.map(({ endpoint }) => endpoint)]);
+  const endpoints = new Set([
+    ...urls,
+    ...members.map(({ endpoint }) => inChannelOf(urls[0]!, endpoint)),
+  ]);
   const reachable = (
     await Promise.all([...endpoints].map((url) => fetchOrdererStatus(url, withReasons)))
   ).filter((state) => !!state);
@@ -94,9 +100,11 @@ async function fetchOrdererStatus(
   const { height = '0', version = await fetchVersion(url), protocol = 1 } = own;
   const readiness = readinessOf(health);
   const { disk, certificateExpires, clientsDigest, warnings } = cluster;
+  const peers = members.filter((member) => member.connected && member.id !== id);
+  const providers = Object.fromEntries(peers.map((peer) => [peer.id, peer.provider]));
   const why = withReasons && readiness !== 'ready' ? notReadyReasons(health) : '';
   return {
-    ...{ id, role, view, height, transactionsPerSecond, version, protocol, readiness },
+    ...{ id, role, view, height, transactionsPerSecond, version, protocol, readiness, providers },
     ...(why && { why }),
     ...(disk && { disk }),
     ...(certificateExpires && { certificateExpires }),

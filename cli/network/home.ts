@@ -96,7 +96,7 @@ export const ordererHome = (home: string, id: number): string => join(home, `ord
 export const joiningFile = (folder: string): string => join(folder, 'joining');
 /** Ids of the orderers with a folder, in ascending order. They need not be members of the channel. */
 export const findOrdererFolders = (home: string): number[] =>
-  readdirSync(home)
+  (existsSync(home) ? readdirSync(home) : [])
     .flatMap((name) => /^orderer(\d+)$/.exec(name)?.[1] ?? [])
     .map(Number)
     .sort((a, b) => a - b);
@@ -109,6 +109,14 @@ export const apiHost = ({ hosts, addresses }: Endpoints, id: number): string =>
   addresses?.[id]?.replace(/:\d+$/, '') ?? hosts?.[id - 1] ?? '127.0.0.1';
 export const apiUrl = (network: Endpoints, id: number): string =>
   `${network.tls ? 'https' : 'http'}://${network.tls?.host ?? apiHost(network, id)}:${apiPort(network, id)}`;
+/** The base URL of a channel at an orderer. Undefined stands for the first channel. */
+export const channelUrl = (url: string, name: string | undefined): string =>
+  name === undefined ? url : `${url}/channels/${encodeURIComponent(name)}`;
+/** The base URL at the orderer `endpoint` of the channel that has the base URL `url` at another one. */
+export const inChannelOf = (url: string, endpoint: string): string =>
+  endpoint.includes('/channels/')
+    ? endpoint
+    : endpoint + (/\/channels\/[^/]+$/.exec(url)?.[0] ?? '');
 /**
  * The address of `GET /metrics`. `endpoints`: API URLs by consenter id. Where several orderers have
  * the same port with different addresses of this machine, each gets the next port for its metrics.
@@ -133,6 +141,9 @@ export function isOwnAddress(host: string): boolean {
 /** Between orderers on several machines. The API has the port 8001 by default, this one 7001. */
 const transportPort = ({ basePort }: Endpoints): number =>
   basePort > 2000 ? basePort - 1000 : basePort + 1000;
+
+/** Which clients may use the orderers. */
+export type Access = OrdererConfig['api']['access'];
 
 /** How the orderers of a network connect to each other. */
 export type Provider = OrdererConfig['transport']['provider'];

@@ -1,6 +1,10 @@
 /** The state of an orderer of either kind, and the wait for another state. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../terminal/failure.ts';
-import type { Progress } from '../terminal/progress.ts';
+import { Progress } from '../terminal/progress.ts';
+
+/** The provider that carries the connection to each connected peer, by the peer's number. */
+export type Providers = Readonly<Record<string, string>>;
 
 export type OrdererState = {
   readonly state: 'ready' | 'not ready' | 'recovering' | 'not joined' | 'stopped' | 'unreachable';
@@ -8,35 +12,73 @@ export type OrdererState = {
   readonly why: string;
   /** Number of its blocks; undefined if it has not reported them. */
   readonly height?: number | undefined;
+  readonly providers?: Providers | undefined;
   /** True if it has joined the channel, and has not opened it yet. */
   readonly isOpening?: boolean;
   /** Defined if it cannot become ready until an operator acts: a message that says how. */
   readonly deadEnd?: string | undefined;
 };
 
-/** Maximum time without a new block at an orderer that a command waits for. */
-export const stateTimeoutMs = 60_000;
-
 export const isReady = ({ state }: OrdererState): boolean => state === 'ready';
 
 export const describeState = (id: number, { state, why }: OrdererState): string =>
   `Orderer ${id} is ${state}: ${why}`;
 
-/** Throws a Failure if it is of no use to wait longer. `goal` completes "The orderer is …". */
-export function requireProgress(
+/** The usual provider, and the peers with another one: `shm, tcp to 3`. */
+export function describeProviders(providers: Providers = {}): string {
+  const peersOf = (provider: string) =>
+    Object.keys(providers).filter((id) => providers[id] === provider);
+  const names = [...new Set(Object.values(providers))];
+  const [usual = '-', ...others] = names.sort((a, b) => peersOf(b).length - peersOf(a).length);
+  return [usual, ...others.map((name) => `${name} to ${peersOf(name).join(' ')}`)].join(', ');
+}
+
+/** The state that a command waits for. By default, the orderer is to be ready. */
+export type Goal = {
+  /** Completes the sentence "The orderer is …". */
+  readonly name?: string;
+  readonly isReached?: (state: OrdererState) => boolean;
+  /** Maximum time without a new block. */
+  readonly timeoutMs?: number;
+  /** Follows the message of a timeout. */
+  readonly advice?: string;
+};
+
+export const listening: Goal = {
+  name: 'listening',
+  isReached: ({ state }) => state !== 'stopped' && state !== 'unreachable',
+};
+
+/**
+ * Returns a function that takes each new state of an orderer, and returns true if the goal is reached.
+ * It throws a Failure if it is of no use to wait longer.
+ */
+export function watchState(
   id: number,
-  { state, why, height, deadEnd }: OrdererState,
-  progress: Progress,
-  goal: string,
-): void {
-  if (state === 'stopped') {
-    throw new Failure('failed', `Orderer ${id} exited during its start:\n${why || 'see its log'}`);
-  }
-  if (deadEnd !== undefined) throw new Failure('failed', deadEnd);
-  progress.update(height, `Orderer ${id}: ${height} blocks, not ${goal} yet (${why})`);
-  if (!progress.hasTimedOut) return;
-  throw new Failure(
-    'timeout',
-    `Orderer ${id} is not ${goal} after ${progress.timeoutMs / 1000} s: ${why || state}.`,
-  );
+  { name = 'ready', isReached = isReady, timeoutMs = 60_000, advice }: Goal,
+): (state: OrdererState) => boolean {
+  const progress = new Progress(timeoutMs);
+  return (current) => {
+    if (isReached(current)) return true;
+    const { state, why, height, deadEnd } = current;
+    if (state === 'stopped')
+      throw new Failure(
+        'failed',
+        `Orderer ${id} exited during its start:\n${why || 'see its log'}`,
+      );
+    if (deadEnd !== undefined) throw new Failure('failed', deadEnd);
+    progress.update(height, `Orderer ${id}: ${height} blocks, not ${name} yet (${why})`);
+    if (!progress.hasTimedOut) return false;
+    const message = `Orderer ${id} is not ${name} after ${timeoutMs / 1000} s: ${why || state}.`;
+    throw new Failure('timeout', advice === undefined ? message : `${message} ${advice}`);
+  };
+}
+
+export async function waitForState(
+  id: number,
+  fetchState: () => Promise<OrdererState>,
+  goal: Goal = {},
+): Promise<void> {
+  const isReached = watchState(id, goal);
+  while (!isReached(await fetchState())) await sleep(100);
 }

@@ -19,14 +19,7 @@ import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { findPortConflict } from '../machine/ports.ts';
 import { findRunningPid, signalProcess, stopProcess, withLock } from '../machine/processes.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
-import { Progress } from '../terminal/progress.ts';
-import {
-  describeState,
-  isReady,
-  type OrdererState,
-  requireProgress,
-  stateTimeoutMs,
-} from './orderer-state.ts';
+import { describeState, type Goal, type OrdererState, watchState } from './orderer-state.ts';
 
 export type SupervisedNetwork = {
   readonly home: string;
@@ -71,8 +64,6 @@ export type StartResult = {
   /** Why others did not start, by id. */
   readonly failures: ReadonlyMap<number, Failure>;
 };
-
-type Goal = { readonly isReached?: (state: OrdererState) => boolean; readonly timeoutMs?: number };
 
 /** True if the orderers `ids` are a quorum of themselves without the failed ones. */
 export const hasQuorum = (ids: readonly number[], failures: StartResult['failures']): boolean =>
@@ -130,9 +121,9 @@ export class Supervisor {
   }
 
   /** `timeoutMs`: maximum time without a new block at an orderer that is not ready. */
-  async waitUntilReady(ids = this.network.orderers, timeoutMs = stateTimeoutMs): Promise<void> {
+  async waitUntilReady(ids = this.network.orderers, timeoutMs?: number): Promise<void> {
     const failures = new Map<number, Failure>();
-    await this.#watch(ids, failures, { timeoutMs });
+    await this.#watch(ids, failures, timeoutMs === undefined ? {} : { timeoutMs });
     throwFailures(failures.values());
   }
 
@@ -198,19 +189,18 @@ export class Supervisor {
   async #watch(
     ids: readonly number[],
     failures: Map<number, Failure>,
-    { isReached = isReady, timeoutMs = stateTimeoutMs }: Goal,
+    goal: Goal,
   ): Promise<Set<number>> {
     const { orderers, findStandstill, allReadyTimeoutMs = Infinity } = this.network;
     const lateAt = performance.now() + allReadyTimeoutMs;
-    const progress = new Map(ids.map((id) => [id, new Progress(timeoutMs)]));
+    const watchers = new Map(ids.map((id) => [id, watchState(id, goal)]));
     const reached = new Set<number>();
     for (; ; await sleep(50)) {
       const waiting = new Map<number, OrdererState>();
       const poll = async (id: number): Promise<void> => {
         const state = await this.#fetchAndJoin(id);
-        if (isReached(state)) return void reached.add(id);
-        requireProgress(id, state, progress.get(id)!, 'ready');
-        waiting.set(id, state);
+        if (watchers.get(id)!(state)) reached.add(id);
+        else waiting.set(id, state);
       };
       const open = ids.filter((id) => !reached.has(id) && !failures.has(id));
       await Promise.all(open.map((id) => poll(id).catch((error) => failures.set(id, error))));

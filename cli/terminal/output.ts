@@ -44,3 +44,11 @@ export function durabilityOption(): Option {
   const about = 'send votes after writing them to disk (sync), or at once (memory)';
   return new Option('--durability <mode>', about).choices(['sync', 'memory']).default('sync');
 }
+
+/** The option `--writers`. */
+export function writersOption(): Option {
+  return new Option(
+    '--writers <policy>',
+    'listed, by default: only the client and the orderers may sign transactions. anyone: no signature is verified, so any creator can be forged',
+  ).choices(['listed', 'anyone']);
+}

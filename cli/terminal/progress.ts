@@ -5,13 +5,13 @@ const reportIntervalMs = 5_000;
 
 /** Times out after `timeoutMs` in which the observed value did not grow. */
 export class Progress {
-  readonly timeoutMs: number;
+  readonly #timeoutMs: number;
   #highest: number | undefined;
   #lastGrowth = performance.now();
   #lastReport = performance.now();
 
   constructor(timeoutMs: number) {
-    this.timeoutMs = timeoutMs;
+    this.#timeoutMs = timeoutMs;
   }
 
   /** `report` is printed every few seconds while `value` grows. */
@@ -28,6 +28,6 @@ export class Progress {
   }
 
   get hasTimedOut(): boolean {
-    return performance.now() - this.#lastGrowth >= this.timeoutMs;
+    return performance.now() - this.#lastGrowth >= this.#timeoutMs;
   }
 }

@@ -12,13 +12,12 @@ import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
 import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
-import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
-import { SettingsError } from '../../orderer/settings/settings-reader.ts';
+import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { readTrustedGenesis } from '../client/connection.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { createOrdererFolder } from '../network/create-network.ts';
 import { settingsFile } from '../network/orderer-settings.ts';
-import { Failure } from '../terminal/failure.ts';
 import type { SeedRecords } from './seed-records.ts';
 
 export type SeedOptions = {
@@ -38,7 +37,10 @@ export type SeedResult = { readonly id: number; readonly kind: 'first' | 'again'
 export async function seedOrderer(options: SeedOptions): Promise<SeedResult> {
   const { home, settings, key, records, environment, onWarning } = options;
   // All inputs first: a start that fails for one of them must not use up the first folder.
-  const config = readOrdererConfig(home, settings, environment);
+  const config = readFolderConfig(home, readTextFile(settings), {
+    environment,
+    isEarlierFolder: false,
+  });
   const genesis = readTrustedGenesis(config.genesis);
   const keys = key === undefined ? undefined : readKeys(key);
   const { id } = config;
@@ -54,21 +56,6 @@ export async function seedOrderer(options: SeedOptions): Promise<SeedResult> {
   await linkSettings(home, settings);
   if (keys !== undefined) await writeKeys(config.key, keys);
   return { id, kind };
-}
-
-/** The settings of the orderer in `home`, if `file` is its `orderer.json`. */
-export function readOrdererConfig(
-  home: string,
-  file: string,
-  environment: NodeJS.ProcessEnv,
-): OrdererConfig {
-  try {
-    return loadConfig({ home, file: readTextFile(file), environment, flags: {} });
-  } catch (error) {
-    throw error instanceof SettingsError
-      ? new Failure('configuration', `${error.message}.`)
-      : error;
-  }
 }
 
 /** The record is durable before the folder has its name. A crash in between counts as a loss. */

@@ -27,6 +27,8 @@ export type RestartState = {
   readonly hasVotingQuorum: boolean;
   /** False for a moment after a config block, until its epoch has begun. */
   readonly isConfigInForce: boolean;
+  /** The provider that carries the connection to each connected consenter, by its number. */
+  readonly providers?: Readonly<Record<string, string>>;
 };
 
 export type RestartAnswer =
@@ -47,8 +49,13 @@ export async function takeRestartStep(
     await whenDurable(store);
     if (why !== undefined) return { kind: 'refused', why };
   }
-  const { channel, self, configs } = epochs;
+  const { channel, self, configs, transport } = epochs;
   const { consenters, faultModel, block } = channel.config;
+  const providers = consenters.flatMap(({ id }, peer) =>
+    peer !== self && transport.isConnected(peer)
+      ? [[id, transport.peerInfo(peer)?.provider ?? transport.name]]
+      : [],
+  );
   const state = {
     height: store.height,
     tip: toHex(store.tip),
@@ -58,6 +65,7 @@ export async function takeRestartStep(
     isRecovering: channel.consensus.recovering,
     hasVotingQuorum: hasVotingQuorum(channel),
     isConfigInForce: configs.newest.block === block,
+    providers: Object.fromEntries(providers),
   };
   return { kind: 'state', state };
 }

@@ -27,15 +27,19 @@ t.test('status: queries every orderer of the channel, even if only one URL is gi
       ];
   }
   const common = { view: '0', transactionsPerSecond: 0.5, version: '0.0.0-test', protocol: 1 };
+  const withoutProviders = (found: object[]) =>
+    found.map((state) =>
+      Object.fromEntries(Object.entries(state).filter(([name]) => name !== 'providers')),
+    );
   const states = [
     { ...common, id: 1, role: 'primary', height: '9', lag: '0', readiness: 'ready' },
     { ...common, id: 2, role: 'backup', height: '8', lag: '1', readiness: 'catching up' },
     { ...common, id: 3, role: 'backup', height: '7', lag: '2', readiness: 'recovering' },
     { id: 4, readiness: 'unreachable' },
   ];
-  t.strictSame(await fetchOrdererStates([urls[1]!]), states);
+  t.strictSame(withoutProviders(await fetchOrdererStates([urls[1]!])), states);
   t.strictSame(
-    await fetchOrdererStates(urls.toReversed()),
+    withoutProviders(await fetchOrdererStates(urls.toReversed())),
     states,
     'an unreachable orderer is listed by the others',
   );

@@ -46,6 +46,16 @@ t.test('status: names warnings, scarce space, a near expiry and different client
   ]);
 });
 
+t.test('status: names the usual provider, and the peers that have another one', async (t) => {
+  const states: OrdererStatus[] = [
+    { id: 1, ...ready, providers: { 2: 'tcp', 3: 'verbs', 4: 'verbs' } },
+    { id: 2, ...ready, providers: { 1: 'tcp' } },
+    { id: 3, readiness: 'unreachable' },
+  ];
+  const column = statusRows(states).map((row) => 'provider' in row && row.provider);
+  t.strictSame(column, ['verbs, tcp to 2', 'tcp', '-']);
+});
+
 t.test('status: fails, and says why, while no orderer is ready', async (t) => {
   const { url, port } = await startTestApi(t);
   port.failingChecks = [{ name: 'quorum', pass: false, observed: '2', hint: 'no connection to 3' }];

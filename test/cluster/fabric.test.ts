@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import { signers } from '@hyperledger/fabric-gateway';
 import { common, orderer } from '@hyperledger/fabric-protos';
@@ -9,6 +10,7 @@ import { fetchChannelConfig, loadAdministrator } from '../../cli/fabric/change-c
 import {
   administratorMspFolder,
   openFabricNetwork,
+  operationsPort,
   ordererAddress,
   ordererTlsRoot,
 } from '../../cli/fabric/home.ts';
@@ -97,9 +99,24 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
   };
   t.teardown(() => verbatim(['fabric', 'network', 'down'], environment));
 
-  t.match(await run('network'), /4 orderers are running/);
+  t.match(await run('network --provider shm'), /4 orderers are running/);
   t.strictSame(await readyOrderers(), [1, 2, 3, 4]);
   await orderTransaction(t, home, 1, 2);
+  const [first] = JSON.parse(await run('network status --json'));
+  t.match(Object.values(first.providers), ['shm', 'shm']);
+  t.match(await verbatim(['fabric', 'network', '--provider', 'tcp'], environment), {
+    code: 1,
+    stderr: /already running with the provider shm/,
+  });
+  const metricsStatus = async (token = ''): Promise<number> => {
+    const url = `http://127.0.0.1:${operationsPort({ basePort }, 1)}/metrics`;
+    return (await fetch(url, token ? { headers: { authorization: `Bearer ${token}` } } : {}))
+      .status;
+  };
+  t.match(await run('network access clients'), /^4 +clients/m);
+  const token = (await run('network clients add monitor --role operator')).trim();
+  while ((await metricsStatus()) !== 401) await sleep(50);
+  while ((await metricsStatus(token)) !== 200) await sleep(50);
   await run('network kill 1');
   t.strictSame(await readyOrderers(), [2, 3, 4]);
   t.match(await run('network up'), /4 orderers are running/);
@@ -118,4 +135,5 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
     [1, 3, 4, 5],
   );
   t.strictSame(await readyOrderers(), [1, 3, 4, 5]);
+  t.match(await run('network access'), /^5 +clients/m, 'new orderers get the settings');
 });

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } 
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { addOrderer, keepOldFolder } from '../../../cli/fabric/change-orderers.ts';
+import { addOrderer } from '../../../cli/fabric/change-orderers.ts';
 import {
   createFabricNetwork,
   type FabricNetworkOptions,
@@ -14,6 +14,7 @@ import {
   ordererFolder,
 } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
+import { keepOldFolder } from '../../../cli/members/procedure.ts';
 import { readOrdererSettings } from '../../../fabric/settings/orderer-settings.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';

@@ -1,12 +1,8 @@
 import t from 'tap';
 import type { FabricNetwork } from '../../../cli/fabric/home.ts';
-import {
-  parseAddress,
-  parseOrganisations,
-  requireChannelName,
-  requireHosts,
-  requireSameNetwork,
-} from '../../../cli/fabric/options.ts';
+import { parseOrganisations, requireSameNetwork } from '../../../cli/fabric/options.ts';
+import { parseAddress, requireHosts } from '../../../cli/machine/addresses.ts';
+import { requireChannelName } from '../../../cli/network/channels.ts';
 
 t.test('fabric network options: an organisation is new, or has an MSP folder', async (t) => {
   t.strictSame(parseOrganisations(['Org1', 'trade-msp', 'BankMSP=/etc/bank/msp']), [
@@ -36,12 +32,12 @@ t.test("fabric network options: names follow Fabric's rules", async (t) => {
 });
 
 t.test('fabric network options: hosts are names or IP addresses', async (t) => {
-  t.doesNotThrow(() => requireHosts(['10.0.0.1', 'fd00::2', 'c', 'd.example.com'], 16));
+  t.doesNotThrow(() => requireHosts(['10.0.0.1', 'fd00::2', 'c', 'd.example.com']));
   for (const invalid of ['', 'a:7050', 'http://a', 'a/b', 'a b', '[::1]']) {
-    t.throws(() => requireHosts(['a', 'b', 'c', invalid], 16), { message: /is not the name/ });
+    t.throws(() => requireHosts(['a', 'b', 'c', invalid]), { message: /is not the name/ });
   }
-  t.throws(() => requireHosts(['a', 'b', 'c'], 16), { message: /4 to 16/ });
-  t.throws(() => requireHosts(['a', 'b', 'c', 'a'], 16), { message: /different/ });
+  t.throws(() => requireHosts(['a', 'b', 'c']), { message: /4 to 16/ });
+  t.throws(() => requireHosts(['a', 'b', 'c', 'a']), { message: /different/ });
 });
 
 t.test('fabric network options: an address has a port', async (t) => {

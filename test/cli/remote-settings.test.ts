@@ -1,8 +1,8 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import type { InstallationJson } from '../../api/json-types.ts';
-import { createRemoteFolder } from '../../cli/members/joining-folder.ts';
+import { createRemoteSettings } from '../../cli/members/remote-settings.ts';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { ordererHome } from '../../cli/network/home.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -16,12 +16,10 @@ t.test('network add: without an orderer folder, settings are those of the others
   const addresses = { api: '192.0.2.5:8001', transport: '192.0.2.5:7001' };
   const create = (provider: string) => {
     const running = { provider, durability: 'memory' } as const;
-    return createRemoteFolder(home, 5, { ...addresses, running }, async () => {});
+    return createRemoteSettings(home, 5, { ...addresses, running });
   };
-  await t.rejects(create('verbs'), { message: /RDMA.* --settings <file>/ });
-  await create('tcp');
-  const settings = JSON.parse(readFileSync(join(ordererHome(home, 5), 'orderer.json'), 'utf8'));
-  t.match(settings, {
+  t.throws(() => create('verbs'), { message: /RDMA.* --settings <file>/ });
+  t.match(create('tcp'), {
     id: 5,
     durability: 'memory',
     operations: { listen: '127.0.0.1:8101' },
@@ -42,9 +40,9 @@ t.test('network replace: addresses are those that most running orderers use', as
       }) as unknown as InstallationJson,
   );
   const known = { installations, endpoints: { 2: 'http://192.0.2.6:8001' }, isReplacement: true };
-  const { folder, ...orderer } = await createRemoteFolder(home, 2, known, async () => {});
-  t.match(orderer, { member: { host: '192.0.2.6' }, hasNewAddress: false });
-  t.match(JSON.parse(readFileSync(join(folder, 'orderer.json'), 'utf8')).transport.addresses, {
+  const { api, transport } = createRemoteSettings(home, 2, known);
+  t.equal(api['listen'], '192.0.2.6:8001');
+  t.match(transport.addresses, {
     1: '192.0.2.1:7001',
     2: '192.0.2.6:7001',
     5: '192.0.2.5:7001',

@@ -1,0 +1,114 @@
+/** Finds the orderers that a command of the administrator changes, and what they report. */
+import type { InstallationJson } from '../../api/json-types.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import { channelInUrls, networkUrls } from '../client/connection.ts';
+import {
+  fetchInstallations,
+  findResponders,
+  type Responder,
+  urlsOf,
+} from '../client/installations.ts';
+import { withLock } from '../machine/processes.ts';
+import { fetchHeight } from '../network/health.ts';
+import {
+  apiUrl,
+  channelUrl,
+  findNetwork,
+  keyFile,
+  type Network,
+  networkHome,
+  openNetwork,
+} from '../network/home.ts';
+import { supervise } from '../network/orderers.ts';
+import { Failure } from '../terminal/failure.ts';
+import { type ChannelAccess, fetchConfig } from './config-change.ts';
+
+export type Administration = ChannelAccess & {
+  readonly home: string;
+  /** Defined if the commands of this machine run the orderers. `urls` are those of the running ones. */
+  readonly local: Network | undefined;
+};
+
+/** A network as its orderers report it at the beginning of a command. `urls`: of those that respond. */
+export type Survey = Administration & {
+  /** Of the first channel, as are the responders. */
+  readonly config: ChannelConfig;
+  readonly responders: readonly Responder[];
+  readonly installations: readonly InstallationJson[];
+};
+
+/** Runs one change at a time, because each is based on the config that the previous one created. */
+export function administer<T>(
+  key: string | undefined,
+  change: (administration: Administration) => Promise<T>,
+): Promise<T> {
+  return withLock(`change ${networkHome()}`, async () => change(await openAdministration(key)));
+}
+
+export async function openAdministration(key?: string): Promise<Administration> {
+  const home = networkHome();
+  const adminKey = key ?? keyFile(home, 'admin');
+  const remote = await remoteAccess(adminKey);
+  if (remote !== undefined) return { ...remote, home, local: undefined };
+  const local = openNetwork(home);
+  const urls = local.orderers.filter(supervise(local).isRunning).map((id) => apiUrl(local, id));
+  return { urls, adminKey, home, local };
+}
+
+/**
+ * The orderers in `$VERBATIM_API`, or those of a network on several machines. Undefined if the
+ * commands of this machine have started them: they are changed together with their folders and
+ * processes.
+ */
+export async function remoteAccess(adminKey = ''): Promise<ChannelAccess | undefined> {
+  const network = findNetwork(networkHome());
+  if (!process.env['VERBATIM_API'] && network?.hosts === undefined) return undefined;
+  const urls = networkUrls();
+  const access = { urls, adminKey, isRemote: true };
+  const withAddress = (url: string): string => url.replace('//localhost', '//127.0.0.1');
+  const localUrls = network?.orderers.map((id) => withAddress(apiUrl(network, id))) ?? [];
+  const isLocal = urls.every((url) => localUrls.includes(withAddress(url)));
+  if (network === undefined || network.hosts !== undefined || !isLocal) return access;
+  if (network.orderers.some((id) => supervise(network).isRunning(id))) return undefined;
+  // A service may run them, or a tunnel may lead to another machine.
+  const heights = await Promise.all(urls.map(fetchHeight));
+  return heights.some((height) => height !== undefined) ? access : undefined;
+}
+
+/** `name`: undefined for the first channel. Throws a Failure if no orderer is running. */
+export function accessTo(administration: Administration, name: string | undefined): ChannelAccess {
+  const { urls, home } = administration;
+  const isFirst = name === (channelInUrls() ?? findNetwork(home)?.channel);
+  if (urls.length > 0)
+    return {
+      ...administration,
+      urls: urls.map((url) => channelUrl(url, isFirst ? undefined : name)),
+    };
+  throw new Failure(
+    'unreachable',
+    `No orderer of the network in ${home} is running on this machine. Start them with \`verbatim network up\`. If they run on other machines, set VERBATIM_API to the URL of one of them.`,
+  );
+}
+
+export async function surveyNetwork(administration: Administration): Promise<Survey> {
+  const { urls } = accessTo(administration, undefined);
+  const config = await fetchConfig(urls);
+  const responders = await findResponders(urls, config.consenters);
+  const installations = await fetchInstallations(responders);
+  const responding = responders.length > 0 ? responders.map(({ url }) => url) : urls;
+  return { ...administration, urls: responding, config, responders, installations };
+}
+
+/** API URLs of the members, as the running orderers know them. */
+export function findEndpoints({ config, responders }: Survey): Readonly<Record<string, string>> {
+  const entries = config.consenters.map((member) => [member.id, urlsOf(member, responders)[0]]);
+  return Object.fromEntries(entries.filter(([, url]) => url !== undefined));
+}
+
+export function findConsenter({ consenters }: ChannelConfig, id: number): ConsenterEntry {
+  const consenter = consenters.find((member) => member.id === id);
+  if (consenter !== undefined) return consenter;
+  const ids = consenters.map((member) => member.id).join(', ');
+  throw new Failure('usage', `Orderer ${id} is not in the channel. Its orderers: ${ids}.`);
+}

@@ -1,0 +1,207 @@
+/** Finds, adds and removes the channels of a REST network beside its first one. */
+import { existsSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { ProblemError } from '../../api/client/request.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { syncEntry } from '../../ledger/io/durable-folder.ts';
+import { readStoredFile } from '../../orderer/files/stored-file.ts';
+import { channelInUrls, readTrustedGenesis } from '../client/connection.ts';
+import type { Responder } from '../client/installations.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { type ChannelItem, joinChannel, leaveChannel, listChannels } from '../network/channels.ts';
+import { grantAdministratorRole } from '../network/clients.ts';
+import { createGenesisBlock, type Writers } from '../network/create-network.ts';
+import { channelFile, channelUrl, findAddedChannels } from '../network/home.ts';
+import { fetchChannelState } from '../network/orderers.ts';
+import { waitForState } from '../supervisor/orderer-state.ts';
+import { exitCodes, Failure, throwFailures } from '../terminal/failure.ts';
+import type { Survey } from './administration.ts';
+import { fetchVerifiedConfig } from './config-change.ts';
+import { findClientKey, requireOwnRules } from './writers.ts';
+
+/** The channels of each orderer that responds, by its id. */
+export type ChannelLists = ReadonlyMap<number, readonly ChannelItem[]>;
+
+/** Orderers of earlier versions have the first channel only, and are left out. */
+export async function fetchChannelLists({ responders }: Survey): Promise<ChannelLists> {
+  const lists = new Map<number, readonly ChannelItem[]>();
+  const errors: unknown[] = [];
+  const isEarlierVersion = (error: unknown) =>
+    error instanceof ProblemError && error.problem.status === 404;
+  await Promise.all(
+    responders.map(({ id, url }) =>
+      listChannels(url).then(
+        (list) => lists.set(id, list),
+        (error) => errors.push(error),
+      ),
+    ),
+  );
+  if (lists.size === 0 && errors.length > 0 && !errors.some(isEarlierVersion))
+    throw new AggregateError(errors);
+  return lists;
+}
+
+/** The orderers that have joined a channel, and its state at each. */
+export const findJoined = (lists: ChannelLists, name: string): (ChannelItem & { id: number })[] =>
+  [...lists]
+    .flatMap(([id, list]) =>
+      list
+        .filter((item) => item.name === name)
+        .slice(0, 1)
+        .map((item) => ({ ...item, id })),
+    )
+    .sort((a, b) => a.id - b.id);
+
+/**
+ * The names of the channels beside the first: those that were added here, and those that more
+ * orderers have than may be faulty.
+ */
+export function findFurtherChannels({ home, config }: Survey, lists: ChannelLists): string[] {
+  const ordererCountMin = Math.min(config.faultModel.f + 1, lists.size);
+  const listed = [...new Set([...lists.values()].flat().map(({ name }) => name))].filter(
+    (name) => findJoined(lists, name).length >= ordererCountMin,
+  );
+  const names = new Set([...findAddedChannels(home), ...listed]);
+  return [...names].filter((name) => name !== config.channel).sort();
+}
+
+/** The same, for a change of the members. Throws a Failure if the orderers lack one of them. */
+export async function fetchFurtherChannels(survey: Survey): Promise<string[]> {
+  // A URL that names a channel is that of an orderer for Fabric, whose channels have their own members.
+  if (channelInUrls() !== undefined) return [];
+  const lists = await fetchChannelLists(survey);
+  const names = findFurtherChannels(survey, lists);
+  const missing = names.find((name) => findJoined(lists, name).length === 0);
+  if (missing === undefined) return names;
+  throw new Failure(
+    'failed',
+    `No orderer that responds has the channel of ${channelFile(survey.home, missing)}. Finish \`verbatim network channels add ${missing}\`, or \`channels remove\`, first. Nothing was changed.`,
+  );
+}
+
+/** Block 0 of a further channel. It is never fetched from an orderer, which could forge it. */
+export function readChannelFile(home: string, name: string): Uint8Array {
+  const file = channelFile(home, name);
+  if (existsSync(file)) return readStoredFile(file);
+  throw new Failure(
+    'configuration',
+    `The orderers have a channel "${name}", and its block 0 is not in ${file}. Copy that file from the machine on which the channel was added.`,
+  );
+}
+
+/**
+ * Creates block 0 unless it exists, joins the orderers, and waits until they are ready. Returns the
+ * ids of the ready ones, and a Failure for each of the others.
+ */
+export async function addChannel(survey: Survey, name: string, writers: Writers | undefined) {
+  const { home, config, responders } = survey;
+  if (name === config.channel) throw new Failure('failed', `"${name}" is the first channel.`);
+  const lists = await fetchChannelLists(survey);
+  const isNew = !findFurtherChannels(survey, lists).includes(name);
+  const genesis = isNew
+    ? await createGenesis(survey, lists, name, writers)
+    : readChannelFile(home, name);
+  const { settings } = channelConfig(nodeCrypto, genesis);
+  if (writers !== undefined && writers !== settings.writers) {
+    throw new Failure(
+      'failed',
+      `Channel "${name}" was created with --writers ${settings.writers}. \`verbatim network settings --channel ${name} writers=${writers}\` changes that.`,
+    );
+  }
+  await grantAdministratorRole(home);
+  await mkdir(dirname(channelFile(home, name)), { recursive: true });
+  if (isNew) await writeDurably(channelFile(home, name), genesis);
+  const failures = findSilent(survey, 'Run the same command again when it is back.');
+  const succeeding = async (
+    orderers: readonly Responder[],
+    work: (orderer: Responder) => Promise<void>,
+  ) => {
+    const record = (id: number) => (error: Failure) => failures.set(id, error);
+    await Promise.all(orderers.map((orderer) => work(orderer).catch(record(orderer.id))));
+    return orderers.filter(({ id }) => !failures.has(id));
+  };
+  const joined = await succeeding(responders, ({ url, id }) => joinChannel(url, id, genesis));
+  const isRejected = responders.every(
+    ({ id }) => failures.get(id)?.exitCode === exitCodes.rejected,
+  );
+  if (isNew && isRejected) await rm(channelFile(home, name));
+  const ready = await succeeding(
+    joined.length < config.faultModel.quorum ? [] : joined,
+    ({ url, id }) => waitForState(id, () => fetchChannelState(channelUrl(url, name), id)),
+  );
+  return { ready: ready.map(({ id }) => id), failures };
+}
+
+/** With the members and the administrators that the first channel has now. */
+async function createGenesis(
+  survey: Survey,
+  lists: ChannelLists,
+  channel: string,
+  writers: Writers = 'listed',
+): Promise<Uint8Array> {
+  // Clients will trust this block, so no orderer may choose its members.
+  const config = await fetchVerifiedConfig(survey.urls, readTrustedGenesis());
+  requireOwnRules(config);
+  const { consenters, administrators, faultModel } = config;
+  const earlier = survey.responders.map(({ id }) => id).filter((id) => !lists.has(id));
+  if (earlier.length > 0 || lists.size < faultModel.quorum) {
+    const cause =
+      earlier.length > 0
+        ? `The orderers ${earlier.join(', ')} do not list their channels. If they run an earlier version, upgrade them first.`
+        : `${lists.size} of ${consenters.length} orderers respond, and a channel needs ${faultModel.quorum}.`;
+    throw new Failure('failed', `${cause} Nothing was changed.`);
+  }
+  return createGenesisBlock({
+    channel,
+    writers,
+    consenters,
+    administrators,
+    clientKey: findClientKey(survey.home),
+  });
+}
+
+/** A Failure for each member that does not respond. */
+function findSilent({ config, responders }: Survey, advice: string): Map<number, Failure> {
+  const silent = config.consenters.filter(({ id }) => !responders.some((found) => found.id === id));
+  return new Map(
+    silent.map(({ id }) => [
+      id,
+      new Failure('unreachable', `Orderer ${id} does not respond. ${advice}`),
+    ]),
+  );
+}
+
+/** Deletes the channel at all orderers, and then its block 0 here. Without `isConfirmed`, only says so. */
+export async function removeChannel(
+  survey: Survey,
+  name: string,
+  isConfirmed: boolean,
+): Promise<void> {
+  const { home, config, responders } = survey;
+  if (name === config.channel)
+    throw new Failure('usage', `"${name}" is the first channel, which cannot be removed.`);
+  const joined = findJoined(await fetchChannelLists(survey), name);
+  const file = channelFile(home, name);
+  // An orderer that kept the channel could join no other one of this name.
+  throwFailures(findSilent(survey, 'Start it, or replace it. Nothing was deleted.').values());
+  if (joined.length === 0 && !existsSync(file))
+    throw new Failure(
+      'failed',
+      `There is no channel "${name}". \`verbatim network channels\` lists them.`,
+    );
+  const deleted = [
+    ...joined.map(
+      ({ id, height }) =>
+        `  at orderer ${id}: its ledger with ${Number(height)} blocks, and its journal`,
+    ),
+    ...(existsSync(file) ? [`  ${file}, without which its receipts cannot be verified`] : []),
+  ];
+  console.log([`Removing channel "${name}" deletes for good:`, ...deleted].join('\n'));
+  if (!isConfirmed) throw new Failure('usage', 'Nothing was deleted. Add --yes to remove it.');
+  await grantAdministratorRole(home);
+  for (const { url, id } of responders) await leaveChannel(url, id, name);
+  await rm(file, { force: true });
+  if (existsSync(dirname(file))) await syncEntry(dirname(file));
+}

@@ -1,0 +1,92 @@
+/** `verbatim network channels add | list | remove`: further channels on the orderers of a network. */
+import { existsSync } from 'node:fs';
+import { Command } from 'commander';
+import { administer, openAdministration, surveyNetwork } from '../channel/administration.ts';
+import {
+  addChannel,
+  fetchChannelLists,
+  findFurtherChannels,
+  findJoined,
+  removeChannel,
+} from '../channel/network-channels.ts';
+import { requireChannelName } from '../network/channels.ts';
+import type { Writers } from '../network/create-network.ts';
+import { channelFile, genesisFile } from '../network/home.ts';
+import { Failure, throwFailures } from '../terminal/failure.ts';
+import { exampleHelp, printJson, printTable, writersOption } from '../terminal/output.ts';
+
+const list = new Command('list')
+  .description('list the channels, and the orderers that are ready in each')
+  .option('--json', 'print JSON')
+  .addHelpText('after', exampleHelp('verbatim network channels list'))
+  .action(async ({ json }: { readonly json?: true }) => {
+    const survey = await surveyNetwork(await openAdministration());
+    const { home, config } = survey;
+    const lists = await fetchChannelLists(survey);
+    if (lists.size === 0)
+      throw new Failure(
+        'failed',
+        `The orderers run an earlier version, with one channel: "${config.channel}".`,
+      );
+    const channels = [config.channel, ...findFurtherChannels(survey, lists)].map((name, index) => {
+      const joined = findJoined(lists, name);
+      const ready = joined.filter(({ ready }) => ready).map(({ id }) => id);
+      const file = index === 0 ? genesisFile(home) : channelFile(home, name);
+      return {
+        name,
+        height: String(Math.max(0, ...joined.map(({ height }) => Number(height) || 0))),
+        ready,
+        notReady: config.consenters.map(({ id }) => id).filter((id) => !ready.includes(id)),
+        genesis: existsSync(file) ? file : null,
+      };
+    });
+    if (json) printJson(channels);
+    else printTable(channels.map((channel) => ({ ...channel, genesis: channel.genesis ?? '-' })));
+  });
+
+const add = new Command('add')
+  .description('create a channel on all orderers; run it again for an orderer that was down')
+  .argument('<name>', 'lowercase letters, digits, dots and hyphens')
+  .addOption(writersOption())
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim network channels add trade',
+      'echo hello | verbatim submit --channel trade',
+    ),
+  )
+  .action((name: string, { writers }: { readonly writers?: Writers }) => {
+    requireChannelName(name);
+    return administer(undefined, async (administration) => {
+      const { ready, failures } = await addChannel(
+        await surveyNetwork(administration),
+        name,
+        writers,
+      );
+      const file = channelFile(administration.home, name);
+      if (ready.length > 0)
+        console.log(
+          `Channel "${name}" is ready at the orderers ${ready.join(', ')}. Clients verify it with ${file}`,
+        );
+      throwFailures(failures.values());
+    });
+  });
+
+const remove = new Command('remove')
+  .description('delete a channel with all its blocks at all orderers')
+  .argument('<name>', 'its name')
+  .option('--yes', 'delete it; without this option, the command only says what it would delete')
+  .addHelpText('after', exampleHelp('verbatim network channels remove trade --yes'))
+  .action(async (name: string, { yes }: { readonly yes?: true }) => {
+    requireChannelName(name);
+    await administer(undefined, async (administration) =>
+      removeChannel(await surveyNetwork(administration), name, yes === true),
+    );
+    console.log(`Channel "${name}" was removed.`);
+  });
+
+export const channelsCommand = new Command('channels')
+  .description('list, add and remove channels: separate chains on the same orderers')
+  .addCommand(list, { isDefault: true })
+  .addCommand(add)
+  .addCommand(remove);

@@ -1,0 +1,181 @@
+/** `clients list | add | remove` of both kinds of network: the clients, with their tokens and roles. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command, InvalidArgumentError } from 'commander';
+import { anyoneName, type ClientEntry, hashToken } from '../../api/access/client-list.ts';
+import { type Role, roles } from '../../api/access/roles.ts';
+import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
+import { withLock } from '../machine/processes.ts';
+import type { AccessRow } from '../network/access-and-tls.ts';
+import { createToken, hasOrderersEntry, readClients, writeClients } from '../network/clients.ts';
+import { type Access, clientsFile } from '../network/home.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
+
+export type ClientsNetwork = { readonly home: string; readonly hosts?: readonly string[] };
+
+/** What differs between `verbatim network` and `verbatim fabric network`. */
+export type AccessKind<N extends ClientsNetwork = ClientsNetwork> = {
+  readonly command: string;
+  open(): N;
+  setAccess(network: N, access: Access): Promise<void>;
+  fetchAccess(network: N): Promise<readonly AccessRow[]>;
+  /** For the steps on other machines: the setting, the files that `clients` needs, and their place. */
+  readonly elsewhere: {
+    setting(rule?: Access): string;
+    readonly files: string;
+    readonly place: string;
+  };
+};
+
+type FileFlag = { readonly file?: string };
+
+const fileOption = [
+  '--file <path>',
+  'the file of clients (default: clients.json of the network)',
+] as const;
+
+const findFile = (kind: AccessKind, { file }: FileFlag): string =>
+  file === undefined ? clientsFile(kind.open().home) : resolve(file);
+
+/** When it resolves, the orderers that read this file use the change. */
+async function changeClients(
+  kind: AccessKind,
+  flags: FileFlag,
+  change: (entries: Map<string, ClientEntry>) => void,
+): Promise<void> {
+  const file = findFile(kind, flags);
+  await withLock(`clients ${file}`, async () => {
+    const entries = readClients(file);
+    change(entries);
+    await writeClients(file, entries);
+  });
+  await sleep(liveFilesAgeMaxMs);
+  if (flags.file !== undefined) return;
+  const network = kind.open();
+  if (network.hosts !== undefined) {
+    console.error(
+      `The change has no effect until ${file} is copied to the machine of each orderer, ${kind.elsewhere.place}. No restart is needed.`,
+    );
+  } else if (
+    (await kind.fetchAccess(network).catch(() => [])).some(({ access }) => access !== 'clients')
+  ) {
+    console.error(
+      `The orderers do not use this list yet: \`${kind.command} access clients\` turns it on.`,
+    );
+  }
+}
+
+function parseRoles(text: string, previous: readonly Role[] = []): Role[] {
+  const named = text.split(',') as Role[];
+  if (named.every((role) => roles.includes(role))) return [...new Set([...previous, ...named])];
+  throw new InvalidArgumentError(`The roles are ${roles.join(', ')}.`);
+}
+
+type AddFlags = FileFlag & {
+  readonly role: readonly Role[];
+  readonly commonName?: string;
+  readonly requestsPerSecond?: number;
+  readonly replace?: true;
+};
+
+const addCommand = (kind: AccessKind): Command =>
+  new Command('add')
+    .description('add a client, and print its token; only the hash of the token is stored')
+    .argument('<name>', `its name; "${anyoneName}" stands for clients without credentials`)
+    .requiredOption(
+      '--role <roles>',
+      'reader; writer, which also submits data that the orderer signs; operator, which also reads the metrics; administrator, which adds and removes channels',
+      parseRoles,
+    )
+    .option(
+      '--common-name <name>',
+      'it has a client certificate with this common name, and gets no token',
+    )
+    .option('--requests-per-second <n>', 'its own rate limit; 0 for none', integerParser(0, 1e9))
+    .option('--replace', 'replace a client of this name; its previous token no longer works')
+    .option(...fileOption)
+    .addHelpText(
+      'after',
+      exampleHelp(
+        `${kind.command} clients add billing --role writer > billing.token`,
+        `${kind.command} clients add audit --role reader --common-name audit.example.com`,
+        `${kind.command} clients add anyone --role reader`,
+      ),
+    )
+    .action(async (name: string, flags: AddFlags) => {
+      const { role, commonName, requestsPerSecond, replace } = flags;
+      const token = name === anyoneName || commonName !== undefined ? undefined : createToken();
+      await changeClients(kind, flags, (entries) => {
+        if (entries.has(name) && !replace)
+          throw new Failure('failed', `Client "${name}" exists. --replace replaces it.`);
+        entries.set(name, {
+          roles: role,
+          ...(token !== undefined && { tokenSha256: hashToken(token) }),
+          ...(commonName !== undefined && { commonName }),
+          ...(requestsPerSecond !== undefined && { requestsPerSecond }),
+        });
+      });
+      if (token !== undefined) console.log(token);
+      const note = token === undefined ? '' : ' Its token is not shown again.';
+      console.error(`Client "${name}" has the role ${role.join(' and ')}.${note}`);
+    });
+
+const removeCommand = (kind: AccessKind): Command =>
+  new Command('remove')
+    .description('remove a client; its next request is rejected, and its streams end')
+    .argument('<name>', 'its name')
+    .option(...fileOption)
+    .addHelpText('after', exampleHelp(`${kind.command} clients remove billing`))
+    .action(async (name: string, flags: FileFlag) => {
+      await changeClients(kind, flags, (entries) => {
+        if (entries.delete(name)) return;
+        const names = [...entries.keys()].join(', ') || 'none';
+        throw new Failure(
+          'failed',
+          `There is no client ${JSON.stringify(name)}. Clients: ${names}.`,
+        );
+      });
+      console.log(`Client "${name}" was removed.`);
+      if (flags.file === undefined && !hasOrderersEntry(kind.open().home))
+        console.error(
+          "The orderers cannot read each other's API now. docs/access.md shows how to replace their token.",
+        );
+    });
+
+const listCommand = (kind: AccessKind): Command =>
+  new Command('list')
+    .description('list the clients with their roles')
+    .option('--json', 'print JSON')
+    .option(...fileOption)
+    .addHelpText('after', exampleHelp(`${kind.command} clients list`))
+    .action((flags: FileFlag & { readonly json?: true }) => {
+      const file = findFile(kind, flags);
+      if (flags.file !== undefined && !existsSync(file))
+        throw new Failure('configuration', `${file} is missing.`);
+      const entries = [...readClients(file)];
+      if (flags.json) return printJson(entries.map(([name, entry]) => ({ name, ...entry })));
+      if (entries.length === 0)
+        return console.log(`There are no clients. \`${kind.command} clients add\` adds one.`);
+      printTable(
+        entries.map(([name, { roles, tokenSha256, commonName, requestsPerSecond }]) => ({
+          name,
+          roles: roles.join(','),
+          credentials:
+            [tokenSha256 && 'token', commonName && `certificate ${JSON.stringify(commonName)}`]
+              .filter(Boolean)
+              .join(', ') || 'none',
+          requestsPerSecond:
+            requestsPerSecond === 0 ? 'no limit' : (requestsPerSecond ?? 'default'),
+        })),
+      );
+    });
+
+export const clientsCommand = (kind: AccessKind): Command =>
+  new Command('clients')
+    .description('list, add and remove the clients of the API, with their tokens and roles')
+    .addHelpText('after', exampleHelp(`${kind.command} clients add billing --role writer`))
+    .addCommand(listCommand(kind), { isDefault: true })
+    .addCommand(addCommand(kind))
+    .addCommand(removeCommand(kind));

@@ -1,0 +1,48 @@
+/** Parses and formats the addresses of machines. */
+import { isIP } from 'node:net';
+import { Failure } from '../terminal/failure.ts';
+import { orderersMax, orderersMin } from './orderer-ids.ts';
+
+export const withoutBrackets = (host: string): string => host.replace(/^\[(.*)\]$/, '$1');
+
+/** `host:port`, with an IPv6 address in brackets. */
+export function formatAddress(host: string, port: number): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
+/** An address with a port, such as `10.0.0.5:7050` or `[fd00::5]:7050`. */
+export function parseAddress(text: string): { readonly host: string; readonly port: number } {
+  const [, address = '', digits = ''] = /^(.+):(\d{1,5})$/.exec(text) ?? [];
+  const host = withoutBrackets(address);
+  const isAddress = isIP(host) === (host === address ? 4 : 6) || isHostName(address);
+  const port = Number(digits);
+  if (isAddress && port >= 1 && port <= 65_535) return { host, port };
+  throw new Failure('usage', `"${text}" is not an address with a port, such as 10.0.0.5:7050.`);
+}
+
+/** Checks the value of `--hosts`. An IPv6 address may have brackets. */
+export function requireHosts(hosts: readonly string[], provider?: string): void {
+  if (provider === 'shm')
+    throw new Failure('usage', 'With --hosts, the provider must be tcp or verbs.');
+  const invalid = hosts.find((host) => isIP(withoutBrackets(host)) === 0 && !isHostName(host));
+  if (invalid !== undefined) {
+    throw new Failure('usage', `"${invalid}" is not the name or IP address of a machine.`);
+  }
+  if (
+    hosts.length < orderersMin ||
+    hosts.length > orderersMax ||
+    new Set(hosts).size < hosts.length
+  ) {
+    throw new Failure(
+      'usage',
+      `--hosts needs ${orderersMin} to ${orderersMax} different machines.`,
+    );
+  }
+}
+
+const isHostName = (text: string): boolean =>
+  text.length <= 253 &&
+  text
+    .replace(/\.$/, '')
+    .split('.')
+    .every((label) => /^[\w-]{1,63}$/i.test(label) && !/^-|-$/.test(label));

@@ -1,0 +1,80 @@
+/** Builds the config updates that change the place of one orderer in the channels of a REST network. */
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import type { ConfigChange } from '../../ledger/config/update.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { accessTo, type Survey } from '../channel/administration.ts';
+import { type CreateChange, changeConfig, checkChange } from '../channel/config-change.ts';
+import { orderersMin } from '../machine/orderer-ids.ts';
+import { fetchHeight } from '../network/health.ts';
+import { Failure } from '../terminal/failure.ts';
+import type { MemberChannel } from './procedure.ts';
+
+/** The further channels, and then the first. `isStopping`: orderer `id` is stopped before the change. */
+export function memberChannels(
+  survey: Survey,
+  further: readonly string[],
+  id: number,
+  isStopping = false,
+): MemberChannel<ConsenterEntry>[] {
+  const others = survey.responders.filter((found) => !isStopping || found.id !== id);
+  const urls = others.length > 0 ? others.map(({ url }) => url) : survey.urls;
+  return [...further, undefined].map((name) => {
+    const access = accessTo({ ...survey, urls }, name);
+    return {
+      name,
+      check: (entry) => checkChange(access, createChange(id, entry), isStopping ? id : undefined),
+      change: (entry) => changeConfig(access, createChange(id, entry)),
+      async fetchHeight() {
+        const heights = await Promise.all(access.urls.map(fetchHeight));
+        return Math.max(...heights.map((height) => height ?? 0));
+      },
+    };
+  });
+}
+
+/** Changes nothing if the config has this entry already, or lacks an orderer that is to be removed. */
+function createChange(id: number, entry: ConsenterEntry | undefined): CreateChange {
+  return (config) => {
+    if (entry !== undefined)
+      return isListed(config, entry) ? undefined : replaceMember(config, id, entry);
+    if (!config.consenters.some((consenter) => consenter.id === id)) return undefined;
+    if (config.consenters.length > orderersMin) return replaceMember(config, id, undefined);
+    throw new Failure(
+      'failed',
+      `Fewer than ${orderersMin} orderers tolerate no fault. Run \`verbatim network add\` first, or \`verbatim network replace ${id}\`.`,
+    );
+  };
+}
+
+export const isListed = (
+  { consenters }: ChannelConfig,
+  { id, identity }: ConsenterEntry,
+): boolean =>
+  consenters.some((member) => member.id === id && member.identity.trim() === identity.trim());
+
+/**
+ * Replaces consenter `id` by `member`; undefined for one of them adds or removes a consenter.
+ * Changes the writers, too, because each orderer may sign for clients without a key.
+ */
+export function replaceMember(
+  { consenters, writers, settings }: ChannelConfig,
+  id: number | undefined,
+  member: ConsenterEntry | undefined,
+): ConfigChange {
+  const added = member === undefined ? [] : [member];
+  const index = consenters.findIndex((consenter) => consenter.id === id);
+  const next =
+    index < 0
+      ? [...consenters, ...added]
+      : [...consenters.slice(0, index), ...added, ...consenters.slice(index + 1)];
+  if (settings.writers === 'anyone') return { consenters: next };
+  const identityOf = (consenter: ConsenterEntry) =>
+    serializedIdentity(consenter.mspId, consenter.identity);
+  const removed = index < 0 ? undefined : identityOf(consenters[index]!);
+  const remaining = writers.filter(
+    (writer) => removed === undefined || !equalBytes(writer, removed),
+  );
+  return { consenters: next, writers: [...remaining, ...added.map(identityOf)] };
+}

@@ -1,0 +1,112 @@
+/**
+ * The procedure that adds, replaces or removes an orderer in all channels of a network: for REST
+ * networks and Fabric's, on this machine and on others. Each step does nothing if it was done before,
+ * so that an interrupted command is finished by running it again.
+ */
+import { existsSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { requestFailure } from '../client/connection.ts';
+import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
+import { Failure } from '../terminal/failure.ts';
+
+/** A channel in which the place of one orderer changes. `Entry`: its entry in a channel config. */
+export type MemberChannel<Entry> = {
+  /** Undefined for the first channel of the network. */
+  readonly name: string | undefined;
+  /** Throws a Failure if the change would be rejected, or would stop the channel. */
+  check(entry: Entry | undefined): Promise<void>;
+  /** Puts `entry` in the orderer's place; undefined removes it. Resolves when that is in force. */
+  change(entry: Entry | undefined): Promise<void>;
+  /** The number of blocks that the other orderers have. */
+  fetchHeight(): Promise<number>;
+};
+
+/** The place of one orderer in a network, which a new orderer is to take. */
+export type Place<Orderer extends { readonly member: unknown }> = {
+  readonly id: number;
+  /** The first channel comes last: while its config is unchanged, the command is unfinished. */
+  readonly channels: readonly MemberChannel<Orderer['member']>[];
+  /** Creates the folder and the key unless `check` throws, or finds those of an interrupted command. */
+  prepare(check: (entry: Orderer['member']) => Promise<void>): Promise<Orderer>;
+  /** Starts the orderer, and joins it to the channels. Returns what an operator must do instead. */
+  start(orderer: Orderer): Promise<string | undefined>;
+  fetchState(orderer: Orderer, channel: string | undefined): Promise<OrdererState>;
+  /** Writes the new members into the files of the network. */
+  record(orderer: Orderer): Promise<void>;
+};
+
+export type Admission<Orderer> =
+  | { readonly kind: 'admitted'; readonly orderer: Orderer }
+  | { readonly kind: 'waiting'; readonly steps: string };
+
+/** An orderer that reaches the others' height within this time keeps up with them. */
+const keepsUpMs = 10_000;
+
+/** The orderer copies all chains first, so that it can vote as soon as a config lists it. */
+export async function admitOrderer<Orderer extends { readonly member: unknown }>(
+  place: Place<Orderer>,
+): Promise<Admission<Orderer>> {
+  const { id, channels } = place;
+  const orderer = await place.prepare((entry) => inEach(channels, (each) => each.check(entry)));
+  const steps = await place.start(orderer);
+  if (steps !== undefined) return { kind: 'waiting', steps };
+  await inEach(channels, async ({ name, fetchHeight }) => {
+    for (let begin = 0; begin === 0 || performance.now() - begin > keepsUpMs; ) {
+      begin = performance.now();
+      const target = await fetchHeight();
+      await waitForState(id, () => place.fetchState(orderer, name), {
+        name: `at block ${target - 1}`,
+        isReached: ({ height = -1 }) => height >= target,
+        advice: 'The channel was not changed. Run the same command again to continue.',
+      });
+    }
+  });
+  await inEach(channels, (each) => each.change(orderer.member));
+  await place.record(orderer);
+  await inEach(channels, ({ name }) =>
+    waitForState(id, () => place.fetchState(orderer, name), {
+      advice: 'It is in the channel. Check that the orderers reach each other.',
+    }),
+  );
+  return { kind: 'admitted', orderer };
+}
+
+/** Removes an orderer, or gives it another key. No channel is changed unless all accept the change. */
+export async function changeEntry<Entry>(
+  channels: readonly MemberChannel<Entry>[],
+  entry: Entry | undefined,
+): Promise<void> {
+  if (channels.length > 1) await inEach(channels, (each) => each.check(entry));
+  await inEach(channels, (each) => each.change(entry));
+}
+
+/** Works on one channel after the other. A failure names its channel, unless that is the first. */
+export async function inEach<Channel extends { readonly name: string | undefined }>(
+  channels: readonly Channel[],
+  work: (channel: Channel) => Promise<unknown>,
+): Promise<void> {
+  for (const channel of channels) {
+    await work(channel).catch((error) => {
+      const failure = requestFailure(error);
+      if (failure instanceof Failure && channel.name !== undefined)
+        failure.message = `Channel "${channel.name}": ${failure.message}`;
+      throw failure;
+    });
+  }
+}
+
+/**
+ * Renames the folder of an orderer to `.old`. A folder without a ledger does not replace an earlier
+ * one: an interrupted command has left it after it had renamed the first.
+ */
+export function keepOldFolder(folder: string): void {
+  const oldFolder = `${folder}.old`;
+  if (!existsSync(folder)) return;
+  const isUsed = existsSync(join(folder, 'ledger'));
+  if (!isUsed && existsSync(oldFolder)) {
+    rmSync(folder, { recursive: true });
+    return;
+  }
+  rmSync(oldFolder, { recursive: true, force: true });
+  renameSync(folder, oldFolder);
+}

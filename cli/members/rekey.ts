@@ -1,0 +1,139 @@
+/**
+ * Gives an orderer a new key. The orderer switches to `key.pem.next` by itself in each channel whose
+ * config lists that key, so the file keeps its name until all do.
+ */
+import { createPublicKey } from 'node:crypto';
+import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { publicKeyId } from '../../ledger/crypto/public-key.ts';
+import { syncEntry } from '../../ledger/io/durable-folder.ts';
+import { readTextFile } from '../../orderer/files/text-file.ts';
+import { accessTo, findConsenter, type Survey } from '../channel/administration.ts';
+import { fetchFurtherChannels } from '../channel/network-channels.ts';
+import { findVoters } from '../channel/quorum-check.ts';
+import { loadKey } from '../client/envelopes.ts';
+import { findResponders, requireKeyProof } from '../client/installations.ts';
+import { makeKey, ordererKeyFile } from '../network/create-network.ts';
+import { ordererHome } from '../network/home.ts';
+import { supervise } from '../network/orderers.ts';
+import { Failure } from '../terminal/failure.ts';
+import { isListed, memberChannels } from './consenter-change.ts';
+import { changeEntry, inEach } from './procedure.ts';
+import {
+  done,
+  folderAt,
+  layoutOf,
+  listSteps,
+  type Outcome,
+  placeOf,
+  step,
+} from './remote-steps.ts';
+
+/** Maximum time until an orderer votes with its new key. */
+const readyTimeoutMs = 60_000;
+
+export type RekeyOptions = {
+  /** The file with the new key. Its private key is in `key.pem.next` in the orderer's folder. */
+  readonly publicKey?: string;
+  /** True if an orderer that does not respond gets the key, too. */
+  readonly withoutProof?: boolean;
+};
+
+export async function rekeyOrderer(
+  survey: Survey,
+  id: number,
+  options: RekeyOptions,
+): Promise<Outcome> {
+  const { config, responders, installations, local } = survey;
+  const { publicKey: file, withoutProof = false } = options;
+  const consenter = findConsenter(config, id);
+  const place = placeOf(survey, id);
+  const keyFile = local
+    ? ordererKeyFile(ordererHome(local.home, id))
+    : `${folderAt(installations, id)}/key.pem`;
+  const identity = local ? await prepareNextKey(keyFile, id) : file && readPublicKey(file);
+  if (!identity) return { isDone: false, message: stepsForKey(survey, id, keyFile) };
+  const member = { ...consenter, identity };
+  const url = responders.find((found) => found.id === id)?.url;
+  const isAbsent = url === undefined && (local ? !supervise(local).isRunning(id) : withoutProof);
+  if (!isListed(config, member) && !isAbsent) await requireKeyProof(url, member);
+  const channels = memberChannels(survey, await fetchFurtherChannels(survey), id);
+  await changeEntry(channels, member);
+  if (local) {
+    renameSync(`${keyFile}.next`, keyFile);
+    await syncEntry(dirname(keyFile));
+    return done(`Orderer ${id} uses a new key.`);
+  }
+  const rename = `mv --backup ${keyFile}.next ${keyFile}`;
+  if (isAbsent)
+    return done(
+      step(`The channel has the new key of orderer ${id}. Run this${place}, and start it:`, rename),
+    );
+  await inEach(channels, ({ name }) => waitUntilVoting(accessTo(survey, name).urls, config, id));
+  return done(step(`Orderer ${id} uses the new key. Now run${place}:`, rename));
+}
+
+/** Creates the successor of a key on this machine. Returns its public key. */
+async function prepareNextKey(keyFile: string, id: number): Promise<string> {
+  if (!existsSync(dirname(keyFile))) {
+    throw new Failure(
+      'configuration',
+      `The folder of orderer ${id} is missing. Replace the orderer with \`verbatim network replace ${id}\`.`,
+    );
+  }
+  const file = `${keyFile}.next`;
+  // An earlier change may still put the key in this file in force, or has done so. A power failure can
+  // leave the file empty.
+  if (statSync(file, { throwIfNoEntry: false })?.size) return loadKey(file).publicKeyPem;
+  rmSync(file, { force: true });
+  return makeKey(file);
+}
+
+function stepsForKey(survey: Survey, id: number, keyFile: string): string {
+  const { installations } = survey;
+  const layout = layoutOf(installations, id);
+  // `verbatim keygen` of earlier versions leaves the file to root.
+  const isEarlier = !installations.some((installation) => installation.id === id);
+  const steps = [
+    step(
+      `Create the new key${placeOf(survey, id)}:`,
+      `verbatim keygen ${keyFile}.next > orderer${id}.pub`,
+      ...(isEarlier && layout === 'unit' ? [`chown verbatim: ${keyFile}.next`] : []),
+    ),
+    step(
+      `Copy orderer${id}.pub to this machine, and run:`,
+      `verbatim network rekey ${id} --public-key orderer${id}.pub`,
+    ),
+  ];
+  return `The channel is not changed yet.\n${listSteps(steps, layout)}`;
+}
+
+/** In the form in which an orderer compares it with its own keys. */
+function readPublicKey(file: string): string {
+  const text = readTextFile(file);
+  const keyId = text.includes('PRIVATE KEY') ? undefined : publicKeyId(text);
+  if (keyId === undefined) {
+    throw new Failure('configuration', `${file} is not a public key in PEM format.`);
+  }
+  const key = createPublicKey({ key: Buffer.from(keyId, 'hex'), format: 'der', type: 'spki' });
+  return key.export({ format: 'pem', type: 'spki' }).toString();
+}
+
+async function waitUntilVoting(
+  urls: readonly string[],
+  { consenters }: ChannelConfig,
+  id: number,
+): Promise<void> {
+  const deadline = performance.now() + readyTimeoutMs;
+  while (!findVoters(await findResponders(urls, consenters)).includes(id)) {
+    if (performance.now() > deadline) {
+      throw new Failure(
+        'timeout',
+        `The channel has the new key of orderer ${id}, but the orderer does not use it. Check that key.pem.next in its folder has this key and belongs to the orderer's user, and restart it.`,
+      );
+    }
+    await sleep(200);
+  }
+}

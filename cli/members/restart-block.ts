@@ -1,0 +1,108 @@
+/** Signs the block with which one channel of a REST network continues, and hands it to the orderers. */
+import { Client } from '../../api/client/client.ts';
+import { ProblemError, request } from '../../api/client/request.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import { approveRestart, operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
+import type { Signer } from '../../ledger/crypto/crypto.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { toHex } from '../../ledger/text.ts';
+import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
+import { fetchReport } from '../client/installations.ts';
+import { fetchChain, fetchHealth } from '../network/health.ts';
+import { Failure } from '../terminal/failure.ts';
+import { waitForCommonChain } from './common-chain.ts';
+import { replaceMember } from './consenter-change.ts';
+
+const requestTimeoutMs = 10_000;
+
+/** An orderer that is left. `url`: the base URL of the channel there. */
+export type Survivor = { readonly id: number; readonly url: string };
+
+/** The number of the restart block; undefined if the channel is ordering. `quorum`: of all its members. */
+export async function findRestartNumber(
+  survivors: readonly Survivor[],
+  quorum: number,
+): Promise<number | undefined> {
+  const report = await waitForCommonChain(async () => {
+    const orderers = await Promise.all(survivors.map(fetchTip));
+    const hasVotes = orderers.filter(({ isRecovering }) => !isRecovering).length >= quorum;
+    const isOrdering = orderers.some(({ hasQuorum }) => hasQuorum);
+    return {
+      orderers,
+      verdict: isOrdering ? 'ordering' : hasVotes ? 'disconnected' : 'stopped',
+    } as const;
+  });
+  return report?.orderers[0]?.height;
+}
+
+async function fetchTip({ id, url }: Survivor) {
+  const health = await fetchHealth(url);
+  const chain = health && (await fetchChain(url).catch(() => undefined));
+  return {
+    tip: chain?.tip,
+    height: Number(chain?.height ?? 0),
+    hasQuorum: health?.checks['quorum']?.status === 'pass',
+    isRecovering: health !== undefined && health.checks['recovering']?.status !== 'pass',
+    description: chain
+      ? `Orderer ${id} has ${chain.height} blocks, the newest with the hash ${chain.tip}.`
+      : `Orderer ${id} does not respond at ${url}.`,
+  };
+}
+
+/**
+ * Signs block `number`, with which ordering continues. `urls`: of the orderers that are left.
+ * `members`: new orderers that take the places of lost ones.
+ */
+export async function createRestartBlock(
+  urls: readonly string[],
+  number: number,
+  adminKey: string,
+  members: readonly ConsenterEntry[],
+): Promise<Uint8Array> {
+  const newest = await new Client({ orderers: urls }).blockBytes(number - 1);
+  const config = await fetchConfig(urls);
+  const administrator = findAdministrator(config, adminKey);
+  let next = config;
+  for (const member of members)
+    next = { ...next, ...replaceMember(next, member.id, member) } as typeof config;
+  const { consenters, writers } = next;
+  return operatorRestartBlock(nodeCrypto, config, newest, [administrator], { consenters, writers });
+}
+
+/**
+ * Announces the block to all survivors, then appends it: one that gets it from another orderer
+ * before the announcement would not vote. False if some accept it only as a file.
+ */
+export async function handOver(
+  survivors: readonly Survivor[],
+  signer: Signer,
+  block: Uint8Array,
+): Promise<boolean> {
+  const challenges = await Promise.all(
+    survivors.map(async ({ url }) => {
+      const report = await fetchReport(url);
+      return report.kind === 'reported' ? report.installation.restartChallenge : undefined;
+    }),
+  );
+  if (!challenges.every(Boolean)) return false;
+  for (const [index, survivor] of survivors.entries()) {
+    const challenge = Buffer.from(challenges[index]!, 'hex');
+    const approval = toHex(approveRestart(nodeCrypto, signer, block, challenge));
+    await postBlock(survivor, `?approval=${approval}`, block);
+  }
+  await Promise.all(survivors.map((survivor) => postBlock(survivor, '', block)));
+  return true;
+}
+
+async function postBlock({ id, url }: Survivor, query: string, body: Uint8Array): Promise<void> {
+  const signal = AbortSignal.timeout(requestTimeoutMs);
+  try {
+    await request(`${url}/v1/restart${query}`, { type: 'application/octet-stream', body, signal });
+  } catch (error) {
+    const isRejected = error instanceof ProblemError;
+    throw new Failure(
+      isRejected ? 'rejected' : 'unreachable',
+      `Orderer ${id} at ${url}: ${isRejected ? error.message : 'No response.'} The restart is unfinished: run the same command again.`,
+    );
+  }
+}

@@ -1,0 +1,119 @@
+/** `verbatim network channels`, and changes of the members in a network with two channels. */
+import { copyFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import t, { type Test } from 'tap';
+import { fetchConfig } from '../../cli/channel/config-change.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { createOwnClients } from '../../cli/network/clients.ts';
+import {
+  apiUrl,
+  channelFile,
+  channelUrl,
+  clientsFile,
+  openNetwork,
+  ordererHome,
+} from '../../cli/network/home.ts';
+import { supervise } from '../../cli/network/orderers.ts';
+import { verbatim } from '../support/command-line.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+const home = join(await makeTempFolder(t), 'home');
+const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(await findFreeBasePort(5)) };
+const run = (words: string, input?: string) => verbatim(words.split(' '), environment, input);
+t.teardown(() => run('network down'));
+
+/** Runs a command, expects that it succeeds, and returns its output. */
+async function succeed(t: Test, words: string, input?: string): Promise<string> {
+  const { code, stdout, stderr } = await run(words, input);
+  t.equal(code, 0, `${words}: ${stderr}`);
+  return stdout;
+}
+
+/** Both channels have these orderers, with the same keys. */
+async function requireMembers(t: Test, ids: readonly number[]): Promise<void> {
+  const network = openNetwork(home);
+  const [first, second] = await Promise.all(
+    [undefined, 'trade'].map(async (name) => {
+      const urls = network.orderers.map((id) => channelUrl(apiUrl(network, id), name));
+      return (await fetchConfig(urls)).consenters.map(({ id, identity }) => ({ id, identity }));
+    }),
+  );
+  t.strictSame(
+    first?.map(({ id }) => id),
+    ids,
+  );
+  t.strictSame(second, first);
+}
+
+t.test('channels add: creates a channel, and joins an orderer that was down', async (t) => {
+  await succeed(t, 'network init --access clients');
+  // As in a network of an earlier version, the command line lacks the role administrator.
+  rmSync(clientsFile(home));
+  await createOwnClients(home);
+  await succeed(t, 'network up');
+  t.match(await run('network channels add Trade'), { code: 2, stderr: /lowercase letters/ });
+  const supervisor = supervise(openNetwork(home));
+  await supervisor.stop([4]);
+  t.match(await run('network channels add trade'), {
+    code: 4,
+    stdout: /"trade" is ready at the orderers 1, 2, 3\./,
+    stderr: /Orderer 4 does not respond/,
+  });
+  t.match(await run('network channels remove trade --yes'), { code: 4, stderr: /Nothing was/ });
+  const genesis = readFileSync(channelFile(home, 'trade'));
+  await supervisor.launch([4]);
+  while ((await supervisor.state(4)).state !== 'not joined') await sleep(50);
+  t.match(await run('network status'), { code: 1, stdout: /^4 .*channel trade: not joined/m });
+  t.match(await succeed(t, 'network channels add trade'), 'orderers 1, 2, 3, 4.');
+  t.strictSame(readFileSync(channelFile(home, 'trade')), genesis);
+  t.match(JSON.parse(await succeed(t, 'network channels list --json')), [
+    { name: 'main' },
+    { name: 'trade', genesis: channelFile(home, 'trade') },
+  ]);
+});
+
+t.test('--channel: commands use that channel, and trust its block 0', async (t) => {
+  const id = (await succeed(t, 'submit --channel trade', 'order')).slice(0, 64);
+  const receipt = await succeed(t, `get receipt ${id} --channel trade`);
+  t.match(await succeed(t, 'verify receipt --channel trade', receipt), 'block 1, index 0');
+  t.match(await run('verify receipt', receipt), { code: 6 });
+  t.match(await run('verify receipt --channel other', receipt), { code: 3, stderr: /other.block/ });
+  t.match(await succeed(t, 'network settings --channel trade window=128'), /^window +128$/m);
+  t.notMatch(await succeed(t, 'network settings --channel main'), /^window +128$/m);
+  const states = JSON.parse(await succeed(t, 'status --channel trade --json'));
+  t.match(states[0], { height: '3', providers: { 2: 'shm' } });
+});
+
+t.test('members: each change covers all channels', async (t) => {
+  const [file, copy] = [channelFile(home, 'trade'), join(home, 'copy')];
+  copyFileSync(file, copy);
+  rmSync(file);
+  t.match(await run('network add'), { code: 3, stderr: /have a channel "trade"/ });
+  copyFileSync(copy, file);
+  await succeed(t, 'network add');
+  await succeed(t, 'network rekey 2');
+  await succeed(t, 'network remove 1');
+  await requireMembers(t, [2, 3, 4, 5]);
+
+  await supervise(openNetwork(home)).stop([3, 4]);
+  for (const id of [3, 4]) rmSync(ordererHome(home, id), { recursive: true });
+  t.match(await succeed(t, 'network restart --replace 3 4'), /block \d+ of channel "trade", block/);
+  await requireMembers(t, [2, 3, 4, 5]);
+  await succeed(t, 'submit --channel trade', 'after the restart');
+  await succeed(t, 'verify chain --channel trade');
+});
+
+t.test('channels remove: deletes only with --yes, and frees the name', async (t) => {
+  t.match(await run('network channels remove trade'), {
+    code: 2,
+    stdout: /at orderer 2: its ledger with \d+ blocks/,
+  });
+  t.match(await run('network channels remove main --yes'), { code: 2, stderr: /first channel/ });
+  await succeed(t, 'network channels remove trade --yes');
+  t.notOk(existsSync(channelFile(home, 'trade')));
+  t.notOk(existsSync(join(ordererHome(home, 2), 'channels/trade')));
+  // Its block 0 has the members of today, whose config is verified across the restart block.
+  await succeed(t, 'network channels add trade --writers anyone');
+  await requireMembers(t, [2, 3, 4, 5]);
+});
