@@ -1,13 +1,13 @@
-/** Checks that `deploy/README.md` matches the code. */
+/** Checks that `docs/commands.md` matches the code. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { exitCodes } from '../../cli/terminal/failure.ts';
 import { root } from '../support/sources.ts';
 
-const manual = readFileSync(join(root, 'deploy/README.md'), 'utf8');
+const manual = readFileSync(join(root, 'docs/commands.md'), 'utf8');
 
-t.test('deploy/README.md: the table of exit codes matches the code', async (t) => {
+t.test('docs/commands.md: the table of exit codes matches the code', async (t) => {
   const documented = [...manual.matchAll(/^\| (\d+) \| /gm)].map(([, code]) => Number(code));
   t.strictSame(documented, [0, ...Object.values(exitCodes), 130]);
 });

@@ -185,6 +185,7 @@ async function loseMachines(t: Test, site: Site): Promise<void> {
   t.match(await site.paste('Lost machines'), { stderr: /there will be two chains/ });
   for (const id of [3, 4]) site.orderers.set(id, await installArchive(site, id));
   await requireOrdering(t, site, 'with two new orderers');
+  t.match(await atAdministrator(site, 'network channels add trade'), { code: 0 });
   t.match(
     await atAdministrator(site, 'network add --api 10.0.0.7:8001 --transport 10.0.0.7:7001'),
     {
@@ -222,6 +223,7 @@ t.test('manual: the steps for systemd work as pasted', { skip }, async (t) => {
   const site = await Site.create(t, { pages: ['docs/operations.md', 'docs/backup.md'], checkouts });
   await install(t, site);
   await checkFolderCommands(t, site);
+  await site.paste('Channels');
   await rekey(t, site);
   await replace(t, site);
   await addAndRemove(t, site);
@@ -231,21 +233,23 @@ t.test('manual: the steps for systemd work as pasted', { skip }, async (t) => {
   for (const [id, machine] of site.orderers) await site.pasteOn(machine, id, 'Upgrade');
   await requireOrdering(t, site, 'after the upgrade');
   t.match(await atAdministrator(site, 'verify chain'), { code: 0 });
-  t.strictSame(site.unused, [], 'every block was run');
+  t.match(await atAdministrator(site, 'submit --channel trade < ca.crt'), { code: 0 });
+  const unused = site.unused.filter((name) => !name.includes('Without systemd'));
+  t.strictSame(unused, [], 'every other block was run');
 });
 
 t.test('manual: the steps without systemd work as pasted', { skip }, async (t) => {
-  const site = await Site.create(t, { pages: ['deploy/README.md'], checkouts });
+  const site = await Site.create(t, { pages: ['docs/operations.md'], checkouts });
   for (const machine of [site.administrator, ...site.orderers.values()])
     await machine.run('ln -s /opt/verbatim-0.3.0/deploy/verbatim.mjs /usr/local/bin/verbatim');
-  await site.paste('Several machines', 1);
+  await site.paste('Without systemd', 1);
   for (const [id, machine] of site.orderers)
     site.move(`orderer${id}.tgz`, site.administrator, machine);
-  await site.paste('Several machines', 2);
+  await site.paste('Without systemd', 2);
   await requireOrdering(t, site, 'without systemd');
   t.match(await atAdministrator(site, 'network replace 2'), {
     code: 1,
     stdout: /scp -rp .*\n.*\n +verbatim start --home verbatim\/orderer2/,
   });
-  t.strictSame(site.unused, [], 'every block was run');
+  t.notMatch(site.unused.join(), 'Without systemd', 'every block was run');
 });
