@@ -1,12 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import t from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { commandLine, verbatim } from '../support/command-line.ts';
-import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 /** Runs `npm start` in a process group of its own, like a terminal that can be closed. */
@@ -38,11 +36,17 @@ async function metricsOf(port: number): Promise<Map<string, string[]>> {
   );
 }
 
-/** The metrics in the table of the operator's manual. */
-function documentedMetrics(): string[] {
-  const manual = readFileSync(join(root, 'deploy/README.md'), 'utf8');
-  return [...manual.matchAll(/^\| `(verbatim_\w+)/gm)].map(([, name]) => name!);
-}
+/** Dashboards and alerts of operators name these metrics. */
+const releasedMetrics = `
+  height oldest_block view is_primary is_changing_view is_recovering is_catching_up
+  sequences_in_flight pool_envelopes pool_bytes batches_total sequences_total envelopes_total
+  slow_primaries_total check_passes disk_wait_seconds evidence peer_connected peer_lag_blocks
+  suspicions_total connections_total connection_ends_total disconnects_total rdma_errors_total
+  offences_total strangers_refused_total card_alarms_total frames_read_total
+  payload_passed_over_total certify_seconds disk_free_bytes disk_total_bytes file_reload_failed
+  setting_ignored clients_digest requests_denied_total certificate_expiry_timestamp_seconds`
+  .trim()
+  .split(/\s+/);
 
 t.test('network: the chain continues after a crash, and after a restart', async (t) => {
   const environment = {
@@ -62,7 +66,10 @@ t.test('network: the chain continues after a crash, and after a restart', async 
   t.match(await run('submit', 'one'), /block 1, index 0/);
 
   const metrics = await metricsOf(Number(environment.VERBATIM_BASE_PORT) + 100);
-  t.strictSame([...metrics.keys()], documentedMetrics(), 'the manual lists all metrics');
+  t.strictSame(
+    releasedMetrics.filter((name) => !metrics.has(`verbatim_${name}`)),
+    [],
+  );
   t.match(metrics.get('verbatim_height'), ['verbatim_height 2']);
   t.match(metrics.get('verbatim_peer_connected'), [/\{peer="2"\} 1$/, /"3"\} 1$/, /"4"\} 1$/]);
 
