@@ -13,7 +13,12 @@ import { getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { createClient, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
+import {
+  createClient,
+  ordererUrls,
+  readTrustedGenesis,
+  withChannelOption,
+} from '../client/connection.ts';
 import { isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
 import { fetchOrdererStates } from '../network/health.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
@@ -190,4 +195,4 @@ const status = new Command('status')
     } while (watch);
   });
 
-export const commands = [get, tail, status];
+export const commands = [get, tail, status].map(withChannelOption);
