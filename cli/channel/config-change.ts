@@ -161,17 +161,14 @@ export function findAdministrator(
 /** Waits until the orderers that respond use the config of this block. */
 async function waitUntilActive(urls: readonly string[], block: number): Promise<void> {
   for (const url of urls) {
-    const progress = new Progress(activationTimeoutMs);
-    for (;;) {
+    for (const progress = new Progress(activationTimeoutMs); ; await sleep(20)) {
       // An orderer that does not respond will adopt the new config when it is back.
       const chain = await fetchChain(url).catch(() => undefined);
       if (chain === undefined || Number(chain.lastConfigBlock) >= block) break;
       progress.update(Number(chain.height), `${url} is still at block ${chain.height} of ${block}`);
-      if (progress.hasTimedOut) {
-        console.error(`${url} does not use the config of block ${block} yet.`);
-        break;
-      }
-      await sleep(20);
+      if (!progress.hasTimedOut) continue;
+      console.error(`${url} does not use the config of block ${block} yet.`);
+      break;
     }
   }
 }

@@ -1,6 +1,5 @@
 /** Checks that a quorum votes on a change of the channel config, and that one will vote after it. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemberJson } from '../../api/json-types.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
@@ -13,6 +12,7 @@ import {
 } from '../client/installations.ts';
 import { fetchHealth, notReadyReasons } from '../network/health.ts';
 import { Failure } from '../terminal/failure.ts';
+import { waitOut } from '../terminal/progress.ts';
 
 /** Time for connections that are being set up, such as after the previous change. */
 const connectionTimeoutMs = 5_000;
@@ -28,15 +28,10 @@ export type PlannedChange = {
 
 /** Waits a few seconds for a quorum, before and after the change. */
 export async function requireQuorum(urls: readonly string[], change: PlannedChange): Promise<void> {
-  const deadline = performance.now() + connectionTimeoutMs;
-  for (;;) {
-    const problem = await findQuorumProblem(await findResponders(urls, change.current), change);
-    if (problem === undefined) return;
-    if (performance.now() > deadline) {
-      throw new Failure('failed', `${problem} The channel was not changed.`);
-    }
-    await sleep(200);
-  }
+  const problem = await waitOut(connectionTimeoutMs, async () =>
+    findQuorumProblem(await findResponders(urls, change.current), change),
+  );
+  if (problem !== undefined) throw new Failure('failed', `${problem} The channel was not changed.`);
 }
 
 async function findQuorumProblem(

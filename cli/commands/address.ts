@@ -1,10 +1,11 @@
 /** `verbatim network address`: sets the addresses of an orderer in the files of this machine. */
+
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
-import { findInstalledFolders } from '../machine/unit.ts';
-import { findConfiguredFolders, recordAddresses, setAddresses } from '../members/addresses.ts';
+import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
+import { recordAddresses, setAddresses } from '../members/addresses.ts';
 import type { Addresses } from '../members/remote-steps.ts';
 import { findNetwork, networkHome, openNetwork } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
@@ -47,5 +48,5 @@ export const addressCommand = new Command('address')
 
 function findFolders(): string[] {
   const installed = findNetwork(networkHome()) ? [] : findInstalledFolders(networkHome());
-  return installed.length > 0 ? installed : findConfiguredFolders(openNetwork(networkHome()).home);
+  return installed.length > 0 ? installed : listOrdererFolders(openNetwork(networkHome()).home);
 }

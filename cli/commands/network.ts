@@ -184,7 +184,7 @@ const access = accessCommands({
   open: () => openNetwork(networkHome()),
   setAccess,
   // The folders of a network on several machines are only models: its orderers report their rules.
-  fetchAccess: (network) =>
+  fetchAccess: async (network) =>
     network.hosts === undefined
       ? readAccess(network)
       : fetchInstallations(network.orderers.map((id) => ({ url: apiUrl(network, id) }))),

@@ -1,5 +1,5 @@
 /** Adds, removes and replaces consenters of a running channel, each with one config update. */
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import type { LocalIdentity } from '../../fabric/channels/channel.ts';
 import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -9,6 +9,7 @@ import type { Consenter } from '../../ledger/fabric/values.ts';
 import { formatAddress } from '../machine/addresses.ts';
 import { orderersMin } from '../machine/orderer-ids.ts';
 import { Failure } from '../terminal/failure.ts';
+import { waitOut } from '../terminal/progress.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';
 import { broadcast, fetchConfig, type OrdererAccess } from './orderer-client.ts';
 
@@ -57,16 +58,12 @@ export async function changeConsenters(access: ChannelAccess, change: CreateChan
   const { config, envelope } = await checkChange(access, change);
   if (envelope === undefined) return;
   await broadcast(ordererAccess(access), envelope);
-  const deadline = performance.now() + updateTimeoutMs;
-  while ((await fetchChannelConfig(access)).sequence <= config.sequence) {
-    if (performance.now() > deadline) {
-      throw new Failure(
-        'timeout',
-        `The config update was accepted, and is not in force after ${updateTimeoutMs / 1000} s. Run the same command again to continue.`,
-      );
-    }
-    await sleep(200);
-  }
+  const problem = await waitOut(updateTimeoutMs, async () =>
+    (await fetchChannelConfig(access)).sequence > config.sequence
+      ? undefined
+      : `The config update was accepted, and is not in force after ${updateTimeoutMs / 1000} s. Run the same command again to continue.`,
+  );
+  if (problem !== undefined) throw new Failure('timeout', problem);
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Creates the files of a network: certificates, config block, and a folder for each orderer. */
+
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -11,6 +12,7 @@ import { readMsp } from '../../ledger/msp/msp.ts';
 import { createHome } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { writeJson } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type ChannelOptions, createConfigBlock } from './config-block.ts';
 import {
@@ -81,7 +83,7 @@ async function createFiles(home: string, options: FabricNetworkOptions): Promise
 }
 
 export function writeFabricNetwork(home: string, options: FabricNetworkOptions): Promise<void> {
-  return writeDurably(networkFile(home), `${JSON.stringify(options, null, 2)}\n`);
+  return writeJson(networkFile(home), options);
 }
 
 /** Changes the provider or the access rule of all orderers. If one file is invalid, none is changed. */

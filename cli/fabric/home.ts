@@ -2,11 +2,12 @@
  * Paths, ports and addresses of a network of Fabric orderers that `verbatim fabric network` made, and
  * its description in `fabric-network.json`.
  */
-import { readFileSync } from 'node:fs';
+
 import { join } from 'node:path';
 import { formatAddress, withoutBrackets } from '../machine/addresses.ts';
+import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';
 import { type Access, apiHost, apiPort, networkHome, type Provider } from '../network/home.ts';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { Failure } from '../terminal/failure.ts';
 import type { ChannelOptions } from './config-block.ts';
 import {
   identityFolder,
@@ -16,14 +17,7 @@ import {
 } from './organisation.ts';
 
 /** The content of `fabric-network.json`. */
-export type FabricNetwork = {
-  readonly home: string;
-  readonly channel: string;
-  /** Orderer i has the port basePort + i − 1, or basePort where each has a machine of its own. */
-  readonly basePort: number;
-  readonly orderers: readonly number[];
-  /** The machine of each orderer, by number from 1. Undefined if all run on this one. */
-  readonly hosts?: readonly string[];
+export type FabricNetwork = NetworkBase & {
   /** The oldest version of peers that can join the channel. */
   readonly peers: ChannelOptions['peers'];
   /** Undefined if the settings of the orderers name none: they use tcp then. */
@@ -100,37 +94,14 @@ export const adminAddress = (network: Endpoints, id: number): string =>
 
 /** Undefined if there is no such network in this folder. */
 export function findFabricNetwork(home: string): FabricNetwork | undefined {
-  const file = networkFile(home);
-  let text: string;
-  try {
-    text = readFileSync(file, 'utf8');
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return undefined;
-    throw error;
-  }
-  try {
-    const { channel, basePort, orderers, hosts, peers, organisations, provider, access } =
-      JSON.parse(text);
-    const isValid =
-      typeof channel === 'string' &&
-      Number.isInteger(basePort) &&
-      [orderers, organisations].every(Array.isArray) &&
-      orderers.every(Number.isInteger);
-    if (isValid) {
-      const network = { home, channel, basePort, orderers, peers, organisations };
-      return {
-        ...network,
-        ...(Array.isArray(hosts) && { hosts }),
-        ...(provider && { provider }),
-        ...(access && { access }),
-      };
-    }
-  } catch {
-    // Reported below, like any other invalid content.
-  }
-  throw new Failure(
-    'configuration',
-    `${file} is damaged: channel, basePort, orderers or organisations is missing or invalid.`,
+  const remedy = 'restore it from a backup';
+  return readNetworkFile(
+    networkFile(home),
+    remedy,
+    ({ peers, organisations, provider, access }) => {
+      if (!Array.isArray(organisations)) throw new TypeError('organisations is not a list');
+      return { peers, organisations, ...(provider && { provider }), ...(access && { access }) };
+    },
   );
 }
 

@@ -3,8 +3,8 @@
  * move of all orderers (`docs/backup.md`). The orderers first get the blocks that only peers have kept.
  * Then a quorum of them signs a config block that changes nothing, and it begins a new epoch.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { countSignatures } from '../../ledger/config/fabric-restart-block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -12,7 +12,7 @@ import { empty } from '../../ledger/protobuf.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { waitForCommonChain } from '../members/common-chain.ts';
 import { Failure } from '../terminal/failure.ts';
-import { Progress } from '../terminal/progress.ts';
+import { Progress, waitOut } from '../terminal/progress.ts';
 import { describeFailedChecks } from './orderers.ts';
 import type { AdminTls, ChannelState, ParticipationClient } from './participation.ts';
 import { type PeerAccess, PeerChain } from './peer-blocks.ts';
@@ -186,18 +186,16 @@ async function signAndAppend(options: RestartOptions, orderers: readonly Orderer
   if (count < quorum)
     return `${blockFile} has ${count} of the ${quorum} signatures that "${channel}" needs. The operator of the next orderer runs this command with that file.`;
   for (const { client } of orderers) await client.append(channel, [block]);
-  for (const deadline = performance.now() + timeoutMs; ; await sleep(100)) {
+  const problem = await waitOut(timeoutMs, async () => {
     const now = consentersAmong(await fetchStates(options));
-    if (
-      now.every(
-        ({ state }) => state.isConfigInForce && !state.isRecovering && !describeFailedChecks(state),
-      )
-    )
-      return `Channel "${channel}" orders again, after the config block ${number}.`;
-    if (performance.now() > deadline)
-      throw new Failure(
-        'timeout',
-        `Block ${number} is stored, but "${channel}" is not ready:\n${now.map(describe).join('\n')}`,
-      );
-  }
+    const isReady = ({ state }: Orderer): boolean =>
+      state.isConfigInForce && !state.isRecovering && !describeFailedChecks(state);
+    return now.every(isReady) ? undefined : now.map(describe).join('\n');
+  });
+  if (problem === undefined)
+    return `Channel "${channel}" orders again, after the config block ${number}.`;
+  throw new Failure(
+    'timeout',
+    `Block ${number} is stored, but "${channel}" is not ready:\n${problem}`,
+  );
 }

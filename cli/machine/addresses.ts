@@ -17,7 +17,10 @@ export function parseAddress(text: string): { readonly host: string; readonly po
   const isAddress = isIP(host) === (host === address ? 4 : 6) || isHostName(address);
   const port = Number(digits);
   if (isAddress && port >= 1 && port <= 65_535) return { host, port };
-  throw new Failure('usage', `"${text}" is not an address with a port, such as 10.0.0.5:7050.`);
+  throw new Failure(
+    'usage',
+    `"${text}" is not an address with a port: use host:port, such as 10.0.0.5:7050.`,
+  );
 }
 
 /** Checks the value of `--hosts`. An IPv6 address may have brackets. */

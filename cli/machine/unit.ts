@@ -26,7 +26,8 @@ export function findInstalledFolders(home: string): string[] {
     : listOrdererFolders(unitHome);
 }
 
-function listOrdererFolders(home: string): string[] {
+/** The folders in `home` that have the settings of an orderer, by ascending number. */
+export function listOrdererFolders(home: string): string[] {
   try {
     return readdirSync(home)
       .filter((name) => /^orderer\d+$/.test(name))

@@ -1,15 +1,14 @@
 /** Sets the addresses of one orderer in the files of this machine. */
-import { existsSync } from 'node:fs';
+
 import type { Survey } from '../channel/administration.ts';
 import { fetchConfig } from '../channel/config-change.ts';
-import { formatAddress } from '../machine/addresses.ts';
-import { readFolderConfig } from '../machine/orderer-folder.ts';
-import { findNetwork, findOrdererFolders, ordererHome } from '../network/home.ts';
+import { formatAddress, parseAddress } from '../machine/addresses.ts';
+import { environmentOf, readFolderConfig } from '../machine/orderer-folder.ts';
+import { listOrdererFolders } from '../machine/unit.ts';
+import { findNetwork } from '../network/home.ts';
 import {
   type OrdererSettings,
-  readSettingsFile,
-  settingsFile,
-  writeJson,
+  prepareSettings,
   writeNetwork,
 } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -17,10 +16,7 @@ import type { Addresses } from './remote-steps.ts';
 
 export function requireValidAddresses({ api, transport, fallback }: Addresses): void {
   for (const address of [api, transport, fallback]) {
-    if (address === undefined) continue;
-    const port = Number(/^(?:\[[\da-f:.]+\]|[\w.-]+):(\d{1,5})$/i.exec(address)?.[1]);
-    if (port >= 1 && port <= 65_535 && URL.canParse(`http://${address}`)) continue;
-    throw new Failure('usage', `An address must be host:port, not "${address}".`);
+    if (address !== undefined) parseAddress(address);
   }
 }
 
@@ -31,14 +27,17 @@ export async function setAddresses(
   addresses: Addresses,
 ): Promise<void> {
   requireValidAddresses(addresses);
-  const changes = folders.map((folder) => {
-    const settings = withAddresses(readSettingsFile(settingsFile(folder)), id, addresses);
-    if (readFolderConfig(folder, JSON.stringify(settings)).transport.provider === 'shm') {
+  const write = prepareSettings(
+    folders,
+    (settings, folder) => {
+      const changed = withAddresses(settings, id, addresses);
+      if (readFolderConfig(folder, JSON.stringify(changed)).transport.provider !== 'shm')
+        return changed;
       throw new Failure('configuration', `${folder} uses shared memory, and no such addresses.`);
-    }
-    return { folder, settings };
-  });
-  for (const { folder, settings } of changes) await writeJson(settingsFile(folder), settings);
+    },
+    environmentOf,
+  );
+  await write();
 }
 
 function withAddresses(
@@ -65,12 +64,6 @@ function withAddresses(
   };
 }
 
-/** The folders in the home of a network that have an `orderer.json`. */
-export const findConfiguredFolders = (home: string): string[] =>
-  findOrdererFolders(home)
-    .map((id) => ordererHome(home, id))
-    .filter((folder) => existsSync(settingsFile(folder)));
-
 /**
  * Sets the addresses at the administrator of a network on several machines: for its commands, and in
  * the models for later orderers.
@@ -82,7 +75,7 @@ export async function recordAddresses(
 ): Promise<void> {
   const network = findNetwork(home);
   if (network?.hosts === undefined) return;
-  await setAddresses(findConfiguredFolders(home), id, addresses);
+  await setAddresses(listOrdererFolders(home), id, addresses);
   if (addresses.api === undefined) return;
   await writeNetwork(home, {
     ...network,

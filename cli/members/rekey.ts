@@ -2,10 +2,10 @@
  * Gives an orderer a new key. The orderer switches to `key.pem.next` by itself in each channel whose
  * config lists that key, so the file keeps its name until all do.
  */
+
 import { createPublicKey } from 'node:crypto';
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { syncEntry } from '../../ledger/io/durable-folder.ts';
@@ -19,6 +19,7 @@ import { makeKey, ordererKeyFile } from '../network/create-network.ts';
 import { ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
+import { waitOut } from '../terminal/progress.ts';
 import { isListed, memberChannels } from './consenter-change.ts';
 import { changeEntry, inEach } from './procedure.ts';
 import {
@@ -126,14 +127,10 @@ async function waitUntilVoting(
   { consenters }: ChannelConfig,
   id: number,
 ): Promise<void> {
-  const deadline = performance.now() + readyTimeoutMs;
-  while (!findVoters(await findResponders(urls, consenters)).includes(id)) {
-    if (performance.now() > deadline) {
-      throw new Failure(
-        'timeout',
-        `The channel has the new key of orderer ${id}, but the orderer does not use it. Check that key.pem.next in its folder has this key and belongs to the orderer's user, and restart it.`,
-      );
-    }
-    await sleep(200);
-  }
+  const problem = await waitOut(readyTimeoutMs, async () =>
+    findVoters(await findResponders(urls, consenters)).includes(id)
+      ? undefined
+      : `The channel has the new key of orderer ${id}, but the orderer does not use it. Check that key.pem.next in its folder has this key and belongs to the orderer's user, and restart it.`,
+  );
+  if (problem !== undefined) throw new Failure('timeout', problem);
 }

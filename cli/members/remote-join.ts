@@ -1,11 +1,12 @@
 /** Checks a new orderer on another machine, and lists the steps that it still needs. */
+
 import { existsSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { InstallationJson } from '../../api/json-types.ts';
 import type { Survey } from '../channel/administration.ts';
 import { describeMissingKey, fetchReport, holdsKey } from '../client/installations.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { fetchCluster } from '../network/health.ts';
+import { waitOut } from '../terminal/progress.ts';
 import { isListed } from './consenter-change.ts';
 import type { JoiningOrderer } from './joining-folder.ts';
 import { addressSteps, installSteps, layoutOf, listSteps } from './remote-steps.ts';
@@ -21,7 +22,11 @@ export async function findMissingSteps(
 ): Promise<string | undefined> {
   const { id } = orderer.member;
   if (isListed(survey.config, orderer.member)) return undefined;
-  const problem = await findStartProblem(orderer, mayBeStarting ? startTimeoutMs : 0);
+  const problem = await waitOut(
+    mayBeStarting ? startTimeoutMs : 0,
+    () => checkNewOrderer(orderer),
+    true,
+  );
   if (problem === undefined && findWithoutAddress(survey, orderer).length === 0) return undefined;
   const steps = [
     ...stepsForOthers(survey, orderer),
@@ -32,22 +37,7 @@ export async function findMissingSteps(
   return `${state} The channel is not changed yet.\n${listSteps(steps, layoutOf(survey.installations, id))}`;
 }
 
-/** Waits until the new orderer responds, and proves that it holds its key. Returns why not. */
-async function findStartProblem(
-  orderer: JoiningOrderer,
-  timeoutMs: number,
-): Promise<string | undefined> {
-  const deadline = performance.now() + timeoutMs;
-  let previous: string | undefined;
-  for (;;) {
-    const problem = await checkNewOrderer(orderer);
-    if (problem === undefined || performance.now() > deadline) return problem;
-    if (problem !== previous) console.error(`${problem} Waiting up to ${timeoutMs / 1000} s.`);
-    previous = problem;
-    await sleep(200);
-  }
-}
-
+/** Undefined if the new orderer responds, and proves that it holds its key. */
 async function checkNewOrderer({ member, url }: JoiningOrderer): Promise<string | undefined> {
   const silent = `Orderer ${member.id} does not respond at ${url} yet.`;
   const cluster = await fetchCluster(url).catch(() => undefined);

@@ -1,7 +1,9 @@
 /** Creates the settings of an orderer for another machine, from those of the others. */
+
 import { existsSync } from 'node:fs';
 import type { ClusterJson, InstallationJson } from '../../api/json-types.ts';
 import { byFrequency } from '../client/installations.ts';
+import { listOrdererFolders } from '../machine/unit.ts';
 import { clientsFile, findNetwork, metricsAddress } from '../network/home.ts';
 import {
   createSettings,
@@ -10,7 +12,7 @@ import {
   settingsFile,
 } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
-import { findConfiguredFolders, requireValidAddresses } from './addresses.ts';
+import { requireValidAddresses } from './addresses.ts';
 import type { Addresses } from './remote-steps.ts';
 
 /** The addresses are those that were typed. */
@@ -137,7 +139,7 @@ function operationsAddress(
 
 /** The settings files of the orderers with a folder on this machine. */
 function findSettings(home: string): string[] {
-  return findConfiguredFolders(home).map(settingsFile);
+  return listOrdererFolders(home).map(settingsFile);
 }
 
 /** The settings with which `network init --hosts` creates an orderer. */

@@ -1,24 +1,18 @@
 /** Changes the access control and the TLS of all orderers whose folders are on this machine. */
+
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { readFile, rename } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import { resolve } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { type KeyPair, readCertificates, readKeyPair } from '../../orderer/files/tls-files.ts';
-import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { findLedgerProcess, readFolderConfig } from '../machine/orderer-folder.ts';
+import { listOrdererFolders } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
 import { createOwnClients } from './clients.ts';
 import { type Access, caFile, findOrdererFolders, type Network, ordererHome } from './home.ts';
-import {
-  type OrdererSettings,
-  readSettings,
-  settingsFile,
-  writeJson,
-  writeNetwork,
-} from './orderer-settings.ts';
+import { prepareSettings, writeNetwork } from './orderer-settings.ts';
 import { supervise } from './orderers.ts';
 
 export type TlsFlags = {
@@ -28,43 +22,16 @@ export type TlsFlags = {
   readonly clientCa?: string | undefined;
 };
 
-/** The orderers with settings on this machine. */
-const findConfigured = ({ home }: Network): number[] =>
-  findOrdererFolders(home).filter((id) => existsSync(settingsFile(ordererHome(home, id))));
-
-/** The settings as the orderer reads them, without its environment and flags. */
-const loadSettings = ({ home }: Network, id: number, settings: OrdererSettings): OrdererConfig =>
-  readFolderConfig(ordererHome(home, id), JSON.stringify(settings), { environment: {} });
-
 export type AccessRow = { readonly id: number; readonly access: Access };
 
-/** The rule in the settings of each orderer with a folder here. */
-export function readAccess(network: Network): Promise<AccessRow[]> {
-  const read = async (id: number) => {
-    const { api } = loadSettings(network, id, await readSettings(network, id));
-    return { id, access: api.access };
-  };
-  return Promise.all(findConfigured(network).map(read));
-}
-
-/** Throws if an orderer would reject its new settings. Returns the function that writes them. */
-async function prepareSettings(
-  network: Network,
-  change: (settings: OrdererSettings) => OrdererSettings,
-): Promise<() => Promise<void>> {
-  const changed = new Map<string, OrdererSettings>();
-  for (const id of findConfigured(network)) {
-    const settings = change(await readSettings(network, id));
-    loadSettings(network, id, settings);
-    changed.set(settingsFile(ordererHome(network.home, id)), settings);
-  }
-  return async () => {
-    for (const [file, settings] of changed) await writeJson(file, settings);
-  };
-}
+/** The rule in the settings of each orderer with a folder here, without its environment and flags. */
+export const readAccess = ({ home }: Network): AccessRow[] =>
+  listOrdererFolders(home)
+    .map((folder) => readFolderConfig(folder, undefined, { environment: {} }))
+    .map(({ id, api }) => ({ id, access: api.access }));
 
 export async function setAccess(network: Network, access: Access): Promise<void> {
-  const write = await prepareSettings(network, (settings) => ({
+  const write = prepareSettings(listOrdererFolders(network.home), (settings) => ({
     ...settings,
     api: { ...settings.api, access },
   }));
@@ -79,7 +46,7 @@ export async function setTls(network: Network, flags: TlsFlags | undefined): Pro
   const isInUse = (id: number): boolean =>
     supervise(network).isRunning(id) ||
     (network.hosts === undefined && findLedgerProcess(ordererHome(network.home, id)) !== undefined);
-  if (findConfigured(network).some(isInUse)) {
+  if (findOrdererFolders(network.home).some(isInUse)) {
     throw new Failure(
       'failed',
       'Orderers are running. Stop them with `verbatim network down`. A renewed certificate needs no command: replace its files.',
@@ -91,7 +58,7 @@ export async function setTls(network: Network, flags: TlsFlags | undefined): Pro
     const changed = host ? address.replace(/^(127\.0\.0\.1|localhost):/, `${host}:`) : address;
     return `${tls === undefined ? 'http' : 'https'}://${changed}`;
   };
-  const write = await prepareSettings(network, ({ tls: _, ...settings }) => {
+  const write = prepareSettings(listOrdererFolders(network.home), ({ tls: _, ...settings }) => {
     const urls = Object.entries(settings.api.endpoints ?? {});
     const endpoints = Object.fromEntries(urls.map(([id, url]) => [id, changeUrl(url)]));
     return { ...settings, api: { ...settings.api, endpoints }, ...(tls && { tls: tls.settings }) };

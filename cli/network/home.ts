@@ -1,26 +1,20 @@
 /** Paths, ports and addresses of a local network, and its description in `network.json`. */
+
 import { createHash } from 'node:crypto';
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { homedir, networkInterfaces, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
-import { readTextFile } from '../../orderer/files/text-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
+import { withoutBrackets } from '../machine/addresses.ts';
+import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';
 import { findNicAddress } from '../machine/nics.ts';
 import { operationsPortOffset } from '../machine/ports.ts';
 import { describeInstalled } from '../machine/unit.ts';
-import { errorCode, Failure, fileFailure } from '../terminal/failure.ts';
+import { Failure } from '../terminal/failure.ts';
 
 /** The content of `network.json`. */
-export type Network = {
-  readonly home: string;
-  readonly channel: string;
-  /** The API of orderer i has the port basePort + i − 1. */
-  readonly basePort: number;
-  /** Consenter ids of the orderers. */
-  readonly orderers: readonly number[];
-  /** The machine of each orderer, by id from 1. Undefined if all run on this one. */
-  readonly hosts?: readonly string[];
+export type Network = NetworkBase & {
   /** With `hosts`: `host:port` of the API of orderers that were added or moved, by id. */
   readonly addresses?: Readonly<Record<string, string>>;
   /** The version that created the network, or started it first; undefined before 0.2.0. */
@@ -133,7 +127,7 @@ export function metricsAddress(endpoints: Readonly<Record<string, string>>, id: 
 
 /** True for an IP address of this machine. */
 export function isOwnAddress(host: string): boolean {
-  const ip = host.replace(/^\[|\]$/g, '');
+  const ip = withoutBrackets(host);
   const interfaces = Object.values(networkInterfaces()).flat();
   return /^(127\.|localhost$)/.test(ip) || interfaces.some((entry) => entry?.address === ip);
 }
@@ -206,35 +200,11 @@ const networkRemedy =
 
 /** Undefined if there is no network in this folder. */
 export function findNetwork(home: string): Network | undefined {
-  let text: string;
-  try {
-    text = readTextFile(networkFile(home), networkRemedy);
-  } catch (error) {
-    if (['ENOENT', 'ENOTDIR'].includes(errorCode(error) ?? '')) return undefined;
-    throw fileFailure(error);
-  }
-  try {
-    const { channel, basePort, orderers, hosts, addresses, version, tls } = JSON.parse(text);
-    const isValid = typeof channel === 'string' && Number.isInteger(basePort);
-    if (isValid && Array.isArray(orderers) && orderers.every(Number.isInteger)) {
-      return {
-        home,
-        channel,
-        basePort,
-        orderers,
-        ...(Array.isArray(hosts) && { hosts }),
-        ...(addresses instanceof Object && { addresses }),
-        ...(typeof version === 'string' && { version }),
-        ...(typeof tls?.settings === 'object' && { tls }),
-      };
-    }
-  } catch {
-    // Reported below, like any other invalid content.
-  }
-  throw new Failure(
-    'configuration',
-    `${networkFile(home)} is damaged: channel, basePort or orderers is missing or invalid. To repair it, ${networkRemedy}.`,
-  );
+  return readNetworkFile(networkFile(home), networkRemedy, ({ addresses, version, tls }) => ({
+    ...(addresses instanceof Object && { addresses }),
+    ...(typeof version === 'string' && { version }),
+    ...(typeof tls?.settings === 'object' && { tls }),
+  }));
 }
 
 export function openNetwork(home: string): Network {

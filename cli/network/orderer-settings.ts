@@ -1,4 +1,5 @@
 /** Creates, reads and changes the `orderer.json` of the orderers of a network. */
+
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
@@ -6,6 +7,7 @@ import { readTextFile } from '../../orderer/files/text-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { settingsRemedy } from '../../orderer/settings/settings-reader.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
@@ -113,6 +115,25 @@ export function readSettingsFile(file: string): OrdererSettings {
       `${file} is not valid JSON (${locateJsonFault(json)}): ${settingsRemedy}.`,
     );
   }
+}
+
+/**
+ * Changes the `orderer.json` in each folder. Throws if an orderer would reject its new settings, and
+ * otherwise returns the function that writes them all.
+ */
+export function prepareSettings(
+  folders: readonly string[],
+  change: (settings: OrdererSettings, folder: string) => OrdererSettings,
+  environmentOf = (_folder: string): NodeJS.ProcessEnv => ({}),
+): () => Promise<void> {
+  const changes = folders.map((folder) => {
+    const settings = change(readSettingsFile(settingsFile(folder)), folder);
+    readFolderConfig(folder, JSON.stringify(settings), { environment: environmentOf(folder) });
+    return { file: settingsFile(folder), settings };
+  });
+  return async () => {
+    for (const { file, settings } of changes) await writeJson(file, settings);
+  };
 }
 
 /** Changes the base port and the provider of a network that is not running. */

@@ -2,11 +2,13 @@
  * Recognises orderers whose folders are here but run on other machines. Started from here, too, they
  * would begin a second chain with the same keys.
  */
+
 import { lookup } from 'node:dns/promises';
 import { basename } from 'node:path';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { readIncarnation } from '../../orderer/recovery/incarnation.ts';
 import { version } from '../../orderer/runtime/version.ts';
+import { withoutBrackets } from '../machine/addresses.ts';
 import { unitName } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
@@ -87,6 +89,6 @@ async function readTransport(network: Network, id: number): Promise<Transport | 
 async function isOtherMachine(host: string): Promise<boolean> {
   if (/^(0\.0\.0\.0|\[::\])$/.test(host)) return false;
   // A name that cannot be resolved now may be one of this machine.
-  const addresses = await lookup(host.replace(/^\[|\]$/g, ''), { all: true }).catch(() => []);
+  const addresses = await lookup(withoutBrackets(host), { all: true }).catch(() => []);
   return addresses.length > 0 && !addresses.some(({ address }) => isOwnAddress(address));
 }

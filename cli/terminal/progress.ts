@@ -1,4 +1,5 @@
-/** Waits that last as long as something grows, and show it. */
+/** Waits that last as long as something grows, or for a fixed time, and show it. */
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Interval between two lines on standard error. */
 const reportIntervalMs = 5_000;
@@ -29,5 +30,24 @@ export class Progress {
 
   get hasTimedOut(): boolean {
     return performance.now() - this.#lastGrowth >= this.#timeoutMs;
+  }
+}
+
+/**
+ * Calls `findProblem` until it finds none, or the time is over. Returns the problem that remains. With
+ * `isShown`, each new problem is printed while the wait goes on.
+ */
+export async function waitOut(
+  timeoutMs: number,
+  findProblem: () => Promise<string | undefined>,
+  isShown = false,
+): Promise<string | undefined> {
+  const deadline = performance.now() + timeoutMs;
+  for (let previous: string | undefined; ; await sleep(200)) {
+    const problem = await findProblem();
+    if (problem === undefined || performance.now() > deadline) return problem;
+    if (isShown && problem !== previous)
+      console.error(`${problem} Waiting up to ${timeoutMs / 1000} s.`);
+    previous = problem;
   }
 }
