@@ -13,8 +13,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import t, { type Test } from 'tap';
+import { commandGroups } from '../../cli/commands/command-groups.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { commandGroups } from '../../deploy/command-groups.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricGenesis, root } from '../ledger/vectors.ts';
 import { verbatim } from '../support/command-line.ts';
@@ -48,7 +48,10 @@ t.test('help: every command has a description and an example', async (t) => {
   };
   const leaves = (command: Command): readonly Command[] =>
     command.commands.length > 0 ? command.commands.flatMap(leaves) : [command];
-  for (const [name, load] of Object.entries(commandGroups)) {
+  for (const [name, load] of Object.entries({
+    ...commandGroups,
+    bench: () => import('../../bench/bench.ts'),
+  })) {
     const command = (await load()).commands.find((candidate) => candidate.name() === name);
     t.ok(command, `${name} is in its group`);
     for (const leaf of command ? leaves(command) : []) {

@@ -1,0 +1,33 @@
+/**
+ * Maps each command to its file. A file is loaded only for its commands, or for the general help.
+ */
+import type { Command } from 'commander';
+
+type Group = () => Promise<{ readonly commands: readonly Command[] }>;
+export type CommandGroups = Readonly<Record<string, Group>>;
+
+const backup: Group = () => import('./backup.ts');
+const container: Group = () => import('./container.ts');
+const orderer: Group = () => import('./orderer.ts');
+const read: Group = () => import('./read.ts');
+const write: Group = () => import('./write.ts');
+
+export const commandGroups: CommandGroups = {
+  network: () => import('./network.ts'),
+  submit: write,
+  sign: write,
+  keygen: write,
+  get: read,
+  tail: read,
+  status: read,
+  verify: () => import('./verify.ts'),
+  start: orderer,
+  scrub: orderer,
+  backup,
+  restore: backup,
+  seed: container,
+  probe: container,
+  coordination: () => import('./coordination.ts'),
+  fabric: () => import('./fabric.ts'),
+  rdma: () => import('./rdma.ts'),
+};

@@ -1,0 +1,70 @@
+/** Runs the command line `verbatim`, and ends the process. The commands are in `commands/`. */
+import { Command, CommanderError } from 'commander';
+import { version } from '../orderer/runtime/version.ts';
+import { useCredentials } from './client/credentials.ts';
+import type { CommandGroups } from './commands/command-groups.ts';
+import { errorCode, exitCodes, Failure, fileFailure } from './terminal/failure.ts';
+
+const exitHelp = `
+Exit codes: 0 success · 1 failed, not found or not running · 2 usage · 3 configuration · 4 unreachable ·
+5 timed out · 6 verification failed · 7 rejected · 130 interrupted
+VERBATIM_HOME is the folder of the network, VERBATIM_API the URL of an orderer. By default, the folder is
+.verbatim/ in a checkout, and ~/.local/share/verbatim where Verbatim is installed as a package.
+VERBATIM_TOKEN is the token for the orderers (default: client/token in the folder). For TLS, VERBATIM_CA names
+the file of their CA (default: ca.pem there), VERBATIM_CERTIFICATE and VERBATIM_CERTIFICATE_KEY a client certificate.`;
+
+async function run(args: readonly string[], commandGroups: CommandGroups): Promise<void> {
+  const program = new Command('verbatim')
+    .description('A Byzantine fault-tolerant ordering service')
+    .version(version)
+    // Options are parsed by the command before them: `bench --duration` differs from `bench lanes
+    // --duration`.
+    .enablePositionalOptions()
+    .addHelpText('after', exitHelp);
+  const [first = ''] = args;
+  const groups = Object.hasOwn(commandGroups, first)
+    ? [commandGroups[first]!]
+    : new Set(Object.values(commandGroups));
+  for (const load of groups) {
+    for (const command of (await load()).commands) program.addCommand(command);
+  }
+  throwInsteadOfExit(program);
+  program.hook('preAction', useCredentials);
+  await program.parseAsync(args, { from: 'user' });
+}
+
+function throwInsteadOfExit(command: Command): void {
+  command.exitOverride();
+  command.commands.forEach(throwInsteadOfExit);
+}
+
+/** Prints the error that ended a command, and returns its exit code. */
+async function reportError(error: unknown): Promise<number> {
+  if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : exitCodes.usage; // commander has printed the message
+  const { requestFailure } = await import('./client/connection.ts');
+  const failure = fileFailure(requestFailure(error));
+  if (failure instanceof Failure) {
+    console.error(failure.message);
+    return failure.exitCode;
+  }
+  console.error(error);
+  return exitCodes.failed;
+}
+
+export function main(commandGroups: CommandGroups): void {
+  process.stdout.on('error', async (error) => {
+    const isOutputClosed = ['EPIPE', 'EIO'].includes(errorCode(error) ?? '');
+    if (!isOutputClosed) process.exit(await reportError(error));
+    // The reader of the output has closed it (`| head`), or the terminal is gone. A network in the
+    // foreground handles SIGHUP and stops its orderers first.
+    if (!process.emit('SIGHUP', 'SIGHUP')) process.exit(0);
+  });
+
+  // By default this signal opens the debugger of Node on a port.
+  process.on('SIGUSR1', () => {});
+
+  run(process.argv.slice(2), commandGroups).then(
+    () => process.exit(),
+    async (error) => process.exit(await reportError(error)),
+  );
+}
