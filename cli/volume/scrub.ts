@@ -2,6 +2,7 @@
  * Checks every stored block of an orderer: in its folder if the orderer is stopped, through its API
  * if it is running.
  */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,7 +13,8 @@ import { diskFolder } from '../../ledger/io/disk.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import { furtherChannelsIn, listChannels as listChannelFolders } from '../backup/location.ts';
 import { asOwner } from '../machine/orderer-folder.ts';
-import { channelUrl, listChannels } from '../network/channels.ts';
+import { listChannels } from '../network/channels.ts';
+import { channelUrl } from '../network/home.ts';
 
 export type ScrubResult = {
   readonly blocks: number;
