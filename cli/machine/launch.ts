@@ -40,7 +40,9 @@ export type LaunchedProgram = {
   readonly folder: string;
   /** For messages, such as `Orderer 1`. */
   readonly name: string;
-  /** The JavaScript file and its arguments. */
+  /** Runs in `folder`, in place of Node with the options of an orderer. */
+  readonly executable?: string | undefined;
+  /** The JavaScript file and its arguments, or the arguments of `executable`. */
   readonly args: readonly string[];
   /** True if the program keeps running after this command and its terminal have ended. */
   readonly detached: boolean;
@@ -54,6 +56,7 @@ export type LaunchedProgram = {
 export function launchProgram({
   folder,
   name,
+  executable,
   args,
   detached,
   environment = process.env,
@@ -67,7 +70,9 @@ export function launchProgram({
   // runs.
   const entry = { time: new Date().toISOString(), level: 'info', message: 'launched' };
   writeSync(output, `${JSON.stringify(entry)}\n`);
-  const child = spawn(process.execPath, [...nodeOptions, ...moreNodeOptions, ...args], {
+  const options = executable === undefined ? [...nodeOptions, ...moreNodeOptions] : [];
+  const child = spawn(executable ?? process.execPath, [...options, ...args], {
+    cwd: executable && folder,
     detached,
     env: environment,
     stdio: ['ignore', output, output],
