@@ -1,134 +1,113 @@
-/** `verbatim bench`: measures throughput, latency and resource usage of a local network. */
-import { availableParallelism, loadavg } from 'node:os';
+/** `verbatim bench`: chooses the scenario that the options ask for. */
+import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
-import { Client } from '../api/client/client.ts';
-import { apiUrl } from '../cli/network/home.ts';
 import { Failure } from '../cli/terminal/failure.ts';
-import { exampleHelp, printJson } from '../cli/terminal/output.ts';
-import { benchComparison } from './comparison.ts';
-import type { LoadOptions, RunConditions } from './conditions.ts';
+import { exampleHelp } from '../cli/terminal/output.ts';
+import { describeComparison, measureComparison } from './comparison.ts';
 import { coordinationCommand } from './coordination/bench.ts';
-import { formatReport } from './describe.ts';
-import { clearProgress, showProgress } from './harness/progress.ts';
+import type { Timing } from './harness/measure.ts';
+import { runAndPrint, showProgress } from './harness/report.ts';
+import type { LoadOptions } from './harness/request-load.ts';
 import { warnIfInMemory } from './harness/temporary-home.ts';
-import { describeMachine } from './harness/usage.ts';
 import { catchUpCommand } from './ledger/catch-up.ts';
 import { lookupsCommand } from './ledger/lookups.ts';
 import { type BenchOptions, benchOptions } from './options.ts';
 import { lanesCommand } from './rdma/lanes.ts';
 import { linesCommand } from './rdma/lines.ts';
-import type { Report } from './report.ts';
-import { type BenchNetwork, startBenchNetwork } from './rest/network.ts';
-import { runOverload } from './rest/overload.ts';
+import type { Conditions } from './rest/conditions.ts';
+import { describeFailovers, measureFailovers } from './rest/failover.ts';
+import { describeIdle, measureIdleNetwork } from './rest/idle.ts';
+import { type BenchNetwork, clientOf, startBenchNetwork } from './rest/network.ts';
+import { describeOverload, measureOverload } from './rest/overload.ts';
 import { Profiler } from './rest/profile/profiler.ts';
-import { type RunTiming, runFailovers, runIdle, runLoad } from './runs.ts';
-import type { NetworkConditions } from './services.ts';
-
-type LoadDefaults = Omit<LoadOptions, 'envelopeBytes'>;
-
-/**
- * Saturates the orderers. Lists are shorter if signatures are verified, because long ones would
- * only wait.
- */
-const saturatingLoad: Readonly<Record<BenchOptions['writers'], LoadDefaults>> = {
-  anyone: { perRequest: 500, connections: 32, rate: null },
-  listed: { perRequest: 100, connections: 32, rate: null },
-};
-/** Requests are always in flight, and none waits for long. */
-const moderateLoad: LoadDefaults = { perRequest: 20, connections: 32, rate: 2_000 };
-const singleRequestLoad: LoadDefaults = { perRequest: 1, connections: 1, rate: null };
-/** etcd and ZooKeeper get single writes. */
-const manyRequestsLoad: LoadDefaults = { perRequest: 1, connections: 512, rate: null };
-const defaultSize = { verbatim: 300, fabric: 1_300 };
+import { describeThroughput, measureThroughput } from './rest/throughput.ts';
 
 async function bench(options: BenchOptions): Promise<void> {
+  const timing = { warmupSeconds: options.warmup, seconds: options.duration };
   if (options.fabric) {
-    const { benchFabric } = await import('./fabric/bench.ts');
-    return benchFabric({ size: defaultSize.fabric, rounds: 1, ...options });
+    const { measureFabric, describeFabric } = await import('./fabric/bench.ts');
+    return runAndPrint(options, () => measureFabric(options, timing), describeFabric);
   }
   const { writers, durability, provider = 'shm', orderers, keep = false } = options;
+  if (options.channels !== undefined && !options.idle)
+    throw new Failure('usage', '--channels needs --idle or --fabric.');
   if (durability === 'sync') warnIfInMemory();
-  const conditions: NetworkConditions = {
-    machine: describeMachine(),
-    cores: availableParallelism(),
-    load: loadavg()[0] ?? 0,
-    orderers,
-    writers,
-    durability,
-    provider,
-  };
+  const conditions = { cores: availableParallelism(), orderers, writers, durability, provider };
   if ((options.compare ?? options.rounds) !== undefined || hasOtherService(options)) {
     if (keep) throw new Failure('usage', 'With several rounds, --keep needs --fabric.');
-    return benchComparison(conditions, chooseLoad(options), timingOf(options), options);
+    const run = { ...conditions, ...chooseLoad(options) };
+    return runAndPrint(options, () => measureComparison(run, timing, options), describeComparison);
   }
   showProgress(`Starting ${orderers} orderers …`);
   const profiler = options.profile && (await Profiler.open());
-  const networkOptions = { writers, durability, provider, orderers, keep, profiler };
-  const benchNetwork = await startBenchNetwork(networkOptions);
+  const benchNetwork = await startBenchNetwork({
+    ...conditions,
+    keep,
+    launch: profiler?.launchOptions,
+  });
   try {
-    const report = await runBench(benchNetwork, conditions, options, profiler);
-    clearProgress();
-    if (options.json) printJson(report);
-    else console.log(formatReport(report));
+    // Variables such as VERBATIM_DURABILITY override the settings of the orderers.
+    const cluster = await clientOf(benchNetwork.network, 1).cluster();
+    const actual = { ...conditions, durability: cluster.durability, provider: cluster.provider };
+    await benchOneNetwork(benchNetwork, actual, timing, options, profiler);
   } finally {
-    clearProgress();
     profiler?.close();
     await benchNetwork.close();
   }
-  if (keep)
-    console.error(
-      `Network kept. Start it with: VERBATIM_HOME=${benchNetwork.network.home} npx verbatim network up`,
-    );
+  const startCommand = `VERBATIM_HOME=${benchNetwork.network.home} npx verbatim network up`;
+  if (keep) console.error(`Network kept. Start it with: ${startCommand}`);
 }
 
-async function runBench(
+function benchOneNetwork(
   benchNetwork: BenchNetwork,
-  conditionsAsked: RunConditions,
+  conditions: Conditions,
+  timing: Timing,
   options: BenchOptions,
   profiler: Profiler | undefined,
-): Promise<Report> {
-  // Variables such as VERBATIM_DURABILITY override the settings of the orderers.
-  const client = new Client({ orderers: [apiUrl(benchNetwork.network, 1)] });
-  const { durability, provider } = await client.cluster();
-  const conditions = { ...conditionsAsked, durability, provider };
-  const timing = timingOf(options);
-  if (options.idle) return runIdle(benchNetwork, conditions, timing);
-  const { killPrimary, stopPrimary, overload } = options;
-  const faultCount = killPrimary ?? stopPrimary;
-  const loadOptions = chooseLoad(options);
-  if (faultCount) {
-    return runFailovers(
-      benchNetwork,
-      conditions,
-      loadOptions,
-      killPrimary ? 'kill' : 'stop',
-      faultCount,
-    );
+): Promise<void> {
+  const { network } = benchNetwork;
+  const { idle, channels, killPrimary, stopPrimary, overload } = options;
+  const run = { ...conditions, ...chooseLoad(options) };
+  const times = killPrimary ?? stopPrimary;
+  if (times !== undefined) {
+    const fault = { mode: killPrimary ? 'kill-primary' : 'stop-primary', times } as const;
+    return runAndPrint(options, () => measureFailovers(network, run, fault), describeFailovers);
   }
-  return overload
-    ? runOverload(benchNetwork, conditions, loadOptions, overload, timing)
-    : runLoad(benchNetwork, conditions, loadOptions, timing, profiler);
+  if (idle) {
+    const measure = () => measureIdleNetwork(benchNetwork, conditions, timing, channels);
+    return runAndPrint(options, measure, describeIdle);
+  }
+  if (overload !== undefined)
+    return runAndPrint(
+      options,
+      () => measureOverload(network, run, timing, overload),
+      describeOverload,
+    );
+  return runAndPrint(
+    options,
+    () => measureThroughput(network, run, timing, profiler),
+    describeThroughput,
+  );
 }
 
 function chooseLoad(options: BenchOptions): LoadOptions {
-  const { size: envelopeBytes = defaultSize.verbatim } = options;
-  const { perRequest, connections, rate } = { ...defaultLoad(options), ...options };
-  return { envelopeBytes, perRequest, connections, rate };
+  const { size = 300, perRequest, connections, rate } = { ...defaultLoad(options), ...options };
+  return { envelopeBytes: size, perRequest, connections, rate };
 }
 
-function defaultLoad(options: BenchOptions): LoadDefaults {
-  if (options.killPrimary ?? options.stopPrimary) return moderateLoad;
-  if (options.oneInFlight) return singleRequestLoad;
-  return hasOtherService(options) ? manyRequestsLoad : saturatingLoad[options.writers];
+function defaultLoad(options: BenchOptions): Omit<LoadOptions, 'envelopeBytes'> {
+  // During failovers, requests are always in flight, and none waits for long.
+  if (options.killPrimary ?? options.stopPrimary)
+    return { perRequest: 20, connections: 32, rate: 2_000 };
+  if (options.oneInFlight) return { perRequest: 1, connections: 1, rate: null };
+  // etcd and ZooKeeper get single writes.
+  if (hasOtherService(options)) return { perRequest: 1, connections: 512, rate: null };
+  // This saturates the orderers. With signatures to verify, longer lists would only wait.
+  return { perRequest: options.writers === 'anyone' ? 500 : 100, connections: 32, rate: null };
 }
 
 const hasOtherService = ({ compareEtcd, compareZookeeper }: BenchOptions): boolean =>
   (compareEtcd ?? compareZookeeper) !== undefined;
-
-const timingOf = ({ warmup, duration }: BenchOptions): RunTiming => ({
-  warmupSeconds: warmup,
-  seconds: duration,
-});
 
 const command = new Command('bench')
   .enablePositionalOptions()
@@ -140,6 +119,7 @@ const command = new Command('bench')
     exampleHelp(
       'verbatim bench --rate 30000',
       'verbatim bench --kill-primary 30',
+      'verbatim bench --idle --channels 50',
       'verbatim bench --per-request 1 --connections 512 --compare ../verbatim-0.1 --rounds 5',
       'verbatim bench --fabric --compare /usr/local/bin/orderer --rounds 5',
     ),

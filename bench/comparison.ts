@@ -1,85 +1,92 @@
-/**
- * `verbatim bench --compare`, `--compare-etcd` and `--compare-zookeeper`: measures services in turns
- * under the same load, because the speed of a machine changes from minute to minute.
- */
 import { Failure } from '../cli/terminal/failure.ts';
-import { printJson, printTable } from '../cli/terminal/output.ts';
-import { type ComparisonReport, comparisonRows, type ServiceReport } from './comparison-report.ts';
-import type { LoadOptions } from './conditions.ts';
-import { setDataBytesMax } from './coordination/set-requests.ts';
-import { findZooKeeper } from './coordination/zookeeper.ts';
-import { formatHeading } from './describe.ts';
-import { putBytesMax } from './etcd/puts.ts';
-import { findEtcd } from './etcd/servers.ts';
-import { clearProgress, showProgress } from './harness/progress.ts';
-import { measureRounds, mediansOf } from './harness/rounds.ts';
-import { findBuild } from './rest/other-build.ts';
-import type { RunTiming } from './runs.ts';
-import {
-  etcdService,
-  type MeasuredService,
-  type NetworkConditions,
-  ordererService,
-  zooKeeperService,
-} from './services.ts';
+import { planSetData, setDataBytesMax } from './coordination/set-data.ts';
+import { findZooKeeper, startZooKeeper } from './coordination/zookeeper.ts';
+import { planPuts, putBytesMax } from './etcd/puts.ts';
+import { findEtcd, startEtcd } from './etcd/servers.ts';
+import type { LoadPlans } from './harness/load-processes.ts';
+import { figuresOf, measurePlans, type Timing } from './harness/measure.ts';
+import { compareServices, type Row, type Text } from './harness/report.ts';
+import type { LoadOptions } from './harness/request-load.ts';
+import { measureInTurns } from './harness/rounds.ts';
+import type { RunningService } from './harness/servers.ts';
+import type { BenchOptions } from './options.ts';
+import { type Build, findBuild } from './rest/build.ts';
+import { type Conditions, describeRun } from './rest/conditions.ts';
+import { planSubmissions } from './rest/load.ts';
+import { type BenchNetworkOptions, ordererPids, startBenchNetwork } from './rest/network.ts';
 
-export type ComparisonOptions = {
-  /** The folder of another build. */
-  readonly compare?: string;
-  /** The executable `etcd`. */
-  readonly compareEtcd?: string;
-  /** The script `zkServer.sh`. */
-  readonly compareZookeeper?: string;
-  readonly rounds?: number;
-  readonly json?: true;
+type Run = Conditions & LoadOptions & BenchNetworkOptions;
+
+/** A service to compare. Each start has empty storage. */
+type Service = {
+  readonly name: string;
+  start(): Promise<Omit<RunningService, 'ports'> & { readonly load: LoadPlans }>;
 };
 
-export async function benchComparison(
-  conditions: NetworkConditions,
-  load: LoadOptions,
-  timing: RunTiming,
-  { compare, compareEtcd, compareZookeeper, rounds = 3, json }: ComparisonOptions,
-): Promise<void> {
-  const builds = [undefined, ...(compare === undefined ? [] : [findBuild(compare)])];
-  const services = builds.map((build) => ordererService(build, conditions, load, timing));
-  if (compareEtcd !== undefined) {
-    if (load.envelopeBytes > putBytesMax)
-      throw new Failure('usage', `With --compare-etcd, --size is at most ${putBytesMax}.`);
-    services.push(etcdService(await findEtcd(compareEtcd), load, timing));
-  }
-  if (compareZookeeper !== undefined) {
-    const option = '--compare-zookeeper';
-    if (load.envelopeBytes > setDataBytesMax)
-      throw new Failure('usage', `With ${option}, --size is at most ${setDataBytesMax}.`);
-    services.push(zooKeeperService(await findZooKeeper(option, compareZookeeper), load, timing));
-  }
-  const results = await measureInTurns(services, rounds).finally(clearProgress);
-  const { seconds } = timing;
-  const report: ComparisonReport = {
-    mode: 'comparison',
-    ...conditions,
-    ...load,
-    seconds,
-    rounds,
-    results,
-  };
-  if (json) return printJson(report);
-  console.log(formatHeading(report));
-  printTable(comparisonRows(report));
+export async function measureComparison(run: Run, timing: Timing, options: BenchOptions) {
+  const { rounds = 3 } = options;
+  const services = await findServices(run, timing, options);
+  const results = await measureInTurns(services, rounds, async ({ name, start }) => {
+    const { load, pids, close } = await start();
+    const figures = figuresOf(await measurePlans(load, { ...timing, name, pids }).finally(close));
+    return {
+      transactionsPerSecond: figures.perSecond,
+      cpuMicrosPerTransaction: figures.cpuMicros,
+      loadCpuMicrosPerTransaction: figures.loadCpuMicros,
+      p50Ms: figures.p50Ms,
+      p99Ms: figures.p99Ms,
+    };
+  });
+  return { mode: 'comparison', ...run, seconds: timing.seconds, rounds, results };
 }
 
-/** Returns the medians of each service. */
-async function measureInTurns(
-  services: readonly MeasuredService[],
-  rounds: number,
-): Promise<ServiceReport[]> {
-  const reports = await measureRounds(services, rounds, (service, round) => {
-    showProgress(`Round ${round} of ${rounds}: starting ${service.name} …`);
-    return service.measure();
+/** Our orderers come first. */
+async function findServices(run: Run, timing: Timing, options: BenchOptions): Promise<Service[]> {
+  const orderers = (build?: Build): Service => ({
+    name: build?.folder ?? 'verbatim',
+    async start() {
+      const { network, close } = await startBenchNetwork({ ...run, build });
+      return { pids: ordererPids({ network }), load: planSubmissions(network, run, timing), close };
+    },
   });
-  return reports.map(({ service, measured }) => ({
-    service: service.name,
-    ...mediansOf(measured),
-    rounds: measured,
-  }));
+  const servers = (
+    name: string,
+    start: () => Promise<RunningService>,
+    plan: typeof planPuts,
+  ): Service => ({
+    name,
+    start: () => start().then((service) => ({ ...service, load: plan(run, service.ports) })),
+  });
+  const requireSize = (option: string, bytesMax: number): string => {
+    if (run.envelopeBytes <= bytesMax) return option;
+    throw new Failure('usage', `With ${option}, --size is at most ${bytesMax}.`);
+  };
+  const services = [orderers()];
+  if (options.compare !== undefined) services.push(orderers(findBuild(options.compare)));
+  if (options.compareEtcd !== undefined) {
+    const etcd = await findEtcd(requireSize('--compare-etcd', putBytesMax), options.compareEtcd);
+    services.push(servers(`etcd ${etcd.version}`, () => startEtcd(etcd), planPuts));
+  }
+  if (options.compareZookeeper !== undefined) {
+    const option = requireSize('--compare-zookeeper', setDataBytesMax);
+    const program = await findZooKeeper(option, options.compareZookeeper);
+    const start = () => startZooKeeper(program, { servers: 3 });
+    services.push(servers(`ZooKeeper ${program.version}`, start, planSetData));
+  }
+  return services;
 }
+
+type Report = Awaited<ReturnType<typeof measureComparison>>;
+
+const rows: readonly Row<Report['results'][number]>[] = [
+  ['transactions/s', (figures) => figures.transactionsPerSecond],
+  ['CPU, µs per transaction', (figures) => figures.cpuMicrosPerTransaction],
+  ['the same, load generator', (figures) => figures.loadCpuMicrosPerTransaction],
+  ['confirmed, p50, ms', (figures) => figures.p50Ms],
+  ['confirmed, p99, ms', (figures) => figures.p99Ms],
+];
+
+export const describeComparison = (report: Report): Text => ({
+  lines: describeRun(report),
+  table: compareServices(rows, report.results),
+});

@@ -2,7 +2,6 @@
 import { Option } from 'commander';
 import type { Provider } from '../cli/network/home.ts';
 import { durabilityOption, integerParser, providerOption } from '../cli/terminal/output.ts';
-import { fabricOption } from './fabric/options.ts';
 
 export type BenchOptions = {
   readonly size?: number;
@@ -20,6 +19,7 @@ export type BenchOptions = {
   readonly overload?: number;
   readonly orderers: number;
   readonly idle?: true;
+  readonly channels?: number;
   readonly fabric?: true;
   readonly compare?: string;
   readonly compareEtcd?: string;
@@ -34,6 +34,9 @@ const positiveInteger = integerParser(1, 1_000_000);
 const durationSeconds = integerParser(1, 24 * 3600);
 
 const faultOptions = ['killPrimary', 'stopPrimary', 'overload', 'idle'];
+const loadOptions = ['perRequest', 'connections', 'rate', 'oneInFlight'];
+const networkOptions = ['writers', 'durability', 'provider', 'orderers'];
+const otherServices = ['compareEtcd', 'compareZookeeper'];
 
 export const benchOptions: readonly Option[] = [
   new Option('--size <bytes>', 'size of one envelope (default: 300; 1300 with --fabric)').argParser(
@@ -90,6 +93,10 @@ export const benchOptions: readonly Option[] = [
     'stopPrimary',
     'overload',
   ]),
+  new Option(
+    '--channels <number>',
+    'with --idle or --fabric: add this many channels, and measure the cost of each and a restart (default: 4 with --fabric)',
+  ).argParser(integerParser(1, 1000)),
   new Option('--orderers <number>', 'number of orderers')
     .argParser(integerParser(4, 16))
     .default(4),
@@ -114,11 +121,13 @@ export const benchOptions: readonly Option[] = [
   new Option('--profile', 'print on what the orderers spend their CPU time, by stage').conflicts([
     ...faultOptions,
     'compare',
-    'compareEtcd',
-    'compareZookeeper',
+    ...otherServices,
     'rounds',
   ]),
   new Option('--keep', 'keep the network after the measurement'),
   new Option('--json', 'print JSON'),
-  fabricOption,
+  new Option(
+    '--fabric',
+    'measure the executable `orderer` with signed transactions of Hyperledger Fabric: many on a stream, a stream for each, one at a time; and idle channels',
+  ).conflicts([...faultOptions, ...loadOptions, ...networkOptions, ...otherServices, 'profile']),
 ];

@@ -2,139 +2,164 @@
  * `verbatim bench coordination`: measures a gateway with its orderers, and ZooKeeper in turns with
  * it under the same loads.
  */
-import { loadavg } from 'node:os';
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { Failure } from '../../cli/terminal/failure.ts';
-import { exampleHelp, integerParser, printJson, printTable } from '../../cli/terminal/output.ts';
-import { clearProgress, showProgress } from '../harness/progress.ts';
-import { measureRounds } from '../harness/rounds.ts';
+import { integerParser } from '../../cli/terminal/output.ts';
+import { figuresOf, type LoadFigures, measurePlans, type Timing } from '../harness/measure.ts';
+import {
+  compareServices,
+  type Line,
+  type Row,
+  showProgress,
+  type Text,
+} from '../harness/report.ts';
+import { measureInTurns } from '../harness/rounds.ts';
+import { givenOptions, subcommand } from '../harness/subcommand.ts';
 import { warnIfInMemory } from '../harness/temporary-home.ts';
-import { describeMachine } from '../harness/usage.ts';
-import type { RunTiming } from '../runs.ts';
 import { nodeData } from './frames.ts';
-import { measureHandOver } from './hand-over.ts';
+import { type CoordinationService, startWithGateway } from './gateways.ts';
+import { holderTimeoutMs, measureHandOver } from './hand-over.ts';
 import { measureTree } from './large-tree.ts';
-import { type LoadFigures, type LoadName, loadNames, measureLoad } from './loads.ts';
+import { type LoadName, loadNames, loads, planLoad } from './loads.ts';
 import { measureLoneWrites } from './lone-writes.ts';
-import {
-  type CoordinationReport,
-  createServiceReport,
-  formatHeading,
-  type Round,
-  reportRows,
-  type ServiceReport,
-} from './report.ts';
-import {
-  type CoordinationService,
-  heapMebibytesFor,
-  verbatimService,
-  zooKeeperService,
-} from './services.ts';
-import { findZooKeeper } from './zookeeper.ts';
+import { findZooKeeper, startZooKeeper } from './zookeeper.ts';
 
-type CoordinationOptions = {
+type Options = {
   readonly compareZookeeper?: string;
   readonly duration: number;
   readonly warmup: number;
   readonly rounds: number;
   readonly nodes: number;
-  readonly json?: true;
 };
 
-async function benchCoordination(options: CoordinationOptions): Promise<void> {
-  const { compareZookeeper, duration: seconds, warmup: warmupSeconds, rounds, nodes } = options;
-  const [load = 0] = loadavg();
-  const services = [verbatimService];
-  if (compareZookeeper !== undefined)
-    services.push(zooKeeperService(await findZooKeeper('--compare-zookeeper', compareZookeeper)));
+/** `nodes`: the size of the tree that the service must be able to hold. */
+type Service = { readonly name: string; start(nodes: number): Promise<CoordinationService> };
+
+/**
+ * The limit of ZooKeeper's heap: the default of Apache's distribution, or 1.5 KiB for each node if
+ * that is more. Without a limit, resident memory would depend on the memory of the machine.
+ */
+const heapMebibytesFor = (nodes: number): number => Math.max(1000, Math.ceil((1.5 * nodes) / 1024));
+
+async function measure({ compareZookeeper, duration, warmup, rounds, nodes }: Options) {
+  const timing = { warmupSeconds: warmup, seconds: duration };
+  const services: Service[] = [{ name: 'verbatim', start: startWithGateway }];
+  if (compareZookeeper !== undefined) {
+    const program = await findZooKeeper('--compare-zookeeper', compareZookeeper);
+    services.push({
+      name: `ZooKeeper ${program.version}`,
+      start: (size) =>
+        startZooKeeper(program, { servers: 3, heapMebibytesMax: heapMebibytesFor(size) }),
+    });
+  }
   warnIfInMemory();
-  const results = await measureInTurns(services, options).finally(clearProgress);
-  const report: CoordinationReport = {
-    machine: describeMachine(),
-    load,
-    dataBytes: nodeData.length,
+  const turns = await measureInTurns(services, rounds, async ({ name, start }) => {
+    const running = await start(0);
+    return measureRound(name, running, timing).finally(running.close);
+  });
+  const results = [];
+  for (const [index, { name, start }] of services.entries()) {
+    // New processes, because the heaps of the others have grown under the loads.
+    showProgress(`Starting ${name} for the large tree …`);
+    const running = await start(nodes);
+    results.push({
+      ...turns[index]!,
+      tree: await measureTree(running, nodes).finally(running.close),
+    });
+  }
+  const zooKeeperHeapMiB = services.length > 1 ? heapMebibytesFor(nodes) : undefined;
+  return { dataBytes: nodeData.length, ...timing, rounds, nodes, zooKeeperHeapMiB, results };
+}
+
+async function measureRound(service: string, running: CoordinationService, timing: Timing) {
+  const { ports, pids } = running;
+  const figures = {} as Record<LoadName, LoadFigures>;
+  for (const name of loadNames) {
+    const options = { ...timing, name: `${service}, ${name}`, pids };
+    figures[name] = figuresOf(await measurePlans(planLoad(name, ports), options));
+  }
+  showProgress(`${service}: one write alone, and lock hand-over …`);
+  const loneWrite = await measureLoneWrites(running, timing);
+  return { ...figures, loneWrite, handOver: await measureHandOver(ports) };
+}
+
+type Report = Awaited<ReturnType<typeof measure>>;
+type ServiceRow = Row<Report['results'][number]>;
+
+function loadRows(name: LoadName): ServiceRow[] {
+  const { operation, clients, outstanding } = loads[name];
+  const title = `${operation}/s, ${clients} clients with ${outstanding} outstanding`;
+  return [
+    [title, (report) => report[name].perSecond],
+    ['  CPU, µs per operation', (report) => report[name].cpuMicros],
+    ['  the same, load generator', (report) => report[name].loadCpuMicros],
+    ['  p50, ms', (report) => report[name].p50Ms],
+    ['  p99, ms', (report) => report[name].p99Ms],
+  ];
+}
+
+function describe(report: Report): Text {
+  const {
+    dataBytes,
     warmupSeconds,
     seconds,
     rounds,
     nodes,
-    ...(services.length > 1 && { zooKeeperHeapMiB: heapMebibytesFor(nodes) }),
+    zooKeeperHeapMiB: heap,
     results,
-  };
-  if (options.json) return printJson(report);
-  console.log(formatHeading(report));
-  printTable(reportRows(report));
+  } = report;
+  const source = results[0]?.tree.secondGateway?.hasSnapshot ? 'a snapshot' : 'block 0';
+  const rows: ServiceRow[] = [
+    ...loadNames.flatMap(loadRows),
+    ['one setData alone, p50, ms', ({ loneWrite }) => loneWrite.p50Ms],
+    ['  p99, ms', ({ loneWrite }) => loneWrite.p99Ms],
+    ['  one transaction at the orderers, p50, ms', ({ loneWrite }) => loneWrite.orderingP50Ms],
+    ['  at the fastest orderer, p50, ms', ({ loneWrite }) => loneWrite.fastestOrdererP50Ms],
+    ['  added to that of the orderers, ms', ({ loneWrite }) => loneWrite.addedP50Ms],
+    [`lock hand-over beyond ${holderTimeoutMs / 1000} s, p50, ms`, (each) => each.handOver.p50Ms],
+    ['  at most, ms', ({ handOver }) => handOver.maxMs],
+    [`${nodes.toLocaleString('en')} nodes, MiB of one process`, ({ tree }) => tree.residentMiB],
+    ['  MiB of all processes', ({ tree }) => tree.totalResidentMiB],
+    ['  created per second', ({ tree }) => tree.createdPerSecond],
+    [
+      `  start of a second gateway from ${source}, s`,
+      ({ tree }) => tree.secondGateway?.readySeconds,
+    ],
+    ['  MiB of that gateway', ({ tree }) => tree.secondGateway?.residentMiB],
+  ];
+  const timing = `${seconds} s of each load after ${warmupSeconds} s, rounds: ${rounds}`;
+  const lines: Line[] = [
+    ['run', 'coordination, 1 gateway, 4 orderers, writers listed, sync'],
+    ['load', `${dataBytes}-byte nodes, ${timing}`],
+  ];
+  if (heap)
+    lines.push(['ZooKeeper', `3 servers, with at most ${heap} MiB of heap for the large tree`]);
+  return { lines, table: compareServices(rows, results) };
 }
 
-async function measureInTurns(
-  services: readonly CoordinationService[],
-  { duration, warmup, rounds, nodes }: CoordinationOptions,
-): Promise<ServiceReport[]> {
-  const timing = { seconds: duration, warmupSeconds: warmup };
-  const turns = await measureRounds(services, rounds, (service, round) =>
-    measureRound(service, timing, `Round ${round} of ${rounds}`),
-  );
-  const reports: ServiceReport[] = [];
-  for (const { service, measured } of turns) {
-    // New processes, because the heaps of the others have grown under the loads.
-    showProgress(`Starting ${service.name} for the large tree …`);
-    const running = await service.start(nodes);
-    const tree = await measureTree(running, nodes).finally(running.close);
-    reports.push(createServiceReport(service.name, measured, tree));
-  }
-  return reports;
+/** Most options of the parent command `bench` have no meaning here. */
+function rejectOtherOptions({ parent, options }: Command): void {
+  const given = parent!.options.filter((option) => option.attributeName() in givenOptions(parent!));
+  const other = given.find((option) => !options.some(({ long }) => long === option.long));
+  if (other)
+    throw new Failure('usage', `${other.long} is not an option of \`bench coordination\`.`);
 }
 
-async function measureRound(
-  service: CoordinationService,
-  timing: RunTiming,
-  title: string,
-): Promise<Round> {
-  const showPhase = (phase: string): void => showProgress(`${title}, ${service.name}: ${phase} …`);
-  showPhase('starting');
-  const running = await service.start(0);
-  try {
-    const figures = {} as Record<LoadName, LoadFigures>;
-    for (const name of loadNames) {
-      showPhase(name);
-      figures[name] = await measureLoad(running, name, timing);
-    }
-    showPhase('one write alone');
-    const loneWrite = await measureLoneWrites(running, timing);
-    showPhase('lock hand-over');
-    return { ...figures, loneWrite, handOver: await measureHandOver(running) };
-  } finally {
-    await running.close();
-  }
-}
-
-/**
- * The parent command `bench` parses the options before the word `coordination`. Its defaults are
- * not those of this command, and most of its options have no meaning here.
- */
-function readOptions(command: Command): CoordinationOptions {
-  const parent = command.parent!;
-  for (const option of parent.options) {
-    const name = option.attributeName();
-    if (parent.getOptionValueSource(name) !== 'cli') continue;
-    if (!command.options.some(({ long }) => long === option.long))
-      throw new Failure('usage', `${option.long} is not an option of \`bench coordination\`.`);
-    if (command.getOptionValueSource(name) !== 'cli')
-      command.setOptionValue(name, parent.getOptionValue(name));
-  }
-  return command.opts();
-}
-
-const durationParser = integerParser(1, 3600);
-const warmupParser = integerParser(0, 3600);
-
-export const coordinationCommand = new Command('coordination')
-  .description('measure reads, writes, lock hand-over and memory of the coordination service')
+export const coordinationCommand = subcommand('coordination', {
+  description: 'measure reads, writes, lock hand-over and memory of the coordination service',
+  examples: [
+    'verbatim bench coordination --rounds 1 --nodes 100000',
+    'verbatim bench coordination --compare-zookeeper /usr/share/zookeeper/bin/zkServer.sh',
+  ],
+  measure,
+  describe,
+})
   .option(
     '--compare-zookeeper <path>',
     'measure three servers of this `zkServer.sh` in turns with the gateway and its orderers',
   )
-  .option('--duration <seconds>', 'length of the measurement of each load', durationParser, 5)
-  .option('--warmup <seconds>', 'length of each load before its measurement', warmupParser, 10)
+  .option('--duration <seconds>', 'length of each measurement', integerParser(1, 3600), 5)
+  .option('--warmup <seconds>', 'length of the load before each', integerParser(0, 3600), 10)
   .option('--rounds <number>', 'measure this often, and report medians', integerParser(1, 100), 3)
   .option(
     '--nodes <number>',
@@ -142,12 +167,4 @@ export const coordinationCommand = new Command('coordination')
     integerParser(1, 10_000_000),
     1_000_000,
   )
-  .option('--json', 'print JSON')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim bench coordination --rounds 1 --nodes 100000',
-      'verbatim bench coordination --compare-zookeeper /usr/share/zookeeper/bin/zkServer.sh',
-    ),
-  )
-  .action((_: CoordinationOptions, command: Command) => benchCoordination(readOptions(command)));
+  .hook('preAction', rejectOtherOptions);

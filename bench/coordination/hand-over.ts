@@ -1,13 +1,11 @@
 /** The time from the death of a lock's holder until the next client learns that the lock is free. */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { Failure } from '../../cli/terminal/failure.ts';
-import { createFlags } from '../../coordination/wire/protocol.ts';
-import { encodeCreate, encodeGetData, encodeSync } from './frames.ts';
-import type { RunningService } from './services.ts';
-import { SessionConnection } from './session-connection.ts';
 
-/** The time beyond the session timeout. */
-export type HandOverFigures = { readonly p50Ms: number; readonly maxMs: number };
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createFlags } from '../../coordination/wire/protocol.ts';
+import { medianOf } from '../harness/rounds.ts';
+import { waitUntil } from '../harness/servers.ts';
+import { encodeCreate, encodeGetData, encodeSync } from './frames.ts';
+import { SessionConnection } from './session-connection.ts';
 
 /** The least that both services grant by default. */
 export const holderTimeoutMs = 4000;
@@ -17,15 +15,15 @@ const holderCount = 9;
 const tickMs = 2000;
 const handOverMsMax = 60_000;
 
-export async function measureHandOver({ ports }: RunningService): Promise<HandOverFigures> {
+/** The figures are the time beyond the session timeout. */
+export async function measureHandOver(ports: readonly number[]) {
   const durationsMs = await Promise.all(
     Array.from({ length: holderCount }, async (_, index) => {
       await sleep((index * tickMs) / holderCount);
       return (await handOver(ports, index)) - holderTimeoutMs;
     }),
   );
-  durationsMs.sort((a, b) => a - b);
-  return { p50Ms: durationsMs[holderCount >> 1]!, maxMs: durationsMs.at(-1)! };
+  return { p50Ms: medianOf(durationsMs), maxMs: Math.max(...durationsMs) };
 }
 
 /** Returns the ms from the end of the holder's connection until the waiter's watch fires. */
@@ -40,18 +38,11 @@ async function handOver(ports: readonly number[], index: number): Promise<number
   await holder.request(encodeGetData(path));
   holder.destroy();
   const diedMs = performance.now();
-  await waitForEvent(waiter);
-  const durationMs = performance.now() - diedMs;
+  let durationMs = 0;
+  waiter.onEvent = () => {
+    durationMs = performance.now() - diedMs;
+  };
+  await waitUntil('A dead client still has its lock', () => durationMs > 0, handOverMsMax);
   await waiter.close();
   return durationMs;
-}
-
-function waitForEvent(waiter: SessionConnection): Promise<void> {
-  let timer: NodeJS.Timeout | undefined;
-  return new Promise<void>((resolve, reject) => {
-    waiter.onEvent = resolve;
-    waiter.onFailure = reject;
-    const failure = new Failure('timeout', 'A dead client has kept its lock.');
-    timer = setTimeout(() => reject(failure), handOverMsMax);
-  }).finally(() => clearTimeout(timer));
 }

@@ -3,27 +3,13 @@
 import { Failure } from '../../cli/terminal/failure.ts';
 import { JuteReader } from '../../coordination/wire/jute.ts';
 import { opcodes, readPartHeader } from '../../coordination/wire/protocol.ts';
-import { showProgress } from '../harness/progress.ts';
-import { residentBytes } from '../harness/usage.ts';
+import { showProgress } from '../harness/report.ts';
+import { medianOf } from '../harness/rounds.ts';
+import { residentBytes, startClock, sum } from '../harness/usage.ts';
+import type { BenchNetwork } from '../rest/network.ts';
 import { encodeCreates, encodeSync } from './frames.ts';
-import { startGateway, waitForSnapshots } from './gateways.ts';
-import type { RunningService } from './services.ts';
+import { type CoordinationService, startGateway, waitForSnapshots } from './gateways.ts';
 import { SessionConnection } from './session-connection.ts';
-
-export type TreeFigures = {
-  readonly createdPerSecond: number;
-  /** Resident memory of the gateway, or of the median server of ZooKeeper. */
-  readonly residentMiB: number;
-  /** Of all processes of the service together. Memory that orderers share counts for each. */
-  readonly totalResidentMiB: number;
-  readonly secondGateway?: {
-    /** From the start of its process. */
-    readonly readySeconds: number;
-    readonly residentMiB: number;
-    /** True if the first gateway had written a snapshot. It writes none for a short chain. */
-    readonly hasSnapshot: boolean;
-  };
-};
 
 /** They are created by one `multi`, together with their parent. */
 const nodesPerParent = 500;
@@ -31,32 +17,33 @@ const requestsInFlight = 4;
 
 const residentMiB = (pid: number): number => Math.round(residentBytes(pid) / 2 ** 20);
 
-export async function measureTree(service: RunningService, nodes: number): Promise<TreeFigures> {
-  const { ports, pids, treePids, network } = service;
+export async function measureTree({ ports, pids, orderers }: CoordinationService, nodes: number) {
   const connections = await Promise.all(ports.map((port) => SessionConnection.open(port)));
-  const startMs = performance.now();
+  const readClock = startClock([]);
   await createNodes(connections[0]!, nodes);
-  const createdPerSecond = Math.round((1000 * nodes) / (performance.now() - startMs));
+  const createdPerSecond = Math.round(nodes / readClock().seconds);
   for (const connection of connections) {
     await connection.request(encodeSync('/'));
     await connection.close();
   }
-  const hasSnapshot = network !== undefined && (await waitForSnapshots(network));
-  const sizesMiB = treePids.map(residentMiB).sort((a, b) => a - b);
-  const figures = {
+  // A gateway writes no snapshot for a short chain.
+  const hasSnapshot = orderers !== undefined && (await waitForSnapshots(orderers));
+  const sizesMiB = pids.map(residentMiB);
+  return {
     createdPerSecond,
-    residentMiB: sizesMiB[sizesMiB.length >> 1]!,
-    totalResidentMiB: pids.reduce((sum, pid) => sum + residentMiB(pid), 0),
+    /** Of the gateway, or of the median server of ZooKeeper. */
+    residentMiB: orderers ? sizesMiB.at(-1) : medianOf(sizesMiB),
+    /** Memory that orderers share counts for each of them. */
+    totalResidentMiB: sum(sizesMiB),
+    secondGateway: orderers && { ...(await measureSecondGateway(orderers)), hasSnapshot },
   };
-  if (network === undefined) return figures;
+}
+
+async function measureSecondGateway(orderers: BenchNetwork) {
   showProgress('Starting a second gateway …');
-  const gateway = await startGateway(network, 2);
-  const secondGateway = {
-    readySeconds: Number(gateway.readySeconds.toFixed(2)),
-    residentMiB: residentMiB(gateway.pid),
-    hasSnapshot,
-  };
-  return { ...figures, secondGateway };
+  const readClock = startClock([]);
+  const { pid } = await startGateway(orderers, 2);
+  return { readySeconds: readClock().seconds, residentMiB: residentMiB(pid) };
 }
 
 async function createNodes(connection: SessionConnection, nodes: number): Promise<void> {

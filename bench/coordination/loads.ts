@@ -2,12 +2,10 @@
  * Closed loops: each client has a session and a node, and sends a request for each reply. There is
  * no promise or other object for a request.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { Histogram } from '../harness/histogram.ts';
-import { cpuMicros, totalCpuMicros } from '../harness/usage.ts';
-import type { RunTiming } from '../runs.ts';
+
+import type { Load, Results } from '../harness/load.ts';
+import type { LoadPlans } from '../harness/load-processes.ts';
 import { encodeCreate, encodeGetData, encodeSetData } from './frames.ts';
-import type { RunningService } from './services.ts';
 import { SessionConnection } from './session-connection.ts';
 
 /** In the order in which they run. `outstanding`: requests in flight of each client. */
@@ -20,61 +18,47 @@ export const loads = {
 export type LoadName = keyof typeof loads;
 export const loadNames = Object.keys(loads) as LoadName[];
 
-export type LoadFigures = {
-  readonly perSecond: number;
-  /** CPU µs per operation of all processes of the service together. */
-  readonly cpuMicros: number;
-  readonly loadCpuMicros: number;
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-};
+type Plan = { readonly name: LoadName; readonly ports: readonly number[] };
 
-/** Shared by the clients of a load. */
-type LoadState = { latencies: Histogram; isStopping: boolean };
+export const planLoad = (name: LoadName, ports: readonly number[]): LoadPlans => ({
+  module: import.meta.url,
+  plans: [{ name, ports } satisfies Plan],
+});
 
-export async function measureLoad(
-  { ports, pids }: RunningService,
-  name: LoadName,
-  { warmupSeconds, seconds }: RunTiming,
-): Promise<LoadFigures> {
-  const { operation, clients: length, outstanding } = loads[name];
-  const clients = await Promise.all(
+export async function openLoad({ name, ports }: Plan, results: Results): Promise<Load> {
+  const { operation, clients: count, outstanding } = loads[name];
+  const encode = operation === 'getData' ? encodeGetData : encodeSetData;
+  const clients = await openClients(ports, count, name, encode);
+  const state = { results, isStopping: false };
+  let drained: Promise<unknown>;
+  return {
+    start() {
+      drained = Promise.all(clients.map((client) => sendRequests(client, outstanding, state)));
+    },
+    async stop() {
+      state.isStopping = true;
+      await drained;
+      await Promise.all(clients.map(({ connection }) => connection.close()));
+    },
+  };
+}
+
+type Client = { readonly connection: SessionConnection; readonly frame: Buffer };
+
+/** Opens sessions at the servers in turn. Each gets a new node, and a request for that node. */
+export function openClients(
+  ports: readonly number[],
+  length: number,
+  name: string,
+  encode: (path: string) => Buffer,
+): Promise<Client[]> {
+  return Promise.all(
     Array.from({ length }, async (_, index) => {
       const connection = await SessionConnection.open(ports[index % ports.length]!);
-      const path = `/${name}-${index}`;
-      await connection.request(encodeCreate(path));
-      const frame = operation === 'getData' ? encodeGetData(path) : encodeSetData(path);
-      return { connection, frame };
+      await connection.request(encodeCreate(`/${name}-${index}`));
+      return { connection, frame: encode(`/${name}-${index}`) };
     }),
   );
-  const state: LoadState = { latencies: new Histogram(), isStopping: false };
-  // Before the load stops, this can only reject.
-  const drained = Promise.all(
-    clients.map(({ connection, frame }) => sendRequests(connection, frame, outstanding, state)),
-  );
-  const takeSnapshot = async (afterSeconds: number) => {
-    await Promise.race([sleep(1000 * afterSeconds), drained]);
-    const { latencies } = state;
-    state.latencies = new Histogram();
-    const [cpu, loadCpu] = [totalCpuMicros(pids), cpuMicros(process.pid)];
-    return { latencies, ms: performance.now(), cpu, loadCpu };
-  };
-  const before = await takeSnapshot(warmupSeconds);
-  let after = await takeSnapshot(seconds);
-  // A cold service may need longer than a short measurement for its first reply.
-  while (after.latencies.count === 0) after = await takeSnapshot(seconds);
-  state.isStopping = true;
-  await drained;
-  await Promise.all(clients.map(({ connection }) => connection.close()));
-  const { latencies } = after;
-  const { count } = latencies;
-  return {
-    perSecond: (1000 * count) / (after.ms - before.ms),
-    cpuMicros: (after.cpu - before.cpu) / count,
-    loadCpuMicros: (after.loadCpu - before.loadCpu) / count,
-    p50Ms: latencies.percentile(0.5),
-    p99Ms: latencies.percentile(0.99),
-  };
 }
 
 /**
@@ -82,10 +66,9 @@ export async function measureLoad(
  * ring: replies come in order, and each frees the bytes of its request for the next one.
  */
 function sendRequests(
-  connection: SessionConnection,
-  frame: Buffer,
+  { connection, frame }: Client,
   outstanding: number,
-  state: LoadState,
+  state: { readonly results: Results; readonly isStopping: boolean },
 ): Promise<void> {
   const ring = Buffer.alloc(outstanding * frame.length, frame);
   const sentMs = new Float64Array(outstanding);
@@ -109,8 +92,9 @@ function sendRequests(
       }
       const nowMs = performance.now();
       const end = oldest + count;
+      state.results.transactions += count;
       for (let slot = oldest; slot < end; slot++)
-        state.latencies.record(nowMs - sentMs[slot % outstanding]!);
+        state.results.latencies.record(nowMs - sentMs[slot % outstanding]!);
       send(oldest, Math.min(end, outstanding), nowMs);
       if (end > outstanding) send(0, end - outstanding, nowMs);
       oldest = end % outstanding;

@@ -3,17 +3,15 @@
  * an orderer. Both are measured in short turns, so that they see the same speed of the machine and
  * the same compiled code.
  */
-import { readFileSync } from 'node:fs';
-import { apiPort, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
-import { signerFromPem } from '../../ledger/crypto/node.ts';
-import { serializedIdentity } from '../../ledger/envelope.ts';
+
+import { apiPort, type Network } from '../../cli/network/home.ts';
 import { Histogram } from '../harness/histogram.ts';
-import { EnvelopeGenerator } from '../rest/envelope-generator.ts';
+import type { Timing } from '../harness/measure.ts';
+import { clientEnvelopes } from '../rest/load.ts';
 import { createSubmissionSender, prepareSubmission } from '../rest/submissions.ts';
-import type { RunTiming } from '../runs.ts';
-import { encodeCreate, encodeSetData } from './frames.ts';
-import type { RunningService } from './services.ts';
-import { SessionConnection } from './session-connection.ts';
+import { encodeSetData } from './frames.ts';
+import type { CoordinationService } from './gateways.ts';
+import { openClients } from './loads.ts';
 
 export type LoneWriteFigures = {
   readonly p50Ms: number;
@@ -40,10 +38,17 @@ const sliceMs = 50;
 const envelopeBytes = 430;
 
 export async function measureLoneWrites(
-  { ports, network }: RunningService,
-  { warmupSeconds, seconds }: RunTiming,
+  { ports, orderers }: CoordinationService,
+  { warmupSeconds, seconds }: Timing,
 ): Promise<LoneWriteFigures> {
-  const clients = await Promise.all(ports.map(openClient));
+  const network = orderers?.network;
+  const clients = (await openClients(ports, ports.length, 'lone', encodeSetData)).map(
+    ({ connection, frame }): Writer => ({
+      latencies: new Histogram(),
+      write: () => connection.request(frame),
+      close: () => connection.close(),
+    }),
+  );
   const submitters = network?.orderers.map((id) => openSubmitter(network, id)) ?? [];
   const groups = [clients, submitters].filter((group) => group.length > 0);
   await writeInTurns(groups, warmupSeconds);
@@ -84,27 +89,8 @@ function combineLatencies(writers: readonly Writer[]): Histogram {
   return all;
 }
 
-async function openClient(port: number, index: number): Promise<Writer> {
-  const connection = await SessionConnection.open(port);
-  const path = `/lone-${index}`;
-  await connection.request(encodeCreate(path));
-  const frame = encodeSetData(path);
-  return {
-    latencies: new Histogram(),
-    write: () => connection.request(frame),
-    close: () => connection.close(),
-  };
-}
-
 function openSubmitter(network: Network, id: number): Writer {
-  const signer = signerFromPem(readFileSync(keyFile(network.home, 'client'), 'utf8'));
-  const envelopes = new EnvelopeGenerator({
-    channel: network.channel,
-    creator: serializedIdentity(clientMsp, signer.publicKeyPem),
-    size: envelopeBytes,
-    perList: 1,
-    signer,
-  });
+  const envelopes = clientEnvelopes(network, envelopeBytes);
   const request = prepareSubmission(envelopes.createList());
   const sender = createSubmissionSender([apiPort(network, id)]);
   return {

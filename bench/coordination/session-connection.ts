@@ -1,9 +1,9 @@
 /**
- * A client of ZooKeeper's protocol for the load of a bench. It does only what the bench needs,
- * because the load shares the cores with the servers: requests are prepared bytes, and only the
- * header of a reply is read. It does not reconnect, and any error ends it.
+ * A client of ZooKeeper's protocol for the load of a benchmark: requests are prepared bytes, and
+ * only the header of a reply is read. It does not reconnect, and any error ends it.
  */
-import { connect, type Socket } from 'node:net';
+
+import type { Socket } from 'node:net';
 import { Failure } from '../../cli/terminal/failure.ts';
 import {
   encodeConnectRequest,
@@ -11,10 +11,9 @@ import {
   passwordBytes,
 } from '../../coordination/wire/handshake.ts';
 import { codes, xids } from '../../coordination/wire/protocol.ts';
+import { openSocket } from '../harness/load.ts';
 import { encodeCloseSession, encodePing, xidOffset } from './frames.ts';
 
-/** Receives the data of all connections: each read is processed before the next one. */
-const readBuffer = Buffer.allocUnsafeSlow(1 << 18);
 const ping = encodePing();
 /** In a reply, from the beginning of its length. */
 const offsets = { xid: 4, code: 16, body: 20 } as const;
@@ -43,14 +42,8 @@ export class SessionConnection {
 
   private constructor(port: number, timeoutMs: number) {
     this.#port = port;
-    const callback = (length: number): boolean => {
-      this.#read(length);
-      return true;
-    };
-    const onread = { buffer: readBuffer, callback };
-    this.#socket = connect({ host: '127.0.0.1', port, noDelay: true, onread });
-    this.#socket.on('error', () => {}); // `close` follows
-    this.#socket.on('close', () => this.#fail('has ended a connection'));
+    const onClose = () => this.#fail('has ended a connection');
+    this.#socket = openSocket(port, (bytes) => this.#read(bytes), onClose);
     const pingIntervalMs = timeoutMs / 3;
     this.#pingTimer = setInterval(() => {
       this.#silenceMs += pingIntervalMs;
@@ -104,20 +97,18 @@ export class SessionConnection {
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
   }
 
-  #read(length: number): void {
+  #read(chunk: Buffer): void {
     this.#silenceMs = 0;
-    const partial = this.#partial;
-    const bytes = partial ? Buffer.concat([partial, readBuffer.subarray(0, length)]) : readBuffer;
-    const bytesEnd = length + (partial?.length ?? 0);
+    const bytes = this.#partial ? Buffer.concat([this.#partial, chunk]) : chunk;
     let start = 0;
     let count = 0;
-    while (start + 4 <= bytesEnd) {
+    while (start + 4 <= bytes.length) {
       const end = start + 4 + bytes.readUInt32BE(start);
-      if (end > bytesEnd) break;
+      if (end > bytes.length) break;
       if (this.#readFrame(bytes, start, end)) count++;
       start = end;
     }
-    this.#partial = start < bytesEnd ? Buffer.from(bytes.subarray(start, bytesEnd)) : undefined;
+    this.#partial = start < bytes.length ? Buffer.from(bytes.subarray(start)) : undefined;
     if (count > 0 && this.#failure === undefined) this.onReplies(count);
   }
 

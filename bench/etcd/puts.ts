@@ -1,4 +1,6 @@
 /** Puts of single keys to etcd, and their responses. */
+
+import { randomBytes } from 'node:crypto';
 import {
   encodeFrameHeader,
   frameFlags,
@@ -8,6 +10,14 @@ import {
 import { encodeHeaders } from '../../fabric/grpc/http2/headers.ts';
 import { messagePrefixBytes } from '../../fabric/grpc/http2/message-reader.ts';
 import { bytesField } from '../../ledger/protobuf.ts';
+import type { Load, Results } from '../harness/load.ts';
+import type { LoadPlans } from '../harness/load-processes.ts';
+import {
+  createRequestLoad,
+  createSchedules,
+  type LoadOptions,
+  type Schedule,
+} from '../harness/request-load.ts';
 import {
   defaultRetryDelayMs,
   type PreparedRequest,
@@ -19,6 +29,10 @@ import { UnaryConnection, type UnaryResult } from './unary-connection.ts';
 /** Largest key and value together: a put is one frame of HTTP/2. */
 export const putBytesMax = 16_000;
 
+const putFields = { key: 1, value: 2 };
+const keyBytes = 16;
+const numberBytes = 6;
+
 const headers = encodeHeaders({
   ':method': 'POST',
   ':scheme': 'http',
@@ -28,9 +42,31 @@ const headers = encodeHeaders({
   te: 'trailers',
 });
 
+export const planPuts = (options: LoadOptions, ports: readonly number[]): LoadPlans => ({
+  module: import.meta.url,
+  plans: createSchedules(options, ports),
+});
+
+/** Each put has a new key. Key and value together are as large as an envelope. */
+export function openLoad(plan: Schedule, results: Results): Load {
+  const firstKey = randomBytes(keyBytes);
+  const value = Buffer.alloc(plan.envelopeBytes - keyBytes, 'verbatim ');
+  const sender = createPutSender(plan.ports);
+  let nextNumber = 0;
+  return createRequestLoad(plan, results, {
+    create: () => preparePut(firstKey, value),
+    renew: ({ body }) => body.writeUIntBE(nextNumber++, keyBytes - numberBytes, numberBytes),
+    send: (request) => sender.sendUntilConfirmed(request),
+    stop: () => sender.stop(),
+  });
+}
+
 /** Prepares an etcdserverpb.PutRequest. Its body is the key, which may be changed. */
 export function preparePut(key: Uint8Array, value: Uint8Array): PreparedRequest {
-  const [keyField, valueField] = [bytesField(1, key), bytesField(2, value)];
+  const [keyField, valueField] = [
+    bytesField(putFields.key, key),
+    bytesField(putFields.value, value),
+  ];
   const messageBytes = keyField.length + valueField.length;
   const prefix = Buffer.alloc(messagePrefixBytes);
   prefix.writeUInt32BE(messageBytes, 1);

@@ -2,7 +2,8 @@
  * A gRPC client for one prepared call after another, without TLS. `node:http2` takes as much CPU for
  * a call as etcd itself, on the same cores.
  */
-import { connect, type Socket } from 'node:net';
+
+import type { Socket } from 'node:net';
 import {
   encodeFrameHeader,
   encodeNumber,
@@ -14,6 +15,7 @@ import {
 } from '../../fabric/grpc/http2/frames.ts';
 import { HeaderReader } from '../../fabric/grpc/http2/header-reader.ts';
 import { encodeSettings } from '../../fabric/grpc/http2/settings.ts';
+import { openSocket } from '../harness/load.ts';
 import type { Connection } from '../harness/request-sender.ts';
 
 /** `disconnected`: the connection ended before the call did. */
@@ -27,9 +29,6 @@ const connectionStart = Buffer.concat([
   encodeSettings([]),
   encodeNumber(frameTypes.windowUpdate, 0, windowBytes),
 ]);
-
-/** Receives the data of all connections. */
-const readBuffer = Buffer.allocUnsafeSlow(1 << 16);
 
 export class UnaryConnection implements Connection<UnaryResult> {
   readonly #socket: Socket;
@@ -46,15 +45,9 @@ export class UnaryConnection implements Connection<UnaryResult> {
   constructor(port: number, frameOffsets: readonly number[]) {
     this.#frameOffsets = frameOffsets;
     this.#frames.isOpen = true; // a server sends no preface
-    const callback = (length: number): boolean => {
-      this.#read(Buffer.from(readBuffer.subarray(0, length)));
-      return true;
-    };
-    const onread = { buffer: readBuffer, callback };
-    this.#socket = connect({ host: '127.0.0.1', port, noDelay: true, onread });
+    const onClose = () => this.#disconnect('the connection ended');
+    this.#socket = openSocket(port, (bytes) => this.#read(Buffer.from(bytes)), onClose);
     this.#socket.write(connectionStart);
-    this.#socket.on('error', () => {}); // `close` follows
-    this.#socket.on('close', () => this.#disconnect('the connection ended'));
   }
 
   get isOpen(): boolean {

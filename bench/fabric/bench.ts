@@ -1,146 +1,98 @@
 /**
  * `verbatim bench --fabric`: measures orderers as the peers and gateways of Hyperledger Fabric use
- * them, and compares them with those of another executable.
+ * them, and compares them with those of another executable. All executables get the same
+ * certificates, `orderer.yaml` and config blocks, and empty ledgers in each round.
  */
-
 import { rm } from 'node:fs/promises';
-import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { type FabricNetwork, ordererPort, ordererTlsRoot } from '../../cli/fabric/home.ts';
-import { printJson, printTable } from '../../cli/terminal/output.ts';
-import { clearProgress, showProgress } from '../harness/progress.ts';
-import { createTemporaryHome, type TemporaryHome } from '../harness/temporary-home.ts';
-import { describeMachine } from '../harness/usage.ts';
-import type { RunTiming } from '../runs.ts';
-import { type IdleFigures, measureIdleChannels } from './idle-channels.ts';
-import { LoadClient } from './load-client.ts';
-import type { LoadFigures } from './load-process.ts';
-import { type LoadKind, loadKinds } from './loads.ts';
-import { clientIdentity, createNetwork, readConfigBlock } from './network.ts';
-import { type OrdererProgram, Orderers, otherProgram, ownProgram } from './orderers.ts';
-import { createOrdererReport, type FabricReport, type Round, reportRows } from './report.ts';
+import { type ChannelHost, measureIdleChannels } from '../harness/idle.ts';
+import { type LoadProcesses, withLoad } from '../harness/load-processes.ts';
+import { figuresOf, type LoadFigures, measureLoad, type Timing } from '../harness/measure.ts';
+import { compareServices, type Row, type Text } from '../harness/report.ts';
+import { measureInTurns } from '../harness/rounds.ts';
+import { findExecutable } from '../harness/servers.ts';
+import { withHome } from '../harness/temporary-home.ts';
+import { type LoadKind, loadKinds, planBroadcasts } from './load.ts';
+import { createNetwork, hostOrderers } from './network.ts';
 
-export type FabricBenchOptions = {
+export type FabricOptions = {
   /** Size of one envelope in bytes. */
-  readonly size: number;
-  readonly duration: number;
-  readonly warmup: number;
+  readonly size?: number;
   readonly compare?: string;
-  readonly rounds: number;
+  readonly rounds?: number;
+  readonly channels?: number;
   readonly keep?: true;
-  readonly json?: true;
 };
 
-/** Transactions to sign in advance, for each second of all loads together. */
-const presignedPerSecond = 8_000;
-
-export async function benchFabric(options: FabricBenchOptions): Promise<void> {
-  const { compare, json, keep = false, rounds, size } = options;
-  const programs = [ownProgram, ...(compare === undefined ? [] : [otherProgram(compare)])];
-  const conditions = { machine: describeMachine(), load: loadavg()[0] ?? 0 };
-  const temporaryHome = await createTemporaryHome(keep);
-  const { home, cleanUp } = temporaryHome;
-  try {
-    const timing = { warmupSeconds: options.warmup, seconds: options.duration };
-    const measured = await measureInTurns(
-      await createNetwork(home),
-      programs,
-      timing,
-      options,
-      temporaryHome,
-    );
-    const results = programs.map(({ name }, index) => createOrdererReport(name, measured[index]!));
-    const report: FabricReport = { ...conditions, envelopeBytes: size, rounds, results };
-    clearProgress();
-    if (json) printJson(report);
-    else {
-      console.log(`${report.machine}, load average ${report.load} before the start`);
-      printTable(reportRows(report));
-    }
-  } finally {
-    clearProgress();
-    await cleanUp();
-  }
-  if (keep) console.error(`The certificates, ledgers and logs are in ${home}.`);
-}
-
-/** All rounds of each program. */
-async function measureInTurns(
-  network: FabricNetwork,
-  programs: readonly OrdererProgram[],
-  timing: RunTiming,
-  { size, rounds, keep }: FabricBenchOptions,
-  temporaryHome: TemporaryHome,
-): Promise<Round[][]> {
-  const presignedCount = presignedPerSecond * (timing.warmupSeconds + timing.seconds);
-  showProgress(`Signing ${presignedCount.toLocaleString('en')} envelopes …`);
-  const load = await LoadClient.open({
-    ...timing,
-    ...clientIdentity(network),
-    channel: network.channel,
-    size,
-    presignedCount,
-    ports: network.orderers.map((id) => ordererPort(network, id)),
-    tlsRootFile: ordererTlsRoot(network.home),
-  });
-  const measured: Round[][] = programs.map(() => []);
-  /** Measured in the first round only: they change little, and take minutes. */
-  const idleChannels: IdleFigures[] = [];
-  for (let round = 1; round <= rounds; round++) {
-    for (const [index, program] of programs.entries()) {
-      const folder = join(network.home, 'rounds', `${round}-${index + 1}`);
-      const figures = await measureRound(
-        network,
-        program,
-        folder,
-        load,
-        timing,
-        temporaryHome,
-        idleChannels[index],
-      );
-      idleChannels[index] ??= figures.idleChannel;
-      measured[index]!.push(figures);
+export async function measureFabric(options: FabricOptions, timing: Timing) {
+  // Several channels, because garbage collection changes the memory of a process by as much as one.
+  const { size = 1_300, compare, rounds = 1, channels = 4, keep = false } = options;
+  const programs: { name: string; executable?: string }[] = [{ name: 'verbatim' }];
+  if (compare !== undefined)
+    programs.push({ name: compare, executable: findExecutable('--compare', compare) });
+  return withHome(async (home) => {
+    const network = await createNetwork(home.path);
+    let starts = 0;
+    const withOrderers = async <T>(
+      executable: string | undefined,
+      use: (host: ChannelHost) => Promise<T>,
+    ) => {
+      const folder = join(home.path, 'rounds', String(++starts));
+      const host = hostOrderers(home, network, folder, executable);
+      const result = await host
+        .start()
+        .then(() => use(host))
+        .finally(host.stop);
       if (!keep) await rm(folder, { recursive: true });
+      return result;
+    };
+    // One load process for all rounds, because signing its transactions takes long.
+    const turns = await withLoad(planBroadcasts(network, size, timing), (load) =>
+      measureInTurns(programs, rounds, ({ name, executable }) =>
+        withOrderers(executable, (host) => measureLoads(load, name, host.pids(), timing)),
+      ),
+    );
+    const results = [];
+    // Idle channels are measured once: their cost changes little, and the measurement takes minutes.
+    for (const [index, figures] of turns.entries()) {
+      const measure = (host: ChannelHost) => measureIdleChannels(host, channels, timing);
+      const { idleChannel } = await withOrderers(programs[index]!.executable, measure);
+      results.push({ orderer: figures.service, ...figures, idleChannel });
     }
-  }
-  load.close();
-  return measured;
+    if (keep) console.error(`\nThe certificates, ledgers and logs are in ${home.path}.`);
+    return { envelopeBytes: size, rounds, channels, results };
+  }, keep);
 }
 
-/** Starts orderers for the loads, and then others for the idle channels unless these are known. */
-async function measureRound(
-  network: FabricNetwork,
-  program: OrdererProgram,
-  folder: string,
-  load: LoadClient,
-  timing: RunTiming,
-  temporaryHome: TemporaryHome,
-  knownIdleChannel: IdleFigures | undefined,
-): Promise<Round> {
-  const configBlock = readConfigBlock(network);
-  const withOrderers = async <T>(name: string, use: (orderers: Orderers) => Promise<T>) => {
-    showProgress(`${program.name}: starting orderers …`);
-    const orderers = Orderers.start(network, program, join(folder, name), temporaryHome);
-    try {
-      await orderers.join(network.channel, configBlock);
-      return await use(orderers);
-    } finally {
-      await orderers.stop();
-    }
-  };
-  const loads = await withOrderers('loads', async (orderers) => {
-    const figures: Partial<Record<LoadKind, LoadFigures>> = {};
-    for (const kind of loadKinds) {
-      showProgress(`${program.name}: measuring load "${kind}" …`);
-      const isNewChain = kind === loadKinds[0];
-      figures[kind] = await load.measure({ kind, pids: orderers.pids, isNewChain });
-    }
-    return figures as Record<LoadKind, LoadFigures>;
-  });
-  if (knownIdleChannel !== undefined) return { ...loads, idleChannel: knownIdleChannel };
-  const idleChannel = await withOrderers('idle', (orderers) => {
-    showProgress(`${program.name}: measuring idle channels …`);
-    return measureIdleChannels(orderers, configBlock, timing);
-  });
-  return { ...loads, idleChannel };
+async function measureLoads(
+  load: LoadProcesses,
+  name: string,
+  pids: readonly number[],
+  timing: Timing,
+) {
+  const figures = {} as Record<LoadKind, LoadFigures>;
+  for (const variant of loadKinds) {
+    const options = { ...timing, name: `${name}, ${variant}`, pids, variant };
+    figures[variant] = figuresOf(await measureLoad(load, options));
+  }
+  return figures;
+}
+
+type Report = Awaited<ReturnType<typeof measureFabric>>;
+
+export function describeFabric({ channels, results }: Report): Text {
+  const rows: readonly Row<Report['results'][number]>[] = [
+    ['many on a stream, tx/s', ({ stream }) => stream.perSecond],
+    ['  CPU, µs per tx', ({ stream }) => stream.cpuMicros],
+    ['a stream for each, to all orderers, tx/s', ({ gateway }) => gateway.perSecond],
+    ['  CPU, µs per tx', ({ gateway }) => gateway.cpuMicros],
+    ['a stream for each, to one orderer, tx/s', (report) => report['gateway-one'].perSecond],
+    ['  CPU, µs per tx', (report) => report['gateway-one'].cpuMicros],
+    ['one at a time, p50 until delivery, ms', ({ single }) => single.p50Ms],
+    ['  CPU, µs per tx', ({ single }) => single.cpuMicros],
+    ['an idle channel more, % of a core', ({ idleChannel }) => idleChannel.cpuPercent],
+    ['  memory, MiB', ({ idleChannel }) => idleChannel.mebibytes],
+    [`  restart with ${channels} more, s`, ({ idleChannel }) => idleChannel.restartSeconds],
+  ];
+  return { table: compareServices(rows, results) };
 }

@@ -33,7 +33,8 @@ export class Envelopes {
   /** Presigned envelopes as gRPC messages, back to back, and where each ends. */
   #messages = Buffer.alloc(0);
   #ends = new Float64Array(0);
-  #next = 0;
+  /** Number of transactions that were taken for this chain. */
+  taken = 0;
 
   /** Throws an Error if `size` is less than the minimum size of an envelope. */
   constructor({ channel, size, mspId, folder }: EnvelopeOptions) {
@@ -80,16 +81,16 @@ export class Envelopes {
 
   /** Begins again with the first one. For another chain. */
   restart(): void {
-    this.#next = 0;
+    this.taken = 0;
   }
 
   /** The next transactions, as consecutive gRPC messages. */
   take(count: number): Uint8Array {
-    const first = this.#next;
-    this.#next += count;
-    if (this.#next > this.#ends.length)
+    const first = this.taken;
+    this.taken += count;
+    if (this.taken > this.#ends.length)
       return Buffer.concat(Array.from({ length: count }, () => this.#createMessage()));
-    return this.#messages.subarray(this.#ends[first - 1] ?? 0, this.#ends[this.#next - 1]);
+    return this.#messages.subarray(this.#ends[first - 1] ?? 0, this.#ends[this.taken - 1]);
   }
 
   #createMessage(): Uint8Array {

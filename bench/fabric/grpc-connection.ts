@@ -2,17 +2,17 @@
  * A gRPC client for the load of a bench. It does only what the bench needs, because the load shares
  * the cores with the orderers: `@grpc/grpc-js` takes several times the CPU for each call.
  */
-import { type ClientHttp2Session, connect, constants } from 'node:http2';
 
-/** Flag and length before each message. */
-const prefixBytes = 5;
+import { type ClientHttp2Session, connect, constants } from 'node:http2';
+import { MessageReader, messagePrefixBytes } from '../../fabric/grpc/http2/message-reader.ts';
+
 const windowBytes = 16 << 20;
 
 export function encodeMessage(message: Uint8Array): Uint8Array {
-  const bytes = Buffer.allocUnsafe(prefixBytes + message.length);
+  const bytes = Buffer.allocUnsafe(messagePrefixBytes + message.length);
   bytes[0] = 0;
   bytes.writeUInt32BE(message.length, 1);
-  bytes.set(message, prefixBytes);
+  bytes.set(message, messagePrefixBytes);
   return bytes;
 }
 
@@ -22,10 +22,8 @@ export type GrpcCall = {
   cancel(): void;
 };
 
-export type GrpcCallbacks = {
-  readonly onMessage: (message: Uint8Array) => void;
-  /** The call ended without `cancel` or `close`. */
-  readonly onEnd: (reason: string) => void;
+const throwError = (reason: string): never => {
+  throw new Error(reason);
 };
 
 export class GrpcConnection {
@@ -42,8 +40,12 @@ export class GrpcConnection {
     this.#session.on('error', () => {}); // each call reports it
   }
 
-  /** Calls a method of `orderer.AtomicBroadcast`. */
-  call(method: 'Broadcast' | 'Deliver', { onMessage, onEnd }: GrpcCallbacks): GrpcCall {
+  /** Calls a method of `orderer.AtomicBroadcast`. `onEnd`: it ended without `cancel` or `close`. */
+  call(
+    method: 'Broadcast' | 'Deliver',
+    onMessage: (message: Uint8Array) => void,
+    onEnd: (reason: string) => void = throwError,
+  ): GrpcCall {
     const stream = this.#session.request({
       ':method': 'POST',
       ':path': `/orderer.AtomicBroadcast/${method}`,
@@ -58,12 +60,13 @@ export class GrpcConnection {
     };
     stream.on('response', readStatus);
     stream.on('trailers', readStatus);
-    stream.on('data', createMessageReader(onMessage));
+    const reader = new MessageReader(Number.POSITIVE_INFINITY);
+    stream.on('data', (bytes: Buffer) => reader.read(bytes, onMessage));
     stream.on('error', (error) => {
       reason = error.message;
     });
     stream.on('close', () => {
-      if (!isCancelled && !this.#isClosed) onEnd(reason);
+      if (!isCancelled && !this.#isClosed) onEnd(`${method} ended: ${reason}`);
     });
     return {
       write: (messages) => void stream.write(messages),
@@ -78,29 +81,4 @@ export class GrpcConnection {
     this.#isClosed = true;
     this.#session.destroy();
   }
-}
-
-/** Returns a function that takes the bytes of a stream, and calls back with each message. */
-export function createMessageReader(
-  onMessage: (message: Uint8Array) => void,
-): (chunk: Buffer) => void {
-  let chunks: Buffer[] = [];
-  let length = 0;
-  let lengthNeeded = prefixBytes;
-  return (chunk) => {
-    chunks.push(chunk);
-    length += chunk.length;
-    if (length < lengthNeeded) return;
-    const bytes = chunks.length === 1 ? chunk : Buffer.concat(chunks, length);
-    let at = 0;
-    for (;;) {
-      const hasPrefix = length - at >= prefixBytes;
-      lengthNeeded = prefixBytes + (hasPrefix ? bytes.readUInt32BE(at + 1) : 0);
-      if (length - at < lengthNeeded) break;
-      onMessage(bytes.subarray(at + prefixBytes, at + lengthNeeded));
-      at += lengthNeeded;
-    }
-    chunks = at < length ? [bytes.subarray(at)] : [];
-    length -= at;
-  };
 }

@@ -1,45 +1,44 @@
-/**
- * The files that all executables in a bench share: certificates, `orderer.yaml` and config blocks in
- * Fabric's formats.
- */
-
+/** The Fabric network of a benchmark, with our orderers or those of another executable `orderer`. */
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createFabricNetwork } from '../../cli/fabric/create-network.ts';
 import {
   blockFile,
   certificatesFolder,
   type FabricNetwork,
+  ordererFolder,
   peerOrganisation,
 } from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
-import { portsOf } from '../../cli/fabric/orderers.ts';
+import { ordererProgram, portsOf, superviseFabric } from '../../cli/fabric/orderers.ts';
 import { identityFolder } from '../../cli/fabric/organisation.ts';
-import { idsUpTo } from '../../cli/machine/orderer-ids.ts';
+import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { Failure } from '../../cli/terminal/failure.ts';
-import { encodeBlock, parseBlock } from '../../ledger/block.ts';
+import { Supervisor } from '../../cli/supervisor/supervisor.ts';
+import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { encodePayload, parseHeaders } from '../../ledger/envelope.ts';
-import { bytesField, getBytes } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import type { ChannelHost } from '../harness/idle.ts';
+import { environmentWithout, requirePid } from '../harness/servers.ts';
+import type { TemporaryHome } from '../harness/temporary-home.ts';
 
-const ordererCount = 4;
+const orderers = [1, 2, 3, 4];
 const organisations = parseOrganisations(['Org1']);
 
 export async function createNetwork(home: string): Promise<FabricNetwork> {
-  const basePort = await findFreeBasePort(ordererCount, undefined, portsOf);
-  const orderers = idsUpTo(ordererCount);
-  const options = { channel: 'bench', basePort, orderers, peers: '3', organisations } as const;
-  return createFabricNetwork(home, options);
+  const basePort = await findFreeBasePort(orderers.length, undefined, portsOf);
+  return createFabricNetwork(home, {
+    channel: 'bench',
+    basePort,
+    orderers,
+    peers: '3',
+    organisations,
+  });
 }
 
 /** The client that signs the transactions: its organisation and its MSP folder. */
-export function clientIdentity({ home }: FabricNetwork): {
-  readonly mspId: string;
-  readonly folder: string;
-} {
+export function clientIdentity({ home }: FabricNetwork): { mspId: string; folder: string } {
   const [organisation] = organisations;
   if (organisation === undefined || !('domain' in organisation)) throw new Error('no organisation');
   const root = certificatesFolder(home);
@@ -47,19 +46,51 @@ export function clientIdentity({ home }: FabricNetwork): {
   return { mspId: organisation.mspId, folder: join(folder, 'msp') };
 }
 
-export const readConfigBlock = (network: FabricNetwork): Uint8Array =>
-  readFileSync(blockFile(network));
-
-/** The first block of another channel with the same config. */
-export function copyConfigBlock(configBlock: Uint8Array, channel: string): Uint8Array {
-  const block = parseBlock(configBlock);
-  const headers = parseHeaders(getBytes(block?.data[0] ?? new Uint8Array(), 1));
-  if (block === undefined || headers === undefined)
-    throw new Failure('configuration', 'The config block is malformed.');
-  const nonce = randomBytes(24);
-  const txId = toHex(nodeCrypto.sha256(nonce));
-  const payload = encodePayload({ ...headers, version: 1, channel, nonce, txId });
-  const envelope = bytesField(1, payload);
-  const header = { ...block.header, dataHash: nodeCrypto.sha256(envelope) };
-  return encodeBlock({ ...block, header, data: [envelope] });
+/** Orderers with empty ledgers in the new folder `parent`. Without `executable`, they are ours. */
+export function hostOrderers(
+  home: TemporaryHome,
+  network: FabricNetwork,
+  parent: string,
+  executable?: string,
+): ChannelHost {
+  const folder = (id: number): string => join(parent, `orderer${id}`);
+  for (const id of orderers) {
+    mkdirSync(folder(id), { recursive: true });
+    home.addPidFile(pidFileIn(folder(id)));
+    // Fabric's orderers look for the certificate of the admin server in the working folder.
+    symlinkSync(join(ordererFolder(network.home, id), 'tls'), join(folder(id), 'tls'));
+  }
+  const program = (id: number) => ({
+    args: executable === undefined ? [ordererProgram, 'start'] : ['start'],
+    environment: {
+      ...environmentWithout(/^ORDERER_/),
+      FABRIC_CFG_PATH: ordererFolder(network.home, id),
+      ORDERER_FILELEDGER_LOCATION: join(folder(id), 'ledger'),
+    },
+  });
+  // A supervisor watches and joins one channel.
+  const supervise = (channel: string) =>
+    new Supervisor({
+      ...superviseFabric({ ...network, channel }).network,
+      folder,
+      program,
+      allReadyTimeoutMs: Infinity,
+    });
+  const launch = { detached: false, executable };
+  const supervisors = [supervise(network.channel)];
+  return {
+    pids: () => orderers.map((id) => requirePid(`Orderer ${id}`, folder(id))),
+    async start() {
+      await supervisors[0]!.launch(orderers, launch);
+      for (const supervisor of supervisors) await supervisor.waitUntilReady();
+    },
+    stop: () => supervisors[0]!.stop(),
+    addChannel(channel) {
+      const { bytes } = fabricConfigOfBlock(nodeCrypto, readFileSync(blockFile(network)));
+      const first = { channel, timestampMs: Date.now(), nonce: randomBytes(24) };
+      writeFileSync(blockFile({ ...network, channel }), encodeFirstBlock(first, bytes, 1));
+      supervisors.push(supervise(channel));
+      return supervisors.at(-1)!.waitUntilReady();
+    },
+  };
 }

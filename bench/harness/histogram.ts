@@ -20,11 +20,13 @@ function microsOf(bucket: number): number {
   return (bucket - shift * bucketsPerDoubling + 1) * 2 ** shift - 1;
 }
 
+type Summary = Readonly<Record<'p50' | 'p99' | 'max', number>>;
+
+export const describeSummary = ({ p50, p99, max }: Summary): string =>
+  `p50 ${p50} ms, p99 ${p99} ms, at most ${max} ms`;
+
 export class Histogram {
-  /**
-   * Number of durations by bucket. Can be sent to another process to create an equal histogram
-   * there.
-   */
+  /** Number of durations by bucket. */
   readonly counts: Float64Array<ArrayBufferLike>;
 
   constructor(counts: Float64Array = new Float64Array(bucketCount)) {
@@ -39,7 +41,8 @@ export class Histogram {
     this.#add(Math.round(ms * 1000), 1);
   }
 
-  add(other: Histogram): void {
+  /** `other` may be a copy from another process. */
+  add(other: Pick<Histogram, 'counts'>): void {
     for (const [bucket, count] of other.counts.entries()) this.counts[bucket]! += count;
   }
 
@@ -54,6 +57,10 @@ export class Histogram {
       return remaining <= 0;
     });
     return bucket < 0 ? 0 : microsOf(bucket) / 1000;
+  }
+
+  summary(): Summary {
+    return { p50: this.percentile(0.5), p99: this.percentile(0.99), max: this.percentile(1) };
   }
 
   /**

@@ -1,83 +1,45 @@
-/** Starts and controls the load processes of a bench. */
-import { type ChildProcess, fork } from 'node:child_process';
-import { join } from 'node:path';
-import { Failure } from '../../cli/terminal/failure.ts';
-import type { LoadPlan } from '../load-plans.ts';
-import type { CertifiedLists } from '../rest/envelope-generator.ts';
-import { Histogram } from './histogram.ts';
-import type { LoadCommand, LoadResults } from './load-generator.ts';
+/** Starts and controls the load processes of a benchmark. */
+import { Child } from './child.ts';
+import { Results } from './load.ts';
+import type { LoadGenerator } from './load-generator.ts';
 
-/** `LoadResults` of all processes together. */
-export type CombinedResults = Record<'transactions' | 'rejected', number> &
-  Record<'latencies' | 'lastAttempts', Histogram>;
+export type LoadPlans = {
+  /** The URL of a `LoadModule`. */
+  readonly module: string;
+  /** One for each process. */
+  readonly plans: readonly unknown[];
+};
 
-export class LoadProcesses {
-  readonly #children: readonly ChildProcess[];
+export type LoadProcesses = {
+  readonly pids: readonly number[];
+  start(variant?: unknown): Promise<unknown>;
+  /** The results of all processes since the last call. */
+  take(): Promise<Results>;
+  /** Returns what `Load.stop` returned in each process. */
+  stop(): Promise<unknown[]>;
+};
 
-  private constructor(children: readonly ChildProcess[]) {
-    this.#children = children;
-  }
-
-  /** Starts a process for each plan. Resolves when all have signed their envelopes. */
-  static async open(plans: readonly LoadPlan[]): Promise<LoadProcesses> {
-    const program = join(import.meta.dirname, 'load-generator.js');
-    const children = plans.map((plan) =>
-      fork(program, [JSON.stringify(plan)], { serialization: 'advanced' }),
-    );
-    // Ignore errors of `send`: the process has exited then, which `nextMessage` reports.
-    for (const child of children) child.on('error', () => {});
-    await Promise.all(children.map(nextMessage));
-    return new LoadProcesses(children);
-  }
-
-  get pids(): number[] {
-    return this.#children.map(({ pid }) => pid ?? 0);
-  }
-
-  start(): void {
-    for (const child of this.#children) child.send('start' satisfies LoadCommand);
-  }
-
-  /** Results since the last call. */
-  async takeResults(): Promise<CombinedResults> {
-    const [latencies, lastAttempts] = [new Histogram(), new Histogram()];
-    let [transactions, rejected] = [0, 0];
-    for (const results of await this.#request<LoadResults>('take')) {
-      transactions += results.transactions;
-      rejected += results.rejected;
-      latencies.add(new Histogram(results.latencies));
-      lastAttempts.add(new Histogram(results.lastAttempts));
-    }
-    return { transactions, rejected, latencies, lastAttempts };
-  }
-
-  /** Stops the load, and returns the lists that orderers certified. */
-  async stop(): Promise<CertifiedLists[]> {
-    const stopped = await this.#request<CertifiedLists | 'stopped'>('stop');
-    for (const child of this.#children) child.disconnect();
-    return stopped.filter((lists) => lists !== 'stopped');
-  }
-
-  #request<T>(command: LoadCommand): Promise<T[]> {
-    return Promise.all(
-      this.#children.map((child) => {
-        const response = nextMessage<T>(child);
-        child.send(command);
-        return response;
-      }),
-    );
-  }
-}
-
-function nextMessage<T>(child: ChildProcess): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onExit = (): void =>
-      reject(new Failure('failed', 'A load process exited, so there is no report.'));
-    if (child.exitCode !== null) onExit();
-    child.once('exit', onExit);
-    child.once('message', (response) => {
-      child.off('exit', onExit);
-      resolve(response as T);
+/** Calls `use` when all processes have prepared their load, and ends them afterwards. */
+export async function withLoad<T>(
+  { module, plans }: LoadPlans,
+  use: (load: LoadProcesses) => Promise<T>,
+): Promise<T> {
+  const program = new URL('load-generator.js', import.meta.url);
+  const children = plans.map(() => new Child<LoadGenerator>(program));
+  try {
+    await Promise.all(children.map((child, i) => child.call('open', { module, plan: plans[i] })));
+    return await use({
+      pids: children.map(({ pid }) => pid),
+      start: (variant) => Promise.all(children.map((child) => child.call('start', variant))),
+      async take() {
+        const all = new Results();
+        for (const each of await Promise.all(children.map((child) => child.call('take'))))
+          all.add(each);
+        return all;
+      },
+      stop: () => Promise.all(children.map((child) => child.call('stop'))),
     });
-  });
+  } finally {
+    await Promise.all(children.map((child) => child.close()));
+  }
 }

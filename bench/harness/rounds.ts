@@ -1,33 +1,37 @@
-/** Measures services several times, and takes the medians of their figures. */
+/** Measures services in turns, because the speed of a machine changes from minute to minute. */
+import { showProgress } from './report.ts';
 
 /**
- * One service runs at a time. Every second round runs backwards, so that a steady change of the
- * machine's speed affects all services alike.
+ * Returns the medians and the rounds of each service. One service runs at a time. Every second round
+ * runs backwards, so that a steady change of the machine's speed affects all services alike.
  */
-export async function measureRounds<Service, Figures>(
+export async function measureInTurns<Service extends { readonly name: string }, Figures>(
   services: readonly Service[],
-  rounds: number,
-  measure: (service: Service, round: number) => Promise<Figures>,
-): Promise<{ readonly service: Service; readonly measured: Figures[] }[]> {
-  const results = services.map((service) => ({ service, measured: [] as Figures[] }));
-  for (let round = 1; round <= rounds; round++) {
-    for (const { service, measured } of round % 2 === 1 ? results : [...results].reverse())
-      measured.push(await measure(service, round));
+  roundCount: number,
+  measure: (service: Service) => Promise<Figures>,
+) {
+  const results = services.map((service) => ({ service, rounds: [] as Figures[] }));
+  for (let round = 1; round <= roundCount; round++) {
+    for (const { service, rounds } of round % 2 === 1 ? results : results.toReversed()) {
+      showProgress(`Round ${round} of ${roundCount}: starting ${service.name} …`);
+      rounds.push(await measure(service));
+    }
   }
-  return results;
+  return results.map(({ service, rounds }) => ({
+    service: service.name,
+    ...medianOf(rounds),
+    rounds,
+  }));
 }
 
-/** The median of each member. */
-export function mediansOf<T extends object>(figures: readonly T[]): T {
-  const names = Object.keys(figures[0] ?? {}) as (keyof T)[];
-  const entries = names.map((name) => [name, median(figures.map((each) => Number(each[name])))]);
-  return Object.fromEntries(entries);
-}
-
-/** To three significant digits: more would suggest a precision that the measurement does not have. */
-function median(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  const middle = (sorted.length - 1) / 2;
-  const value = (sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2;
-  return Number(value.toPrecision(3));
+/** The median of numbers. Of objects, it is an object with the median of each member. */
+export function medianOf<T>(values: readonly T[]): T {
+  if (typeof values[0] === 'number') {
+    const sorted = values.map(Number).sort((a, b) => a - b);
+    const middle = (sorted.length - 1) / 2;
+    return ((sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2) as T;
+  }
+  const names = Object.keys(values[0] ?? {}) as (keyof T)[];
+  const members = names.map((name) => [name, medianOf(values.map((each) => each[name]))]);
+  return Object.fromEntries(members);
 }

@@ -1,57 +1,99 @@
-/** Starts servers of other projects for a benchmark. */
-import { spawn } from 'node:child_process';
-import { accessSync, closeSync, constants, openSync, readFileSync, statSync } from 'node:fs';
+/** Finds and starts servers that are no orderers: those of etcd and ZooKeeper, and gateways. */
+import { execFile } from 'node:child_process';
+import { accessSync, constants, mkdirSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { logFileIn, pidFileIn } from '../../cli/machine/launch.ts';
-import { findRunningPid, writePidFile } from '../../cli/machine/processes.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import {
+  exitReasonIn,
+  type LaunchedProgram,
+  launchProgram,
+  pidFileIn,
+} from '../../cli/machine/launch.ts';
+import { findRunningPid } from '../../cli/machine/processes.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
+import type { TemporaryHome } from './temporary-home.ts';
+
+/** A service with empty storage, which is ready for clients. */
+export type RunningService = {
+  readonly ports: readonly number[];
+  /** Of all its processes. */
+  readonly pids: readonly number[];
+  /** Kills the processes and removes their data. */
+  close(): Promise<void>;
+};
+
+export type Program = { readonly file: string; readonly version: string };
+
+export type Server = Omit<LaunchedProgram, 'detached'> & { isReady(): Promise<boolean> };
+
+const versionTimeoutMs = 30_000;
+/** A gateway that loads millions of nodes takes minutes. */
+const waitTimeoutMs = 600_000;
 
 /** Returns the absolute path. Throws a Failure unless it is an executable file. */
 export function findExecutable(option: string, path: string): string {
-  const file = resolve(path);
+  const fail = (why: string) => new Failure('usage', `${option} ${path}: ${why}.`);
   try {
-    accessSync(file, constants.X_OK);
+    accessSync(path, constants.X_OK);
   } catch {
-    throw new Failure(
-      'usage',
-      `${option} ${path}: there is no such file, or it is not executable.`,
-    );
+    throw fail('there is no such file, or it is not executable');
   }
-  if (!statSync(file).isFile()) throw new Failure('usage', `${option} ${path}: this is no file.`);
-  return file;
+  if (!statSync(path).isFile()) throw fail('this is no file');
+  return resolve(path);
 }
 
-export type LaunchedExecutable = {
-  readonly name: string;
-  /** The program and its arguments. */
-  readonly command: readonly string[];
-  /** The working folder, which gets the log and the pid file. */
-  readonly folder: string;
-  readonly environment: NodeJS.ProcessEnv;
-};
-
-export function launchExecutable(launched: LaunchedExecutable): void {
-  const { name, command, folder, environment } = launched;
-  const log = openSync(logFileIn(folder), 'a', 0o600);
-  const [program = '', ...args] = command;
-  const child = spawn(program, args, {
-    cwd: folder,
-    env: environment,
-    stdio: ['ignore', log, log],
-  });
-  closeSync(log);
-  child.on('error', (error) => console.error(`${name} cannot be started: ${error.message}`));
-  if (child.pid !== undefined) writePidFile(pidFileIn(folder), child.pid);
+/** Runs the executable with `argument`. Throws a Failure unless `pattern` finds a version in its output. */
+export async function findProgram(
+  option: string,
+  path: string,
+  expected: { name: string; argument: string; pattern: RegExp; environment: NodeJS.ProcessEnv },
+): Promise<Program> {
+  const file = findExecutable(option, path);
+  const options = { timeout: versionTimeoutMs, env: expected.environment };
+  const output = await promisify(execFile)(file, [expected.argument], options).catch(() => {});
+  const [, version] = expected.pattern.exec(output?.stdout ?? '') ?? [];
+  if (version !== undefined) return { file, version };
+  throw new Failure('usage', `${option} ${path}: this is not ${expected.name}.`);
 }
 
-/** Returns the pid of a launched program. Throws a Failure with the end of its log if it has exited. */
+/** Resolves with their process IDs when all servers are ready. */
+export async function startServers(
+  home: TemporaryHome,
+  servers: readonly Server[],
+): Promise<number[]> {
+  for (const server of servers) {
+    mkdirSync(server.folder, { recursive: true });
+    home.addPidFile(pidFileIn(server.folder));
+    launchProgram({ ...server, detached: false });
+  }
+  const findPids = () => servers.map(({ name, folder }) => requirePid(name, folder));
+  for (const { name, isReady } of servers)
+    await waitUntil(`${name} is not ready`, () => findPids() && isReady());
+  return findPids();
+}
+
+/** The process of a launched program. Throws a Failure with the end of its log if it has exited. */
 export function requirePid(name: string, folder: string): number {
   const pid = findRunningPid(pidFileIn(folder));
   if (pid !== undefined) return pid;
-  const log = readFileSync(logFileIn(folder), 'utf8').trimEnd().split('\n').slice(-5);
-  throw new Failure('failed', `${name} has exited:\n${log.join('\n')}`);
+  throw new Failure('failed', `${name} has exited:\n${exitReasonIn(folder)}`);
 }
 
-/** The environment of this process without the variables that begin with `prefix`. */
-export const environmentWithout = (prefix: string): NodeJS.ProcessEnv =>
-  Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith(prefix)));
+/** Polls `isDone`. `problem` is the message of the Failure after the timeout. */
+export async function waitUntil(
+  problem: string,
+  isDone: () => boolean | Promise<boolean>,
+  timeoutMs = waitTimeoutMs,
+): Promise<void> {
+  const deadline = performance.now() + timeoutMs;
+  while (!(await isDone())) {
+    if (performance.now() > deadline)
+      throw new Failure('timeout', `${problem} after ${timeoutMs / 1000} s.`);
+    await sleep(20);
+  }
+}
+
+/** The environment of this process without the variables whose names match. */
+export const environmentWithout = (pattern: RegExp): NodeJS.ProcessEnv =>
+  Object.fromEntries(Object.entries(process.env).filter(([name]) => !pattern.test(name)));

@@ -1,4 +1,4 @@
-/** The temporary folder of a bench. A separate process removes it, even if this one is killed. */
+/** The temporary folder of a benchmark. A separate process removes it, even if this one is killed. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, statfsSync } from 'node:fs';
@@ -6,14 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 export type TemporaryHome = {
-  readonly home: string;
-  /**
-   * Makes `cleanUp` also kill the program with this pid file, which need not be Node. To be called
-   * before the program is started.
-   */
+  readonly path: string;
+  /** Makes `close` also kill the program that will have this pid file, which need not be Node. */
   addPidFile(file: string): void;
   /** Kills every process that uses the folder, and removes it unless it is to be kept. */
-  cleanUp(): Promise<void>;
+  close(): Promise<void>;
 };
 
 /** File system type of tmpfs in statfs(2). */
@@ -27,20 +24,36 @@ export function warnIfInMemory(): void {
   );
 }
 
-export async function createTemporaryHome(keep: boolean): Promise<TemporaryHome> {
-  const home = mkdtempSync(join(tmpdir(), 'verbatim-bench-'));
+/** Calls `start` with a new folder. If it throws, the folder is closed; otherwise the caller must. */
+export async function startInHome<T>(
+  start: (home: TemporaryHome) => Promise<T>,
+  keep = false,
+): Promise<T> {
+  const path = mkdtempSync(join(tmpdir(), 'verbatim-bench-'));
   const program = join(import.meta.dirname, 'cleanup.js');
-  const cleanupProcess = spawn(process.execPath, [program, home, keep ? 'keep' : 'remove'], {
+  const cleanup = spawn(process.execPath, [program, path, keep ? 'keep' : 'remove'], {
     // A session of its own, so that Ctrl-C does not end it.
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
-  await once(cleanupProcess, 'spawn');
-  const cleanupExit = once(cleanupProcess, 'exit');
-  const cleanUp = async (): Promise<void> => {
-    cleanupProcess.stdin.end();
-    await cleanupExit;
+  await once(cleanup, 'spawn');
+  const exited = once(cleanup, 'exit');
+  const close = async (): Promise<void> => {
+    cleanup.stdin.end();
+    await exited;
   };
-  const addPidFile = (file: string): void => void cleanupProcess.stdin.write(`${file}\n`);
-  return { home, addPidFile, cleanUp };
+  try {
+    return await start({
+      path,
+      addPidFile: (file) => void cleanup.stdin.write(`${file}\n`),
+      close,
+    });
+  } catch (error) {
+    await close();
+    throw error;
+  }
 }
+
+/** Calls `use` with a new folder, and closes the folder afterwards. */
+export const withHome = <T>(use: (home: TemporaryHome) => Promise<T>, keep = false): Promise<T> =>
+  startInHome((home) => use(home).finally(home.close), keep);

@@ -2,6 +2,7 @@
  * Creates a long chain quickly: signs blocks with the orderers' own keys and writes them to their
  * folders, with a stable checkpoint at the end. The orderers continue from there when they start.
  */
+
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { cp, open, readdir } from 'node:fs/promises';
@@ -20,15 +21,17 @@ import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, splitList } from '../../ledger/envelope.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { concat, empty, messageField } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import { toHex } from '../../ledger/text.ts';
+import type { BlockSignature } from '../../ledger/types.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ChannelState } from '../../orderer/blocks/channel-state.ts';
 import { signedBody } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { encodeRecord, recordKinds } from '../../orderer/consensus/pbft/wire/records.ts';
 import { openJournal } from '../../orderer/journal/disk-journal.ts';
-import { showProgress } from '../harness/progress.ts';
+import { formatCount, showProgress } from '../harness/report.ts';
 import { EnvelopeGenerator } from '../rest/envelope-generator.ts';
 
 const { sha256 } = nodeCrypto;
@@ -66,10 +69,18 @@ export async function writeLongChain(
   const signers = homes.map((home) => signerFromPem(readFileSync(join(home, 'key.pem'), 'utf8')));
   const [firstHome = '', ...otherHomes] = homes;
   const store = await openStore({ home: diskFolder(firstHome), crypto: nodeCrypto });
-  const sample: NewBlock[] = [];
+  const sign = (metadata: Uint8Array, header: Uint8Array) =>
+    signers.map((signer, i) => signBlock({ id: i + 1, signer }, randomBytes(24), metadata, header));
+  const sample: NewBlock[] = [genesis];
+  let bytes = 0;
+  store.append(genesis);
   await appendAll(
     store,
-    collectSample(generateBlocks({ config, genesis, signers }, shape), sample),
+    generateBlocks(genesis, { ...shape, channel: config.channel }, sign),
+    (block) => {
+      bytes += sizeOfBlock(block);
+      if (bytes <= sampleBytesMax) sample.push(block);
+    },
   );
   const { height, tip } = store;
   await store.close();
@@ -91,20 +102,15 @@ async function syncFiles(folder: string): Promise<void> {
   }
 }
 
-function* collectSample(blocks: Iterable<NewBlock>, sample: NewBlock[]): Generator<NewBlock> {
-  let bytes = 0;
-  for (const block of blocks) {
-    bytes += sizeOfBlock(block);
-    if (bytes <= sampleBytesMax) sample.push(block);
-    yield block;
-  }
-}
-
 export const sizeOfBlock = ({ parts }: NewBlock): number =>
   parts.reduce((sum, part) => sum + part.length, 0);
 
 /** Appends blocks, waits whenever the disk is behind, and returns when all are durable. */
-export async function appendAll(store: Store, blocks: Iterable<NewBlock>): Promise<void> {
+export async function appendAll(
+  store: Store,
+  blocks: Iterable<NewBlock>,
+  onBlock?: (block: NewBlock) => void,
+): Promise<void> {
   let onWritten = (): void => {};
   store.onDurable(() => onWritten());
   const waitForWrite = (): Promise<void> =>
@@ -113,59 +119,39 @@ export async function appendAll(store: Store, blocks: Iterable<NewBlock>): Promi
     });
   for (const block of blocks) {
     store.append(block);
+    onBlock?.(block);
     while (store.waitingBytes > pendingBytesMax) await waitForWrite();
   }
   while (store.durableHeight < store.height) await waitForWrite();
 }
 
-/** Block 0 and the new blocks after it. */
-function* generateBlocks(chain: Chain, shape: ChainShape): Generator<NewBlock> {
-  const { channel } = chain.config;
-  const { blocks, perBlock, envelopeBytes } = shape;
-  const creator = randomBytes(124);
-  const envelopes = new EnvelopeGenerator({
-    channel,
-    creator,
-    size: envelopeBytes,
-    perList: perBlock,
-  });
-  const list = envelopes.createList();
-  let previous = chain.genesis;
-  yield previous;
-  while (previous.number < blocks) {
-    envelopes.renewList(list);
-    previous = createNextBlock(previous, splitList(list) ?? [], chain.signers);
-    yield previous;
-    if (previous.number % 1_000 === 0) {
-      showProgress(`Creating block ${previous.number.toLocaleString('en')} …`);
-    }
+/** The blocks after `first`, up to the number `shape.blocks`. `sign` signs metadata and header. */
+export function* generateBlocks(
+  first: Pick<NewBlock, 'number' | 'headerHash'>,
+  { channel, blocks, perBlock, envelopeBytes }: ChainShape & { readonly channel: string },
+  sign: (metadata: Uint8Array, header: Uint8Array) => readonly BlockSignature[],
+): Generator<NewBlock> {
+  const options = { channel, creator: randomBytes(124), size: envelopeBytes, perList: perBlock };
+  const generator = new EnvelopeGenerator(options);
+  const list = generator.createList();
+  let previousHash = first.headerHash;
+  for (let number = first.number + 1; number <= blocks; number++) {
+    generator.renewList(list);
+    const envelopes = splitList(list) ?? [];
+    const data = concat(envelopes.map((envelope) => messageField(proto.BlockData.data, envelope)));
+    const header = { number, previousHash, dataHash: hashData(sha256, envelopes) };
+    const headerBytes = headerDer(header);
+    const metadata = metadataValue(0, consenterMetadata({ sequence: number, timeMs: Date.now() }));
+    const tail = encodeBlockSuffix(certificateMetadata(metadata, sign(metadata, headerBytes), 0));
+    previousHash = sha256(headerBytes);
+    yield {
+      number,
+      headerHash: previousHash,
+      parts: [encodeBlockPrefix(header, data.length), data, tail],
+      envelopeIds: concat(envelopes.map((envelope) => computeEnvelopeId(sha256, envelope))),
+    };
+    if (number % 1_000 === 0) showProgress(`Creating block ${formatCount(number)} …`);
   }
-}
-
-function createNextBlock(
-  previous: NewBlock,
-  envelopes: readonly Uint8Array[],
-  signers: readonly Signer[],
-): NewBlock {
-  const number = previous.number + 1;
-  const data = concat(envelopes.map((envelope) => messageField(1, envelope)));
-  const header = {
-    number,
-    previousHash: previous.headerHash,
-    dataHash: hashData(sha256, envelopes),
-  };
-  const headerBytes = headerDer(header);
-  const metadata = metadataValue(0, consenterMetadata({ sequence: number, timeMs: Date.now() }));
-  const signatures = signers.map((signer, replica) =>
-    signBlock({ id: replica + 1, signer }, randomBytes(24), metadata, headerBytes),
-  );
-  const tail = encodeBlockSuffix(certificateMetadata(metadata, signatures, 0));
-  return {
-    number,
-    headerHash: sha256(headerBytes),
-    parts: [encodeBlockPrefix(header, data.length), data, tail],
-    envelopeIds: concat(envelopes.map((envelope) => computeEnvelopeId(sha256, envelope))),
-  };
 }
 
 /** Writes a stable checkpoint at the end of the chain to the journals. */

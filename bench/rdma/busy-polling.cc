@@ -15,8 +15,8 @@
 #include <cstring>
 #include <vector>
 
-#include "../../../rdma-binding/native/rdma/descriptor.h"
-#include "../../../rdma-binding/native/rdma/provider.h"
+#include "../../rdma-binding/native/rdma/descriptor.h"
+#include "../../rdma-binding/native/rdma/provider.h"
 
 namespace {
 

@@ -10,15 +10,14 @@ import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import type { Receiver, Transport } from '../../orderer/transport/transport.ts';
-import { Histogram } from '../harness/histogram.ts';
+import { type Load, Results } from '../harness/load.ts';
 
 /**
  * `writes`: payload and proposals are written into rings, votes to the vote board, as the orderer
  * does. `messages`: each of them is a message in one queue. `reads`: payload stays at its origin
  * and is read by the others; the rest as in `writes`.
  */
-export const transferModes = ['writes', 'messages', 'reads'] as const;
-export type TransferMode = (typeof transferModes)[number];
+type TransferMode = 'writes' | 'messages' | 'reads';
 
 export type Plan = {
   readonly provider: Provider;
@@ -31,8 +30,6 @@ export type Plan = {
   readonly depth: number;
 };
 
-export type Report = { readonly decided: number; readonly p50: number };
-
 /**
  * Just long enough for the transport to offer it for an RDMA read. In the mode `messages` it is
  * sent in two halves.
@@ -44,8 +41,7 @@ const kinds = { batch: 1, proposal: 2, vote: 3 } as const;
 
 class Replica implements Receiver {
   readonly transport: Transport;
-  readonly times = new Histogram();
-  decided = 0;
+  readonly #results: Results;
   readonly #plan: Plan;
   readonly #n: number;
   readonly #quorum: number;
@@ -59,9 +55,11 @@ class Replica implements Receiver {
   #proposed = 0;
   #prepared = 0;
   #committed = 0;
+  #decided = 0;
   #lastDecidedAt = 0;
 
-  constructor(plan: Plan) {
+  constructor(plan: Plan, results: Results) {
+    this.#results = results;
     this.#plan = plan;
     this.#n = plan.addresses.length;
     this.#quorum = byzantineFaultModel(this.#n).quorum;
@@ -151,7 +149,7 @@ class Replica implements Receiver {
 
   #seal(): boolean {
     const next = this.#sealed + 1;
-    if (next > this.decided + this.#plan.depth) return false;
+    if (next > this.#decided + this.#plan.depth) return false;
     this.#sealed = next;
     if (next % this.#n !== this.#plan.self) return true;
     const bytes = withSequence(this.#batch, next);
@@ -212,15 +210,16 @@ class Replica implements Receiver {
    * slot is free.
    */
   #decide(): boolean {
-    const next = this.decided + 1;
+    const next = this.#decided + 1;
     const slot = next % window;
     const isDone = next <= this.#committed && this.#votes.every((votes) => votes[slot] === this.#n);
     if (!isDone) return false;
-    this.decided = next;
+    this.#decided = next;
     this.#batchHalves[slot] = 0;
     for (const votes of this.#votes) votes[slot] = 0;
     const now = performance.now();
-    this.times.record(now - this.#lastDecidedAt);
+    this.#results.transactions++;
+    this.#results.latencies.record(now - this.#lastDecidedAt);
     this.#lastDecidedAt = now;
     return true;
   }
@@ -238,20 +237,11 @@ function withSequence(bytes: Uint8Array, sequence: number): Uint8Array {
 const readSequence = (bytes: Uint8Array): number =>
   new DataView(bytes.buffer, bytes.byteOffset).getFloat64(0);
 
-let replica: Replica | undefined;
-process.on('disconnect', () => process.exit());
-process.on('message', async (command: Plan | 'go' | 'report') => {
-  if (typeof command === 'object') {
-    replica = new Replica(command);
-    await replica.transport.start(replica);
-    while (!replica.isConnected) await sleep(10);
-    await replica.warmUp();
-    process.send!('connected');
-  } else if (command === 'go') {
-    replica!.start();
-  } else {
-    const { decided, times } = replica!;
-    const report: Report = { decided, p50: times.percentile(0.5) };
-    process.send!(report);
-  }
-});
+export async function openLoad(plan: Plan, results: Results): Promise<Load> {
+  // All replicas decide each sequence, and the first one counts it.
+  const replica = new Replica(plan, plan.self === 0 ? results : new Results());
+  await replica.transport.start(replica);
+  while (!replica.isConnected) await sleep(10);
+  await replica.warmUp();
+  return { start: () => replica.start(), stop: async () => {} };
+}

@@ -2,15 +2,17 @@
  * Checks after a bench with faults that all orderers have the same valid chain, with every
  * certified transaction exactly once.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '../../api/client/client.ts';
+
 import { readChain } from '../../cli/client/block-source.ts';
 import { apiUrl, type Network, readGenesisFile } from '../../cli/network/home.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { toHex } from '../../ledger/text.ts';
 import { Auditor } from '../../ledger/verify/audit.ts';
+import { waitUntil } from '../harness/servers.ts';
+import { clientOf } from './network.ts';
 
 /** Maximum time until all orderers have the same height. */
 const convergenceTimeoutMs = 30_000;
@@ -26,7 +28,7 @@ export async function auditNetwork(
   certifiedIds: Iterable<string>,
 ): Promise<AuditResult> {
   const urls = network.orderers.map((id) => apiUrl(network, id));
-  const height = await waitForEqualHeights(urls.map((url) => new Client({ orderers: [url] })));
+  const height = await waitForEqualHeights(network);
   const genesis = readGenesisFile(network.home);
   const transactionIds = new Set<string>();
   const tips = await Promise.all(
@@ -47,21 +49,15 @@ export async function auditNetwork(
   return { blocks: height, transactions: transactionIds.size };
 }
 
-/** Waits until all orderers have the same number of blocks. */
-async function waitForEqualHeights(clients: readonly Client[]): Promise<number> {
-  const deadline = performance.now() + convergenceTimeoutMs;
-  for (;;) {
-    const chains = await Promise.all(clients.map((client) => client.chain()));
-    const heights = chains.map(({ height }) => Number(height));
-    if (heights.every((height) => height === heights[0])) return heights[0]!;
-    if (performance.now() > deadline) {
-      throw new Failure(
-        'timeout',
-        `The orderers did not reach the same height: ${heights.join(', ')}.`,
-      );
-    }
-    await sleep(50);
-  }
+async function waitForEqualHeights(network: Network): Promise<number> {
+  const clients = network.orderers.map((id) => clientOf(network, id));
+  let heights: string[] = [];
+  const areEqual = async (): Promise<boolean> => {
+    heights = await Promise.all(clients.map(async (client) => (await client.chain()).height));
+    return new Set(heights).size === 1;
+  };
+  await waitUntil('The orderers have different heights', areEqual, convergenceTimeoutMs);
+  return Number(heights[0]);
 }
 
 /**
@@ -81,14 +77,12 @@ async function auditChain(
     if (!isGenesis && transactionIds !== undefined) addTransactionIds(transactionIds, block);
     isGenesis = false;
   }
-  return Buffer.from(auditor.tip).toString('hex');
+  return toHex(auditor.tip);
 }
 
 function addTransactionIds(transactionIds: Set<string>, blockBytes: Uint8Array): void {
   for (const envelope of parseBlock(blockBytes)?.data ?? []) {
-    const transactionId = Buffer.from(computeEnvelopeId(nodeCrypto.sha256, envelope)).toString(
-      'hex',
-    );
+    const transactionId = toHex(computeEnvelopeId(nodeCrypto.sha256, envelope));
     if (transactionIds.has(transactionId))
       throw new Failure('unverified', `Transaction ${transactionId} occurs twice.`);
     transactionIds.add(transactionId);

@@ -1,9 +1,7 @@
-/**
- * An HTTP client for the load of a bench. It does only what the bench needs, because the load shares
- * the cores with the orderers: requests are prepared bytes, and little of a response is read.
- * `node:http` takes several times the CPU for each request.
- */
-import { connect, type Socket } from 'node:net';
+/** An HTTP client for the load of a benchmark: requests are prepared bytes, and little of a response is read. */
+
+import type { Socket } from 'node:net';
+import { openSocket } from '../harness/load.ts';
 import type { Connection, PreparedRequest } from '../harness/request-sender.ts';
 import { type HttpResponse, headerIn, ResponseReader } from './http-response.ts';
 
@@ -22,9 +20,6 @@ export function preparePost(path: string, type: string, body: Uint8Array): Prepa
   return { bytes, body: bytes.subarray(head.length) };
 }
 
-/** Receives the data of all connections: each read is processed before the next one. */
-const readBuffer = Buffer.allocUnsafeSlow(1 << 16);
-
 /** A connection to a port of this machine, for one request after another. */
 export class HttpConnection implements Connection<HttpResult> {
   readonly #socket: Socket;
@@ -32,14 +27,8 @@ export class HttpConnection implements Connection<HttpResult> {
   #onResult: ((result: HttpResult) => void) | undefined;
 
   constructor(port: number) {
-    const callback = (length: number): boolean => {
-      this.#read(readBuffer.subarray(0, length));
-      return true;
-    };
-    const onread = { buffer: readBuffer, callback };
-    this.#socket = connect({ host: '127.0.0.1', port, noDelay: true, onread });
-    this.#socket.on('error', () => {}); // `close` follows
-    this.#socket.on('close', () => this.#finish('disconnected'));
+    const onClose = () => this.#finish('disconnected');
+    this.#socket = openSocket(port, (bytes) => this.#read(bytes), onClose);
   }
 
   get isOpen(): boolean {

@@ -1,18 +1,19 @@
-/** The network that a bench measures: a new one in a temporary folder, on free ports. */
-
-import { join } from 'node:path';
+/** The REST network that a benchmark or a test uses: a new one in a temporary folder, on free ports. */
+import { Client } from '../../api/client/client.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { findRunningPid } from '../../cli/machine/processes.ts';
 import { initNetwork, type NetworkOptions } from '../../cli/network/create-network.ts';
-import { type Network, ordererHome } from '../../cli/network/home.ts';
+import { apiUrl, type Network, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
-import { Failure } from '../../cli/terminal/failure.ts';
-import { createTemporaryHome } from '../harness/temporary-home.ts';
-import { initOtherNetwork, type OtherBuild } from './other-build.ts';
-import type { Profiler } from './profile/profiler.ts';
+import type { LaunchOptions } from '../../cli/supervisor/supervisor.ts';
+import { requirePid } from '../harness/servers.ts';
+import { startInHome, type TemporaryHome } from '../harness/temporary-home.ts';
+import { type Build, initOtherNetwork } from './build.ts';
 
 export type BenchNetwork = {
   readonly network: Network;
+  readonly home: TemporaryHome;
+  /** Starts those of these orderers that are stopped, and resolves when all of them are ready. */
+  start(ids?: readonly number[]): Promise<void>;
   /** Stops the orderers and removes the folder, unless `keep` is set. */
   close(): Promise<void>;
 };
@@ -20,69 +21,62 @@ export type BenchNetwork = {
 export type BenchNetworkOptions = Pick<NetworkOptions, 'writers' | 'durability' | 'provider'> & {
   /** Default: 4. */
   readonly orderers?: number;
-  /** Keep the folder after the bench. */
-  readonly keep: boolean;
+  /** Keep the folder afterwards. */
+  readonly keep?: boolean;
   /** Default: this build. */
-  readonly build?: OtherBuild | undefined;
-  readonly profiler?: Profiler | undefined;
+  readonly build?: Build | undefined;
+  readonly launch?: LaunchOptions | undefined;
 };
 
 /** Creates the network and resolves when all orderers are ready. */
 export async function startBenchNetwork(options: BenchNetworkOptions): Promise<BenchNetwork> {
   const benchNetwork = await createBenchNetwork(options);
-  try {
-    const program = options.build?.ordererProgram;
-    await supervise(benchNetwork.network).launch(benchNetwork.network.orderers, {
-      detached: false,
-      ...(program !== undefined && { program }),
-      ...options.profiler?.launchOptions,
-    });
-    await supervise(benchNetwork.network).waitUntilReady();
-    return benchNetwork;
-  } catch (error) {
+  await benchNetwork.start().catch(async (error) => {
     await benchNetwork.close();
     throw error;
-  }
+  });
+  return benchNetwork;
 }
 
-/**
- * Creates the network without starting the orderers. A separate process removes everything, even if
- * this one is killed.
- */
-export async function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchNetwork> {
-  const { keep, build, orderers = 4, writers, durability, provider } = options;
-  const { home, cleanUp } = await createTemporaryHome(keep);
-  try {
+/** Creates the network without starting the orderers. */
+export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchNetwork> {
+  const { keep = false, build, orderers = 4, writers, durability, provider } = options;
+  const launch = { detached: false, ...options.launch, ...(build && { program: build.orderer }) };
+  return startInHome(async (home) => {
     const basePort = await findFreeBasePort(orderers);
-    const networkOptions = {
+    const settings = {
       channel: 'main',
       orderers,
-      basePort,
       writers,
       durability,
       ...(provider && { provider }),
     };
     const network = await (build === undefined
-      ? initNetwork(home, networkOptions)
-      : initOtherNetwork(build, home, networkOptions));
-    const close = async (): Promise<void> => {
-      if (keep) await supervise(network).stop();
-      await cleanUp();
+      ? initNetwork(home.path, { ...settings, basePort })
+      : initOtherNetwork(build, home.path, basePort, settings));
+    const supervisor = supervise(network);
+    return {
+      network,
+      home,
+      async start(ids) {
+        await supervisor.launch(ids, launch);
+        await supervisor.waitUntilReady(ids);
+      },
+      async close() {
+        if (keep) await supervisor.stop();
+        await home.close();
+      },
     };
-    return { network, close };
-  } catch (error) {
-    await cleanUp();
-    throw error;
-  }
+  }, keep);
 }
 
 /** Process IDs of all orderers. Throws a Failure if one has exited. */
-export function ordererPids({ network }: BenchNetwork): number[] {
-  return network.orderers.map((id) => {
-    const pid = findRunningPid(join(ordererHome(network.home, id), 'pid'));
-    if (pid === undefined) {
-      throw new Failure('failed', `Orderer ${id} has exited. Use --keep to keep its log.`);
-    }
-    return pid;
-  });
-}
+export const ordererPids = ({ network }: Pick<BenchNetwork, 'network'>): number[] =>
+  network.orderers.map((id) => requirePid(`Orderer ${id}`, ordererHome(network.home, id)));
+
+export const clientOf = (network: Network, id: number): Client =>
+  new Client({ orderers: [apiUrl(network, id)] });
+
+/** The answer of each orderer to `GET /v1/cluster`. */
+export const fetchClusters = (network: Network) =>
+  Promise.all(network.orderers.map((id) => clientOf(network, id).cluster()));

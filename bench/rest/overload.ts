@@ -1,55 +1,73 @@
-/**
- * Measures throughput and latency under more load than the orderers can order, compared with the
- * time before and after.
- */
-import { Client } from '../../api/client/client.ts';
-import { apiUrl, type Network } from '../../cli/network/home.ts';
-import type { LoadOptions, RunConditions } from '../conditions.ts';
-import { LoadProcesses } from '../harness/load-processes.ts';
-import { type Measurement, measureLoad, watchLoad } from '../harness/measure.ts';
-import { createLoadPlans } from '../load-plans.ts';
-import { createOverloadReport, type OverloadReport } from '../report.ts';
-import type { RunTiming } from '../runs.ts';
-import type { BenchNetwork } from './network.ts';
+/** `verbatim bench --overload`: more load than the orderers can order, and the time before and after. */
+import type { Network } from '../../cli/network/home.ts';
+import { type Measurement, measurePlans, type Timing } from '../harness/measure.ts';
+import { formatCount, type Text } from '../harness/report.ts';
+import type { LoadOptions } from '../harness/request-load.ts';
+import { type Conditions, describeRun } from './conditions.ts';
+import { planSubmissions } from './load.ts';
+import { fetchClusters, ordererPids } from './network.ts';
 
 /** Seconds of the measurements before and after the overload. */
 const baselineSeconds = 10;
 /** Seconds after the overload until the last measurement begins. */
 const recoverySeconds = 5;
 
-export async function runOverload(
-  benchNetwork: BenchNetwork,
-  conditions: RunConditions,
-  options: LoadOptions,
-  clientFactor: number,
-  { warmupSeconds, seconds }: RunTiming,
-): Promise<OverloadReport> {
-  const { network } = benchNetwork;
-  const measureNormalLoad = async (phase: string, warmupSeconds: number): Promise<Measurement> => {
-    const load = await LoadProcesses.open(createLoadPlans(network, conditions, options, 0));
-    load.start();
-    await watchLoad(load, warmupSeconds, phase);
-    return measureLoad(benchNetwork, load, baselineSeconds);
+/** `times`: the number of clients under overload, as a multiple of `connections`. */
+export async function measureOverload(
+  network: Network,
+  run: Conditions & LoadOptions,
+  timing: Timing,
+  times: number,
+) {
+  const pids = ordererPids({ network });
+  const measure = (name: string, factor: number, warmupSeconds: number, seconds: number) => {
+    const plans = planSubmissions(network, { ...run, connections: factor * run.connections });
+    return measurePlans(plans, { name, pids, warmupSeconds, seconds });
   };
-  const before = await measureNormalLoad('Warming up', warmupSeconds);
-  const viewBefore = await highestView(network);
-  const overloadOptions = { ...options, connections: clientFactor * options.connections };
-  const load = await LoadProcesses.open(createLoadPlans(network, conditions, overloadOptions, 0));
-  load.start();
-  const during = await measureLoad(benchNetwork, load, seconds, 'Overload');
-  const after = await measureNormalLoad('After the overload', recoverySeconds);
-  const viewChanges = (await highestView(network)) - viewBefore;
-  return createOverloadReport(
-    conditions,
-    options,
-    clientFactor,
-    { before, during, after },
-    viewChanges,
-  );
+  const highestView = async () =>
+    Math.max(...(await fetchClusters(network)).map(({ view }) => Number(view)));
+  const before = await measure('Before the overload', 1, timing.warmupSeconds, baselineSeconds);
+  const viewBefore = await highestView();
+  const during = await measure('Overload', times, 0, timing.seconds);
+  const after = await measure('After the overload', 1, recoverySeconds, baselineSeconds);
+  const viewChanges = (await highestView()) - viewBefore;
+  return { mode: 'overload', ...run, times, viewChanges, ...comparePhases(before, during, after) };
 }
 
-async function highestView(network: Network): Promise<number> {
-  const clients = network.orderers.map((id) => new Client({ orderers: [apiUrl(network, id)] }));
-  const clusters = await Promise.all(clients.map((client) => client.cluster()));
-  return Math.max(...clusters.map(({ view }) => Number(view)));
+export function comparePhases(before: Measurement, during: Measurement, after: Measurement) {
+  const qualityOf = ({ transactions, seconds, latencies, lastAttempts }: Measurement) => ({
+    transactionsPerSecond: Math.round(transactions / seconds),
+    /** From the last attempt to send a list until it was certified. */
+    p99Ms: lastAttempts.percentile(0.99),
+    /** The same, including the earlier attempts that were rejected. */
+    wholeP99Ms: latencies.percentile(0.99),
+  });
+  return {
+    offeredPerSecond: Math.round((during.transactions + during.rejected) / during.seconds),
+    before: qualityOf(before),
+    during: qualityOf(during),
+    after: qualityOf(after),
+    /** Of the largest orderer. */
+    rssMiB: during.residentBytes / 2 ** 20,
+  };
+}
+
+export function describeOverload(report: Awaited<ReturnType<typeof measureOverload>>): Text {
+  const { before, during, after, times, viewChanges } = report;
+  const describe = ({ transactionsPerSecond: rate, p99Ms }: typeof before): string => {
+    const percent = formatCount((100 * rate) / before.transactionsPerSecond);
+    return `${formatCount(rate)} tx/s, certified p99 ${formatCount(p99Ms)} ms: ${percent} %`;
+  };
+  const offered = formatCount(report.offeredPerSecond);
+  return {
+    lines: [
+      ...describeRun(report),
+      ['before', describe(before)],
+      ['overload', `${times} times as many clients, which offered ${offered} tx/s`],
+      ['', `${describe(during)}, ${viewChanges} view changes`],
+      ['', `including rejected attempts, p99 ${formatCount(during.wholeP99Ms)} ms`],
+      ['afterwards', describe(after)],
+      ['memory', `${report.rssMiB} MiB in the largest orderer`],
+    ],
+  };
 }

@@ -1,14 +1,11 @@
 import t, { type Test } from 'tap';
-import { comparisonRows } from '../../bench/comparison-report.ts';
-import { formatReport } from '../../bench/describe.ts';
 import { Histogram } from '../../bench/harness/histogram.ts';
-import { mediansOf } from '../../bench/harness/rounds.ts';
-import {
-  createFailoverReport,
-  createLoadReport,
-  createOverloadReport,
-} from '../../bench/report.ts';
+import { withLoad } from '../../bench/harness/load-processes.ts';
+import { compareServices, roundNumbers, type Text } from '../../bench/harness/report.ts';
+import { measureInTurns, medianOf } from '../../bench/harness/rounds.ts';
 import { EnvelopeGenerator, transactionIdsOf } from '../../bench/rest/envelope-generator.ts';
+import { comparePhases, describeOverload } from '../../bench/rest/overload.ts';
+import { createThroughputReport, describeThroughput } from '../../bench/rest/throughput.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
   computeEnvelopeId,
@@ -104,17 +101,11 @@ t.test('load: rejects an envelope size below the minimum', async (t) => {
   t.throws(() => new EnvelopeGenerator({ ...envelopeOptions(), size: 100 }), /at least \d+ bytes/);
 });
 
-const where = {
-  machine: 'a machine',
-  cores: 2,
-  load: 0.1,
-  orderers: 4,
-  writers: 'listed',
-  durability: 'sync',
-  provider: 'shm',
-} as const;
+const run = {
+  ...({ cores: 2, orderers: 4, writers: 'listed', durability: 'sync', provider: 'shm' } as const),
+  ...{ envelopeBytes: 300, perRequest: 500, connections: 32, rate: null },
+};
 const floor = { floorMicrosPerTransaction: 2, durableWriteMs: 0.2341, verifyMicros: 100 };
-const options = { envelopeBytes: 300, perRequest: 500, connections: 32, rate: null };
 const measured = {
   seconds: 10,
   transactions: 50_000,
@@ -129,8 +120,10 @@ const measured = {
   growthBytes: 100_000,
 };
 
+const textOf = ({ lines = [] }: Text): string => lines.map((line) => line.join(' ')).join('\n');
+
 t.test('report: CPU per transaction, relative to the hardware baseline', async (t) => {
-  const report = createLoadReport(where, options, floor, measured);
+  const report = roundNumbers(createThroughputReport(run, floor, measured));
   t.match(report, {
     mode: 'saturated',
     transactionsPerSecond: 5000,
@@ -145,93 +138,82 @@ t.test('report: CPU per transaction, relative to the hardware baseline', async (
     // Two cores verify 20,000 signatures per second, and two orderers verify each one.
     verificationShare: 0.5,
   });
-  t.match(formatReport(report), /5,000 tx\/s.*\n.*\nCPU +20 µs/);
+  t.match(textOf(describeThroughput(report)), /5,000 tx\/s.*\n.*\nCPU 20 µs/);
 });
 
 t.test('report: latencies are corrected for omission in a closed loop only', async (t) => {
-  const waiting = createLoadReport(where, options, floor, measured).latencyMs;
-  const offered = createLoadReport(where, { ...options, rate: 5000 }, floor, measured).latencyMs;
-  assertClose(t, waiting.p99, 990, 'closed loop');
-  assertClose(t, offered.p99, 10, 'open loop');
+  const p99Of = (rate: number | null) =>
+    createThroughputReport({ ...run, rate }, floor, measured).latencyMs.p99!;
+  assertClose(t, p99Of(null), 990, 'closed loop');
+  assertClose(t, p99Of(5000), 10, 'open loop');
 });
 
 t.test('report: shows the profile by stage, the most expensive first', async (t) => {
-  const stages = new Map([
-    ['blocks', 50_000],
-    ['HTTP and REST', 500_000],
-  ]);
+  const stages = new Map(Object.entries({ blocks: 50_000, 'HTTP and REST': 500_000 }));
   const profile = { stages, kernelMicros: 100_000 };
-  const report = createLoadReport(where, options, floor, { ...measured, profile });
+  const report = createThroughputReport(run, floor, { ...measured, profile });
   t.strictSame(report.profile, { stages: { 'HTTP and REST': 10, blocks: 1 }, kernel: 2 });
-  t.match(
-    formatReport(report),
-    /profile .*\n +10 {2}HTTP and REST\n +1 {2}blocks\n +2 {2}of all this/,
-  );
+  t.match(describeThroughput(report).table, [
+    { stage: 'HTTP and REST' },
+    { stage: 'blocks' },
+    { stage: /kernel/ },
+  ]);
 });
 
 t.test('report: fails if nothing was ordered', async (t) => {
   const nothing = { ...measured, transactions: 0 };
-  t.throws(() => createLoadReport(where, options, floor, nothing), /Nothing was ordered/);
+  t.throws(() => createThroughputReport(run, floor, nothing), /Nothing was ordered/);
 });
 
 t.test('report: failover times have median, p99 and maximum', async (t) => {
-  const durations = Array.from({ length: 30 }, (_, i) => 30 - i);
-  const report = createFailoverReport(where, options, 'stop', durations, {
-    blocks: 7,
-    transactions: 70,
-  });
-  t.match(report, { mode: 'stop-primary', times: 30, failoverMs: { p50: 15, p99: 30, max: 30 } });
-  t.match(
-    formatReport(report),
-    /p50 15 ms, p99 30 ms, at most 30 ms\n.*SIGSTOP of the primary, 30 times/,
-  );
+  const { p50, p99, max } = histogramOf(Array.from({ length: 30 }, (_, i) => 30 - i)).summary();
+  assertClose(t, p50, 15, 'p50');
+  assertClose(t, p99, 30, 'p99');
+  t.equal(max, p99);
 });
 
 t.test('report: overload is compared with normal load', async (t) => {
   const latencies = histogramOf([1000]);
   const during = { ...measured, transactions: 45_000, rejected: 400_000, latencies };
-  const report = createOverloadReport(
-    where,
-    options,
-    10,
-    { before: measured, during, after: measured },
-    0,
-  );
-  t.equal(report.offeredPerSecond, 44_500);
-  assertClose(t, report.during.p99Ms, 10, 'from the accepted attempt');
-  assertClose(t, report.during.wholeP99Ms, 1000, 'from the first attempt');
+  const phases = comparePhases(measured, during, measured);
+  t.equal(phases.offeredPerSecond, 44_500);
+  assertClose(t, phases.during.p99Ms, 10, 'from the accepted attempt');
+  assertClose(t, phases.during.wholeP99Ms, 1000, 'from the first attempt');
   t.match(
-    formatReport(report),
+    textOf(describeOverload({ mode: 'overload', ...run, times: 10, viewChanges: 0, ...phases })),
     /offered 44,500 tx\/s.*\n +4,500 tx\/s.*: 90 %, 0 view changes\n.*p99 1,\d+ ms\n.*100 %/,
   );
 });
 
 t.test('comparison: has a column for each service, and ratios to the others', async (t) => {
-  const resultOf = (service: string, value: number) => {
-    const figures = {
-      transactionsPerSecond: value,
-      cpuMicrosPerTransaction: 1e6 / value,
-      loadCpuMicrosPerTransaction: 20,
-      p50Ms: 0.1234,
-      p99Ms: 7,
-    };
-    return { service, ...figures, rounds: [figures] };
-  };
-  const results = [resultOf('verbatim', 30_000), resultOf('old', 4_000), resultOf('etcd', 60_000)];
-  const [rate, cpu] = comparisonRows({ results });
-  t.strictSame(rate, {
-    measured: 'transactions/s',
-    verbatim: '30,000',
-    old: '4,000',
-    'ratio to old': '7.5',
-    etcd: '60,000',
-    'ratio to etcd': '0.5',
-  });
-  t.match(cpu, { verbatim: '33.3', 'ratio to old': '0.13', 'ratio to etcd': '2' });
+  const rates = Object.entries({ verbatim: 30_000, old: 4_000, etcd: 60_000 });
+  const results = rates.map(([service, rate]) => ({ service, rate }));
+  const tableOf = (count: number) =>
+    compareServices([['rate', ({ rate }) => rate]], results.slice(0, count));
+  const own = { measured: 'rate', verbatim: '30,000' };
+  t.strictSame(tableOf(1), [own]);
+  t.strictSame(tableOf(2), [{ ...own, old: '4,000', ratio: '7.5' }]);
+  t.strictSame(tableOf(3), [
+    { ...own, old: '4,000', 'ratio to old': '7.5', etcd: '60,000', 'ratio to etcd': '0.5' },
+  ]);
 });
 
-t.test('comparison: reports the median of each figure', async (t) => {
-  const rounds = [5, 1, 3].map((value) => ({ rate: value, cpu: 10 - value }));
-  t.strictSame(mediansOf(rounds), { rate: 3, cpu: 7 });
-  t.strictSame(mediansOf(rounds.slice(0, 2)), { rate: 3, cpu: 7 });
+t.test('comparison: services take turns, and each figure is a median', async (t) => {
+  const order: string[] = [];
+  const [first] = await measureInTurns([{ name: 'a' }, { name: 'b' }], 3, async ({ name }) => {
+    return { load: { rate: order.push(name) } };
+  });
+  t.equal(order.join(''), 'abbaab');
+  const rounds = [1, 4, 5].map((rate) => ({ load: { rate } }));
+  t.strictSame(first, { service: 'a', load: { rate: 4 }, rounds });
+  t.equal(medianOf([5, 1]), 3);
+});
+
+t.test('load processes: an error in one of them is reported with its cause', async (t) => {
+  const source = 'export const openLoad = () => ({ start() { throw new Error("no server"); } })';
+  const plans = { module: `data:text/javascript,${source}`, plans: [{}] };
+  await t.rejects(
+    withLoad(plans, (load) => load.start()),
+    /failed: no server/,
+  );
 });

@@ -24,9 +24,6 @@ const round = {
 };
 const tree = { createdPerSecond: Number, residentMiB: Number, totalResidentMiB: Number };
 
-// The benches mostly wait for their phases to end, so they run at the same time.
-t.jobs = 2;
-
 t.test('bench coordination: measures a gateway, and ZooKeeper if it is installed', async (t) => {
   const tempFolder = await makeTempFolder(t);
   const comparison = skipReason() ? [] : ['--compare-zookeeper', zooKeeper];
@@ -44,19 +41,6 @@ t.test('bench coordination: measures a gateway, and ZooKeeper if it is installed
     tree: { secondGateway: { readySeconds: Number, residentMiB: Number, hasSnapshot: false } },
   });
   if (!skipReason()) t.match(results[1].service, /^ZooKeeper \d/);
-  t.strictSame(readdirSync(tempFolder), []);
-});
-
-t.test('bench --compare-zookeeper: measures it in turns', { skip: skipReason() }, async (t) => {
-  const tempFolder = await makeTempFolder(t);
-  const options = ['--connections', '4', '--warmup', '1', ...shortRun];
-  const args = ['bench', '--compare-zookeeper', zooKeeper, ...options];
-  const { code, stdout, stderr } = await verbatim(args, { TMPDIR: tempFolder });
-  t.equal(code, 0, stderr);
-  const { results, ...report } = JSON.parse(stdout);
-  t.match(report, { perRequest: 1, connections: 4 });
-  t.match(results, [{ service: 'verbatim' }, { service: /^ZooKeeper \d/ }]);
-  t.ok(results[1].transactionsPerSecond > 0 && results[1].cpuMicrosPerTransaction > 0);
   t.strictSame(readdirSync(tempFolder), []);
 });
 

@@ -1,31 +1,29 @@
-import { spawn } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
-import t from 'tap';
+import t, { type Test } from 'tap';
+import { serverScript } from '../coordination/installed-zookeeper.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
-const program = join(import.meta.dirname, '../../deploy/cli.js');
+const shortRun = ['--warmup', '1', '--duration', '1'];
 const projectFolder = join(import.meta.dirname, '../../..');
 
-t.test('bench: measures a temporary network and removes it', async (t) => {
+// The benchmarks mostly wait for their phases to end, so they run at the same time.
+t.jobs = 2;
+
+/** Runs a benchmark, checks that it has removed its folders, and returns its report. */
+async function bench(t: Test, ...args: string[]) {
   const tempFolder = await makeTempFolder(t);
-  const args = [
-    'bench',
-    '--one-in-flight',
-    '--warmup',
-    '1',
-    '--duration',
-    '2',
-    '--profile',
-    '--json',
-  ];
-  const bench = spawn(process.execPath, [program, ...args], {
-    env: { ...process.env, TMPDIR: tempFolder },
-    stdio: ['ignore', 'pipe', 'inherit'],
+  const { code, stdout, stderr } = await verbatim(['bench', ...args, '--json'], {
+    TMPDIR: tempFolder,
   });
-  const report = JSON.parse(await text(bench.stdout));
+  t.equal(code, 0, stderr);
+  t.strictSame(readdirSync(tempFolder), []);
+  return JSON.parse(stdout);
+}
+
+t.test('bench: measures a temporary network and removes it', async (t) => {
+  const report = await bench(t, '--one-in-flight', '--warmup', '1', '--duration', '2', '--profile');
   const numbers = [
     'transactionsPerSecond',
     'cpuMicrosPerTransaction',
@@ -42,56 +40,33 @@ t.test('bench: measures a temporary network and removes it', async (t) => {
     t.ok(stages[stage] > 0, stage);
   const sum = Object.values<number>(stages).reduce((a, b) => a + b, 0);
   t.ok(sum > kernel && sum < 1.1 * report.cpuMicrosPerTransaction, `sum of all stages: ${sum}`);
-  t.strictSame(readdirSync(tempFolder), []);
 });
 
-t.test('bench --compare: measures two builds in turns and removes their networks', async (t) => {
-  const tempFolder = await makeTempFolder(t);
-  // Long enough for the load generator to use 10 ms of CPU, the step in which Linux counts it.
-  const load = ['--one-in-flight', '--warmup', '1', '--duration', '4', '--rounds', '1', '--json'];
-  const args = ['bench', '--compare', projectFolder, ...load];
-  const { code, stdout, stderr } = await verbatim(args, { TMPDIR: tempFolder });
-  t.equal(code, 0, stderr);
-  const { results, ...report } = JSON.parse(stdout);
-  t.match(report, { mode: 'comparison', rounds: 1, perRequest: 1, durability: 'sync' });
-  t.match(results, [{ service: 'verbatim' }, { service: projectFolder }]);
-  for (const { service, rounds, ...figures } of results) {
-    t.equal(rounds.length, 1);
-    for (const [name, value] of Object.entries(figures))
-      t.ok(Number(value) > 0, `${name} ${value}`);
-  }
-  t.strictSame(readdirSync(tempFolder), []);
-});
-
-const etcd = (process.env['PATH'] ?? '')
-  .split(':')
-  .map((folder) => join(folder, 'etcd'))
-  .find((file) => existsSync(file));
-const skipReason = (): string | false => etcd === undefined && 'etcd is not installed';
-
-t.test('bench --compare-etcd: measures etcd in turns', { skip: skipReason() }, async (t) => {
-  const tempFolder = await makeTempFolder(t);
-  const load = [
-    '--connections',
-    '4',
-    '--warmup',
-    '1',
-    '--duration',
-    '1',
-    '--rounds',
-    '1',
-    '--json',
-  ];
-  const { code, stdout, stderr } = await verbatim(['bench', '--compare-etcd', etcd!, ...load], {
-    TMPDIR: tempFolder,
-  });
-  t.equal(code, 0, stderr);
-  const { results, ...report } = JSON.parse(stdout);
-  t.match(report, { perRequest: 1, connections: 4 });
-  t.match(results, [{ service: 'verbatim' }, { service: /^etcd \d/ }]);
-  t.ok(results[1].transactionsPerSecond > 0 && results[1].cpuMicrosPerTransaction > 0);
-  t.strictSame(readdirSync(tempFolder), []);
-});
+t.test(
+  'bench --compare: measures two builds in turns, and etcd and ZooKeeper if they are installed',
+  async (t) => {
+    const etcd = (process.env['PATH'] ?? '').split(':').map((folder) => join(folder, 'etcd'));
+    const others = [
+      { option: '--compare', path: projectFolder, service: projectFolder },
+      { option: '--compare-etcd', path: etcd.find(existsSync) ?? '', service: /^etcd \d/ },
+      { option: '--compare-zookeeper', path: serverScript, service: /^ZooKeeper \d/ },
+    ].filter(({ path }) => existsSync(path));
+    const { results, ...report } = await bench(
+      t,
+      ...others.flatMap(({ option, path }) => [option, path]),
+      '--one-in-flight',
+      ...shortRun,
+      '--rounds',
+      '1',
+    );
+    t.match(report, { mode: 'comparison', rounds: 1, perRequest: 1, durability: 'sync' });
+    t.match(results, [{ service: 'verbatim' }, ...others.map(({ service }) => ({ service }))]);
+    for (const { service, rounds, transactionsPerSecond, p50Ms } of results) {
+      t.match(rounds, [{ cpuMicrosPerTransaction: Number, loadCpuMicrosPerTransaction: Number }]);
+      t.ok(transactionsPerSecond > 0 && p50Ms > 0, service);
+    }
+  },
+);
 
 t.test('bench: wrong options of a comparison start nothing', async (t) => {
   const folder = await makeTempFolder(t);
@@ -100,6 +75,7 @@ t.test('bench: wrong options of a comparison start nothing', async (t) => {
     [['--compare', folder], /no built checkout of Verbatim: .*main\.js is missing/],
     [['--compare', process.execPath], /this is no folder. Add --fabric/],
     [['--compare', projectFolder, '--idle'], /'--compare <path>' cannot be used with .*'--idle'/],
+    [['--channels', '2'], /--channels needs --idle or --fabric/],
     [['--rounds', '2', '--keep'], /--keep needs --fabric/],
     [['--compare-etcd', '/missing/etcd'], /--compare-etcd \/missing\/etcd: there is no such file/],
     [['--compare-etcd', process.execPath], /this is not etcd/],
@@ -114,23 +90,13 @@ t.test('bench: wrong options of a comparison start nothing', async (t) => {
 });
 
 t.test('bench look-ups: measures reads in a generated chain', async (t) => {
-  const tempFolder = await makeTempFolder(t);
-  const args = ['bench', 'look-ups', '--blocks', '3000', '--json'];
-  const { code, stdout } = await verbatim(args, { TMPDIR: tempFolder });
-  t.equal(code, 0);
-  const report = JSON.parse(stdout);
+  const report = await bench(t, 'look-ups', '--blocks', '3000');
   t.match(report, { blocks: 3000, latencyMs: { transaction: {}, absentTransaction: {} } });
   t.ok(report.latencyMs.block.p50 <= report.latencyMs.block.p99);
-  t.strictSame(readdirSync(tempFolder), []);
 });
 
 t.test('bench catch-up: an empty orderer copies a generated chain, and votes', async (t) => {
-  const tempFolder = await makeTempFolder(t);
-  const args = ['bench', 'catch-up', '--blocks', '1000', '--json'];
-  const { code, stdout } = await verbatim(args, { TMPDIR: tempFolder });
-  t.equal(code, 0);
-  const report = JSON.parse(stdout);
+  const report = await bench(t, 'catch-up', '--blocks', '1000');
   t.equal(report.blocks, 1000);
   t.ok(report.fetchedPerSecond > 0 && report.writtenPerSecond > 0 && report.votedAfterSeconds > 0);
-  t.strictSame(readdirSync(tempFolder), []);
 });

@@ -11,7 +11,8 @@ import { parseArgs } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { envelopesType } from '../../api/http/media-types.ts';
 import type { BlockJson, ChainJson } from '../../api/json-types.ts';
-import { cpuMicros, describeMachine } from '../../bench/harness/usage.ts';
+import { describeHost } from '../../bench/harness/report.ts';
+import { readCpuTime } from '../../bench/harness/usage.ts';
 import { writeLongChain } from '../../bench/ledger/long-chain.ts';
 import { EnvelopeGenerator } from '../../bench/rest/envelope-generator.ts';
 import { createBenchNetwork, ordererPids } from '../../bench/rest/network.ts';
@@ -67,9 +68,9 @@ async function measureLoad(browser: Browser, name: string, url: string, selector
 
 /** CPU time of a process in ms per second. */
 async function measureCpu(pid: number): Promise<number> {
-  const before = cpuMicros(pid);
+  const before = readCpuTime(pid).cpuMicros;
   await sleep(1000 * observedSeconds);
-  return (cpuMicros(pid) - before) / 1000 / observedSeconds;
+  return (readCpuTime(pid).cpuMicros - before) / 1000 / observedSeconds;
 }
 
 /** Submits lists of 2,500 transactions, and counts what the open overview requests meanwhile. */
@@ -104,12 +105,12 @@ async function measureUnderLoad(page: Page, url: string, pid: number): Promise<v
   // Each range is read once, so that no cache has it.
   const height = Number((await getJson<ChainJson>(`${url}/v1/chain`)).height);
   const count = Math.min(10, Math.floor((height - blocks) / 10));
-  const before = cpuMicros(pid);
+  const before = readCpuTime(pid).cpuMicros;
   for (let index = 0; index < count; index++) {
     await getJson(`${url}/v1/blocks?from=${blocks + 1 + 10 * index}&limit=10&transactions=none`);
   }
   console.log(
-    `A list of ten such blocks takes ${((cpuMicros(pid) - before) / 1000 / count).toFixed(0)} ms of CPU.`,
+    `A list of ten such blocks takes ${((readCpuTime(pid).cpuMicros - before) / 1000 / count).toFixed(0)} ms of CPU.`,
   );
 }
 
@@ -125,7 +126,7 @@ try {
   const { genesis } = await getJson<ChainJson>(`${url}/v1/chain`);
   const { hash, transactions } = await getJson<BlockJson>(`${url}/v1/blocks/${blocks >> 1}`);
   browser = await launchBrowser();
-  console.log(`${blocks} blocks; ${describeMachine()}; load ${loadavg()[0]?.toFixed(1)}`);
+  console.log(`${blocks} blocks; ${describeHost().machine}; load ${loadavg()[0]?.toFixed(1)}`);
   printTable([
     await measureLoad(browser, 'overview', url, '#blocks'),
     await measureLoad(browser, 'orderers', `${url}/#/orderers`, '.member'),

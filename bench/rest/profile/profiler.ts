@@ -5,12 +5,13 @@
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { LaunchOptions } from '../../../cli/supervisor/supervisor.ts';
 import { Failure } from '../../../cli/terminal/failure.ts';
-import { readThreads, type ThreadUsage } from '../../harness/usage.ts';
+import { readCpuTime } from '../../harness/usage.ts';
 import { type AgentCommand, type AgentHello, type AgentMessage, socketVariable } from './agent.ts';
 import { countSamples, type ProfileNode } from './stages.ts';
 
@@ -28,6 +29,8 @@ const nativeStages = {
 };
 /** The thread of V8's profiler itself, which an orderer has only here. */
 const profilerThread = /^v8:Prof/;
+
+type ThreadUsage = ReturnType<typeof readCpuTime> & { readonly name: string };
 
 type Agent = {
   readonly hello: AgentHello;
@@ -74,11 +77,15 @@ export class Profiler {
       throw new Failure('failed', 'An orderer did not load the profiler.');
     await this.#request('start');
     this.#pids = pids;
-    this.#threadsBefore = this.#readThreads();
+  }
+
+  /** The CPU time of the threads counts from here. */
+  startClock(): void {
+    this.#threadsBefore = readThreads(this.#pids);
   }
 
   async stop(): Promise<CpuProfile> {
-    const threads = this.#readThreads();
+    const threads = readThreads(this.#pids);
     const profiles = await this.#request('stop');
     const stages = new Map<string, number>();
     const add = (stage: string, micros: number) =>
@@ -132,16 +139,28 @@ export class Profiler {
     return profiles;
   }
 
-  #readThreads(): Map<number, ThreadUsage> {
-    return new Map(this.#pids.flatMap((pid) => [...readThreads(pid)]));
-  }
-
   #nativeStageOf(tid: number): string {
     const hellos = [...this.#agents].map(({ hello }) => hello);
     if (hellos.some(({ helperTids }) => helperTids.includes(tid))) return nativeStages.helper;
     if (hellos.some(({ poolTids }) => poolTids.includes(tid))) return nativeStages.pool;
     return nativeStages.other;
   }
+}
+
+/** The CPU time of each thread of these processes, by thread ID. */
+function readThreads(pids: readonly number[]): Map<number, ThreadUsage> {
+  const threads = new Map<number, ThreadUsage>();
+  for (const pid of pids) {
+    for (const tid of readdirSync(`/proc/${pid}/task`)) {
+      try {
+        const name = readFileSync(`/proc/${pid}/task/${tid}/comm`, 'utf8').trim();
+        threads.set(Number(tid), { name, ...readCpuTime(`${pid}/task/${tid}`) });
+      } catch {
+        // The thread has ended.
+      }
+    }
+  }
+  return threads;
 }
 
 /** Share of each stage in the samples of a thread. */

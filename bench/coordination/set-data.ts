@@ -1,0 +1,35 @@
+/** The load of `verbatim bench --compare-zookeeper`: one setData in each request. */
+import type { Load, Results } from '../harness/load.ts';
+import type { LoadPlans } from '../harness/load-processes.ts';
+import {
+  createRequestLoad,
+  createSchedules,
+  type LoadOptions,
+  type Schedule,
+} from '../harness/request-load.ts';
+import { encodeSetData } from './frames.ts';
+import { openClients } from './loads.ts';
+
+/** Largest data of a setData: with its path, it is one frame of the size that ZooKeeper accepts. */
+export const setDataBytesMax = 1_000_000;
+
+export const planSetData = (options: LoadOptions, ports: readonly number[]): LoadPlans => ({
+  module: import.meta.url,
+  plans: createSchedules(options, ports),
+});
+
+/** The data of each setData is as large as an envelope. */
+export async function openLoad(plan: Schedule, results: Results): Promise<Load> {
+  const data = Buffer.alloc(plan.envelopeBytes, 'verbatim ');
+  const encode = (path: string) => encodeSetData(path, data);
+  const clients = await openClients(plan.ports, plan.connections, `load-${plan.index}`, encode);
+  return createRequestLoad(plan, results, {
+    create: (index) => clients[index]!,
+    async send({ connection, frame }) {
+      const lastSentMs = performance.now();
+      await connection.request(frame);
+      return { rejected: 0, lastSentMs };
+    },
+    stop: () => {}, // the sessions end with the servers
+  });
+}

@@ -1,0 +1,87 @@
+/** The calls of `orderer.AtomicBroadcast` that the load makes. */
+import { encodeSeekRange } from '../../fabric/grpc/seek-info.ts';
+import { headerTypes } from '../../ledger/envelope.ts';
+import { fromUtf8, getBytes, getRepeatedBytes, getUint } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
+import type { Envelopes } from './envelopes.ts';
+import { encodeMessage, type GrpcConnection } from './grpc-connection.ts';
+
+/** Transactions of a stream without a response. Fabric's orderers process one after the other. */
+const streamWindow = 512;
+
+/** The answers of a BFT channel to a transaction that another orderer received earlier. */
+const duplicateAnswers = [
+  'failed to submit request: request already exists',
+  'failed to submit request: request already processed',
+];
+
+/** Undefined if the transaction was accepted. */
+function refusalIn(response: Uint8Array): string | undefined {
+  const status = getUint(response, proto.BroadcastResponse.status);
+  if (status === 200) return undefined;
+  const info = fromUtf8(getBytes(response, proto.BroadcastResponse.info));
+  return duplicateAnswers.includes(info) ? undefined : `Broadcast answered ${status} ${info}`;
+}
+
+/** Sends one transaction on a new stream. Resolves with the reason if it was refused. */
+export function broadcast(
+  connection: GrpcConnection,
+  message: Uint8Array,
+): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    const onResponse = (response: Uint8Array): void => {
+      call.cancel();
+      resolve(refusalIn(response));
+    };
+    const call = connection.call('Broadcast', onResponse, resolve);
+    call.write(message);
+  });
+}
+
+/** Sends transactions on one stream until `isStopping`. Resolves when all have their responses. */
+export function broadcastStream(
+  connection: GrpcConnection,
+  envelopes: Envelopes,
+  isStopping: () => boolean,
+): Promise<void> {
+  return new Promise((resolve) => {
+    let unanswered = streamWindow;
+    const call = connection.call('Broadcast', (response) => {
+      const refusal = refusalIn(response);
+      if (refusal !== undefined) throw new Error(refusal);
+      const free = streamWindow - --unanswered;
+      if (isStopping()) {
+        if (unanswered === 0) resolve();
+      } else if (free >= streamWindow / 4) {
+        call.write(envelopes.take(free));
+        unanswered += free;
+      }
+    });
+    call.write(envelopes.take(streamWindow));
+  });
+}
+
+/** Reports the number of transactions in each new block. Resolves when the stream is open. */
+export function deliver(
+  connection: GrpcConnection,
+  envelopes: Envelopes,
+  onBlock: (count: number) => void,
+): Promise<void> {
+  return new Promise((resolve) => {
+    let isOpen = false;
+    const call = connection.call('Deliver', (response) => {
+      const block = getBytes(response, proto.DeliverResponse.block);
+      if (block.length === 0)
+        throw new Error(
+          `Deliver ended with status ${getUint(response, proto.DeliverResponse.status)}`,
+        );
+      // The first block is the newest one that existed before.
+      if (!isOpen) resolve();
+      else
+        onBlock(getRepeatedBytes(getBytes(block, proto.Block.data), proto.BlockData.data).length);
+      isOpen = true;
+    });
+    const seekInfo = encodeSeekRange('newest', Number.MAX_SAFE_INTEGER);
+    call.write(encodeMessage(envelopes.sign(headerTypes.deliverSeekInfo, seekInfo)));
+  });
+}

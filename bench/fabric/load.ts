@@ -1,0 +1,110 @@
+/**
+ * The load of Fabric's orderers: the ways in which clients broadcast transactions. Clients wait for
+ * responses before they send more. A transaction counts when the first orderer delivers it.
+ */
+import { readFileSync } from 'node:fs';
+import { type FabricNetwork, ordererPort, ordererTlsRoot } from '../../cli/fabric/home.ts';
+import type { Load, Results } from '../harness/load.ts';
+import type { LoadPlans } from '../harness/load-processes.ts';
+import type { Timing } from '../harness/measure.ts';
+import { formatCount, showProgress } from '../harness/report.ts';
+import { waitUntil } from '../harness/servers.ts';
+import { broadcast, broadcastStream, deliver } from './calls.ts';
+import { Envelopes } from './envelopes.ts';
+import { GrpcConnection } from './grpc-connection.ts';
+import { clientIdentity } from './network.ts';
+
+/** In the order in which they run on a new chain. */
+export const loadKinds = ['stream', 'gateway', 'gateway-one', 'single'] as const;
+export type LoadKind = (typeof loadKinds)[number];
+
+type Plan = {
+  readonly network: FabricNetwork;
+  readonly size: number;
+  readonly presignedCount: number;
+};
+
+/** Transactions to sign in advance, for each second of all loads together. */
+const presignedPerSecond = 8_000;
+/** Applications that submit through one gateway at the same time. */
+const gatewayClients = 64;
+/** Maximum time until a transaction is delivered. */
+const orderTimeoutMs = 60_000;
+
+export function planBroadcasts(network: FabricNetwork, size: number, timing: Timing): LoadPlans {
+  const presignedCount = presignedPerSecond * (timing.warmupSeconds + timing.seconds);
+  showProgress(`Signing ${formatCount(presignedCount)} envelopes …`);
+  return { module: import.meta.url, plans: [{ network, size, presignedCount } satisfies Plan] };
+}
+
+export function openLoad({ network, size, presignedCount }: Plan, results: Results): Load {
+  const envelopes = new Envelopes({ ...clientIdentity(network), channel: network.channel, size });
+  envelopes.presign(presignedCount);
+  const tlsRoot = readFileSync(ordererTlsRoot(network.home));
+  const connect = (id: number) => new GrpcConnection(ordererPort(network, id), tlsRoot);
+  /** One to each orderer, and the last one for Deliver. */
+  let connections: GrpcConnection[] = [];
+  let clients: Promise<void>[] = [];
+  let isStopping = false;
+  let delivered = 0;
+  let onBlock = (): void => {};
+  const waitForDelivery = (count: number) =>
+    waitUntil('Accepted transactions are not delivered', () => delivered >= count, orderTimeoutMs);
+
+  /** Submits each transaction on a new stream to each of these orderers, as Fabric's Gateway does. */
+  const runClient = async (targets: readonly GrpcConnection[], awaitsBlock = false) => {
+    while (!isStopping) {
+      const [message, startMs] = [envelopes.take(1), performance.now()];
+      const block =
+        awaitsBlock &&
+        new Promise<void>((resolve) => {
+          onBlock = resolve;
+        });
+      const refusals = await Promise.all(targets.map((target) => broadcast(target, message)));
+      for (const refusal of refusals) if (refusal !== undefined) throw new Error(refusal);
+      if (block) await block;
+      results.latencies.record(performance.now() - startMs);
+    }
+  };
+
+  const startClients = (kind: LoadKind, all: readonly GrpcConnection[]): Promise<void>[] => {
+    if (kind === 'stream') return [broadcastStream(all[0]!, envelopes, () => isStopping)];
+    if (kind === 'single') return [runClient(all.slice(0, 1), true)];
+    const targets = kind === 'gateway' ? all : all.slice(0, 1);
+    return Array.from({ length: gatewayClients }, () => runClient(targets));
+  };
+
+  return {
+    async start(kind: LoadKind) {
+      const all = network.orderers.map(connect);
+      connections = [...all, connect(1)];
+      await deliver(connections.at(-1)!, envelopes, (count) => {
+        results.transactions += count;
+        delivered += count;
+        onBlock();
+      });
+      if (kind === loadKinds[0]) {
+        envelopes.restart();
+        delivered = 0;
+        // New orderers of Fabric reject transactions until they are connected to each other.
+        const message = envelopes.take(1);
+        for (const connection of all) {
+          const isAccepted = async () =>
+            (await broadcast(connection, message)) === undefined || delivered > 0;
+          await waitUntil('An orderer accepts no transaction', isAccepted, orderTimeoutMs);
+        }
+        await waitForDelivery(1);
+      }
+      isStopping = false;
+      clients = startClients(kind, all);
+    },
+    // Blocks can be rare, so results are taken just after one.
+    settle: () => waitForDelivery(delivered + 1),
+    async stop() {
+      isStopping = true;
+      await Promise.all(clients);
+      await waitForDelivery(envelopes.taken);
+      for (const connection of connections) connection.close();
+    },
+  };
+}

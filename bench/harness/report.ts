@@ -1,0 +1,73 @@
+/** The output of all benchmarks: the progress line, and a report as JSON, as lines or as a table. */
+import { availableParallelism, cpus, loadavg } from 'node:os';
+import { printJson, printTable } from '../../cli/terminal/output.ts';
+
+/** Where a benchmark ran. */
+export type Host = {
+  readonly machine: string;
+  /** Load average of the last minute before the start, caused by other processes. */
+  readonly load: number;
+};
+
+export function describeHost(): Host {
+  const model = cpus()[0]?.model.trim() || process.arch;
+  const machine = `${model}, ${availableParallelism()} cores, Node ${process.versions.node}`;
+  return { machine, load: loadavg()[0] ?? 0 };
+}
+
+/** Replaces the progress line. Prints nothing if standard error is not a terminal. */
+export function showProgress(text: string): void {
+  if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`);
+}
+
+export type Line = readonly [name: string, text: string];
+
+/** A report without `--json`. */
+export type Text = { readonly lines?: readonly Line[]; readonly table?: readonly object[] };
+
+/** Runs a benchmark, and prints its report. */
+export async function runAndPrint<Report>(
+  { json }: { readonly json?: true },
+  measure: () => Promise<Report>,
+  describe: (report: Report) => Text,
+): Promise<void> {
+  const host = describeHost();
+  const report = roundNumbers(await measure().finally(() => showProgress('')));
+  if (json) return printJson({ ...host, ...report });
+  const { lines = [], table } = describe(report);
+  const machine: Line = ['machine', `${host.machine}, load average ${host.load} before the start`];
+  for (const [name, text] of [machine, ...lines]) console.log(`${name.padEnd(12)}${text}`);
+  if (table !== undefined) printTable(table);
+}
+
+/** Rounds fractions to three significant digits, since no measurement is more precise. */
+export function roundNumbers<T>(report: T): T {
+  return JSON.parse(JSON.stringify(report), (_, value) =>
+    typeof value === 'number' && !Number.isInteger(value) ? Number(value.toPrecision(3)) : value,
+  );
+}
+
+export const formatCount = (value: number): string => Math.round(value).toLocaleString('en');
+
+const formatNumber = (value: number | undefined, digits: number): string =>
+  value === undefined ? '' : Number(value.toPrecision(digits)).toLocaleString('en');
+
+export type Row<Figures> = readonly [name: string, read: (figures: Figures) => number | undefined];
+
+/** A table with a column for each service, and the ratio of the first one to each other one. */
+export function compareServices<Figures extends { readonly service: string }>(
+  rows: readonly Row<Figures>[],
+  results: readonly Figures[],
+): Record<string, string>[] {
+  return rows.map(([measured, read]) => {
+    const cells: Record<string, string> = { measured };
+    const own = read(results[0]!);
+    for (const [index, figures] of results.entries()) {
+      const value = read(figures);
+      cells[figures.service] = formatNumber(value, 3);
+      const ratio = results.length > 2 ? `ratio to ${figures.service}` : 'ratio';
+      if (index > 0) cells[ratio] = formatNumber(own && value ? own / value : undefined, 2);
+    }
+    return cells;
+  });
+}

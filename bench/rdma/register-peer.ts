@@ -1,0 +1,48 @@
+/** The other processes of `verbatim bench lines`. */
+import { serveParent } from '../harness/child.ts';
+import { openRegisterLink, registerCount } from './register-link.ts';
+
+type Target = { readonly provider: string; readonly address: string };
+
+/** Echoes the first register, and reports the number of writes to all others in the last one. */
+async function echo({ provider, address }: Target): Promise<void> {
+  let [count, reportedCount] = [0, 0];
+  const link = await openRegisterLink(provider, address, 'connects', {
+    onRegister(registerIndex, value) {
+      if (registerIndex === 0) link.write(0, value);
+      else count += 1;
+    },
+    turn() {
+      if (reportedCount !== count) link.write(registerCount - 1, count);
+      reportedCount = count;
+    },
+  });
+}
+
+/**
+ * Writes at the full rate: valid registers, or random bytes. For those it is disconnected, and
+ * connects again at once. Resolves when it has begun.
+ */
+async function flood(target: Target & { readonly isHostile: boolean }): Promise<void> {
+  let isConnected = true;
+  const link = await openRegisterLink(target.provider, target.address, 'connects', {
+    onRegister() {},
+    turn() {},
+    onDisconnected() {
+      isConnected = false;
+    },
+  });
+  const write = async (count: number): Promise<void> => {
+    if (!isConnected) return flood(target);
+    if (target.isHostile) link.sendGarbage();
+    else for (let index = 0; index < registerCount; index++) link.write(index, count);
+    link.flush();
+    setImmediate(write, count + 1);
+  };
+  await write(0);
+}
+
+const handlers = { echo, flood };
+export type RegisterPeer = typeof handlers;
+
+serveParent(handlers);

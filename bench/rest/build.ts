@@ -1,0 +1,61 @@
+/** A built checkout of this project: this one, or another one whose orderers are compared with ours. */
+import { execFile } from 'node:child_process';
+import { existsSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { type Network, openNetwork } from '../../cli/network/home.ts';
+import { Failure } from '../../cli/terminal/failure.ts';
+
+export type Build = ReturnType<typeof buildIn>;
+
+const buildIn = (folder: string) => ({
+  folder,
+  orderer: join(folder, 'out/orderer/main.js'),
+  commandLine: join(folder, 'out/deploy/cli.js'),
+});
+
+export const ownBuild = buildIn(join(import.meta.dirname, '../../..'));
+
+/** Throws a Failure unless `path` is a folder with compiled orderers. */
+export function findBuild(path: string): Build {
+  const fail = (why: string) => new Failure('usage', `--compare ${path}: ${why}.`);
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) throw fail('there is no such folder');
+  if (!stats.isDirectory())
+    throw fail('this is no folder. Add --fabric to measure an executable `orderer`');
+  const build = buildIn(resolve(path));
+  const missing = [build.orderer, build.commandLine].find((program) => !existsSync(program));
+  if (missing !== undefined)
+    throw fail(`this is no built checkout of Verbatim: ${missing} is missing`);
+  return build;
+}
+
+/** Runs `verbatim network …` of a build for this network. */
+export async function runNetworkCommand(
+  { folder, commandLine }: Build,
+  { home, basePort }: Pick<Network, 'home' | 'basePort'>,
+  args: readonly string[],
+): Promise<void> {
+  const env = { ...process.env, VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
+  try {
+    await promisify(execFile)(process.execPath, [commandLine, 'network', ...args], { env });
+  } catch (error) {
+    const { stderr, message } = error as Error & { readonly stderr?: string };
+    throw new Failure(
+      'failed',
+      `\`network ${args[0]}\` of ${folder} failed: ${(stderr || message).trim()}`,
+    );
+  }
+}
+
+/** Creates a network with the commands of that build, because its files may have another format. */
+export async function initOtherNetwork(
+  build: Build,
+  home: string,
+  basePort: number,
+  settings: object,
+) {
+  const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)]);
+  await runNetworkCommand(build, { home, basePort }, ['init', ...args]);
+  return openNetwork(home);
+}

@@ -1,0 +1,101 @@
+/** The load of REST orderers: lists of transactions, each of which is submitted until it is certified. */
+import { readFileSync } from 'node:fs';
+import { apiPort, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
+import { signerFromPem } from '../../ledger/crypto/node.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import type { Load, Results } from '../harness/load.ts';
+import type { LoadPlans } from '../harness/load-processes.ts';
+import type { Timing } from '../harness/measure.ts';
+import { formatCount, showProgress } from '../harness/report.ts';
+import {
+  createRequestLoad,
+  createSchedules,
+  type LoadOptions,
+  type Schedule,
+} from '../harness/request-load.ts';
+import { measureVerification } from './baseline.ts';
+import type { Conditions } from './conditions.ts';
+import { EnvelopeGenerator } from './envelope-generator.ts';
+import { createSubmissionSender, prepareSubmission } from './submissions.ts';
+
+type Plan = Schedule & {
+  readonly network: Network;
+  readonly isSigned: boolean;
+  /** For all processes together. */
+  readonly presignedCount: number;
+};
+
+/** Orderers may verify faster than `node:crypto`, by which the number of envelopes is estimated. */
+const presignedReserve = 1.5;
+
+/** With `timing`, the envelopes for that time are signed in advance if signatures are verified. */
+export function planSubmissions(
+  network: Network,
+  run: Conditions & LoadOptions,
+  timing?: Timing,
+): LoadPlans {
+  const isSigned = run.writers === 'listed';
+  let presignedCount = 0;
+  if (isSigned && timing !== undefined) {
+    const perSecond =
+      run.rate ??
+      presignedReserve * verifiablePerSecond(run, measureVerification(run.envelopeBytes));
+    presignedCount = perSecond * (timing.warmupSeconds + timing.seconds);
+    showProgress(`Signing ${formatCount(presignedCount)} envelopes …`);
+  }
+  const ports = network.orderers.map((id) => apiPort(network, id));
+  const plans = createSchedules(run, ports).map(
+    (schedule): Plan => ({ ...schedule, network, isSigned, presignedCount }),
+  );
+  return { module: import.meta.url, plans };
+}
+
+/** Transactions per second whose signatures all cores could verify, if f + 1 orderers verify each. */
+export const verifiablePerSecond = (
+  { cores, orderers }: Conditions,
+  verifyMicros: number,
+): number => (1e6 * cores) / ((byzantineFaultModel(orderers).f + 1) * verifyMicros);
+
+/** `Load.stop` returns the `CertifiedLists`. */
+export function openLoad(plan: Plan, results: Results): Load {
+  const envelopes = clientEnvelopes(
+    plan.network,
+    plan.envelopeBytes,
+    plan.perRequest,
+    plan.isSigned,
+  );
+  envelopes.presign(Math.ceil(plan.presignedCount / plan.processes));
+  const sender = createSubmissionSender(plan.ports);
+  const firstNumbers: number[] = [];
+  return createRequestLoad(plan, results, {
+    create: () => ({ request: prepareSubmission(envelopes.createList()), firstNumber: 0 }),
+    renew(list) {
+      list.firstNumber = envelopes.renewList(list.request.body);
+    },
+    send: ({ request }) => sender.sendUntilConfirmed(request),
+    onConfirmed: ({ firstNumber }) => firstNumbers.push(firstNumber),
+    stop() {
+      sender.stop();
+      return envelopes.certifiedLists(firstNumbers);
+    },
+  });
+}
+
+/** Generates envelopes of the network's client. */
+export function clientEnvelopes(
+  { home, channel }: Network,
+  size: number,
+  perList = 1,
+  isSigned = true,
+) {
+  const key = signerFromPem(readFileSync(keyFile(home, 'client'), 'utf8'));
+  const creator = serializedIdentity(clientMsp, key.publicKeyPem);
+  return new EnvelopeGenerator({
+    channel,
+    creator,
+    size,
+    perList,
+    signer: isSigned ? key : undefined,
+  });
+}

@@ -1,0 +1,141 @@
+/** `verbatim bench`: throughput, latency, CPU time and memory of REST orderers under one load. */
+import type { Network } from '../../cli/network/home.ts';
+import { Failure } from '../../cli/terminal/failure.ts';
+import { type Measurement, measurePlans, type Timing } from '../harness/measure.ts';
+import { formatCount, type Line, showProgress, type Text } from '../harness/report.ts';
+import type { LoadOptions } from '../harness/request-load.ts';
+import { type HardwareBaseline, measureBaseline } from './baseline.ts';
+import { type Conditions, describeRun } from './conditions.ts';
+import { planSubmissions, verifiablePerSecond } from './load.ts';
+import { clientOf, ordererPids } from './network.ts';
+import type { CpuProfile, Profiler } from './profile/profiler.ts';
+
+/** Its transactions are those in the blocks, and not those that were confirmed. */
+type ChainMeasurement = Measurement & {
+  readonly blocks: number;
+  /** Including sequences that made no block. */
+  readonly sequences: number;
+  readonly profile?: CpuProfile | undefined;
+};
+
+export async function measureThroughput(
+  network: Network,
+  run: Conditions & LoadOptions,
+  timing: Timing,
+  profiler?: Profiler,
+) {
+  showProgress('Measuring the limits of this machine …');
+  const baseline = measureBaseline(network.home, run.envelopeBytes, run.orderers);
+  const [client, pids] = [clientOf(network, 1), ordererPids({ network })];
+  const heights: number[] = [];
+  const noteHeight = async () => heights.push(Number((await client.chain()).height));
+  let profile: CpuProfile | undefined;
+  const measurement = await measurePlans(planSubmissions(network, run, timing), {
+    ...timing,
+    name: 'verbatim',
+    pids,
+    async onStart() {
+      await profiler?.start(pids);
+      await noteHeight();
+      profiler?.startClock();
+    },
+    async onEnd() {
+      [, profile] = await Promise.all([noteHeight(), profiler?.stop()]);
+    },
+  });
+  showProgress('Counting the ordered transactions …');
+  const ordered = await countOrdered(network, heights[0]!, heights[1]!);
+  return createThroughputReport(run, baseline, { ...measurement, ...ordered, profile });
+}
+
+async function countOrdered(network: Network, fromHeight: number, toHeight: number) {
+  let [transactions, firstSequence, lastSequence] = [0, 0, 0];
+  // The block before the range has the sequence after which counting begins.
+  const range = { from: fromHeight - 1, until: toHeight - 1, transactions: 'none' } as const;
+  for await (const { number, count, sequence } of clientOf(network, 1).blocks(range)) {
+    lastSequence = Number(sequence);
+    if (Number(number) < fromHeight) firstSequence = lastSequence;
+    else transactions += count;
+  }
+  return { transactions, blocks: toHeight - fromHeight, sequences: lastSequence - firstSequence };
+}
+
+/** CPU times are those of all orderers together. Throws a Failure if no transaction was ordered. */
+export function createThroughputReport(
+  run: Conditions & LoadOptions,
+  baseline: HardwareBaseline,
+  measurement: ChainMeasurement,
+) {
+  const { seconds, transactions, latencies, profile } = measurement;
+  if (transactions === 0)
+    throw new Failure(
+      'timeout',
+      'Nothing was ordered during the measurement. Use a longer --duration.',
+    );
+  const perSecond = transactions / seconds;
+  const cpuMicrosPerTransaction = measurement.cpuMicros / transactions;
+  // With a fixed rate, latencies need no correction. Otherwise assume that clients arrive in the
+  // interval of the median latency.
+  const corrected =
+    run.rate === null ? latencies.correctedForOmission(latencies.percentile(0.5)) : latencies;
+  const [p50, p99, p999] = [0.5, 0.99, 0.999].map((share) => corrected.percentile(share));
+  const stages = [...(profile?.stages ?? [])].sort(([, a], [, b]) => b - a);
+  const isSingle = run.connections === 1 && run.perRequest === 1;
+  return {
+    mode: run.rate !== null ? 'offered' : isSingle ? 'one-in-flight' : 'saturated',
+    ...run,
+    seconds,
+    transactions,
+    transactionsPerSecond: Math.round(perSecond),
+    sequencesPerSecond: measurement.sequences / seconds,
+    envelopesPerBlock: transactions / measurement.blocks,
+    cpuMicrosPerTransaction,
+    loadCpuMicrosPerTransaction: measurement.loadCpuMicros / transactions,
+    ...baseline,
+    floorMultiple: cpuMicrosPerTransaction / baseline.floorMicrosPerTransaction,
+    /** From the time at which a list was due until it was certified. */
+    latencyMs: { p50, p99, p999 },
+    /** Of the largest orderer. */
+    rssMiB: measurement.residentBytes / 2 ** 20,
+    rssBytesPerTransaction: measurement.growthBytes / transactions,
+    /** Throughput as a share of what all cores could reach if they only verified signatures. */
+    verificationShare:
+      run.writers === 'anyone' ? null : perSecond / verifiablePerSecond(run, baseline.verifyMicros),
+    /** CPU µs per transaction. The time in the kernel is part of the stages, too. */
+    profile: profile && {
+      stages: Object.fromEntries(stages.map(([stage, micros]) => [stage, micros / transactions])),
+      kernel: profile.kernelMicros / transactions,
+    },
+  };
+}
+
+export function describeThroughput(report: ReturnType<typeof createThroughputReport>): Text {
+  const { latencyMs, verificationShare: share, profile } = report;
+  const blocks = `${report.sequencesPerSecond} sequences/s, ${report.envelopesPerBlock} envelopes per block`;
+  const cpu = `${report.cpuMicrosPerTransaction} µs per transaction for all orderers together`;
+  const floor = `${report.floorMicrosPerTransaction} µs per transaction for hashing, copying and writing alone`;
+  const growth = `grew by ${report.rssBytesPerTransaction} bytes per transaction`;
+  const lines: Line[] = [
+    ...describeRun(report),
+    ['ordered', `${formatCount(report.transactionsPerSecond)} tx/s in ${blocks}`],
+    ['certified', `p50 ${latencyMs.p50} ms, p99 ${latencyMs.p99} ms, p99.9 ${latencyMs.p999} ms`],
+    ['CPU', `${cpu}, ${report.loadCpuMicrosPerTransaction} µs for the load generator`],
+    ['floor', `${floor}; the orderers used ${report.floorMultiple} times that`],
+    ['memory', `${report.rssMiB} MiB in the largest orderer; ${growth}`],
+    ['disk', `${report.durableWriteMs} ms per durable write of 4 KiB`],
+  ];
+  if (share !== null) {
+    const reached = `the throughput is ${formatCount(100 * share)} % of what the cores could verify`;
+    lines.push(['signatures', `${report.verifyMicros} µs to verify one; ${reached}`]);
+  }
+  if (profile === undefined) return { lines };
+  lines.push(
+    ['profile', 'Stages include their system calls, and compilation on the same thread.'],
+    ['', "The profiler's own threads are left out, but they slow the orderers down."],
+  );
+  const stages = Object.entries({ ...profile.stages, 'of all this in the kernel': profile.kernel });
+  return {
+    lines,
+    table: stages.map(([stage, micros]) => ({ 'µs per transaction': micros, stage })),
+  };
+}
