@@ -1,6 +1,6 @@
 /**
- * All problems that the REST interface returns, in one table. Responses, `/problems/{code}`, the
- * OpenAPI document and `docs/api.md` use it. A published code keeps its meaning.
+ * All problems that the REST interface returns, in one table. Responses, `/problems/{code}` and
+ * the OpenAPI document use it. A published code keeps its meaning.
  */
 import type { RejectionCode } from '../port.ts';
 

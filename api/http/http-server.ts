@@ -33,7 +33,7 @@ const nodeOptionsOf = (limits: Limits) => ({
   headersTimeout: limits.headersTimeoutMs,
   requestTimeout: limits.requestTimeoutMs,
   connectionsCheckingInterval: limits.timeoutCheckIntervalMs,
-  // Node would respond without a body. The dispatcher rejects such a request instead.
+  // Node would respond without a body. A hook rejects such a request instead.
   requireHostHeader: false,
 });
 

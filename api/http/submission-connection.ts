@@ -1,7 +1,8 @@
 /**
  * Serves the submissions of one connection without Node's HTTP server, which takes twice the CPU for
  * each. Only requests in their simplest form (`simple-head.ts`) that arrive quickly are served here;
- * with the first other one, the connection goes to Node's server for good.
+ * with the first other one, the connection goes to Node's server for good. The cost is a second
+ * parser on an open port, which tests compare with Node's.
  */
 import type { Socket } from 'node:net';
 import { ClientSignal } from './client-signal.ts';

@@ -1,7 +1,9 @@
 /**
  * Submits data under an `Idempotency-Key`. Nothing is stored for it: the nonce of the transaction is
  * derived from the key, so the pool and the index of the ledger find the first submission. After a
- * rejected or lost transaction, the key can be used again.
+ * rejected or lost transaction, the key can be used again. The cost is a look-up for each key that a
+ * consenter has had, and that a repeat at another orderer is ordered twice if the block is not yet
+ * decided there.
  */
 import { encodeList, parseHeaders, splitList } from '../../ledger/envelope.ts';
 import { equalBytes, getBytes } from '../../ledger/protobuf.ts';

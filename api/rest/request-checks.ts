@@ -49,7 +49,9 @@ export function authorise(
   if (role !== 'writer') return checkRole(client, role) ?? client;
   // Only readers learn which channels exist.
   if (channel === undefined) return checkRole(client, 'reader') ?? client;
-  // The signature of an envelope proves its writer, unless the channel does not verify it.
+  // The signature of an envelope proves its writer, unless the channel does not verify it. So
+  // clients can submit to orderers of other organisations that do not know them. The cost is that a
+  // client without credentials can make an orderer validate bodies, within the rate of its address.
   if (client.roles.has('writer') || channel.writersAt(channel.height) === 'listed') return client;
   return checkRole(client, 'writer') ?? client;
 }

@@ -1,4 +1,6 @@
-/** Checks that `api/README.md`, `/openapi.json` and the responses match the code. */
+/** Checks that `docs/api.md`, `/openapi.json` and the responses match the code. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
 import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
 import { problems } from '../../api/http/errors.ts';
@@ -7,10 +9,26 @@ import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
 import { isValid } from '../support/json-schema.ts';
 import { findSchemaViolations } from '../support/openapi-check.ts';
-import { sources } from '../support/sources.ts';
+import { root, sources } from '../support/sources.ts';
 import { createTestApi, startTestApi } from '../support/test-api.ts';
 
 const writer = new Writer();
+
+t.test('docs/api.md: names only routes and problems that exist', async (t) => {
+  const manual = readFileSync(join(root, 'docs/api.md'), 'utf8');
+  const { app } = createTestApi(t);
+  await app.ready();
+  const paths = manual.match(/\/v1\/[a-z][\w/<>:-]*(?![\w/<>:…-])/g) ?? [];
+  t.ok(paths.length > 10);
+  const isRoute = (url: string) =>
+    ['GET', 'DELETE'].some((method) => app.findRoute({ method, url }));
+  t.strictSame(
+    paths.filter((path) => !isRoute(path)),
+    [],
+  );
+  for (const [, status, code = ''] of manual.matchAll(/\b([45]\d\d) `([a-z-]+)`/g))
+    t.equal(problems[code as keyof typeof problems]?.status, Number(status), code);
+});
 
 t.test('problems: every code is used', async (t) => {
   const text = sources(['api'])

@@ -1,6 +1,7 @@
 /**
  * The dashboard: follows the URL, polls the orderer once a second while the tab is visible, and draws
- * the page. It holds no stream, because a browser has only six HTTP/1.1 connections to an orderer.
+ * the page. It holds no stream, because a browser has only six HTTP/1.1 connections to an orderer,
+ * and an EventSource sends no token. So a view change shorter than a second shows only in its result.
  */
 import { flatten } from '../markup.ts';
 import { hasCode, rateLimit, setToken } from './api.ts';
