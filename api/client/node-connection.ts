@@ -39,9 +39,8 @@ export class NodeConnection {
     this.url = url;
     this.#credentials = credentials;
     this.#fetch = createFetch(credentials);
-    this.#base = `${url.replace(/\/$/, '')}/v1`;
+    this.#base = `${url.replace(/\/$/, '')}/v1/channels/${encodeURIComponent(channel)}`;
     this.#submitUrl = new URL(`${this.#base}/transactions`);
-    this.#base += `/channels/${encodeURIComponent(channel)}`;
     this.#protocol = this.#submitUrl.protocol === 'https:' ? https : http;
   }
 

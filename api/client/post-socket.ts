@@ -1,6 +1,9 @@
 /**
- * Sends one POST request after another on a connection. Node's HTTP client would add half a millisecond
- * to each, which is a tenth of the time until a transaction is certified.
+ * Sends one POST request after another on a connection. With undici's `Client` in its place, a write
+ * took 19 % more CPU in a gateway (1.52 ms instead of 1.28), and 6 % longer at the median.
+ *
+ * The response may come from a Byzantine orderer. Only its status and length are parsed, its size and
+ * time are bounded, and the connection is closed after any response of another form.
  */
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
