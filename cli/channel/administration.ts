@@ -1,7 +1,6 @@
 /** Finds the orderers that a command of the administrator changes, and what they report. */
 import type { InstallationJson } from '../../api/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { channelInUrls, networkUrls } from '../client/connection.ts';
 import {
   fetchInstallations,
@@ -106,9 +105,12 @@ export function findEndpoints({ config, responders }: Survey): Readonly<Record<s
   return Object.fromEntries(entries.filter(([, url]) => url !== undefined));
 }
 
-export function findConsenter({ consenters }: ChannelConfig, id: number): ConsenterEntry {
+export function findConsenter<Entry extends { readonly id: number }>(
+  { consenters }: { readonly consenters: readonly Entry[] },
+  id: number,
+): Entry {
   const consenter = consenters.find((member) => member.id === id);
   if (consenter !== undefined) return consenter;
   const ids = consenters.map((member) => member.id).join(', ');
-  throw new Failure('usage', `Orderer ${id} is not in the channel. Its orderers: ${ids}.`);
+  throw new Failure('usage', `Orderer ${id} is not in the channel. Orderers: ${ids}.`);
 }

@@ -1,8 +1,10 @@
 /** Finds, adds and removes the channels of a REST network beside its first one. */
+
 import { existsSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { ProblemError } from '../../api/client/request.ts';
+import type { ChannelJson } from '../../api/json-types.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { syncEntry } from '../../ledger/io/durable-folder.ts';
@@ -10,7 +12,7 @@ import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { channelInUrls, readTrustedGenesis } from '../client/connection.ts';
 import type { Responder } from '../client/installations.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { type ChannelItem, joinChannel, leaveChannel, listChannels } from '../network/channels.ts';
+import { joinChannel, leaveChannel, listChannels } from '../network/channels.ts';
 import { grantAdministratorRole } from '../network/clients.ts';
 import { createGenesisBlock, type Writers } from '../network/create-network.ts';
 import { channelFile, channelUrl, findAddedChannels } from '../network/home.ts';
@@ -22,11 +24,11 @@ import { fetchVerifiedConfig } from './config-change.ts';
 import { findClientKey, requireOwnRules } from './writers.ts';
 
 /** The channels of each orderer that responds, by its id. */
-export type ChannelLists = ReadonlyMap<number, readonly ChannelItem[]>;
+export type ChannelLists = ReadonlyMap<number, readonly ChannelJson[]>;
 
 /** Orderers of earlier versions have the first channel only, and are left out. */
 export async function fetchChannelLists({ responders }: Survey): Promise<ChannelLists> {
-  const lists = new Map<number, readonly ChannelItem[]>();
+  const lists = new Map<number, readonly ChannelJson[]>();
   const errors: unknown[] = [];
   const isEarlierVersion = (error: unknown) =>
     error instanceof ProblemError && error.problem.status === 404;
@@ -44,7 +46,7 @@ export async function fetchChannelLists({ responders }: Survey): Promise<Channel
 }
 
 /** The orderers that have joined a channel, and its state at each. */
-export const findJoined = (lists: ChannelLists, name: string): (ChannelItem & { id: number })[] =>
+export const findJoined = (lists: ChannelLists, name: string): (ChannelJson & { id: number })[] =>
   [...lists]
     .flatMap(([id, list]) =>
       list

@@ -56,7 +56,7 @@ const add = new Command('add')
     ),
   )
   .action((name: string, { writers }: { readonly writers?: Writers }) => {
-    requireChannelName(name);
+    requireChannelName(name, 'Channel');
     return administer(undefined, async (administration) => {
       const { ready, failures } = await addChannel(
         await surveyNetwork(administration),
@@ -78,7 +78,7 @@ const remove = new Command('remove')
   .option('--yes', 'delete it; without this option, the command only says what it would delete')
   .addHelpText('after', exampleHelp('verbatim network channels remove trade --yes'))
   .action(async (name: string, { yes }: { readonly yes?: true }) => {
-    requireChannelName(name);
+    requireChannelName(name, 'Channel');
     await administer(undefined, async (administration) =>
       removeChannel(await surveyNetwork(administration), name, yes === true),
     );

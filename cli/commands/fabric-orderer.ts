@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { findConsenter } from '../channel/administration.ts';
 import {
   addConsenter,
   type ChannelAccess,
@@ -11,7 +12,6 @@ import {
   loadAdministrator,
   removeConsenter,
   replaceConsenter,
-  requireConsenter,
   signChange,
 } from '../fabric/change-consenters.ts';
 import { addOrderer, removeOrderer, replaceOrderer } from '../fabric/change-orderers.ts';
@@ -21,6 +21,7 @@ import { type FabricNetwork, fabricHome, openFabricNetwork } from '../fabric/hom
 import { parseMspFolder } from '../fabric/options.ts';
 import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { requireMember } from '../machine/orderer-ids.ts';
 import { withLock } from '../machine/processes.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser } from '../terminal/output.ts';
@@ -162,7 +163,7 @@ const remove = changeCommand('remove')
         await removeOrderer(network, id);
         return `Orderer ${id} was removed. Its folder has the ending .old now.`;
       },
-      other: (config) => removeConsenter(config, requireConsenter(config, id).id),
+      other: (config) => removeConsenter(config, findConsenter(config, id).id),
     }),
   );
 
@@ -182,11 +183,6 @@ const replace = changeCommand('replace')
       other: (config) => replaceConsenter(config, id, readConsenter(address, flags)),
     }),
   );
-
-function requireMember({ orderers }: FabricNetwork, id: number): void {
-  if (orderers.includes(id)) return;
-  throw new Failure('usage', `Orderers of this network: ${orderers.join(', ')}.`);
-}
 
 export const orderer = new Command('orderer')
   .description('add, remove and replace orderers of a running channel')

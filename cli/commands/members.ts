@@ -1,6 +1,7 @@
 /** `verbatim network add | remove | replace | rekey | restart`: changes the orderers of all channels. */
 import type { Command } from 'commander';
 import { type Administration, administer, surveyNetwork } from '../channel/administration.ts';
+import { requireMember } from '../machine/orderer-ids.ts';
 import type { TypedOptions } from '../members/joining-folder.ts';
 import { joinOrderer, removeOrderer } from '../members/members.ts';
 import { type RekeyOptions, rekeyOrderer } from '../members/rekey.ts';
@@ -26,9 +27,8 @@ async function runChange(
 }
 
 /** A local network chooses addresses and keys by itself, and would ignore these flags. */
-function requireLocalChange({ orderers }: Network, ids: readonly number[], flags: object): void {
-  if (!ids.every((id) => orderers.includes(id)))
-    throw new Failure('usage', `Orderers of this network: ${orderers.join(', ')}.`);
+function requireLocalChange(network: Network, ids: readonly number[], flags: object): void {
+  for (const id of ids) requireMember(network, id);
   const [name] = Object.keys(flags);
   if (name === undefined) return;
   throw new Failure(

@@ -1,10 +1,9 @@
 /** `verbatim network …`: creates and runs a local network, for evaluation and development. */
 import { existsSync } from 'node:fs';
-import { isIP } from 'node:net';
 import { Command, Option } from 'commander';
 import { fetchConfig } from '../channel/config-change.ts';
 import { fetchInstallations, findResponders, urlsOf } from '../client/installations.ts';
-import { requireHosts } from '../machine/addresses.ts';
+import { requireHosts, withoutBrackets } from '../machine/addresses.ts';
 import { orderersMax, orderersMin } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
@@ -105,14 +104,11 @@ function requireValidHosts(
 ): void {
   if (access === 'owner')
     throw new Failure('usage', 'With --hosts, --access must be clients or anyone.');
-  requireHosts(hosts, provider);
-  // The addresses become parts of URLs.
-  const bare = hosts.find((host) => isIP(host) === 6);
-  if (bare !== undefined)
-    throw new Failure(
-      'usage',
-      `"${bare}" is not the name or IP address of a machine: write [${bare}].`,
-    );
+  // The hosts become parts of URLs, in which an IPv6 address has brackets.
+  const invalid = hosts.find((host) => !URL.canParse(`http://${host}:1`));
+  if (invalid !== undefined)
+    throw new Failure('usage', `"${invalid}" is not the name or IP address of a machine.`);
+  requireHosts(hosts.map(withoutBrackets), provider);
 }
 
 const start = new Command('start')

@@ -1,8 +1,8 @@
 /** `down | status | kill | logs` of `verbatim network` and of `verbatim fabric network`. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { Command, InvalidArgumentError } from 'commander';
-import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { Command } from 'commander';
+import { idsUpTo, orderersMax, requireMember } from '../machine/orderer-ids.ts';
 import { describeProviders, isReady, type OrdererState } from '../supervisor/orderer-state.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
@@ -22,11 +22,7 @@ export type NetworkKind = {
 export function processCommands(kind: NetworkKind): Command[] {
   const { command } = kind;
 
-  function parseId(text: string): number {
-    const { orderers } = kind.open().network;
-    if (orderers.includes(Number(text))) return Number(text);
-    throw new InvalidArgumentError(`Orderers of this network: ${orderers.join(', ')}.`);
-  }
+  const parseId = (text: string): number => requireMember(kind.open().network, Number(text));
 
   function openLocal(name: 'down' | 'kill' | 'logs', id?: number): Supervisor {
     const supervisor = kind.open();

@@ -1,11 +1,11 @@
 /** Adds, removes and replaces consenters of a running channel, each with one config update. */
-
 import type { LocalIdentity } from '../../fabric/channels/channel.ts';
 import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { proposeUpdate } from '../../ledger/fabric/update.ts';
 import type { Consenter } from '../../ledger/fabric/values.ts';
+import { findConsenter } from '../channel/administration.ts';
 import { formatAddress } from '../machine/addresses.ts';
 import { orderersMin } from '../machine/orderer-ids.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -126,7 +126,7 @@ export function replaceConsenter(
   id: number,
   consenter: Omit<Consenter, 'id'>,
 ): ConsenterChange {
-  const replaced = requireConsenter(config, id);
+  const replaced = findConsenter(config, id);
   const { host, port } = consenter;
   if (
     hasSameCertificates(replaced, consenter) &&
@@ -146,13 +146,6 @@ function hasSameCertificates(present: Consenter, consenter: Omit<Consenter, 'id'
   const isEqual = (key: 'identity' | 'serverTlsCertificate') =>
     present[key].trim() === consenter[key].trim();
   return isEqual('serverTlsCertificate') && (present.mspId === '' || isEqual('identity'));
-}
-
-export function requireConsenter({ consenters }: FabricConfig, id: number): Consenter {
-  const found = consenters.find((each) => each.id === id);
-  if (found) return found;
-  const ids = consenters.map((each) => each.id).join(', ');
-  throw new Failure('usage', `The channel has no orderer ${id}. Orderers: ${ids}.`);
 }
 
 type Place = Pick<Consenter, 'host' | 'port' | 'mspId'>;

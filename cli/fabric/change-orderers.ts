@@ -56,6 +56,8 @@ type Channel = MemberChannel<Consenter> & {
 /** Creates another orderer and adds it to the channels. Returns its number. */
 export async function addOrderer(network: FabricNetwork, host?: string): Promise<number> {
   const { id, extended } = nextOrderer(network, host);
+  // Its folder can be copied to its machine while no orderer is ready.
+  await prepareOrderer(extended, id);
   await admit(extended, id, await openChannels(extended, id));
   return id;
 }

@@ -23,11 +23,11 @@ export function parseAddress(text: string): { readonly host: string; readonly po
   );
 }
 
-/** Checks the value of `--hosts`. An IPv6 address may have brackets. */
+/** Checks the value of `--hosts`. */
 export function requireHosts(hosts: readonly string[], provider?: string): void {
   if (provider === 'shm')
     throw new Failure('usage', 'With --hosts, the provider must be tcp or verbs.');
-  const invalid = hosts.find((host) => isIP(withoutBrackets(host)) === 0 && !isHostName(host));
+  const invalid = hosts.find((host) => isIP(host) === 0 && !isHostName(host));
   if (invalid !== undefined) {
     throw new Failure('usage', `"${invalid}" is not the name or IP address of a machine.`);
   }

@@ -1,5 +1,7 @@
 /** Lists, joins and leaves the channels of one REST orderer. */
+
 import { type FetchInit, readProblem } from '../../api/client/request.ts';
+import type { ChannelJson } from '../../api/json-types.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import { Failure } from '../terminal/failure.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
@@ -8,18 +10,9 @@ import { fetchJson } from './health.ts';
 /** Opening a channel creates its ledger, and leaving one deletes it. */
 const changeTimeoutMs = 60_000;
 
-export type ChannelItem = {
-  readonly name: string;
-  /** True for the first channel, which the orderer also serves without its name. */
-  readonly default: boolean;
-  readonly height: string;
-  readonly ready: boolean;
-  readonly notReady: readonly string[];
-};
-
 /** Throws if the orderer does not respond with such a list. Earlier versions have none. */
-export async function listChannels(url: string): Promise<readonly ChannelItem[]> {
-  const { channels } = await fetchJson<{ channels: ChannelItem[] }>(`${url}/v1/channels`);
+export async function listChannels(url: string): Promise<readonly ChannelJson[]> {
+  const { channels } = await fetchJson<{ channels: ChannelJson[] }>(`${url}/v1/channels`);
   // The names become parts of paths and URLs.
   return channels.filter(
     ({ name, notReady }) =>
@@ -57,10 +50,10 @@ async function changeChannels(id: number, url: string, init: FetchInit): Promise
 }
 
 /** Throws a Failure unless a channel may have this name. */
-export function requireChannelName(name: string): void {
+export function requireChannelName(name: string, argument = '--channel'): void {
   if (channelNameError(name) === undefined) return;
   throw new Failure(
     'usage',
-    `Channel "${name}": use lowercase letters, digits, dots and hyphens, and begin with a letter.`,
+    `${argument} ${name}: use lowercase letters, digits, dots and hyphens, and begin with a letter.`,
   );
 }
