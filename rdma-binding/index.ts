@@ -42,6 +42,17 @@ const eventKinds = {
   record: 6,
 } as const;
 
+/** Not cleared, so that only the pages in use take memory. The addon writes what is read later. */
+function allocateBuffers(): { readonly events: Int32Array; readonly inbox: Uint8Array } {
+  return {
+    events: new Int32Array(Buffer.allocUnsafeSlow(eventsMax * eventWords * 4).buffer),
+    inbox: new Uint8Array(Buffer.allocUnsafeSlow(inboxBytes).buffer),
+  };
+}
+
+/** Of a device that could not be opened. Each channel tries again every few seconds. */
+let spareBuffers: ReturnType<typeof allocateBuffers> | undefined;
+
 /**
  * Opens a device of this provider (`shm`, `tcp`, `verbs`), or returns the reason why it is not
  * available, as a sentence.
@@ -51,8 +62,9 @@ export function openDevice(
   callbacks: DeviceCallbacks,
   { trafficClass = 0, ackTimeoutMs = 0 }: Partial<NicSettings> = {},
 ): (Device & OneSided) | string {
-  const events = new Int32Array(eventsMax * eventWords);
-  const inbox = new Uint8Array(inboxBytes);
+  const buffers = spareBuffers ?? allocateBuffers();
+  const { events, inbox } = buffers;
+  spareBuffers = undefined;
   const onBurst = (count: number): void => {
     for (let i = 0; i < count; i += 1) dispatch(callbacks, events, i * eventWords, inbox);
     callbacks.turn();
@@ -62,6 +74,7 @@ export function openDevice(
     const eventBytes = new Uint8Array(events.buffer);
     return new addon.Device(provider, eventBytes, inbox, onBurst, trafficClass, ackTimeoutMs);
   } catch (error) {
+    spareBuffers = buffers;
     return `provider ${provider} is not available: ${(error as Error).message}`;
   }
 }

@@ -9,6 +9,8 @@ import type { ConnectionLog } from './connections.ts';
 
 /** Interval of reading the counters: ten seconds. */
 const pollHeartbeats = 20;
+/** Shorter than that interval, so that no transport gets the same reading twice. */
+const readingMsMax = 9_000;
 /**
  * Limit per interval. A rejected access ends its connection, so correct peers cause at most one
  * each.
@@ -52,6 +54,18 @@ export function detectAlarms(previous: PortCounters, current: PortCounters): Nic
   return alarms;
 }
 
+/** The transports of a thread share each reading, which opens dozens of files. */
+let latest:
+  | { readonly atMs: number; readonly ports: Promise<Map<string, PortCounters>> }
+  | undefined;
+
+function readCounters(): Promise<ReadonlyMap<string, PortCounters>> {
+  const atMs = performance.now();
+  if (latest === undefined || atMs - latest.atMs >= readingMsMax)
+    latest = { atMs, ports: readPortCounters(Object.values(counterNames).flat()) };
+  return latest.ports;
+}
+
 export class NicMonitor {
   readonly #onAlarm: (name: NicAlarm) => void;
   readonly #log: ConnectionLog;
@@ -67,7 +81,7 @@ export class NicMonitor {
   /** Must be called every 500 ms. */
   heartbeat(): void {
     if (this.#heartbeats++ % pollHeartbeats !== 0) return;
-    void readPortCounters(Object.values(counterNames).flat()).then((ports) => this.check(ports));
+    void readCounters().then((ports) => this.check(ports));
   }
 
   /** Counts each alarm in every interval, and logs it only when it begins. */

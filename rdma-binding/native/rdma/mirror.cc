@@ -1,46 +1,25 @@
 #include "mirror.h"
 
-#include <sys/mman.h>
-
 #include <algorithm>
 #include <cstring>
 
 namespace rdma {
 
-namespace {
-
-size_t nodesBytes(uint32_t nodes) noexcept { return (size_t{nodes} + 1) * sizeof(uint32_t); }
-
-/** Returns zeroed memory. The kernel allocates its pages on first use. */
-void* mapMemory(size_t bytes) noexcept {
-  constexpr int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
-  void* memory = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
-  if (memory == MAP_FAILED) return nullptr;
-  ::madvise(memory, bytes, MADV_DONTFORK);
-  return memory;
-}
-
-}  // namespace
-
-Mirror::~Mirror() {
-  if (memory_ != nullptr) ::munmap(memory_, bytes_);
-  if (next_ != nullptr) ::munmap(next_, nodesBytes(cells_ + snapshotsMax));
-}
-
 bool Mirror::open(uint64_t bytes) noexcept {
   const uint64_t cells = (bytes + cellBytes - 1) / cellBytes;
-  if (memory_ != nullptr || bytes == 0 || cells >= end - snapshotsMax) return false;
-  memory_ = static_cast<std::byte*>(mapMemory(bytes));
-  if (memory_ == nullptr) return false;
+  if (memory_ || bytes == 0 || cells >= end - snapshotsMax) return false;
+  memory_ = Pages(bytes);
+  nodes_ = Pages((cells + snapshotsMax + 1) * sizeof(uint32_t));
+  if (!memory_ || !nodes_) return false;
   bytes_ = bytes;
   cells_ = static_cast<uint32_t>(cells);
-  next_ = static_cast<uint32_t*>(mapMemory(nodesBytes(cells_ + snapshotsMax)));
-  return next_ != nullptr;
+  next_ = reinterpret_cast<uint32_t*>(nodes_.get());
+  return true;
 }
 
 bool Mirror::write(uint64_t offset, std::span<const std::byte> bytes) noexcept {
   if (bytes.empty() || bytes.size() > bytes_ || offset > bytes_ - bytes.size()) return false;
-  std::memcpy(memory_ + offset, bytes.data(), bytes.size());
+  std::memcpy(memory_.get() + offset, bytes.data(), bytes.size());
   const auto last = static_cast<uint32_t>((offset + bytes.size() - 1) / cellBytes) + 1;
   for (auto cell = static_cast<uint32_t>(offset / cellBytes) + 1; cell <= last; ++cell) {
     if (next_[cell] != 0) continue;

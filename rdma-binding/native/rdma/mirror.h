@@ -7,6 +7,7 @@
 #include <array>
 #include <span>
 
+#include "pages.h"
 #include "provider.h"
 
 namespace rdma {
@@ -25,7 +26,6 @@ class Mirror {
   Mirror() noexcept = default;
   Mirror(const Mirror&) = delete;
   Mirror& operator=(const Mirror&) = delete;
-  ~Mirror();
 
   /** Allocates the copy, all zeroes. To be called once. Returns false if memory is short. */
   bool open(uint64_t bytes) noexcept;
@@ -48,7 +48,7 @@ class Mirror {
   bool isEmpty() const noexcept { return first_ == end && !hasNewMarks_; }
 
   /** The copy. Its address does not change. */
-  std::span<std::byte> memory() const noexcept { return {memory_, bytes_}; }
+  std::span<std::byte> memory() const noexcept { return {memory_.get(), bytes_}; }
 
  private:
   // A linked list of all unsent changes, in the order in which they are sent. Nodes 1 to `cells_`
@@ -65,7 +65,8 @@ class Mirror {
   void append(uint32_t node) noexcept;
   uint32_t take() noexcept;
 
-  std::byte* memory_ = nullptr;
+  Pages memory_;
+  Pages nodes_;  // holds `next_`
   uint64_t bytes_ = 0;
   uint32_t* next_ = nullptr;
   uint32_t cells_ = 0;

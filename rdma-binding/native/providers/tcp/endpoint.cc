@@ -132,9 +132,8 @@ Result<Region> TcpEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
   Result<RegionToken> made = makeToken(bytes, rights);
   if (!made) return made.failure();
   const RegionToken& token = *made;
-  // Zeroed; the kernel allocates its pages when the peer writes to them.
-  std::unique_ptr<std::byte, Free> memory(static_cast<std::byte*>(std::calloc(1, bytes)));
-  if (memory == nullptr) return Failure{Code::system, "out of memory for a region"};
+  Pages memory(bytes);
+  if (!memory) return Failure{Code::system, "out of memory for a region"};
   localRegions_[localCount_] = {token, std::move(memory)};
   return Region{token, localRegions_[localCount_++].memory.get()};
 }

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <array>
-#include <cstdlib>
 #include <deque>
 
 #include "../../rdma/mirror.h"
@@ -38,13 +37,10 @@ class TcpEndpoint final : public Endpoint {
   void flush() noexcept override;
 
  private:
-  struct Free {
-    void operator()(std::byte* memory) const noexcept { std::free(memory); }
-  };
   /** Local memory that was granted to the peer. */
   struct LocalRegion {
     RegionToken token;
-    std::unique_ptr<std::byte, Free> memory;
+    Pages memory;
     Marks marks{};
   };
   /** Memory of the peer that was granted to this side. */

@@ -63,6 +63,13 @@ class FramedSocket {
   bool send() noexcept;
 
  private:
+  /** Leaves new elements uncleared, so that the unused pages of a buffer take no memory. */
+  template <typename T>
+  struct UnclearedAllocator : std::allocator<T> {
+    void construct(T*) noexcept {}
+  };
+  using Buffer = std::vector<std::byte, UnclearedAllocator<std::byte>>;
+
   void seal() noexcept;
   size_t overhead() const noexcept { return isProtected() ? sealBytes : 0; }
   size_t recordBytes() const noexcept { return outEnd_ - recordStart_; }
@@ -74,12 +81,12 @@ class FramedSocket {
   std::optional<Cipher> opener_;
   size_t recordBytesMax_;
 
-  std::vector<std::byte> inBuffer_;
+  Buffer inBuffer_;
   size_t receivedBytes_ = 0;
   size_t parsedBytes_ = 0;
   Bytes frames_;  // unread frames of the current record
 
-  std::vector<std::byte> outBuffer_;
+  Buffer outBuffer_;
   size_t sent_ = 0;
   size_t outEnd_ = 0;
   size_t recordStart_ = 0;  // where the frames of the unfinished record begin; 0 if there is none

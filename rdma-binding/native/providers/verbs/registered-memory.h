@@ -1,46 +1,17 @@
-// Memory that a NIC may access. It is pinned, and counts against the limit on locked memory.
+// Memory that a NIC may access. It is pinned, and counts against the limit on locked memory. It
+// consists of whole pages (`Pages`), so that a NIC has no access to other data.
 #pragma once
 
 #include "library.h"
 
 #ifdef VERBATIM_HAS_VERBS
-#include <sys/mman.h>
-
 #include <cstddef>
 #include <span>
 #include <utility>
 
+#include "../../rdma/pages.h"
+
 namespace rdma::verbs {
-
-/** Zeroed memory in whole pages, so that a NIC has no access to other data. */
-class Pages {
- public:
-  Pages() noexcept = default;
-  explicit Pages(size_t bytes) noexcept : bytes_(bytes) {
-    void* memory =
-        ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (memory == MAP_FAILED) return;
-    ::madvise(memory, bytes, MADV_DONTFORK);
-    memory_ = static_cast<std::byte*>(memory);
-  }
-  Pages(Pages&& other) noexcept { *this = std::move(other); }
-  Pages& operator=(Pages&& other) noexcept {
-    std::swap(memory_, other.memory_);
-    std::swap(bytes_, other.bytes_);
-    return *this;
-  }
-  ~Pages() {
-    if (memory_ != nullptr) ::munmap(memory_, bytes_);
-  }
-
-  explicit operator bool() const noexcept { return memory_ != nullptr; }
-  std::byte* get() const noexcept { return memory_; }
-  std::span<std::byte> span() const noexcept { return {memory_, bytes_}; }
-
- private:
-  std::byte* memory_ = nullptr;
-  size_t bytes_ = 0;
-};
 
 /** The registration of memory with a NIC. */
 class Registration {
