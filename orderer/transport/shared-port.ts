@@ -41,7 +41,7 @@ type Subscriber = {
 };
 
 /** A port for orderers only. It is open while it has subscribers. */
-type OrdererPort = { readonly subscribers: Set<Subscriber>; readonly server: Promise<Server> };
+type OrdererPort = { readonly subscribers: Set<Subscriber>; readonly listening: Promise<void>; close(): void };
 
 export class SharedPorts {
   /** The subscribers at the ports of `createServer`. */
@@ -86,9 +86,9 @@ export class SharedPorts {
     events.once('close', () => {
       subscribers.delete(subscriber);
       for (const socket of subscriber.handedOver.values()) socket.destroy();
-      if (listen !== undefined && subscribers.size === 0) this.#closeOrdererPort(listen.address);
+      if (subscribers.size === 0) port?.close();
     });
-    Promise.resolve(port?.server).then(
+    Promise.resolve(port?.listening).then(
       () => send(subscriber, { kind: 'listening' }),
       ({ message }: Error) => send(subscriber, { kind: 'notListening', why: message }),
     );
@@ -106,17 +106,15 @@ export class SharedPorts {
       handOver(socket, first, isStranger ? oldest : findSubscriber(subscribers, cluster));
     });
     const candidates = isExact ? [address] : listenAddresses(address);
-    const port = { subscribers, server: listenAtFirst(server, candidates) };
+    const close = (): void => {
+      if (this.#ordererPorts.get(address) === port) this.#ordererPorts.delete(address);
+      server.close();
+    };
+    const port = { subscribers, listening: listenAtFirst(server, candidates), close };
+    // Its subscribers get the error. A later one makes another attempt.
+    port.listening.catch(close);
     this.#ordererPorts.set(address, port);
     return port;
-  }
-
-  #closeOrdererPort(address: string): void {
-    this.#ordererPorts.get(address)?.server.then(
-      (server) => server.close(),
-      () => {}, // Its subscribers have got the error.
-    );
-    this.#ordererPorts.delete(address);
   }
 }
 
@@ -130,13 +128,14 @@ function findSubscriber(subscribers: Set<Subscriber>, cluster: string): Subscrib
 }
 
 /** Listens at the first address that works. Throws the error of the last one. */
-async function listenAtFirst(server: Server, addresses: readonly string[]): Promise<Server> {
+async function listenAtFirst(server: Server, addresses: readonly string[]): Promise<void> {
   let why = '';
   for (const address of addresses) {
     try {
       await once(server.listen(splitAddress(address)), 'listening');
       // A connection could not be accepted, for lack of descriptors. The other orderer tries again.
-      return server.on('error', () => {});
+      server.on('error', () => {});
+      return;
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       why = code === 'EADDRINUSE' ? `address in use by another process: ${address}` : message;
