@@ -4,6 +4,7 @@
  */
 
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
+import { channelsSuite } from '../conformance/channels.ts';
 import { linkSuite } from '../conformance/link.ts';
 import { processSuite } from '../conformance/processes.ts';
 import { providerSuite } from '../conformance/provider.ts';
@@ -17,4 +18,5 @@ transportSuite('verbs', (n) => {
   const { options, close } = createTransportGroup('verbs', n, registerCount);
   return { transport: (self) => rdmaTransport(options[self]!), end: close };
 });
+channelsSuite('verbs');
 processSuite('verbs');
