@@ -41,7 +41,11 @@ type Subscriber = {
 };
 
 /** A port for orderers only. It is open while it has subscribers. */
-type OrdererPort = { readonly subscribers: Set<Subscriber>; readonly listening: Promise<void>; close(): void };
+type OrdererPort = {
+  readonly subscribers: Set<Subscriber>;
+  readonly listening: Promise<void>;
+  close(): void;
+};
 
 export class SharedPorts {
   /** The subscribers at the ports of `createServer`. */
