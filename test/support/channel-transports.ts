@@ -9,9 +9,9 @@ import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import { splitAddress } from '../../orderer/transport/listen-addresses.ts';
 import { transportOpener } from '../../orderer/transport/open-transport.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
+import { defaultHostSettings } from './host-settings.ts';
 import { RecordingReceiver } from './recording-receiver.ts';
 import { loopbackAddress } from './test-addresses.ts';
-import { transportSettings } from './transport-settings.ts';
 
 export type OpenedTransport = Awaited<ReturnType<ChannelTransports['open']>>;
 
@@ -51,7 +51,7 @@ export class ChannelTransports {
     const { channel } = epoch.config;
     const lines: LogEntry[] = [];
     const transport = transportOpener({
-      settings: () => transportSettings(changes),
+      settings: () => ({ ...defaultHostSettings.transport, ...changes }),
       channel,
       isFirstChannel: channel === 'first',
       sharedPorts: ports.connectChannel(),
