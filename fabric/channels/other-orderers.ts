@@ -3,7 +3,7 @@
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
-import type { ChannelConnections } from '../../orderer/host/open-channel.ts';
+import type { ChannelConnections } from '../../orderer/host/channels/open-channel.ts';
 import { joinAddress } from '../../orderer/transport/listen-addresses.ts';
 import { DeliverClient } from '../grpc/deliver-client.ts';
 import type { OwnCredentials } from './own-credentials.ts';

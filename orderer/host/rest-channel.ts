@@ -22,8 +22,8 @@ import { joinAddress } from '../transport/listen-addresses.ts';
 import { transportOpener } from '../transport/open-transport.ts';
 import { genesisFile } from './channels/channel-folders.ts';
 import type { RunContext } from './channels/channel-run.ts';
+import type { ChannelConnections } from './channels/open-channel.ts';
 import { smallJournal } from './channels/open-storage.ts';
-import type { ChannelConnections } from './open-channel.ts';
 import { openPeerCredentials, peerFetchOf } from './peer-fetch.ts';
 
 /** The settings at the start of the orderer, and as they are in its file now. */

@@ -20,7 +20,7 @@ import {
   type ChannelSettings,
   type OpenChannel,
   openChannel,
-} from '../open-channel.ts';
+} from './open-channel.ts';
 
 /** What a kind of channel is given for one run. `Setup` and `Event` can be sent to a thread. */
 export type RunContext<Setup, Event> = {
