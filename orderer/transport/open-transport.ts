@@ -11,7 +11,6 @@ import type { MessagePort } from 'node:worker_threads';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { toHex } from '../../ledger/text.ts';
-import { boardRegisters } from '../consenter/vote-board.ts';
 import { versionOf } from '../encoding/protocol-versions.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Log } from '../observability/log.ts';
@@ -185,7 +184,7 @@ function createTransport(
     })),
     signer,
     cluster: epoch.id,
-    registerCount: boardRegisters(consenters.length, epoch.config.settings.window),
+    registerCount: epoch.board.registerCount,
     version: versionOf(version),
     nic: settings(),
     log: (message, peer, details) => log({ level: 'info', message, ...about(peer), ...details }),

@@ -3,8 +3,7 @@
  * store in memory. Starts in milliseconds.
  */
 import { randomBytes } from 'node:crypto';
-import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
-import { allocateColumns } from '../../ledger/bulk/bulk.ts';
+import { allocateColumns, type BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
@@ -21,7 +20,6 @@ import {
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import type { Channel } from '../../orderer/channel/channel.ts';
-import { boardRegisters } from '../../orderer/consenter/vote-board.ts';
 import type { Epoch } from '../../orderer/epoch/epoch.ts';
 import type { Equivocation } from '../../orderer/evidence/equivocation.ts';
 import type { DebugLog, Log, LogEntry } from '../../orderer/observability/log.ts';
@@ -40,6 +38,7 @@ import { inlineBlockVerifier } from './inline-block-verifier.ts';
 import { type MemoryJournal, memoryJournal } from './memory-journal.ts';
 import { type MemoryStore, memoryStore } from './memory-store.ts';
 import { MemoryNetwork } from './memory-transport.ts';
+import { boardRegisters } from './pbft.ts';
 
 export type TestOrderer = {
   readonly epochs: EpochManager;

@@ -13,7 +13,6 @@ import {
   readNewView,
   readProof,
   readViewChange,
-  signedBody as signedBodyOf,
   writeBody,
   writeCertificate,
   writeProof,
@@ -149,5 +148,3 @@ function readFrame(
       return undefined;
   }
 }
-
-export const signedBody = signedBodyOf;

@@ -103,5 +103,3 @@ export function decodeRecord(context: CodecContext, record: EncodedRecord): Core
       return undefined;
   }
 }
-
-export { recordKinds };
