@@ -2,6 +2,10 @@
  * Holds this orderer's envelopes from admission to the certificate of their block: the open batch,
  * and own batches that are sealed. One `PendingBatch` stands for hundreds of envelopes; there is no
  * object per envelope. The pool is bounded, and clients are rejected with `pool-full` beyond that.
+ *
+ * An envelope goes directly into the open batch; there is no second pool in front of it. The pool
+ * admits about as much as is certified in half a second, because a longer queue adds latency and no
+ * throughput. So while nothing is ordered, clients are soon rejected.
  */
 import type { BulkOperations, Columns, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { encodeList } from '../../ledger/envelope.ts';

@@ -27,6 +27,7 @@ export type SealReason = 'full' | 'idle' | 'age' | 'wait';
  * Why the open batch is sealed now, or 'wait'. A sequence costs far more than an envelope, so
  * batches should be full under load; a single envelope leaves at once if no own batch is undecided.
  * Large batches are sealed once in a pace interval, since the primary proposes them no more often.
+ * That saves CPU under full load, and adds up to one interval of latency.
  */
 export function sealReason(
   open: { readonly count: number; readonly ageTicks: number },

@@ -48,7 +48,7 @@ type RejectedItem = {
   readonly why: string | undefined;
 };
 
-/** Only so many envelopes of a list are examined; the others get the general message. */
+/** The number of envelopes of a list that are examined. The others get the general message. */
 const examinedMax = 100;
 /** Admission computes no ID for an envelope that is not for this channel, or too large. */
 const noId = '0'.repeat(64);

@@ -3,6 +3,10 @@
  * the certificate (protocol.md §3.9). Votes do not wait for this, and a signature is verified only
  * while its block lacks a quorum. A replica signs a block only after the decision, so signatures
  * made in different views can be combined.
+ *
+ * A repeated signature is a request: a replica that lacks signatures sends its own again for the
+ * first block that it cannot certify. The answer holds the signatures of that block and of many
+ * after it.
  */
 
 import { headerDer, parseBlock } from '../../ledger/block.ts';

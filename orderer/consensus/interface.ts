@@ -71,7 +71,7 @@ export interface MessageCodec<Message> {
 /** A message in a register. Only one with a higher (sequence, view) replaces it. */
 export type Vote<Message> = Message & { readonly sequence: Sequence; readonly view: View };
 
-/** The protocol's part of the vote board (`encoding/vote-board.ts`). */
+/** The protocol's part of the vote board (`vote-board.ts`). */
 export interface VoteCodec<Message> {
   /** It owns the first `sections` × W registers. */
   readonly sections: number;

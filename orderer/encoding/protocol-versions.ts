@@ -1,10 +1,10 @@
 /**
- * Versions of the protocol between orderers. Each orderer tells its peers which versions it knows,
+ * Versions of the protocol between orderers. Each orderer announces the versions that it knows,
  * and every pair speaks the newest one that both know. So orderers are upgraded one by one, while
  * the others order transactions. `docs/compatibility.md` explains how to add a message.
  *
- *     1  commit abe81dc, which does not tell its version
- *     2  tells it in the handshake (`transport/handshake.ts`)
+ *     1  commit abe81dc, which does not announce its version
+ *     2  announces it in the handshake (`transport/handshake.ts`)
  *     3  authenticates the largest frames by a MAC instead of a hash (`transport/late-mac.ts`)
  */
 import { ByteReader, ByteWriter } from './bytes.ts';
@@ -12,23 +12,23 @@ import { ByteReader, ByteWriter } from './bytes.ts';
 export const newestProtocol = 3;
 export const oldestProtocol = 1;
 
-/** What an orderer tells of itself. */
+/** The versions that an orderer announces. */
 export type PeerVersion = {
-  /** Version of the program, such as `0.1.0`. Empty if the peer does not tell it. */
+  /** Version of the program, such as `0.1.0`. Empty if the peer does not announce it. */
   readonly release: string;
   readonly oldestProtocol: number;
   readonly newestProtocol: number;
 };
 
-/** What this code tells. */
+/** The versions that this build announces. */
 export const versionOf = (release: string): PeerVersion => ({
   release,
   oldestProtocol,
   newestProtocol,
 });
 
-/** A peer that does not tell its version. */
-export const untoldVersion: PeerVersion = { release: '', oldestProtocol: 1, newestProtocol: 1 };
+/** The version of a peer that announces none. */
+export const legacyVersion: PeerVersion = { release: '', oldestProtocol: 1, newestProtocol: 1 };
 
 const releaseBytesMax = 64;
 

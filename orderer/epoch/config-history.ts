@@ -1,5 +1,5 @@
 /**
- * All configs of a chain. The config in force at a block defines who may sign the block. Each block
+ * All configs of a chain. The config in force at a block lists the consenters that may sign it. Each block
  * contains the number of the last config block, so that the configs can be found from the newest
  * block backwards.
  */

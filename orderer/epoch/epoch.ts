@@ -1,6 +1,9 @@
 /**
  * An epoch is the part of the order under one channel config (protocol.md §11). Every message and
  * every signature contains its ID, so that none is valid in another epoch.
+ *
+ * So each epoch begins with empty state, and nothing has to be carried over. The cost is a pause
+ * while the connections are set up again and the waiting envelopes are validated and sealed again.
  */
 
 import { headerHash, parseBlock } from '../../ledger/block.ts';

@@ -4,6 +4,8 @@
  * orderer can send a consistent set of statements to each peer. Therefore statements are also
  * broadcast when different orderers contradict each other: a third one may have the conflicting
  * statement.
+ *
+ * For this a block signature carries the header that it signs, which costs a hundred bytes.
  */
 
 import type { PublicKey } from '../../ledger/crypto/crypto.ts';

@@ -2,6 +2,12 @@
  * Implements an open `Journal` with group commit: records are collected in an open group, and at
  * most one durable write runs at a time. Records that arrive during a write share the next one. In
  * `memory` mode, groups are written by `close` only.
+ *
+ * The event loop waits for a write for up to 2 ms (`ledger/io/urgent-writes.ts`), which saves a
+ * single transaction a tenth of its time; a request that arrives meanwhile waits too. A write on the
+ * main thread would save a fifth, but a disk that hangs would then stop `/readyz` and the primary's
+ * proposals. Linux AIO would delay failover: the sockets of a crashed process stay open 30 ms
+ * longer.
  */
 import type { Arena } from './arena.ts';
 import { Group, groupSize, markers, recordHeaderBytes } from './group.ts';

@@ -3,7 +3,7 @@
  * crash, such as its votes. A vote may be sent only after its record is durable: call `append`,
  * then send in the callback of `whenDurable`.
  *
- * The journal does not interpret its records; `encoding/journal-records.ts` does. It is opened by
+ * The journal does not interpret its records; `encoding/record-kinds.ts` lists them. It is opened by
  * `disk-journal.ts`. After a failed write it is unknown what is on disk, so the process must end.
  */
 

@@ -25,8 +25,9 @@ export type StoredBatch = {
   /** Ticks since the batch arrived, or since an earlier one of its origin was ordered. */
   idleTicks: number;
   /**
-   * True if f+1 replicas voted for the batch before it arrived. Once its number has taken effect,
-   * they vote without its payload. So the batch may be forged, and its origin is not banned.
+   * True if f+1 replicas voted for the batch before it arrived. Replicas vote for a batch number
+   * that is already ordered without reading the payload. Such votes do not prove the origin, so an
+   * invalid copy must not ban it.
    */
   hadVotes: boolean;
   /** The sequence that settled the batch; 0 while it waits. */

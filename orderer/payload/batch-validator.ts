@@ -2,6 +2,13 @@
  * Decides which stored batches are valid, so that this replica may vote for them: those that it
  * verified itself, and those that f+1 replicas attest. It attests the batches that it verified for
  * others. An attestation is also an offer: peers that lack the batch can request it here.
+ *
+ * Two kinds of batches are not attested at first. Where the writers are `anyone`, every orderer
+ * derives the same verdict from the bytes. And every orderer verifies a batch of one envelope
+ * itself, which is faster than waking it for an attestation. Their holders attest such batches once
+ * they are 50 ms overdue. Otherwise an origin that sends a batch to one orderer only could make
+ * correct primaries look unfair. Orderers of earlier versions wait for that attestation, so a single
+ * envelope takes 50 ms longer while the quorum needs one of them.
  */
 import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import { Attestations } from './attestations.ts';

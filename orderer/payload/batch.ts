@@ -6,8 +6,10 @@
  *   trailer   80 bytes: length u16 · the origin's signature over the batch ID · zeros
  *   envelopes back to back, without separators, as a block's data hash covers them
  *
- * digest = SHA-256(SHA-256(envelopes) ‖ SHA-256(head ‖ lengths)). The digest does not cover the
- * signature, which allows other replicas than the origin to forward the batch.
+ * digest = SHA-256(SHA-256(envelopes) ‖ SHA-256(head ‖ lengths)). The origin's signature lets other
+ * replicas forward the batch. It stands before the envelopes and outside the digest, so that the
+ * second part of a payload record is exactly the envelopes. The hash of that part is then the data
+ * hash of a block that consists of this batch. The cost is one more hash, of head and lengths.
  */
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { isConfigEnvelope } from '../../ledger/envelope.ts';

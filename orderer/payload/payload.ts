@@ -3,6 +3,11 @@
  * missing ones from any holder. A received batch is checked and journalled (`batch-receiver.ts`), and
  * kept for peers that lack it. Once it is also valid (`batch-validator.ts`), it is *ready*: the core
  * can order it and vote for it.
+ *
+ * Batches are written to all peers, and only missing ones are read. Reading every batch from its
+ * origin would take twice the CPU, and a round trip before any replica can vote. All loops over
+ * envelopes and bytes are native. The work that is left for each batch takes 4 % of the CPU under
+ * full load: too little to justify a native copy of these checks, which the simulator could not run.
  */
 
 import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';

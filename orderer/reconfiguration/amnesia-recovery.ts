@@ -2,6 +2,10 @@
  * Recovery of an orderer that may have lost its votes. It must not vote in an epoch in which it may
  * have voted before, so it submits a config update that begins a new epoch. It votes again once a
  * config contains the nonce of its request (protocol.md §9).
+ *
+ * Recovery points or numbered incarnations, as in other protocols, would need rules in every phase,
+ * whereas the epoch is part of everything that is signed anyway. The cost is that batches under way
+ * are sealed again. So each orderer may restart only once in ten seconds.
  */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';

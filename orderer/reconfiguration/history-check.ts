@@ -31,7 +31,7 @@ export type HistoryCheckDependencies = {
   /** This orderer. */
   readonly self: Consenter;
   readonly others: readonly Consenter[];
-  /** After so many responses, the orderer waits for the others only briefly. */
+  /** After this number of responses, the orderer waits for the others only briefly. */
   readonly responsesMin: number;
   /** API addresses of another orderer. */
   readonly addressesOf: (consenter: Consenter) => readonly string[];

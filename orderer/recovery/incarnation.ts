@@ -1,5 +1,5 @@
 /**
- * The file `boot`, which each start of an orderer creates anew. It has three purposes:
+ * The file `boot`, which each start of an orderer replaces with a new file. It has three purposes:
  *
  * - It holds the incarnation number: each start has a higher one. It is part of the batch IDs, so
  *   that no ID is used twice (protocol.md §3), and is durable before the first batch is sealed. It
@@ -19,7 +19,7 @@ const noHash = new Uint8Array(32);
 const msPerSecond = 1000;
 const timeBytes = 8;
 
-/** Identifies the last start of the machine. Undefined if the system does not tell it. */
+/** Identifies the last start of the machine. Undefined if the system does not provide it. */
 export function readMachineStart(): Uint8Array | undefined {
   try {
     const text = readFileSync('/proc/sys/kernel/random/boot_id', 'latin1');

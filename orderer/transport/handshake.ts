@@ -28,7 +28,7 @@ import {
 } from 'node:crypto';
 import type { PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
 import { macKeysBytes, streamKeyBytes } from '../../rdma-binding/interface.ts';
-import { type PeerVersion, untoldVersion } from '../encoding/protocol-versions.ts';
+import { legacyVersion, type PeerVersion } from '../encoding/protocol-versions.ts';
 import type { PeerId } from './transport.ts';
 
 /** First byte of each message. */
@@ -43,7 +43,7 @@ export type Identity = {
   readonly cluster: Uint8Array;
   /** Registers in each vote board. Both sides must have the same number. */
   readonly registerCount: number;
-  /** `untoldVersion` for a handshake of protocol 1. */
+  /** `legacyVersion` for a handshake of protocol 1. */
   readonly version: PeerVersion;
   /** The IP address of this orderer's NIC, if it tells its peers one. */
   readonly nicAddress?: string | undefined;
@@ -92,7 +92,7 @@ export class Handshake {
   private constructor(identity: Identity, peer: PeerId, hello: Uint8Array | undefined) {
     const { publicKey, privateKey } = generateKeyPairSync('x25519');
     const ephemeral = publicKey.export({ type: 'spki', format: 'der' }).subarray(spkiPrefix.length);
-    if (identity.version !== untoldVersion) ephemeral[31]! |= versionFlag;
+    if (identity.version !== legacyVersion) ephemeral[31]! |= versionFlag;
     this.peer = peer;
     this.#identity = identity;
     this.#isInitiator = hello === undefined;
@@ -188,7 +188,7 @@ export class Handshake {
       this.#sendingKeys = this.#isInitiator ? initiator : responder;
       this.#receivingKeys = this.#isInitiator ? responder : initiator;
       this.#hasVersions =
-        this.#identity.version !== untoldVersion && (peerKey[31]! & versionFlag) !== 0;
+        this.#identity.version !== legacyVersion && (peerKey[31]! & versionFlag) !== 0;
       return true;
     } catch {
       // OpenSSL rejects malformed keys, and those of small order.

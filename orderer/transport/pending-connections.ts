@@ -17,8 +17,8 @@ import {
   commonProtocol,
   decodeVersion,
   encodeVersion,
+  legacyVersion,
   type PeerVersion,
-  untoldVersion,
 } from '../encoding/protocol-versions.ts';
 import {
   encodeDialRequest,
@@ -254,7 +254,7 @@ export class PendingConnections {
     if (!handshake.hasVersions && region.length > tokensBytes) return false;
     const version = handshake.hasVersions
       ? decodeVersion(region.subarray(tokensBytes))
-      : untoldVersion;
+      : legacyVersion;
     if (version === undefined) return false;
     const protocol = commonProtocol(this.#identity.version, version);
     if (protocol === undefined) {

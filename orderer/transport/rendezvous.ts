@@ -27,7 +27,7 @@ const frameBytesMin = 64 << 10;
 const macFrameBytesMin = 512 << 10;
 const macProtocolMin = 3;
 
-/** Frame kinds of this protocol. Those of `encoding/codec.ts` are small numbers. */
+/** Frame kinds of this protocol. Those of `encoding/frame-kinds.ts` are small numbers. */
 export const rendezvousFrameKinds = {
   ready: 0xffff_fff0,
   done: 0xffff_fff1,

@@ -1,5 +1,10 @@
 /**
  * Verifies blocks that were received from other orderers, and appends verified ones to the ledger.
+ *
+ * Each block's certificate is verified, although the newest of many blocks would prove the others by
+ * its hash links. Signatures are outside all hashes: a reader must find a valid certificate with
+ * each block, and a peer that fetches one must not take this orderer for faulty. For small blocks
+ * this is up to half of the cost of fetching, so worker threads do it.
  */
 
 import { headerHash, parseRawDataBlock, type RawDataBlock } from '../../ledger/block.ts';

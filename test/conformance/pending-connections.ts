@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { untoldVersion } from '../../orderer/encoding/protocol-versions.ts';
+import { legacyVersion } from '../../orderer/encoding/protocol-versions.ts';
 import { Handshake, type Identity } from '../../orderer/transport/handshake.ts';
 import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
@@ -33,7 +33,7 @@ function createRecordingDevice(t: Test, provider: Provider): RecordingDevice {
 /** The identity of a peer that speaks protocol 1. */
 function identityOf({ self, peers, signer, cluster, registerCount }: RdmaOptions): Identity {
   const keys = peers.map(({ key }) => key);
-  return { self, keys, signer, cluster, registerCount, version: untoldVersion };
+  return { self, keys, signer, cluster, registerCount, version: legacyVersion };
 }
 
 /** Opens `count` connections to the address, and sends a first message on each. */

@@ -7,7 +7,7 @@
 
 import assert from 'node:assert/strict';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
-import { untoldVersion, versionOf } from '../../orderer/encoding/protocol-versions.ts';
+import { legacyVersion, versionOf } from '../../orderer/encoding/protocol-versions.ts';
 import {
   encodeDialRequest,
   Handshake,
@@ -23,7 +23,7 @@ const keys = signers.map(({ publicKeyPem }) => nodeCrypto.publicKey(publicKeyPem
 const cluster = Buffer.alloc(32, 'cluster');
 const identities = signers.map((signer, self): Identity => {
   // The tested orderer tells its version, the others speak protocol 1.
-  const version = self === 1 ? versionOf('') : untoldVersion;
+  const version = self === 1 ? versionOf('') : legacyVersion;
   return { self, keys, signer, cluster, registerCount: 64, version };
 });
 /** The first one connects to the tested orderer, which connects to the last one. */

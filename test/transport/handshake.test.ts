@@ -1,6 +1,6 @@
 import t from 'tap';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
-import { untoldVersion, versionOf } from '../../orderer/encoding/protocol-versions.ts';
+import { legacyVersion, versionOf } from '../../orderer/encoding/protocol-versions.ts';
 import {
   encodeDialRequest,
   Handshake,
@@ -36,7 +36,7 @@ t.test('handshake: two orderers authenticate each other and agree on keys', asyn
 });
 
 t.test('handshake: versions are told only if both sides know them', async (t) => {
-  const old = (identity: Identity): Identity => ({ ...identity, version: untoldVersion });
+  const old = (identity: Identity): Identity => ({ ...identity, version: legacyVersion });
   const hasVersions = (initiator: Identity, responder: Identity): boolean[] => {
     const { handshake: first, hello } = Handshake.initiate(initiator, 1);
     const { handshake: second, answer } = Handshake.answer(responder, hello)!;

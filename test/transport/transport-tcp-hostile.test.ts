@@ -3,7 +3,7 @@
  */
 
 import t, { type Test } from 'tap';
-import { untoldVersion } from '../../orderer/encoding/protocol-versions.ts';
+import { legacyVersion } from '../../orderer/encoding/protocol-versions.ts';
 import { Handshake } from '../../orderer/transport/handshake.ts';
 import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
@@ -38,7 +38,7 @@ async function connectRawPeer(t: Test): Promise<{ members: Member[]; raw: RawPee
     signer,
     cluster,
     registerCount,
-    version: untoldVersion,
+    version: legacyVersion,
   };
   const raw = new RawPeer(peers[1]!.address);
   t.teardown(() => raw.socket.destroy());

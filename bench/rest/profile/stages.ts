@@ -33,7 +33,7 @@ const stageByPath: readonly (readonly [prefix: string, stage: Stage])[] = [
   ['orderer/admission/', 'admission'],
   ['orderer/payload/', 'payload'],
   ['orderer/consensus/', 'consensus'],
-  ['orderer/consenter/', 'consensus'],
+  ['orderer/replica/', 'consensus'],
   ['orderer/journal/', 'journal'],
   ['orderer/blocks/', 'blocks'],
   ['ledger/store/', 'ledger'],

@@ -1,6 +1,6 @@
 /**
  * State transfer of a lagging replica (protocol.md §9). It is requested when a stable checkpoint is
- * W above the last decision, or above it at all and nothing was decided for T₀. The shell fetches
+ * W above the last decision, or above it at all and nothing was decided for T₀. The orderer fetches
  * ledger and state, and the core continues at the checkpoint with `onCaughtUp`.
  */
 

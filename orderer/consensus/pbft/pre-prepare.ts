@@ -2,6 +2,11 @@
  * The pre-prepare phase (protocol.md §3.5–6). The primary proposes references for the next free
  * sequence. A replica accepts one proposal per view and sequence, and votes for it in `prepare.ts`.
  * A pre-prepare is not a vote.
+ *
+ * A primary waits up to the pace interval for more batches, unless nothing is in flight and few
+ * envelopes wait. One sequence costs as much as hundreds of envelopes: proposing at every
+ * opportunity made three times as many sequences, and cost an eighth of the throughput. The wait
+ * adds up to 30 ms of latency under load.
  */
 
 import type { Digest, Proposal, Reference, ReplicaId, Sequence } from '../types.ts';

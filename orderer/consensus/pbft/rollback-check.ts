@@ -2,7 +2,7 @@
  * Detects a journal that was rolled back, for example by restoring an old copy of its folder
  * (protocol.md §9). Such a journal is intact, but later votes are missing. After a start a replica
  * therefore asks the others for the last votes that they received from it, and does not vote until
- * a quorum has answered. If the others were restored, too, they do not know: so the shell also reads
+ * a quorum has answered. If the others were restored, too, they do not know: so the orderer also reads
  * the chains of all others that respond.
  */
 import type { Effect } from './effect.ts';

@@ -39,7 +39,7 @@ export type Replica = {
    * True from a start until a quorum has reported the last votes it received; no votes until then.
    */
   isAwaitingPeerHistory: boolean;
-  /** True while the shell reads from the chains of others whether this replica forgot blocks. */
+  /** True while the orderer reads from the chains of others whether this replica forgot blocks. */
   isCheckingChains: boolean;
   /** The highest sequence this replica voted on. */
   lastVoted: Sequence;

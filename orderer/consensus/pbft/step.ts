@@ -1,7 +1,7 @@
 /**
  * The consensus core: `step` applies one input to the state of a replica and returns effects.
  * Synchronous and deterministic, without clock, randomness or I/O (protocol.md §13). Messages are
- * authentic and well-formed, but their sender may be Byzantine. `orderer/consenter` calls it and
+ * authentic and well-formed, but their sender may be Byzantine. `ReplicaRunner` calls it and
  * executes the effects.
  */
 

@@ -2,7 +2,7 @@
  * Suspicion of the primary, and the timers of view changes (protocol.md §8). A replica that
  * suspects the primary says so in its status and continues to vote; the view ends when a quorum
  * suspects. Timeouts count only the ticks that this replica received, so a starved machine suspects
- * nobody. Missed ticks do count for the withdrawal of a suspicion.
+ * no primary. Missed ticks do count for the withdrawal of a suspicion.
  */
 
 import type { ReplicaId } from '../types.ts';
