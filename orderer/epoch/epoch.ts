@@ -12,8 +12,8 @@ import { parseCertificate, parseConsenterMetadata } from '../../ledger/certifica
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { CodecContext, Protocol } from '../consensus/interface.ts';
-import { type SelectProtocol, selectProtocol } from '../consensus/select-protocol.ts';
-import { VoteBoard } from '../encoding/vote-board.ts';
+import { VoteBoard } from '../consensus/vote-board.ts';
+import { type SelectProtocol, selectProtocol } from './select-protocol.ts';
 
 export type Epoch = {
   /** Header hash of the config block. */

@@ -22,7 +22,7 @@ import type {
   Reference,
   ReplicaId,
 } from '../consensus/types.ts';
-import { RegisterVersions, type VoteBoard } from '../encoding/vote-board.ts';
+import { RegisterVersions, type VoteBoard } from '../consensus/vote-board.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { Transport } from '../transport/transport.ts';
 import { DurableActions } from './durable-actions.ts';

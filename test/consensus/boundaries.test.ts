@@ -44,7 +44,7 @@ t.test('boundaries: only the protocol knows which replica is the primary of a vi
 t.test('boundaries: only the selection of the protocol imports PBFT', async (t) => {
   // The benchmark of long chains writes the journal of its orderers itself.
   const importers = filesWith(/from '[^']*\/pbft\//).filter((path) => !path.startsWith('bench/'));
-  t.strictSame(importers, ['orderer/consensus/select-protocol.ts']);
+  t.strictSame(importers, ['orderer/epoch/select-protocol.ts']);
 });
 
 t.test('boundaries: the frames and records of PBFT have other kinds than the stages', async (t) => {

@@ -4,7 +4,7 @@ import type { CodecContext } from '../../orderer/consensus/interface.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { encodeFrame } from '../../orderer/consensus/pbft/wire/codec.ts';
-import { VoteBoard } from '../../orderer/encoding/vote-board.ts';
+import { VoteBoard } from '../../orderer/consensus/vote-board.ts';
 import { ReplicaRunner } from '../../orderer/replica/replica-runner.ts';
 import { config, genesis } from '../consensus/fixtures.ts';
 import { encodeRegister, registerIndex } from '../support/pbft.ts';

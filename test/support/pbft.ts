@@ -6,8 +6,8 @@ import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { pbftFrameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { voteCodec } from '../../orderer/consensus/pbft/wire/votes.ts';
 import type { Attestation } from '../../orderer/consensus/types.ts';
+import { VoteBoard } from '../../orderer/consensus/vote-board.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
-import { VoteBoard } from '../../orderer/encoding/vote-board.ts';
 
 export type Register = Prepare | Commit | Attestation;
 

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { voteCodec } from '../../../orderer/consensus/pbft/wire/votes.ts';
-import { RegisterVersions, VoteBoard } from '../../../orderer/encoding/vote-board.ts';
+import { RegisterVersions, VoteBoard } from '../../../orderer/consensus/vote-board.ts';
 import { registerBytes } from '../../../rdma-binding/interface.ts';
 import {
   boardRegisters,

@@ -1,7 +1,7 @@
 /** The only file outside a protocol's folder that names the protocol. */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { Protocol } from './interface.ts';
-import { pbft } from './pbft/pbft.ts';
+import type { Protocol } from '../consensus/interface.ts';
+import { pbft } from '../consensus/pbft/pbft.ts';
 
 export type SelectProtocol = (config: ChannelConfig) => Protocol;
 

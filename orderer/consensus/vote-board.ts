@@ -7,9 +7,9 @@
  *   8 number u64 · 16 digest, 32 bytes · zeros, if the protocol has longer registers
  */
 
-import type { VoteCodec } from '../consensus/interface.ts';
-import type { Attestation } from '../consensus/types.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
+import type { VoteCodec } from './interface.ts';
+import type { Attestation } from './types.ts';
 
 const attestationPhase = 3;
 const attestationBytes = 48;
