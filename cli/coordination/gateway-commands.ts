@@ -110,7 +110,7 @@ function announce(gateway: Gateway, { host }: Address): void {
   }, hintDelayMs);
   void gateway.ready.then(() => {
     clearTimeout(hint);
-    const { head, state } = gateway.follower.replica;
+    const { head, state } = gateway.follower.appliedChain;
     const address = `${host.includes(':') ? `[${host}]` : host}:${gateway.port}`;
     if (head.config.settings.writers === 'anyone')
       console.error(

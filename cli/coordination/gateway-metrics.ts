@@ -88,14 +88,18 @@ function durationMetric({ replies: counts, latencyMs }: Totals): Metric {
 }
 
 function chainMetrics({ follower, readiness }: GatewayView): Metric[] {
-  const { replica, sequencer, selector, snapshots } = follower;
-  const { sessions, tree, limits } = replica.state;
+  const { appliedChain, sequencer, selector, snapshots } = follower;
+  const { sessions, tree, limits } = appliedChain.state;
   return [
     gauge('verbatim_gateway_sessions', 'Sessions of all gateways.', sessions.size),
     gauge('verbatim_gateway_nodes', 'Nodes of the tree.', tree.size),
     gauge('verbatim_gateway_tree_bytes', 'Size of the tree.', tree.bytes),
     gauge('verbatim_gateway_tree_bytes_max', 'The limit for it.', limits.treeBytes),
-    gauge('verbatim_gateway_height', 'Blocks that the gateway has applied.', replica.head.height),
+    gauge(
+      'verbatim_gateway_height',
+      'Blocks that the gateway has applied.',
+      appliedChain.head.height,
+    ),
     gauge(
       'verbatim_gateway_unconfirmed_seconds',
       'How long the bundle under way has waited.',

@@ -6,7 +6,7 @@ import { apply, type BundleVerdict, readBlockContent } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import { createState, type State } from '../state/state.ts';
 
-export class Replica {
+export class AppliedChain {
   readonly state: State;
   /** All config blocks after block 0. They prove the config in force. */
   readonly configBlocks: Uint8Array[];
@@ -23,9 +23,9 @@ export class Replica {
   }
 
   /** Throws an Error if `genesis` is not a block 0. */
-  static initial(crypto: Crypto, genesis: Uint8Array): Replica {
+  static initial(crypto: Crypto, genesis: Uint8Array): AppliedChain {
     const { config, hash } = readGenesis(crypto, genesis);
-    return new Replica(crypto, { height: 1, tip: hash, config }, [], createState());
+    return new AppliedChain(crypto, { height: 1, tip: hash, config }, [], createState());
   }
 
   /**

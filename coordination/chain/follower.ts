@@ -1,9 +1,9 @@
 /**
- * Keeps a replica at the end of the chain, and has operations ordered. The way of a write:
+ * Applies each new block of the chain, and has operations ordered. The way of a write:
  *
  *   1. `Sequencer.submit`         sequencer.ts         puts it into the next bundle
  *   2. `OrdererSelector.submit`   orderer-selector.ts  sends the signed bundle to an orderer
- *   3. `Replica.append`           replica.ts           verifies the block that has it
+ *   3. `AppliedChain.append`      applied-chain.ts     verifies the block that has it
  *   4. `apply`                    state/apply.ts       executes it
  *   5. `Sequencer.onEvent`        sequencer.ts         hands the result to the caller
  */
@@ -15,7 +15,7 @@ import { unfinishedImportZxid } from '../state/import-mark.ts';
 import { areDefaultLimits } from '../state/limits.ts';
 import { bundleHeaderBytes, gatewayNumbers } from '../state/operations.ts';
 import { toBlob } from '../wire/jute.ts';
-import type { Replica } from './applied-chain.ts';
+import type { AppliedChain } from './applied-chain.ts';
 import type { Log } from './log.ts';
 import { type OrdererConnection, OrdererSelector } from './orderer-selector.ts';
 import { Sequencer } from './sequencer.ts';
@@ -43,7 +43,7 @@ const operationBytesMin = 64;
 const outdatedLogIntervalMs = 60_000;
 
 export class Follower {
-  readonly replica: Replica;
+  readonly appliedChain: AppliedChain;
   readonly snapshots: Snapshots;
   readonly sequencer: Sequencer;
   readonly selector: OrdererSelector;
@@ -59,13 +59,13 @@ export class Follower {
   #loggedObstacle: string | undefined;
   #outdatedLoggedAtMs = Number.NEGATIVE_INFINITY;
 
-  private constructor(options: FollowerOptions, snapshots: Snapshots, replica: Replica) {
-    this.replica = replica;
+  private constructor(options: FollowerOptions, snapshots: Snapshots, appliedChain: AppliedChain) {
+    this.appliedChain = appliedChain;
     this.snapshots = snapshots;
     this.#log = options.log;
     this.#credentials = options.credentials;
     this.#creator = toBlob(options.credentials.creator);
-    const height = (): number => replica.head.height;
+    const height = (): number => appliedChain.head.height;
     const append = (block: Uint8Array): string | undefined => this.#append(block);
     const onLeft = (): void => this.#logObstacle();
     this.selector = new OrdererSelector(options.orderers, { height, append, onLeft }, options.log);
@@ -83,30 +83,30 @@ export class Follower {
     const { credentials, log } = options;
     const snapshots = new Snapshots(options, credentials, log);
     await snapshots.open();
-    const replica = await snapshots.load();
-    if (isOrdererIdentity(replica.head.config, credentials.creator))
+    const appliedChain = await snapshots.load();
+    if (isOrdererIdentity(appliedChain.head.config, credentials.creator))
       throw new Error('a gateway needs the identity of an organisation that runs no orderers');
-    return new Follower(options, snapshots, replica);
+    return new Follower(options, snapshots, appliedChain);
   }
 
-  /** The first bundle is confirmed when the replica has reached the end of the chain. */
+  /** The first bundle is confirmed when the newest block has been applied. */
   start(listener: FollowerListener): void {
     this.#listener = listener;
-    this.snapshots.watch(this.replica);
+    this.snapshots.watch(this.appliedChain);
     this.selector.start();
     this.sequencer.heartbeat();
   }
 
-  /** Why the replica must not be served to clients, with the remedy; undefined if it may be. */
+  /** Why the state must not be served to clients, with the remedy; undefined if it may be. */
   get obstacle(): string | undefined {
     if (this.selector.isNextBlockPruned) return this.#describePruning();
-    if (unfinishedImportZxid(this.replica.state.tree) === undefined) return undefined;
+    if (unfinishedImportZxid(this.appliedChain.state.tree) === undefined) return undefined;
     return 'an import from ZooKeeper is unfinished. If it has stopped, run `verbatim coordination import` again';
   }
 
   #describePruning(): string {
     return (
-      `the orderers have pruned block ${this.replica.head.height}, and no snapshot here is newer. ` +
+      `the orderers have pruned block ${this.appliedChain.head.height}, and no snapshot here is newer. ` +
       'Copy the newest snapshot of another gateway to this machine, install it with ' +
       '`verbatim coordination snapshot <file>`, and start again; ' +
       'or name an orderer that has all blocks in VERBATIM_API'
@@ -121,11 +121,11 @@ export class Follower {
   }
 
   #append(block: Uint8Array): string | undefined {
-    const why = this.replica.append(block, this.#onEvent);
+    const why = this.appliedChain.append(block, this.#onEvent);
     if (why !== undefined) return why;
     this.sequencer.onBlockEnd();
     this.#listener?.onBlockEnd();
-    this.snapshots.onBlock(this.replica, block.length);
+    this.snapshots.onBlock(this.appliedChain, block.length);
     if (this.#hasCaughtUp) this.#logObstacle();
     return undefined;
   }
@@ -137,7 +137,7 @@ export class Follower {
   /** Such a gateway ignores the raised limits, and reaches another tree once a client uses them. */
   #checkVersion({ gateway }: BundleVerdict): void {
     if (gateway >= gatewayNumbers.first || !this.#hasCaughtUp) return;
-    if (areDefaultLimits(this.replica.state.limits)) return;
+    if (areDefaultLimits(this.appliedChain.state.limits)) return;
     this.outdatedBundles++;
     const now = performance.now();
     if (now - this.#outdatedLoggedAtMs < outdatedLogIntervalMs) return;
@@ -153,7 +153,7 @@ export class Follower {
   };
 
   #operationBytesMax(): number {
-    const { settings, channel } = this.replica.head.config;
+    const { settings, channel } = this.appliedChain.head.config;
     const overhead = envelopeOverheadBytes + this.#credentials.creator.length + channel.length;
     return Math.max(operationBytesMin, settings.envelopeBytesMax - overhead - bundleHeaderBytes);
   }
@@ -163,7 +163,7 @@ export class Follower {
     this.#nonce.writeUIntBE(++this.#envelopeCount, 18, 6);
     const payload = encodePayload({
       type: headerTypes.message,
-      channel: this.replica.head.config.channel,
+      channel: this.appliedChain.head.config.channel,
       timestampMs: Date.now(),
       creator,
       nonce: this.#nonce,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { auditNextBlock } from '../../ledger/verify/audit.ts';
-import type { Replica } from './applied-chain.ts';
+import type { AppliedChain } from './applied-chain.ts';
 import type { FollowerOptions } from './follower.ts';
 import { describeError, escapeControls } from './log.ts';
 import { OperatorError } from './operator-link.ts';
@@ -32,31 +32,31 @@ export async function installSnapshot(
   { credentials, orderers, snapshotFolder }: FollowerOptions & { readonly snapshotFolder: string },
   expectedDigest?: string,
 ): Promise<InstalledSnapshot> {
-  const { replica, digest } = await readSnapshot(source, credentials).catch((error) => {
+  const { appliedChain, digest } = await readSnapshot(source, credentials).catch((error) => {
     throw new OperatorError(`${source}: ${describeError(error)}`);
   });
   if (expectedDigest !== undefined && expectedDigest !== digest)
     throw new OperatorError(`${source} has the digest ${digest}, not ${expectedDigest}`);
-  await confirmPosition(replica, credentials, orderers);
+  await confirmPosition(appliedChain, credentials, orderers);
   await mkdir(snapshotFolder, { recursive: true, mode: 0o700 });
-  const file = join(snapshotFolder, snapshotName(replica));
+  const file = join(snapshotFolder, snapshotName(appliedChain));
   await replaceFile(file, (handle) => writeFile(handle, createReadStream(source)));
-  const { state, head } = replica;
+  const { state, head } = appliedChain;
   return { file, zxid: state.zxid, height: head.height, nodeCount: state.tree.size, digest };
 }
 
 async function confirmPosition(
-  replica: Replica,
+  appliedChain: AppliedChain,
   credentials: Credentials,
   orderers: readonly OrdererConnection[],
 ): Promise<void> {
-  const attempts = orderers.map((orderer) => confirmAt(orderer, replica, credentials));
+  const attempts = orderers.map((orderer) => confirmAt(orderer, appliedChain, credentials));
   const errors: unknown[] | undefined = await Promise.any(attempts).then(
     () => undefined,
     (error: AggregateError) => error.errors,
   );
   if (errors === undefined) return;
-  const { height } = replica.head;
+  const { height } = appliedChain.head;
   if (errors.some(isPruned))
     throw new OperatorError(
       `the snapshot is too old: the orderers that respond have pruned block ${height}. Copy the newest one of a running gateway`,
@@ -70,7 +70,7 @@ async function confirmPosition(
 /** Rejects unless the orderer has a certified block that follows the snapshot, or is its last one. */
 async function confirmAt(
   orderer: OrdererConnection,
-  { head }: Replica,
+  { head }: AppliedChain,
   { crypto }: Credentials,
 ): Promise<void> {
   const fetchBlock = async (number: number): Promise<Uint8Array | undefined> =>

@@ -46,7 +46,7 @@ export class OperatorLink {
   }
 
   get state(): State {
-    return this.#follower.replica.state;
+    return this.#follower.appliedChain.state;
   }
 
   #start(): Promise<void> {

@@ -24,7 +24,7 @@ import { areDefaultLimits } from '../state/limits.ts';
 import { addNodes, decodeState, encodeState } from '../state/snapshot.ts';
 import type { State } from '../state/state.ts';
 import { JuteReader, JuteWriter } from '../wire/jute.ts';
-import { Replica } from './applied-chain.ts';
+import { AppliedChain } from './applied-chain.ts';
 
 /** What a gateway trusts, and how it signs. */
 export type Credentials = {
@@ -41,10 +41,10 @@ const magicOf = ({ limits }: State): string => (areDefaultLimits(limits) ? 'VZS1
 const signedBytes = (digest: Uint8Array): Uint8Array =>
   Buffer.concat([Buffer.from('verbatim/coordination-snapshot/1'), digest]);
 
-/** Writes the state that the replica has at the time of this call. Resolves to the digest in hex. */
+/** Writes the state as it is at the time of this call. Resolves to the digest in hex. */
 export async function writeSnapshot(
   file: string,
-  { head, configBlocks, state }: Replica,
+  { head, configBlocks, state }: AppliedChain,
   { crypto, genesis, signer, creator }: Credentials,
 ): Promise<string> {
   const position = new JuteWriter().buffer(readGenesis(crypto, genesis).hash);
@@ -101,7 +101,7 @@ async function syncFolder(folder: string): Promise<void> {
 export async function readSnapshot(
   file: string,
   credentials: Credentials,
-): Promise<{ readonly replica: Replica; readonly digest: string }> {
+): Promise<{ readonly appliedChain: AppliedChain; readonly digest: string }> {
   const handle = await open(file, 'r');
   try {
     const chunks = new ChunkReader(handle, (await handle.stat()).size);
@@ -121,8 +121,8 @@ export async function readSnapshot(
       throw new Error(
         'the snapshot was signed with a key that the channel does not list as a client',
       );
-    const replica = new Replica(credentials.crypto, head, configBlocks, state);
-    return { replica, digest: digest.toString('hex') };
+    const appliedChain = new AppliedChain(credentials.crypto, head, configBlocks, state);
+    return { appliedChain, digest: digest.toString('hex') };
   } finally {
     await handle.close();
   }

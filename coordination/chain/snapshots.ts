@@ -5,7 +5,7 @@
  */
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { Replica } from './applied-chain.ts';
+import { AppliedChain } from './applied-chain.ts';
 import { describeError, type Log } from './log.ts';
 import { type Credentials, readSnapshot, writeSnapshot } from './snapshot-file.ts';
 
@@ -29,19 +29,19 @@ const abandonedMs = 3_600_000;
 /** How often a snapshot that is missing is written again, if the orderers may prune. */
 const checkIntervalMs = 10_000;
 
-/** A place in the chain. `envelopeCount`: that of the replica. */
+/** A place in the chain. `envelopeCount`: as in `AppliedChain`. */
 type Position = { readonly height: number; readonly envelopeCount: number };
 const chainStart: Position = { height: 1, envelopeCount: 0 };
-const positionOf = ({ head, envelopeCount }: Replica): Position => ({
+const positionOf = ({ head, envelopeCount }: AppliedChain): Position => ({
   height: head.height,
   envelopeCount,
 });
 
 /**
- * How far the replica has moved on from a position, as a share of what orderers never prune: the newest
+ * How far the gateway has moved on from a position, as a share of what orderers never prune: the newest
  * 2 × `window` blocks, and `duplicateWindow` envelopes. Below 1, they store all blocks from there on.
  */
-function shareOfKeptBlocks({ head, envelopeCount }: Replica, since: Position): number {
+function shareOfKeptBlocks({ head, envelopeCount }: AppliedChain, since: Position): number {
   const { pruning, window, duplicateWindow } = head.config.settings;
   if (pruning !== 'allowed') return 0;
   return Math.min(
@@ -55,7 +55,7 @@ const dueShare = 1 / 4;
 const namePattern = /^zxid-(\d{16})-height-\d{16}\.snapshot$/;
 const digits = (number: number): string => String(number).padStart(16, '0');
 
-export const snapshotName = ({ state, head }: Replica): string =>
+export const snapshotName = ({ state, head }: AppliedChain): string =>
   `zxid-${digits(state.zxid)}-height-${digits(head.height)}.snapshot`;
 
 export class Snapshots {
@@ -86,24 +86,24 @@ export class Snapshots {
   }
 
   /** The newest valid snapshot below this zxid, or else the beginning of the chain. */
-  async load(zxidEnd = Number.POSITIVE_INFINITY): Promise<Replica> {
+  async load(zxidEnd = Number.POSITIVE_INFINITY): Promise<AppliedChain> {
     for (const name of (await this.#list()).reverse()) {
       const [, zxid] = namePattern.exec(name) ?? [];
       if (zxid === undefined || Number(zxid) >= zxidEnd) continue;
       const file = join(this.#folder!, name);
       try {
-        const { replica, digest } = await readSnapshot(file, this.#credentials);
+        const { appliedChain, digest } = await readSnapshot(file, this.#credentials);
         if (zxidEnd === Number.POSITIVE_INFINITY) {
-          this.#lastDue = positionOf(replica);
-          this.newest = { ...this.#lastDue, zxid: replica.state.zxid, digest, file };
-          this.#treeBytesAtLast = replica.state.tree.bytes;
+          this.#lastDue = positionOf(appliedChain);
+          this.newest = { ...this.#lastDue, zxid: appliedChain.state.zxid, digest, file };
+          this.#treeBytesAtLast = appliedChain.state.tree.bytes;
         }
-        return replica;
+        return appliedChain;
       } catch (error) {
         this.#log({ level: 'warn', message: 'snapshot not used', file, why: describeError(error) });
       }
     }
-    return Replica.initial(this.#credentials.crypto, this.#credentials.genesis);
+    return AppliedChain.initial(this.#credentials.crypto, this.#credentials.genesis);
   }
 
   /** Oldest first. */
@@ -113,26 +113,26 @@ export class Snapshots {
   }
 
   /** Call after each block. */
-  onBlock(replica: Replica, blockBytes: number): void {
+  onBlock(appliedChain: AppliedChain, blockBytes: number): void {
     this.#bytesSinceLast += blockBytes + certificateBytes;
     const isDue =
       this.#bytesSinceLast >= Math.max(this.#bytesMin, this.#treeBytesAtLast / 4) ||
-      shareOfKeptBlocks(replica, this.#lastDue) >= dueShare;
+      shareOfKeptBlocks(appliedChain, this.#lastDue) >= dueShare;
     if (!isDue) return;
     this.#bytesSinceLast = 0;
-    this.#treeBytesAtLast = replica.state.tree.bytes;
-    this.#lastDue = positionOf(replica);
-    this.#startWriting(replica);
+    this.#treeBytesAtLast = appliedChain.state.tree.bytes;
+    this.#lastDue = positionOf(appliedChain);
+    this.#startWriting(appliedChain);
   }
 
   /** Calls `check` at intervals, until `close`. */
-  watch(replica: Replica): void {
-    this.#timer = setInterval(() => void this.check(replica), checkIntervalMs).unref();
+  watch(appliedChain: AppliedChain): void {
+    this.#timer = setInterval(() => void this.check(appliedChain), checkIntervalMs).unref();
   }
 
   /** If the orderers may prune, makes up for a snapshot that has failed or was deleted. */
-  async check(replica: Replica): Promise<void> {
-    if (replica.head.config.settings.pruning !== 'allowed') return;
+  async check(appliedChain: AppliedChain): Promise<void> {
+    if (appliedChain.head.config.settings.pruning !== 'allowed') return;
     await this.#writing;
     const { newest } = this;
     // Another gateway with the same folder may have replaced the file with later ones.
@@ -143,12 +143,12 @@ export class Snapshots {
     if (isLost || (newest ?? chainStart).height < this.#lastDue.height) {
       // A failure of this shows when the file is written.
       await this.open().catch(() => {});
-      this.#startWriting(replica);
+      this.#startWriting(appliedChain);
       await this.#writing;
     }
     const isOutdated =
       (isLost && this.newest === newest) ||
-      shareOfKeptBlocks(replica, this.newest ?? chainStart) >= 1;
+      shareOfKeptBlocks(appliedChain, this.newest ?? chainStart) >= 1;
     if (isOutdated && !this.isOutdated) {
       const why = 'the orderers may prune blocks without which this gateway cannot start again';
       this.#log({ level: 'error', message: 'no recent snapshot', folder: this.#folder, why });
@@ -156,9 +156,9 @@ export class Snapshots {
     this.isOutdated = isOutdated;
   }
 
-  #startWriting(replica: Replica): void {
+  #startWriting(appliedChain: AppliedChain): void {
     if (this.#folder === undefined || this.#writing !== undefined) return;
-    this.#writing = this.#write(this.#folder, replica)
+    this.#writing = this.#write(this.#folder, appliedChain)
       .catch((error) => {
         this.failures++;
         this.#log({ level: 'warn', message: 'snapshot not written', why: describeError(error) });
@@ -168,10 +168,10 @@ export class Snapshots {
       });
   }
 
-  async #write(folder: string, replica: Replica): Promise<void> {
-    const [zxid, { height, envelopeCount }] = [replica.state.zxid, positionOf(replica)];
-    const file = join(folder, snapshotName(replica));
-    const digest = await writeSnapshot(file, replica, this.#credentials);
+  async #write(folder: string, appliedChain: AppliedChain): Promise<void> {
+    const [zxid, { height, envelopeCount }] = [appliedChain.state.zxid, positionOf(appliedChain)];
+    const file = join(folder, snapshotName(appliedChain));
+    const digest = await writeSnapshot(file, appliedChain, this.#credentials);
     this.newest = { zxid, height, envelopeCount, digest, file };
     this.#log({ level: 'info', message: 'snapshot written', zxid, height, digest });
     await this.#removeOld(folder, file);

@@ -1,5 +1,5 @@
 /**
- * A gateway: serves ZooKeeper's protocol from a replica that verifies every block itself. This file
+ * A gateway: serves ZooKeeper's protocol from its own state, and verifies every block itself. This file
  * connects the parts. The way of a request:
  *
  *   1. `Connection.serve`       connection.ts      reads its frame
@@ -92,7 +92,11 @@ export class Gateway {
     });
     this.#options = options;
     this.#history = new History(follower, options.orderers, options.recentBytes);
-    this.#keeper = new SessionKeeper(follower.replica.state, follower.sequencer, this.#bySession);
+    this.#keeper = new SessionKeeper(
+      follower.appliedChain.state,
+      follower.sequencer,
+      this.#bySession,
+    );
     const limitLog = new LimitLog(log);
     const perAddress = options.connectionsPerAddressMax ?? connectionsMax;
     this.view = {
@@ -136,7 +140,7 @@ export class Gateway {
     return {
       ...this.view,
       ...{ superDigest, sasl, log, isCostlyWord },
-      state: this.follower.replica.state,
+      state: this.follower.appliedChain.state,
       history: this.#history,
       turns: this.#turns,
       enclosedTotal: { bytes: 0 },
@@ -177,7 +181,7 @@ export class Gateway {
 
   /** The result of any gateway's operation. */
   #onResult({ session, sessionEvent, changes }: Result): void {
-    if (changes.length > 0) this.#history.add(this.follower.replica.state.zxid, changes);
+    if (changes.length > 0) this.#history.add(this.follower.appliedChain.state.zxid, changes);
     for (const change of changes) this.view.watches.trigger(change);
     if (sessionEvent === undefined) return;
     const connection = this.#bySession.get(session);

@@ -1,9 +1,9 @@
 /**
  * Serves changes from any point of the past. The newest ones are in memory. For older ones, a second
- * replica applies the chain again, from the last snapshot before them.
+ * `AppliedChain` applies the blocks again, from the last snapshot before them.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Replica } from '../chain/applied-chain.ts';
+import type { AppliedChain } from '../chain/applied-chain.ts';
 import type { Follower } from '../chain/follower.ts';
 import { isPruned, type OrdererConnection } from '../chain/orderer-selector.ts';
 import type { Change } from '../state/transaction.ts';
@@ -21,7 +21,7 @@ const fetchTimeoutMs = 3_000;
 
 type Replay = {
   /** Undefined until the snapshot is read. */
-  position: { readonly replica: Replica; readonly log: ChangeLog } | undefined;
+  position: { readonly appliedChain: AppliedChain; readonly log: ChangeLog } | undefined;
   /** Index of the orderer from which it reads. */
   source: number;
   /** Undefined while a page is made. */
@@ -41,7 +41,7 @@ export class History {
     this.#follower = follower;
     this.#orderers = orderers;
     this.#recentBytes = recentBytes;
-    this.#recent = new ChangeLog(follower.replica.state.zxid);
+    this.#recent = new ChangeLog(follower.appliedChain.state.zxid);
   }
 
   add(zxid: number, changes: readonly Change[]): void {
@@ -55,7 +55,7 @@ export class History {
   async read(session: number, query: ChangeQuery): Promise<Uint8Array | Code> {
     const reply = new JuteWriter();
     if (query.from.zxid > this.#recent.floor) {
-      const { zxid } = this.#follower.replica.state;
+      const { zxid } = this.#follower.appliedChain.state;
       return reply.bool(this.#recent.writePage(query, zxid, reply)).finish();
     }
     const key = `${session} ${query.isRecursive} ${query.path}`;
@@ -67,9 +67,9 @@ export class History {
     replay.idleTimer = undefined;
     this.#replays.set(key, replay);
     const code = await this.#advance(replay, query.from.zxid);
-    const { replica, log } = replay.position!;
-    const isComplete = log.writePage(query, replica.state.zxid, reply);
-    if (code !== codes.ok || (isComplete && replica.state.zxid >= this.#recent.floor))
+    const { appliedChain, log } = replay.position!;
+    const isComplete = log.writePage(query, appliedChain.state.zxid, reply);
+    if (code !== codes.ok || (isComplete && appliedChain.state.zxid >= this.#recent.floor))
       this.#replays.delete(key);
     else replay.idleTimer = setTimeout(() => this.#replays.delete(key), replayIdleMs).unref();
     return code === codes.ok ? reply.bool(false).finish() : code;
@@ -78,14 +78,16 @@ export class History {
   /** Applies blocks until there is a page of changes from this zxid on. */
   async #advance(replay: Replay, zxid: number): Promise<Code> {
     if (replay.position === undefined || replay.position.log.floor >= zxid) {
-      const replica = await this.#follower.snapshots.load(zxid);
-      replay.position = { replica, log: new ChangeLog(replica.state.zxid) };
+      const appliedChain = await this.#follower.snapshots.load(zxid);
+      replay.position = { appliedChain, log: new ChangeLog(appliedChain.state.zxid) };
     }
-    const { replica, log } = replay.position;
+    const { appliedChain, log } = replay.position;
     const dropOlder = (): void => log.drop((each) => each < zxid);
     const endMs = performance.now() + replayPage.ms;
     const isEnough = (): boolean =>
-      log.bytes >= replayPage.bytes || replica.state.zxid >= this.#recent.floor || this.#isClosed;
+      log.bytes >= replayPage.bytes ||
+      appliedChain.state.zxid >= this.#recent.floor ||
+      this.#isClosed;
     dropOlder();
     let [failures, prunedCount] = [0, 0];
     while (!isEnough() && performance.now() < endMs) {
@@ -108,20 +110,20 @@ export class History {
     afterBlock: () => void,
     isEnough: () => boolean,
   ): Promise<void> {
-    const { replica, log } = replay.position!;
+    const { appliedChain, log } = replay.position!;
     // Each range comes from another orderer, so that none can keep the replay slow.
     const orderer = this.#orderers[replay.source++ % this.#orderers.length]!;
     const signal = AbortSignal.timeout(fetchTimeoutMs);
-    const blocks = await orderer.blocks(replica.head.height, 1_000, signal);
+    const blocks = await orderer.blocks(appliedChain.head.height, 1_000, signal);
     let turnEndMs = 0;
     for (const block of blocks) {
       if (performance.now() >= turnEndMs) {
         await nextTurn();
         turnEndMs = performance.now() + turnMs;
       }
-      const why = replica.append(block, (event) => {
+      const why = appliedChain.append(block, (event) => {
         if (event.kind === 'result' && event.changes.length > 0)
-          log.add(replica.state.zxid, event.changes);
+          log.add(appliedChain.state.zxid, event.changes);
       });
       if (why !== undefined) throw new Error(why);
       afterBlock();

@@ -46,7 +46,7 @@ export function openSession(
     else if (code === codes.sessionExpired) expire();
     else if (code !== codes.ok)
       connection.closeAtLimit(code === codes.quotaExceeded ? 'sessions' : 'identities');
-    else if (request.lastZxid > follower.replica.state.zxid)
+    else if (request.lastZxid > follower.appliedChain.state.zxid)
       connection.close('the client has seen writes that this chain does not have');
     else {
       const response = { session, password, timeoutMs };

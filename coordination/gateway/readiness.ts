@@ -57,8 +57,8 @@ export class Readiness {
 
   /** Why the gateway does not serve, with the remedy; undefined if it serves. */
   get whyNotServing(): string | undefined {
-    const { obstacle, sequencer, selector, replica } = this.#follower;
-    const { config, height } = replica.head;
+    const { obstacle, sequencer, selector, appliedChain } = this.#follower;
+    const { config, height } = appliedChain.head;
     if (this.#isClosed) return 'the gateway is stopping';
     if (obstacle !== undefined) return obstacle;
     const isWriter =
@@ -92,8 +92,8 @@ export class Readiness {
   }
 
   #judge(states: readonly OrdererState[]): void {
-    const { replica, sequencer } = this.#follower;
-    const { config, height } = replica.head;
+    const { appliedChain, sequencer } = this.#follower;
+    const { config, height } = appliedChain.head;
     const { n, f } = config.faultModel;
     // One more than may lie. A gateway that was given only some orderers cannot ask for as many.
     const unlisted = Math.max(0, n - this.ordererCount);

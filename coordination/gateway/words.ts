@@ -20,7 +20,7 @@ const cutShort = 'The answer is too long, and the rest is left out.';
 const hex = (number: number): string => `0x${number.toString(16)}`;
 
 function ephemeralCount({ follower }: GatewayView): number {
-  const { sessions, tree } = follower.replica.state;
+  const { sessions, tree } = follower.appliedChain.state;
   let count = 0;
   for (const id of sessions.keys()) count += tree.ephemeralsOf(id).size;
   return count;
@@ -46,9 +46,9 @@ function serverLines(view: GatewayView): string[] {
     `Sent: ${statistics.sent}`,
     `Connections: ${connections.size}`,
     `Outstanding: ${outstandingOf(view)}`,
-    `Zxid: ${hex(follower.replica.state.zxid)}`,
+    `Zxid: ${hex(follower.appliedChain.state.zxid)}`,
     'Mode: standalone',
-    `Node count: ${follower.replica.state.tree.size}`,
+    `Node count: ${follower.appliedChain.state.tree.size}`,
   ];
 }
 
@@ -62,8 +62,8 @@ function connectionLine(connection: Connection, isDetailed: boolean): string {
 
 function monitorLines(view: GatewayView): string[] {
   const { follower, statistics, connections, watches } = view;
-  const { replica, selector, snapshots, sequencer } = follower;
-  const { tree, sessions, zxid, limits } = replica.state;
+  const { appliedChain, selector, snapshots, sequencer } = follower;
+  const { tree, sessions, zxid, limits } = appliedChain.state;
   const { min, mean, max } = statistics.latency;
   const values = {
     zk_version: versionOf(view),
@@ -86,7 +86,7 @@ function monitorLines(view: GatewayView): string[] {
     ...descriptorCounts(),
     verbatim_data_size_limit: limits.treeBytes,
     verbatim_zxid: zxid,
-    verbatim_height: replica.head.height,
+    verbatim_height: appliedChain.head.height,
     verbatim_invalid_blocks: selector.invalidBlocks,
     verbatim_unconfirmed_ms: Math.round(sequencer.waitingMs),
     verbatim_snapshot_zxid: snapshots.newest?.zxid ?? 0,
@@ -118,7 +118,7 @@ function* watchPairs({ watches }: GatewayView, isByPath: boolean): Generator<[st
 }
 
 function* dumpLines({ follower }: GatewayView): Generator<string> {
-  const { sessions, tree } = follower.replica.state;
+  const { sessions, tree } = follower.appliedChain.state;
   const owners = [...sessions.keys()].filter((id) => tree.ephemeralsOf(id).size > 0);
   yield* ['SessionTracker dump:', `Global Sessions(${sessions.size}):`];
   for (const { id, timeoutMs } of sessions.values()) yield `${hex(id)}\t${timeoutMs}ms`;

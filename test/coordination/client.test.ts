@@ -135,7 +135,7 @@ t.test(
     const impatient = new AbortController();
     const abandoned = t.rejects(two.lock('/l', { signal: impatient.signal }), /enough/);
     const next = two.elect('/l', 'two');
-    await until(() => gateway.gateway.follower.replica.state.tree.childrenOf('/l').size === 3);
+    await until(() => gateway.gateway.follower.appliedChain.state.tree.childrenOf('/l').size === 3);
     impatient.abort(new Error('enough'));
     await abandoned;
     t.equal(textOf((await two.leader('/l'))!), 'one');
@@ -176,7 +176,7 @@ t.test('client: counters, queues and barriers', async (t) => {
 
   let passed = 0;
   const waiting = clients.slice(1).map((client) => client.barrier('/b', 3).then(() => passed++));
-  await until(() => gateway.gateway.follower.replica.state.tree.childrenOf('/b').size === 2);
+  await until(() => gateway.gateway.follower.appliedChain.state.tree.childrenOf('/b').size === 2);
   await first.sync();
   t.equal(passed, 0);
   await Promise.all([...waiting, first.barrier('/b', 3)]);

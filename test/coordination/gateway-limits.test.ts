@@ -157,7 +157,7 @@ t.test('gateway: the reads between the writes of all clients are bounded togethe
 
 t.test('gateway: answers pings while a large request is being ordered', async (t) => {
   const { port, chain, gateway } = await startGateway(t);
-  const { state } = gateway.follower.replica;
+  const { state } = gateway.follower.appliedChain;
   state.limits = { ...state.limits, requestBytes: 4 << 20 };
   const client = await RawClient.connect(port);
   const resume = chain.pause();

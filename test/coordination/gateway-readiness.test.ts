@@ -80,7 +80,7 @@ t.test("words: any number of gateways passes the checks of Solr's status page", 
     gateways.push(await startGateway(t, chain));
     const states = [];
     for (const { port, gateway } of gateways) {
-      await until(() => gateway.follower.replica.head.height === chain.blocks.length);
+      await until(() => gateway.follower.appliedChain.head.height === chain.blocks.length);
       const monitor = await sendWord(port, 'mntr');
       t.match(monitor, /^(\w+\t[^\t\n]+\n)+$/);
       t.match(await sendWord(port, 'conf'), /^(\w+=[^=\n]+\n)+$/);

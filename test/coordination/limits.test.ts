@@ -35,11 +35,11 @@ t.test('limits: a raised one applies at all gateways, and after a snapshot', asy
   const limits = await changeLimits(followerOf(chain), { requestBytes: 4 << 20 });
   t.strictSame(limits, { ...defaultLimits, requestBytes: 4 << 20 });
   t.equal(await createLarge(), codes.ok);
-  const { replica } = gateway.follower;
-  await until(() => replica.state.tree.get('/large') !== undefined);
+  const { appliedChain } = gateway.follower;
+  await until(() => appliedChain.state.tree.get('/large') !== undefined);
   const file = join(await makeTempFolder(t), 'snapshot');
-  await writeSnapshot(file, replica, chain.credentials);
-  t.strictSame((await readSnapshot(file, chain.credentials)).replica.state.limits, limits);
+  await writeSnapshot(file, appliedChain, chain.credentials);
+  t.strictSame((await readSnapshot(file, chain.credentials)).appliedChain.state.limits, limits);
 });
 
 t.test(
@@ -52,7 +52,7 @@ t.test(
     t.teardown(() => outdated.close());
     let isRunning = true;
     const onBlockEnd = (): void => {
-      if (isRunning && outdated.replica.state.sessions.size > 0)
+      if (isRunning && outdated.appliedChain.state.sessions.size > 0)
         setTimeout(() => outdated.sequencer.heartbeat(), 100);
     };
     outdated.start({ onEvent() {}, onConfirmed() {}, onBlockEnd });

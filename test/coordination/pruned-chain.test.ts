@@ -24,10 +24,10 @@ async function startWriter(t: Test) {
   const snapshotFolder = join(await makeTempFolder(t), 'snapshots');
   const started = await startGateway(t, new MemoryChain(settings), { snapshotFolder });
   const client = await connectClient(t, [started], { sessionTimeoutMs: 60_000 });
-  const { snapshots, replica } = started.gateway.follower;
+  const { snapshots, appliedChain } = started.gateway.follower;
   const write = async (count: number): Promise<void> => {
     for (let left = count; left > 0; left--) await client.add('/counter');
-    await snapshots.check(replica);
+    await snapshots.check(appliedChain);
   };
   await client.create('/counter');
   return { ...started, snapshotFolder, snapshots, write };

@@ -140,5 +140,5 @@ t.test('sessions: a gateway without clients ends none because the orderers pause
   resume();
   await client.sync();
   t.equal((await client.sessions()).length, 1);
-  t.equal(other.gateway.follower.replica.state.sessions.size, 1);
+  t.equal(other.gateway.follower.appliedChain.state.sessions.size, 1);
 });

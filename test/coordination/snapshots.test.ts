@@ -2,7 +2,7 @@ import { copyFile, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import t, { type Test } from 'tap';
-import { Replica } from '../../coordination/chain/applied-chain.ts';
+import { AppliedChain } from '../../coordination/chain/applied-chain.ts';
 import { readSnapshot, writeSnapshot } from '../../coordination/chain/snapshot-file.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -49,10 +49,10 @@ t.test('snapshots: damaged, foreign and untrusted ones are not used', async (t) 
   const { credentials, ordererCredentials } = chain;
   const folder = await makeTempFolder(t);
   const file = join(folder, `zxid-${'0'.repeat(16)}-height-${'1'.padStart(16, '0')}.snapshot`);
-  const replica = Replica.initial(credentials.crypto, credentials.genesis);
-  await writeSnapshot(file, replica, ordererCredentials);
+  const appliedChain = AppliedChain.initial(credentials.crypto, credentials.genesis);
+  await writeSnapshot(file, appliedChain, ordererCredentials);
   await t.rejects(readSnapshot(file, credentials), /does not list as a client/);
-  const digest = await writeSnapshot(file, replica, credentials);
+  const digest = await writeSnapshot(file, appliedChain, credentials);
   t.match(await readSnapshot(file, ordererCredentials), { digest });
   await t.rejects(readSnapshot(file, new MemoryChain().credentials), /of another chain/);
   const intact = await readFile(file);
@@ -93,14 +93,14 @@ for (const format of [5, 8])
       );
       const credentials = { ...new MemoryChain().credentials, genesis: genesis! };
       const file = join(await makeTempFolder(t), 'snapshot');
-      const applied = Replica.initial(credentials.crypto, genesis!);
+      const applied = AppliedChain.initial(credentials.crypto, genesis!);
       t.strictSame(
         others.flatMap((block) => applied.append(block, () => {}) ?? []),
         [],
       );
       t.equal(await writeSnapshot(file, applied, credentials), digest);
       await writeFile(file, snapshot, 'base64');
-      const { replica } = await readSnapshot(file, credentials);
-      t.equal(await writeSnapshot(file, replica, credentials), digest);
+      const { appliedChain } = await readSnapshot(file, credentials);
+      t.equal(await writeSnapshot(file, appliedChain, credentials), digest);
     },
   );
