@@ -1,8 +1,11 @@
 // Generated from node.ts by `npm run build`. Do not edit.
 
+/** A number, a hash, `latest`, `oldest`, or a time: the first block of that time or a later one. */
+type BlockName = number | string | Date;
+
 type StreamOptions = {
-    /** The first block. Default: `latest`, the newest one. */
-    readonly from?: number | 'oldest' | 'latest';
+    /** The first block, by number or time. Default: `latest`, the newest one. */
+    readonly from?: number | Date | 'oldest' | 'latest';
     /** The last block. Without it, the generator follows the chain without end. */
     readonly until?: number;
     readonly transactions?: 'ids' | 'full' | 'none';
@@ -18,6 +21,76 @@ type StreamOptions = {
     readonly retryMs?: number;
     readonly signal?: AbortSignal;
 };
+
+type DataOptions = SubmitOptions & {
+    /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
+    readonly idempotencyKey?: string;
+};
+
+type SubmitOptions = {
+    readonly wait?: TransactionStage;
+    /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
+    readonly timeoutSeconds?: number;
+    readonly signal?: AbortSignal;
+};
+
+/** Stages of a transaction, in this order. A client chooses for which one to wait. */
+type TransactionStage = 'admitted' | 'decided' | 'certified';
+
+/**
+ * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
+ * returns a valid response.
+ */
+declare class Client {
+    #private;
+    constructor({ orderers, channel, silenceMs, retryMs, firstRetryMs, token, fetch, trust, }: ClientOptions);
+    /** Submits one signed envelope (common.Envelope). */
+    submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
+    /**
+     * Submits signed envelopes in one request. The results are in the same order. Envelopes for which
+     * the orderer has no capacity are submitted again.
+     */
+    submitList(envelopes: readonly Uint8Array[], options?: SubmitOptions): Promise<readonly ItemJson[]>;
+    /**
+     * Submits data that the orderer wraps in an envelope and signs. Each orderer would create a
+     * different envelope, so the data goes to one that responds, and to the next one only if it was
+     * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
+     * because then the data may have been accepted.
+     */
+    submitData(data: Uint8Array, options?: DataOptions): Promise<TransactionJson>;
+    /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
+    transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
+    /**
+     * Yields the certified transactions that match, oldest first, up to the newest block. A faulty
+     * orderer can leave some out.
+     */
+    transactions(query?: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void>;
+    envelope(id: string): Promise<Uint8Array>;
+    /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
+    receipt(id: string): Promise<Receipt>;
+    /**
+     * Proof of orderers that signed contradictory messages, as known to one orderer. Check each item
+     * with `verifyEvidence`.
+     */
+    evidence(): Promise<Evidence[]>;
+    /** With `none`, the orderer does not read the block. */
+    block(name: BlockName, transactions?: StreamOptions['transactions']): Promise<BlockJson>;
+    /** Header and certificate of a block. */
+    header(name: BlockName): Promise<HeaderJson>;
+    /** The block as stored: common.Block. `ledger/verify/audit.ts` verifies it. */
+    blockBytes(name: BlockName): Promise<Uint8Array>;
+    /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
+    storedBlocks(from: number): Promise<Uint8Array[]>;
+    /**
+     * Yields blocks in order without gaps, then new ones as they are certified. Continues at another
+     * orderer when a stream ends or stalls, and after a pause when none responds.
+     */
+    blocks(options?: StreamOptions): AsyncGenerator<BlockJson, void, void>;
+    /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
+    headers(options?: Omit<StreamOptions, 'transactions'>): AsyncGenerator<HeaderEventJson, void, void>;
+    chain(): Promise<ChainJson>;
+    cluster(): Promise<ClusterJson>;
+}
 
 type ClientOptions = {
     /** Base URLs, such as `http://127.0.0.1:8001`, tried in this order. */
@@ -104,6 +177,11 @@ interface VerificationKey {
 
 type KeyAlgorithm = 'ed25519' | Curve;
 
+/**
+ * The interface for hashes and signatures. `crypto/` has three implementations: `node.ts`;
+ * `sodium.ts`, the fastest, which orderers use; and `portable.ts`, the reference, which runs in
+ * browsers. All accept exactly the same signatures.
+ */
 type Curve = 'p224' | 'p256' | 'p384' | 'p521';
 
 /** The algorithms of X.509 certificates. */
@@ -125,69 +203,6 @@ interface CertificateKey extends VerificationKey {
      * a high s. Ed25519 ignores `hash`.
      */
     verifyWith(hash: HashAlgorithm, message: Uint8Array, signature: Uint8Array): boolean;
-}
-
-type DataOptions = SubmitOptions & {
-    /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
-    readonly idempotencyKey?: string;
-};
-
-type SubmitOptions = {
-    readonly wait?: TransactionStage;
-    /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
-    readonly timeoutSeconds?: number;
-    readonly signal?: AbortSignal;
-};
-
-/** Stages of a transaction, in this order. A client chooses for which one to wait. */
-type TransactionStage = 'admitted' | 'decided' | 'certified';
-
-/**
- * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
- * returns a valid response.
- */
-declare class Client {
-    #private;
-    constructor({ orderers, channel, silenceMs, retryMs, firstRetryMs, token, fetch, trust, }: ClientOptions);
-    /** Submits one signed envelope (common.Envelope). */
-    submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
-    /**
-     * Submits signed envelopes in one request. The results are in the same order. Envelopes for which
-     * the orderer has no capacity are submitted again.
-     */
-    submitList(envelopes: readonly Uint8Array[], options?: SubmitOptions): Promise<readonly ItemJson[]>;
-    /**
-     * Submits data that the orderer wraps in an envelope and signs. Each orderer would create a
-     * different envelope, so the data goes to one that responds, and to the next one only if it was
-     * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
-     * because then the data may have been accepted.
-     */
-    submitData(data: Uint8Array, options?: DataOptions): Promise<TransactionJson>;
-    /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
-    transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
-    envelope(id: string): Promise<Uint8Array>;
-    /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
-    receipt(id: string): Promise<Receipt>;
-    /**
-     * Proof of orderers that signed contradictory messages, as known to one orderer. Check each item
-     * with `verifyEvidence`.
-     */
-    evidence(): Promise<Evidence[]>;
-    /** `name`: number, hash, `latest` or `oldest`. */
-    block(name: number | string, transactions?: StreamOptions['transactions']): Promise<BlockJson>;
-    /** The block as stored: common.Block. `ledger/verify/audit.ts` verifies it. */
-    blockBytes(name: number | string): Promise<Uint8Array>;
-    /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
-    storedBlocks(from: number): Promise<Uint8Array[]>;
-    /**
-     * Yields blocks in order without gaps, then new ones as they are certified. Continues at another
-     * orderer when a stream ends or stalls, and after a pause when none responds.
-     */
-    blocks(options?: StreamOptions): AsyncGenerator<BlockJson, void, void>;
-    /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
-    headers(options?: Omit<StreamOptions, 'transactions'>): AsyncGenerator<HeaderEventJson, void, void>;
-    chain(): Promise<ChainJson>;
-    cluster(): Promise<ClusterJson>;
 }
 
 /**
@@ -249,6 +264,27 @@ type ItemJson = {
 
 /** Reasons to reject an envelope. `api/http/errors.ts` has status, title and remedy for each. */
 type RejectionCode = 'bad-envelope' | 'wrong-type' | 'no-such-channel' | 'too-large' | 'bad-signature' | 'not-a-writer' | 'identity-conflict' | 'pool-full' | 'recovering' | 'catching-up' | 'shutting-down' | 'not-a-consenter' | 'config-outdated' | 'config-unauthorised' | 'config-invalid' | 'restart-too-soon' | 'too-many-waiters';
+
+type TransactionQuery = {
+    /** A fingerprint in hex, or an MSP id. The orderer reads only the blocks of this creator. */
+    readonly creator?: string | undefined;
+    /** A name of common.HeaderType, such as `MESSAGE`. */
+    readonly type?: string | undefined;
+    /** The first block, by number or time. Default: `oldest`. */
+    readonly from?: BlockName | undefined;
+    /** With it, each transaction has its `data`. */
+    readonly decode?: 'base64' | 'text' | 'json' | undefined;
+    readonly signal?: AbortSignal;
+};
+
+/** A transaction in a list. `dataError` replaces `data` that does not have the requested form. */
+type ListedTransactionJson = ContentJson & {
+    readonly id: string;
+    readonly index: number;
+    readonly dataError?: string;
+    /** Absent in the list of one block. */
+    readonly block?: PlaceJson;
+};
 
 /**
  * A receipt as JSON. Hashes and IDs are lowercase hex, other bytes base64, block numbers decimal
@@ -787,17 +823,23 @@ type ReceiptVerdict = {
  */
 type BlockNumber = number;
 
-type ChannelConfig = {
+type ChannelConfig = NextConfig & {
+    /** The block that contains this config. */
+    readonly block: BlockNumber;
+};
+
+/** A config whose block does not exist yet. */
+type NextConfig = ChannelRules & {
     readonly channel: ChannelId;
     /** Number of config changes since block 0. */
     readonly sequence: number;
-    /** The block that contains this config. */
-    readonly block: BlockNumber;
     /** Empty if Fabric's Raft orderers have more consenters than Verbatim supports. */
     readonly consenters: readonly Consenter[];
+    readonly faultModel: FaultModel;
     /**
-     * True at the beginning of a chain that Fabric's Raft orderers may have begun: only one of them signs
-     * each block. Orderers set it for blocks whose hashes are proven, and nowhere else.
+     * True if a block with the signature of a single Raft orderer of Fabric is accepted, as it must be
+     * at the beginning of a chain that such orderers wrote. Orderers set this only for blocks whose
+     * hashes are already proven.
      */
     readonly acceptsRaftBlocks?: boolean;
     readonly settings: ChannelSettings;
@@ -808,11 +850,6 @@ type ChannelConfig = {
      * change.
      */
     readonly administrators: readonly Uint8Array[];
-    /**
-     * common.Config, if the channel has Fabric's rules: its policies decide who may write, and who may
-     * change it.
-     */
-    readonly fabricConfig?: Uint8Array;
 };
 
 type Consenter = {
@@ -851,6 +888,19 @@ type Restart = {
     readonly timeMs: number;
 };
 
+/**
+ * How many consenters may be faulty, and how many must agree. This is the only place that derives
+ * these numbers. Code that has a channel's config reads `ChannelConfig.faultModel`.
+ */
+type FaultModel = {
+    /** The number of consenters. */
+    readonly n: number;
+    /** The maximum number of faulty consenters. Among f + 1, at least one is correct. */
+    readonly f: number;
+    /** The number of consenters whose votes decide a sequence, and whose signatures certify a block. */
+    readonly quorum: number;
+};
+
 type ChannelSettings = {
     /**
      * W: number of sequences between the low and the high watermark; a power of two, at least 2·K.
@@ -885,8 +935,8 @@ type ChannelSettings = {
     /** Whether anyone may write, or only the identities that the config lists. */
     readonly writers: 'anyone' | 'listed';
     /**
-     * Whether orderers may delete old blocks. Once it is allowed, it stays so, and `duplicateWindow`
-     * cannot grow: the blocks of a larger window may be gone.
+     * Whether orderers may delete old blocks. Once that is allowed, it cannot be forbidden again, and
+     * `duplicateWindow` cannot grow, because the blocks of a larger window may have been deleted.
      */
     readonly pruning: 'forbidden' | 'allowed';
 };
@@ -897,16 +947,19 @@ type ChannelSettings = {
  */
 declare function verifyReceipt(crypto: Crypto, receipt: unknown, genesisBlockBytes: Uint8Array): ReceiptVerdict;
 
+export type { BlockName };
 export type { StreamOptions };
-export type { ClientOptions, DataOptions, SubmitOptions };
+export type { DataOptions, SubmitOptions };
 export { Client };
 export type { EnvelopeOptions };
 export { createEnvelope };
 export type { Credentials };
 export { createFetch };
+export type { ClientOptions };
 export type { Fetch };
 export { ProblemError };
-export type { BlockJson, ChainJson, ClusterJson, HeaderEventJson, ItemJson, ProblemJson, TransactionJson };
+export type { TransactionQuery };
+export type { BlockJson, ChainJson, ClusterJson, HeaderEventJson, HeaderJson, ItemJson, ListedTransactionJson, ProblemJson, TransactionJson };
 export { CoordinationClient };
 export type { CoordinationOptions, CreateOptions, Lock, NodeChange, TransactionPart, WatchOptions };
 export { CoordinationError };

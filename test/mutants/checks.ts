@@ -63,7 +63,8 @@ function addonTests(file: string): string[] {
 }
 
 export function checksFor(mutant: Mutant): readonly Check[] {
-  const { file } = mutant;
+  const { file, tests } = mutant;
+  if (tests !== undefined) return tests.map((name) => test(name));
   // These tests take seconds. They hang if a check that stops a peer is missing.
   if (isNative(mutant)) return addonTests(file).map((name) => test(name, 20));
   const checks = file.startsWith('orderer/consensus/') ? coreChecks() : relatedTests(file);

@@ -1,16 +1,16 @@
 /**
  * `npm run mutants` applies each mutant to a copy of the compiled code, and prints which check
- * detects it. `-- M12 M40` selects mutants, `-- --sample 10` a random sample.
+ * detects it. `-- M12 M40` selects mutants, `-- --sample 6` a random one of each area.
  */
+
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { SeededRandom } from '../simulation/seeded-random.ts';
+import { allMutants, drawSample } from './all-mutants.ts';
 import { type Check, checksFor } from './checks.ts';
-import { knownBugs, omittedMutants } from './known-bugs.ts';
+import { omittedMutants } from './known-bugs.ts';
 import { injectMutant, isNative, type Mutant } from './mutant.ts';
 import { MutantSandbox } from './mutant-sandbox.ts';
-import { omittedGuards } from './omitted-guards.ts';
-import { omittedRules } from './omitted-rules.ts';
 
 type MutantResult = {
   readonly mutant: Mutant;
@@ -56,16 +56,12 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { sample: { type: 'string' }, seed: { type: 'string' }, jobs: { type: 'string' } },
 });
-const all = [...knownBugs, ...omittedRules, ...omittedGuards];
-const unknown = positionals.filter((id) => !all.some((mutant) => mutant.id === id));
+const unknown = positionals.filter((id) => !allMutants.some((mutant) => mutant.id === id));
 if (unknown.length > 0) throw new Error(`there is no mutant ${unknown.join(', ')}`);
+const named = allMutants.filter(({ id }) => positionals.length === 0 || positionals.includes(id));
+const random = new SeededRandom(BigInt(values.seed ?? Date.now()), 'mutants');
 const selected =
-  positionals.length === 0 ? [...all] : all.filter(({ id }) => positionals.includes(id));
-if (values.sample !== undefined) {
-  const random = new SeededRandom(BigInt(values.seed ?? Date.now()), 'mutants');
-  const order = new Map(selected.map((mutant) => [mutant, random.next()]));
-  selected.sort((a, b) => order.get(a)! - order.get(b)!).splice(Number(values.sample));
-}
+  values.sample === undefined ? named : drawSample(named, Number(values.sample), random);
 
 const results: MutantResult[] = [];
 const sandboxes = new Set<MutantSandbox>();
@@ -100,6 +96,6 @@ console.log(
   `\n${results.length - survivors.length} of ${results.length} detected, half of them within ${median.toFixed(1)} CPU-seconds`,
 );
 if (survivors.length > 0) console.log(`No test detects ${survivors.join(', ')}.`);
-if (selected.length === 0 && results.length === all.length)
+if (selected.length === 0 && results.length === allMutants.length)
   for (const { id, bug, why } of omittedMutants) console.log(`- ${id}, ${bug}: no mutant, ${why}`);
 process.exitCode = survivors.length === 0 ? 0 : 1;

@@ -14,6 +14,8 @@ export type Mutant = {
   /** The original code. It must occur exactly once. */
   readonly was: string;
   readonly becomes: string;
+  /** The test files that must detect it, such as `api/access`. By default, `checks.ts` selects them. */
+  readonly tests?: readonly string[];
 };
 
 /** A known bug without a mutant, and why there is none. */

@@ -1,15 +1,17 @@
 /** Checks that every mutant can be applied. `npm run mutants` runs the tests against them. */
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
+import { SeededRandom } from '../simulation/seeded-random.ts';
 import { root } from '../support/sources.ts';
-import { knownBugs, omittedMutants } from './known-bugs.ts';
+import { allMutants, areaOf, drawSample } from './all-mutants.ts';
+import { checksFor } from './checks.ts';
+import { omittedMutants } from './known-bugs.ts';
 import { applyMutant } from './mutant.ts';
-import { omittedGuards } from './omitted-guards.ts';
-import { omittedRules } from './omitted-rules.ts';
 
 t.test('mutants: the original code of each occurs exactly once', async (t) => {
-  const stale = [...knownBugs, ...omittedRules, ...omittedGuards].filter(
-    (mutant) => !applyMutant(root, mutant),
-  );
+  const stale = allMutants.filter((mutant) => !applyMutant(root, mutant));
   t.strictSame(
     stale.map(({ id, file, was }) => `${id} in ${file}: ${was}`),
     [],
@@ -17,11 +19,30 @@ t.test('mutants: the original code of each occurs exactly once', async (t) => {
 });
 
 t.test('mutants: the IDs are consecutive and unique', async (t) => {
-  const names = [...knownBugs, ...omittedMutants, ...omittedRules, ...omittedGuards].map(({ id }) =>
-    Number(id.slice(1)),
-  );
+  const names = [...allMutants, ...omittedMutants].map(({ id }) => Number(id.slice(1)));
   t.strictSame(
     names.sort((a, b) => a - b),
     names.map((_, i) => i + 1),
   );
+});
+
+t.test('mutants: each has checks, and `npm test` runs the tests that a mutant names', async (t) => {
+  const longTests = /const longTests = \[([^\]]+)\]/.exec(
+    readFileSync(join(root, 'test/run.ts'), 'utf8'),
+  )![1]!;
+  const programs = allMutants.flatMap((mutant) => checksFor(mutant).map(({ program }) => program));
+  t.strictSame(
+    programs.filter((program) => !existsSync(join(root, 'out', program))),
+    [],
+  );
+  const named = allMutants.flatMap(({ tests = [] }) => tests);
+  t.strictSame(
+    named.filter((name) => longTests.includes(`'${name}'`)),
+    [],
+  );
+});
+
+t.test('mutants: a sample of six has one of each area', async (t) => {
+  const sample = drawSample(allMutants, 6, new SeededRandom(1n, 'mutants'));
+  t.strictSame(new Set(sample.map(areaOf)), new Set(allMutants.map(areaOf)));
 });

@@ -1,0 +1,42 @@
+/** All mutants, and the sample of them that CI runs. */
+import type { SeededRandom } from '../simulation/seeded-random.ts';
+import { knownBugs } from './known-bugs.ts';
+import type { Mutant } from './mutant.ts';
+import { omittedGuards } from './omitted-guards.ts';
+import { omittedRules } from './omitted-rules.ts';
+import { apiRights } from './rights-api.ts';
+import { coordinationRights } from './rights-coordination.ts';
+import { fabricRights } from './rights-fabric.ts';
+
+export const allMutants: readonly Mutant[] = [
+  ...knownBugs,
+  ...omittedRules,
+  ...omittedGuards,
+  ...coordinationRights,
+  ...fabricRights,
+  ...apiRights,
+];
+
+/** The top-level folder of its file. */
+export const areaOf = ({ file }: Mutant): string => file.slice(0, file.indexOf('/'));
+
+/** Draws from the areas in turn, so that a small sample has one of each. */
+export function drawSample(
+  mutants: readonly Mutant[],
+  count: number,
+  random: SeededRandom,
+): Mutant[] {
+  const shuffled = mutants
+    .map((mutant) => ({ mutant, key: random.next() }))
+    .sort((a, b) => a.key - b.key);
+  const drawn = new Map<string, number>();
+  const turns = shuffled.map(({ mutant }) => {
+    const turn = drawn.get(areaOf(mutant)) ?? 0;
+    drawn.set(areaOf(mutant), turn + 1);
+    return { mutant, turn };
+  });
+  return turns
+    .sort((a, b) => a.turn - b.turn)
+    .slice(0, count)
+    .map(({ mutant }) => mutant);
+}
