@@ -5,8 +5,10 @@
  * consenter has had, and that a repeat at another orderer is ordered twice if the block is not yet
  * decided there.
  */
+
 import { encodeList, parseHeaders, splitList } from '../../ledger/envelope.ts';
 import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Client } from '../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
 import type { ItemResult, ListResult, SignedForClient, SubmitOptions } from '../port.ts';
@@ -200,7 +202,7 @@ class KeyedSubmission {
 }
 
 function hasData(envelope: Uint8Array, data: Uint8Array): boolean {
-  const headers = parseHeaders(getBytes(envelope, 1));
+  const headers = parseHeaders(getBytes(envelope, proto.Envelope.payload));
   return headers !== undefined && equalBytes(headers.data, data);
 }
 

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
-import type { Consenter } from '../../ledger/fabric/values.ts';
+import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import {
@@ -48,7 +48,7 @@ import { fetchFabricState, participationClient, superviseFabric } from './ordere
 /** After a config block or the loss of the primary, no orderer is ready for a moment. */
 const settleTimeoutMs = 10_000;
 
-type Channel = MemberChannel<Consenter> & {
+type Channel = MemberChannel<FabricConsenter> & {
   readonly access: ChannelAccess;
   join(): Promise<unknown>;
 };
@@ -123,7 +123,7 @@ async function admit(
   channels: readonly Channel[],
 ): Promise<void> {
   const supervisor = superviseFabric(network);
-  const admission = await admitOrderer<{ readonly member: Consenter }>({
+  const admission = await admitOrderer<{ readonly member: FabricConsenter }>({
     id,
     channels,
     async prepare(check) {
@@ -184,7 +184,7 @@ function openChannel(
     channel,
     administrators: [loadAdministrator(ordererMsp, administratorMspFolder(network.home))],
   };
-  const createChange = (entry: Consenter | undefined) => (config: FabricConfig) => {
+  const createChange = (entry: FabricConsenter | undefined) => (config: FabricConfig) => {
     const present = findEntry(network, id, config);
     if (entry === undefined) return removeConsenter(config, present?.id ?? 0);
     return present ? replaceConsenter(config, present.id, entry) : addConsenter(config, entry);
@@ -208,7 +208,7 @@ function findEntry(
   network: FabricNetwork,
   id: number,
   { consenters }: FabricConfig,
-): Consenter | undefined {
+): FabricConsenter | undefined {
   const [host, port] = [ordererHost(network, id), ordererPort(network, id)];
   return consenters.find((each) => each.host === host && each.port === port);
 }
@@ -217,7 +217,7 @@ const save = ({ home, ...options }: FabricNetwork): Promise<void> =>
   writeFabricNetwork(home, options);
 
 /** Creates the folder of an orderer, unless an interrupted command has done so. */
-async function prepareOrderer(network: FabricNetwork, id: number): Promise<Consenter> {
+async function prepareOrderer(network: FabricNetwork, id: number): Promise<FabricConsenter> {
   if (existsSync(settingsFile(network.home, id))) {
     const consenter = readOrderer(network.home, network, id);
     const certificate = new X509Certificate(consenter.serverTlsCertificate);

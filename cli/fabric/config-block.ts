@@ -6,7 +6,7 @@ import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
 import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
 import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
 import { capability, newGroup } from '../../ledger/fabric/new-group.ts';
-import type { Consenter } from '../../ledger/fabric/values.ts';
+import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import {
   bytesField,
   concat,
@@ -39,7 +39,7 @@ export type ChannelOptions = {
    */
   readonly peers: '3' | '2.5';
   readonly ordererOrganisation: ChannelOrganisation;
-  readonly consenters: readonly Consenter[];
+  readonly consenters: readonly FabricConsenter[];
   readonly peerOrganisations: readonly (ChannelOrganisation & {
     readonly anchorPeers: readonly Address[];
   })[];
@@ -165,7 +165,7 @@ const bftOptions = concat([
 ]);
 
 /** etcdraft.ConfigMetadata */
-function raftMetadata(consenters: readonly Consenter[]): Uint8Array {
+function raftMetadata(consenters: readonly FabricConsenter[]): Uint8Array {
   return concat([
     encodeItems(consenters.map(encodeRaftConsenter)),
     messageField(proto.RaftMetadata.options, raftOptions),

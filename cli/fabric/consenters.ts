@@ -1,10 +1,10 @@
 /** Encodes the consenters of a channel config in the two forms that it can have. */
-import type { Consenter } from '../../ledger/fabric/values.ts';
+import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 
 /** common.Consenter, an item of common.Orderers in BFT channels. */
-export function encodeConsenter(consenter: Consenter): Uint8Array {
+export function encodeConsenter(consenter: FabricConsenter): Uint8Array {
   return concat([
     uintField(proto.Consenter.id, consenter.id),
     textField(proto.Consenter.host, consenter.host),
@@ -17,7 +17,7 @@ export function encodeConsenter(consenter: Consenter): Uint8Array {
 }
 
 /** etcdraft.Consenter, an item of etcdraft.ConfigMetadata in Raft channels. */
-export function encodeRaftConsenter(consenter: Consenter): Uint8Array {
+export function encodeRaftConsenter(consenter: FabricConsenter): Uint8Array {
   return concat([
     textField(proto.RaftConsenter.host, consenter.host),
     uintField(proto.RaftConsenter.port, consenter.port),

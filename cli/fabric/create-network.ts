@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { readMspFolder, readPemFiles } from '../../fabric/settings/msp-folder.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
-import type { Consenter } from '../../ledger/fabric/values.ts';
+import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { readMsp } from '../../ledger/msp/msp.ts';
 import { createHome } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
@@ -51,7 +51,7 @@ async function createFiles(home: string, options: FabricNetworkOptions): Promise
   const certificates = certificatesFolder(home);
   await createOrganisation(certificates, ordererOrganisation);
   await createIdentity(certificates, ordererOrganisation, 'admin', 'Admin');
-  const consenters: Consenter[] = [];
+  const consenters: FabricConsenter[] = [];
   for (const id of options.orderers) consenters.push(await createOrderer(home, options, id));
   const peerOrganisations: ChannelOptions['peerOrganisations'][number][] = [];
   for (const organisation of options.organisations) {
@@ -122,7 +122,7 @@ export async function createOrderer(
   home: string,
   network: YamlOptions,
   id: number,
-): Promise<Consenter> {
+): Promise<FabricConsenter> {
   const host = ordererHost(network, id);
   const hosts = network.hosts === undefined ? ['localhost', host] : [host];
   const name = ordererName(id);
@@ -136,7 +136,7 @@ export function readOrderer(
   home: string,
   network: Pick<FabricNetwork, 'basePort' | 'hosts'>,
   id: number,
-): Consenter {
+): FabricConsenter {
   const folder = ordererFolder(home, id);
   const place = { id, host: ordererHost(network, id), port: ordererPort(network, id) };
   return { ...place, ...readCertificates(folder, ordererMsp) };
@@ -146,7 +146,7 @@ export function readOrderer(
 export function readCertificates(
   folder: string,
   mspId: string,
-): Omit<Consenter, 'id' | 'host' | 'port'> {
+): Omit<FabricConsenter, 'id' | 'host' | 'port'> {
   const [identity] = readPemFiles(join(folder, 'msp/signcerts'));
   if (identity === undefined) {
     throw new Failure('configuration', `${join(folder, 'msp/signcerts')} has no certificate.`);

@@ -1,7 +1,9 @@
 /** Finds the different creators of the envelopes in a block, for the ledger's lists of creators. */
+
 import { splitBlockData } from '../block.ts';
 import { creatorOf } from '../envelope.ts';
 import { empty, equalBytes, getBytes } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import { nativeStorage } from './native.ts';
 
 export type BlockCreators = {
@@ -30,7 +32,7 @@ export function referenceFindCreators(data: Uint8Array, creatorsMax: number): Bl
   const envelopes = splitBlockData(data) ?? [];
   const creators: Uint8Array[] = [];
   for (const envelope of envelopes) {
-    const creator = creatorOf(getBytes(envelope, 1)) ?? empty;
+    const creator = creatorOf(getBytes(envelope, proto.Envelope.payload)) ?? empty;
     if (!creators.some((other) => equalBytes(other, creator))) creators.push(creator);
     if (creators.length > creatorsMax) return { count: envelopes.length, creators: undefined };
   }

@@ -7,10 +7,9 @@
 
 import type { BlockDataReader } from '../crypto/crypto.ts';
 import type { EnvelopeRule } from '../envelope-rule.ts';
-import { type ValidationCode, validationCodes } from '../envelope-rule.ts';
+import { validationCodes } from '../envelope-rule.ts';
 
-export type { EnvelopeRule, ValidationCode };
-export { validationCodes };
+export type { EnvelopeRule };
 
 /**
  * The results of a scan, reused for many scans. Row i describes envelope i. Offsets count from the

@@ -5,11 +5,16 @@
  */
 
 import { type Block, parseBlock } from '../block.ts';
-import { parseCertificate, parseConsenterMetadata } from '../certificate.ts';
+import {
+  type ConsenterMetadata,
+  parseCertificate,
+  parseConsenterMetadata,
+} from '../certificate.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { type Headers, headerTypes, parseHeaders, serializedIdentity } from '../envelope.ts';
 import { hasConsenterIds } from '../fabric/capabilities.ts';
 import { readFabricConfig } from '../fabric/config.ts';
+import { channelNameError } from '../fabric/config-map.ts';
 import { parseConfigEnvelope } from '../fabric/envelopes.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
 import { isSignedRestart, readRestart } from '../fabric/restart.ts';
@@ -69,8 +74,15 @@ export type ChannelRules =
   /** The policies in `fabricConfig`, a common.Config, decide that. Both lists are empty. */
   | { readonly kind: 'fabric'; readonly fabricConfig: Uint8Array };
 
-/** Fabric's rule for channel names. Such a name is also valid in a URL and as a file name. */
-const channelNamePattern = /^[a-z][a-z0-9.-]{0,248}$/;
+export type ConfigRejection = {
+  readonly kind: 'rejected';
+  readonly code: 'config-outdated' | 'config-unauthorised' | 'config-invalid' | 'restart-too-soon';
+  readonly why: string;
+};
+
+export type ConfigVerdict =
+  | { readonly kind: 'update'; readonly config: NextConfig }
+  | ConfigRejection;
 
 /**
  * Reads the config in a config block. Throws an Error if the block is not a config block, or its
@@ -87,11 +99,13 @@ export function channelConfig(crypto: Crypto, configBlockBytes: Uint8Array): Cha
   };
 }
 
-/** The agreed time of a block; 0 for blocks of other orderers, which have none. */
-export function timeOfBlock({ metadata }: Block): number {
+/** The sequence and the agreed time of a block. Both are 0 in block 0 and in blocks of Fabric. */
+export function orderOf({ metadata }: Block): ConsenterMetadata {
   const { consenterMetadata = empty } = parseCertificate(metadata) ?? {};
-  return parseConsenterMetadata(consenterMetadata)?.timeMs ?? 0;
+  return parseConsenterMetadata(consenterMetadata) ?? { sequence: 0, timeMs: 0 };
 }
+
+export const timeOfBlock = (block: Block): number => orderOf(block).timeMs;
 
 /**
  * Reads the config in an envelope's payload. `timeMs` is the time of the block that contains it.
@@ -100,7 +114,8 @@ export function timeOfBlock({ metadata }: Block): number {
 export function readConfig(crypto: Crypto, payload: Uint8Array, timeMs: number): NextConfig {
   const headers = parseHeaders(payload);
   if (headers?.type !== headerTypes.config) throw new Error('not a config block');
-  if (!channelNamePattern.test(headers.channel)) {
+  // A name that Fabric allows is also valid in a URL and as a file name.
+  if (channelNameError(headers.channel) !== undefined) {
     throw new Error(`invalid channel name "${headers.channel}"`);
   }
   const config = getMessage(headers.data, proto.ConfigEnvelope.config) ?? empty;

@@ -12,7 +12,7 @@ import { addressOf, compareConsenters, losesQuorum } from '../fabric/availabilit
 import { type FabricConfig, type LoadedConfig, loadedConfig } from '../fabric/config.ts';
 import { Signers } from '../fabric/policies.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
-import type { Consenter } from '../fabric/values.ts';
+import type { FabricConsenter } from '../fabric/values.ts';
 import { byzantineFaultModel } from '../fault-model.ts';
 import type { Identity } from '../msp/msp.ts';
 import { fabricSettings } from './settings.ts';
@@ -49,7 +49,7 @@ function findHazards(crypto: Crypto, config: LoadedConfig, creator: Uint8Array):
   ];
 }
 
-const nameOf = ({ host, port }: Consenter): string => `consenter ${host}:${port}`;
+const nameOf = ({ host, port }: FabricConsenter): string => `consenter ${host}:${port}`;
 
 /** The consenters that could not vote because of their keys or addresses. */
 export function consenterHazards(
@@ -84,7 +84,7 @@ export function consenterHazards(
   return hazards;
 }
 
-const identityOf = ({ msps }: LoadedConfig, { mspId, identity }: Consenter) =>
+const identityOf = ({ msps }: LoadedConfig, { mspId, identity }: FabricConsenter) =>
   msps.identity(serializedIdentity(mspId, identity));
 
 /** A block has the signatures of any quorum, and peers do not count those of invalid identities. */

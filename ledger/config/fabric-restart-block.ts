@@ -4,22 +4,21 @@
  * sign it as in `operator-restart.ts`. It is an ordinary config block with an update that changes
  * nothing. The consenters sign it one after another, each at the request of its own operator.
  */
+
 import { type Block, encodeBlock, hashData, headerDer, headerHash, parseBlock } from '../block.ts';
 import {
-  type ConsenterMetadata,
   certificateMetadata,
   consenterMetadata,
   isSignerHeader,
   metadataValue,
   parseCertificate,
-  parseConsenterMetadata,
   type SignerName,
   signBlock,
 } from '../certificate.ts';
 import type { Crypto, Signer } from '../crypto/crypto.ts';
 import { equalConfigs, parseConfig } from '../fabric/config-tree.ts';
 import { empty, equalBytes } from '../protobuf.ts';
-import { channelConfig } from './config.ts';
+import { channelConfig, orderOf } from './config.ts';
 import { validateUpdate } from './update.ts';
 
 /** The end of the chain that a restart block continues. */
@@ -98,10 +97,4 @@ export function signRestartBlock(
 /** The number of signatures in a block, which are not verified. */
 export function countSignatures(block: Uint8Array): number {
   return parseCertificate(parseBlock(block)?.metadata ?? [])?.signatures.length ?? 0;
-}
-
-/** Block 0 has no sequence and no time. */
-function orderOf({ metadata }: Block): ConsenterMetadata {
-  const bytes = parseCertificate(metadata)?.consenterMetadata ?? empty;
-  return parseConsenterMetadata(bytes) ?? { sequence: 0, timeMs: 0 };
 }

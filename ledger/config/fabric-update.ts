@@ -8,21 +8,9 @@ import { restartUpdate } from '../fabric/restart.ts';
 import { proposeUpdate, validateWrappedConfig, wrapConfig } from '../fabric/update.ts';
 import { empty, getMessage, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { type ChannelConfig, type NextConfig, readConfig } from './config.ts';
+import { type ChannelConfig, type ConfigVerdict, type NextConfig, readConfig } from './config.ts';
 import type { Consenter } from './membership.ts';
 import type { EnvelopeOptions } from './update-envelope.ts';
-
-export type FabricVerdict =
-  | { readonly kind: 'update'; readonly config: NextConfig }
-  | {
-      readonly kind: 'rejected';
-      readonly code:
-        | 'config-outdated'
-        | 'config-unauthorised'
-        | 'config-invalid'
-        | 'restart-too-soon';
-      readonly why: string;
-    };
 
 function rulesOf(crypto: Crypto, { channel, fabricConfig = empty }: ChannelConfig): FabricConfig {
   return fabricConfigInUse(crypto, channel, fabricConfig);
@@ -45,7 +33,7 @@ export function validateFabricUpdate(
   currentTimeMs: number,
   envelope: Uint8Array,
   blockTimeMs: number,
-): FabricVerdict {
+): ConfigVerdict {
   const { payload = empty } = parseEnvelope(envelope) ?? {};
   const headers = parseHeaders(payload);
   if (headers?.channel !== current.channel) {

@@ -1,5 +1,5 @@
 /**
- * The operator restart: if so many orderers may have lost their votes that no quorum is left to
+ * The operator restart: if too many orderers may have lost their votes for a quorum to
  * order a config, the administrators append a block themselves. It contains the current config with
  * the next sequence number, signed by the administrators instead of the consenters. It may replace
  * consenters that are lost, and nothing else. A new epoch begins with this block, and no message from
@@ -11,8 +11,6 @@ import {
   certificateMetadata,
   consenterMetadata,
   metadataValue,
-  parseCertificate,
-  parseConsenterMetadata,
   type SignerName,
   signBlock,
 } from '../certificate.ts';
@@ -22,7 +20,7 @@ import { encodeEnvelope, encodePayload, headerTypes } from '../envelope.ts';
 import { bytesField, concat, empty, equalBytes, getBytes, toUtf8 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { identityPem } from './approval.ts';
-import { type ChannelConfig, readConfig } from './config.ts';
+import { type ChannelConfig, orderOf, readConfig } from './config.ts';
 import { type ConfigContent, encodeConfig } from './encode-config.ts';
 
 /** The parts of a config that an operator restart can change. */
@@ -107,9 +105,8 @@ export function operatorRestartBlock(
   administrators: readonly { readonly id: number; readonly signer: Signer }[],
   change: RestartChange = {},
 ): Uint8Array {
-  const { header: last, metadata } = parseBlock(lastBlock)!;
-  const { consenterMetadata: lastMetadata = empty } = parseCertificate(metadata) ?? {};
-  const lastOrdered = parseConsenterMetadata(lastMetadata) ?? { sequence: 0, timeMs: 0 };
+  const block = parseBlock(lastBlock)!;
+  const [last, lastOrdered] = [block.header, orderOf(block)];
   const previousHash = headerHash(sha256, last);
   const data = [restartEnvelope(config, previousHash, change)];
   const header = { number: last.number + 1, previousHash, dataHash: hashData(sha256, data) };

@@ -13,12 +13,18 @@ import { parseHeaders } from '../envelope.ts';
 import { fabricConfigInUse } from '../fabric/config.ts';
 import { empty, getBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { type ChannelConfig, channelConfig, type NextConfig, readConfig } from './config.ts';
+import {
+  type ChannelConfig,
+  type ConfigRejection,
+  channelConfig,
+  type NextConfig,
+  readConfig,
+} from './config.ts';
 import { consenterHazards, findFabricHazard } from './fabric-hazards.ts';
 import { canVote } from './membership.ts';
 import { fabricSettings } from './settings.ts';
 import { findSettingsHazard } from './settings-hazards.ts';
-import { type ConfigRejection, configOf, validateUpdate } from './update.ts';
+import { configOf, validateUpdate } from './update.ts';
 
 export type ProposalRejection = ConfigRejection & {
   /** True if the config is valid but for a hazard. An orderer of an earlier version may propose it. */

@@ -64,7 +64,7 @@ export function parseUpdate(envelopeBytes: Uint8Array): UpdateEnvelope | undefin
 }
 
 /**
- * Encodes a payload with common.ConfigEnvelope { 1 config, 2 last_update }. The approvals are in
+ * Encodes a payload with a common.ConfigEnvelope. The approvals are in
  * `last_update`, an unsigned envelope.
  */
 function encodeConfigPayload(

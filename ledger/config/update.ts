@@ -20,6 +20,8 @@ import {
 } from './approval.ts';
 import {
   type ChannelConfig,
+  type ConfigRejection,
+  type ConfigVerdict,
   channelConfig,
   type NextConfig,
   readConfig,
@@ -40,12 +42,6 @@ import {
   type UpdateEnvelope,
 } from './update-envelope.ts';
 
-export type ConfigRejection = {
-  readonly kind: 'rejected';
-  readonly code: 'config-outdated' | 'config-unauthorised' | 'config-invalid' | 'restart-too-soon';
-  readonly why: string;
-};
-
 /**
  * Minimum time between two restarts of one consenter. Each restart ends an epoch, so frequent ones
  * would stall the channel.
@@ -62,7 +58,7 @@ export function validateUpdate(
   configBlock: Uint8Array,
   envelope: Uint8Array,
   blockTimeMs: number,
-): { readonly kind: 'update'; readonly config: NextConfig } | ConfigRejection {
+): ConfigVerdict {
   const currentConfig = configOf(crypto, configBlock);
   if (currentConfig.kind === 'fabric') {
     const currentTimeMs = timeOfBlock(parseBlock(configBlock)!);

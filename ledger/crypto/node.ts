@@ -19,16 +19,9 @@ import type {
   PublicKey,
   Signer,
 } from './crypto.ts';
-import { parsePublicKey, type RawPublicKey } from './public-key.ts';
+import { parsePublicKey } from './public-key.ts';
 import { toLowSignature } from './strict-ecdsa.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
-import { toCompactSignature, toDerSignature } from './strict-p256.ts';
-
-const sha256: Crypto['sha256'] = (...parts) => {
-  const hash = createHash('sha256');
-  for (const part of parts) hash.update(part);
-  return hash.digest();
-};
 
 export const nodeCertificates: CertificateCrypto = {
   hash(algorithm, ...parts) {
@@ -39,12 +32,14 @@ export const nodeCertificates: CertificateCrypto = {
   key: certificateKey,
 };
 
+const sha256: Crypto['sha256'] = (...parts) => nodeCertificates.hash('sha256', ...parts);
+
 export const nodeCrypto: Crypto = {
   sha256,
   ...createBlockDataReader(sha256),
   publicKey(pem) {
     const rawKey = parsePublicKey(pem);
-    return rawKey && importKey(rawKey);
+    return rawKey && (certificateKey(rawKey.algorithm, rawKey.bytes) as PublicKey | undefined);
   },
   certificates: nodeCertificates,
 };
@@ -62,39 +57,20 @@ function certificateKey(algorithm: KeyAlgorithm, bytes: Uint8Array): Certificate
   const [prefix, length] = keyFormats[algorithm];
   // OpenSSL would ignore bytes behind the key, and accept a compressed point.
   if (bytes.length !== length || (algorithm !== 'ed25519' && bytes[0] !== 4)) return undefined;
-  const spki = Buffer.concat([Buffer.from(prefix, 'hex'), bytes]);
-  if (algorithm === 'ed25519') {
-    const key = importKey({ algorithm, bytes, spki });
-    return key && ed25519Key(key);
-  }
-  const key = importSpki(spki);
+  if (algorithm === 'ed25519' && !isStrictPoint(bytes)) return undefined;
+  const key = importSpki(Buffer.concat([Buffer.from(prefix, 'hex'), bytes]));
   if (key === undefined) return undefined;
+  if (algorithm === 'ed25519') {
+    return ed25519Key({
+      algorithm,
+      verify: (message, signature) =>
+        isStrictSignature(signature) && verify(null, message, key, signature),
+    });
+  }
   const dsaEncoding = 'ieee-p1363';
   return ecdsaKey(algorithm, (hash, message, compact) =>
     verify(hash, message, { key, dsaEncoding }, compact),
   );
-}
-
-function importKey(rawKey: RawPublicKey): PublicKey | undefined {
-  const { algorithm } = rawKey;
-  if (algorithm === 'ed25519' && !isStrictPoint(rawKey.bytes)) return undefined;
-  const key = importSpki(rawKey.spki);
-  if (key === undefined) return undefined;
-  if (algorithm === 'ed25519') {
-    return {
-      algorithm,
-      verify: (message, signature) =>
-        isStrictSignature(signature) && verify(null, message, key, signature),
-    };
-  }
-  return {
-    algorithm,
-    verify(message, signature) {
-      const compact = toCompactSignature(signature);
-      const options = { key, dsaEncoding: 'ieee-p1363' } as const;
-      return compact !== undefined && verify('sha256', message, options, compact);
-    },
-  };
 }
 
 /** Undefined if the point is not on the curve. */
@@ -116,22 +92,15 @@ export function signerFromPem(pem: string): Signer {
 
 /** Throws unless it is an Ed25519 or P-256 key. */
 export function signerFromKey(key: KeyObject): Signer {
-  const publicKeyPem = createPublicKey(key).export({ format: 'pem', type: 'spki' }).toString();
-  if (key.asymmetricKeyType === 'ed25519') {
-    return { algorithm: 'ed25519', publicKeyPem, sign: (message) => sign(null, message, key) };
-  }
-  if (key.asymmetricKeyDetails?.namedCurve !== 'prime256v1') {
-    throw new Error('a signing key must be Ed25519 or P-256');
-  }
-  return {
-    algorithm: 'p256',
-    publicKeyPem,
-    sign: (message) => toDerSignature(sign('sha256', message, { key, dsaEncoding: 'ieee-p1363' })),
-  };
+  const signer = identitySignerFromKey(key);
+  if (signer.algorithm === 'ed25519' || signer.algorithm === 'p256') return signer;
+  throw new Error(unsupportedKey);
 }
 
+const unsupportedKey = 'a signing key must be Ed25519 or P-256';
 const curvesByName: Readonly<Record<string, Curve>> = {
   secp224r1: 'p224',
+  prime256v1: 'p256',
   secp384r1: 'p384',
   secp521r1: 'p521',
 };
@@ -141,11 +110,14 @@ const curvesByName: Readonly<Record<string, Curve>> = {
  * Fabric signs the SHA-256 of a message on all curves. Orderers cannot vote with such a key.
  */
 export function identitySignerFromKey(key: KeyObject): Signer {
+  const publicKeyPem = createPublicKey(key).export({ format: 'pem', type: 'spki' }).toString();
+  if (key.asymmetricKeyType === 'ed25519')
+    return { algorithm: 'ed25519', publicKeyPem, sign: (message) => sign(null, message, key) };
   const curve = curvesByName[key.asymmetricKeyDetails?.namedCurve ?? ''];
-  if (curve === undefined) return signerFromKey(key);
+  if (curve === undefined) throw new Error(unsupportedKey);
   return {
     algorithm: curve,
-    publicKeyPem: createPublicKey(key).export({ format: 'pem', type: 'spki' }).toString(),
+    publicKeyPem,
     sign: (message) =>
       toLowSignature(curve, sign('sha256', message, { key, dsaEncoding: 'ieee-p1363' })),
   };

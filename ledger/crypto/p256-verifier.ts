@@ -2,10 +2,11 @@
  * Verifies signatures of P-256 keys that sign often with tables of their multiples, in a quarter of
  * the time of `node:crypto`, which verifies all others. Verdicts are the same.
  */
+
 import type { P256Tables } from '../bulk/bulk.ts';
 import type { CertificateKey, Crypto, HashAlgorithm, VerificationKey } from './crypto.ts';
 import { defaultKeyTables, KeyTables, type KeyTablesOptions, type KeyUse } from './key-tables.ts';
-import { toCompactSignature } from './strict-p256.ts';
+import { parseLowSignature } from './strict-ecdsa.ts';
 
 /** Signatures that are verified together. More would gain nothing. */
 const rowsMax = 64;
@@ -65,7 +66,7 @@ export class P256Verifier {
         validity[row] = verifyWithoutTable(key, message, signature);
         continue;
       }
-      const compact = toCompactSignature(signature);
+      const compact = parseLowSignature('p256', signature);
       if (compact === undefined) continue;
       this.#slots[rows.length] = slot;
       this.#digests.set(this.#sha256(message), 32 * rows.length);

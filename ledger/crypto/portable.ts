@@ -12,15 +12,13 @@ import { ecdsaKey, ed25519Key } from './certificate-key.ts';
 import type { CertificateKey, Crypto, Curve, KeyAlgorithm, PublicKey } from './crypto.ts';
 import { parsePublicKey } from './public-key.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
-import { toCompactSignature } from './strict-p256.ts';
 
 export const portableCrypto: Crypto = {
   sha256: portableSha256,
   ...createBlockDataReader(portableSha256),
   publicKey(pem) {
     const rawKey = parsePublicKey(pem);
-    if (rawKey === undefined) return undefined;
-    return rawKey.algorithm === 'ed25519' ? strictEd25519Key(rawKey.bytes) : p256Key(rawKey.bytes);
+    return rawKey && (certificateKey(rawKey.algorithm, rawKey.bytes) as PublicKey | undefined);
   },
   certificates: { hash: hashWith, key: certificateKey },
 };
@@ -97,15 +95,4 @@ function multiply(point: Point, scalar: bigint): Point {
 
 function littleEndian(bytes: Uint8Array): bigint {
   return bytes.reduceRight((value, byte) => (value << 8n) | BigInt(byte), 0n);
-}
-
-function p256Key(key: Uint8Array): PublicKey | undefined {
-  if (!p256.utils.isValidPublicKey(key, false)) return undefined;
-  return {
-    algorithm: 'p256',
-    verify(message, signature) {
-      const compact = toCompactSignature(signature);
-      return compact !== undefined && p256.verify(compact, message, key, { lowS: false });
-    },
-  };
 }

@@ -49,6 +49,12 @@ export function isHighS(curve: Curve, compact: Uint8Array): boolean {
   return false;
 }
 
+/** True if a high s is all that is wrong with a P-256 signature, as with half of those of OpenSSL. */
+export function hasHighS(der: Uint8Array): boolean {
+  const compact = parseSignature('p256', der);
+  return compact !== undefined && isHighS('p256', compact);
+}
+
 /** As `parseSignature`, for signatures of messages: also undefined if s is high. */
 export function parseLowSignature(curve: Curve, der: Uint8Array): Uint8Array | undefined {
   const compact = parseSignature(curve, der);

@@ -7,11 +7,11 @@ import { publicKeyId } from '../crypto/public-key.ts';
 import { byzantineFaultModel } from '../fault-model.ts';
 import type { FabricConfig } from './config.ts';
 import { hasConsenterIdentities } from './raft.ts';
-import type { Consenter } from './values.ts';
+import type { FabricConsenter } from './values.ts';
 
 type Membership = Pick<FabricConfig, 'consensus' | 'consenters'>;
 
-export type ConsenterChange = { readonly consenter: Consenter } & (
+export type ConsenterChange = { readonly consenter: FabricConsenter } & (
   | /** It keeps its key and its address. `position`: in the current config. */
   { readonly kind: 'kept'; readonly position: number }
   /** It keeps its key, and has an address that no consenter has now. */
@@ -22,13 +22,14 @@ export type ConsenterChange = { readonly consenter: Consenter } & (
   | { readonly kind: 'blocked' }
 );
 
-export const addressOf = ({ host, port }: Consenter): string => `${host.toLowerCase()}:${port}`;
+export const addressOf = ({ host, port }: FabricConsenter): string =>
+  `${host.toLowerCase()}:${port}`;
 
 /** One change for each consenter of `next`. */
 export function compareConsenters(current: Membership, next: Membership): ConsenterChange[] {
   // The migration from Raft replaces the keys of the TLS certificates by those of the identities.
   const isMigration = hasConsenterIdentities(current) !== hasConsenterIdentities(next);
-  const nameOf = ({ identity, clientTlsCertificate }: Consenter) =>
+  const nameOf = ({ identity, clientTlsCertificate }: FabricConsenter) =>
     isMigration ? clientTlsCertificate : publicKeyId(identity);
   const positions = new Map(current.consenters.map((consenter, at) => [nameOf(consenter), at]));
   const addresses = current.consenters.map(addressOf);

@@ -11,7 +11,7 @@ import type { LoadedConfig } from './config.ts';
 import { encodePolicy, type Policy } from './config-tree.ts';
 import { ConfigError, inContext } from './message.ts';
 import { formatPolicy } from './policy-text.ts';
-import type { Consenter } from './values.ts';
+import type { FabricConsenter } from './values.ts';
 
 /** Makes the checks of Fabric's BFT orderers, and throws their errors. */
 export function checkBftConfig({ config, consensus, consenters }: LoadedConfig): void {
@@ -38,7 +38,7 @@ export function checkBftConfig({ config, consensus, consenters }: LoadedConfig):
   }
 }
 
-function describeDifference(consenters: readonly Consenter[], actual: Policy): string {
+function describeDifference(consenters: readonly FabricConsenter[], actual: Policy): string {
   const listed = listedIdentities(actual);
   const rule = 'it must list the certificates of all consenters, in the order of Orderers';
   if (listed.length !== consenters.length) {
@@ -48,7 +48,7 @@ function describeDifference(consenters: readonly Consenter[], actual: Policy): s
     ({ mspId, identity }, at) => listed[at]?.mspId !== mspId || listed[at]?.identity !== identity,
   );
   if (index < 0) return 'it lists the right certificates, and must require a quorum of them';
-  const { id, host, port } = consenters[index] as Consenter;
+  const { id, host, port } = consenters[index] as FabricConsenter;
   return `${rule}: entry ${index + 1} differs from consenter ${id} (${host}:${port})`;
 }
 

@@ -5,15 +5,16 @@
 
 import { serializedIdentity } from '../envelope.ts';
 import { byzantineFaultModel } from '../fault-model.ts';
+import { principalKinds } from '../msp/principal.ts';
 import { proto } from '../protobuf-fields.ts';
 import { type Policy, policyTypes } from './config-tree.ts';
-import { encodeThreshold, principalKinds } from './encode-policy.ts';
+import { encodeThreshold } from './encode-policy.ts';
 import { Message } from './message.ts';
-import type { Consenter } from './values.ts';
+import type { FabricConsenter } from './values.ts';
 
 /** The policy for these consenters, in the only form that Fabric accepts. */
 export function blockValidationPolicy(
-  consenters: readonly Pick<Consenter, 'mspId' | 'identity'>[],
+  consenters: readonly Pick<FabricConsenter, 'mspId' | 'identity'>[],
 ): Policy {
   const quorum = Math.max(1, byzantineFaultModel(consenters.length).quorum);
   const identities = consenters.map(({ mspId, identity }) => serializedIdentity(mspId, identity));
@@ -21,7 +22,10 @@ export function blockValidationPolicy(
 }
 
 /** The identities in a BlockValidation policy. Meaningless for other policies. */
-export function listedIdentities({ type, value }: Policy): Pick<Consenter, 'mspId' | 'identity'>[] {
+export function listedIdentities({
+  type,
+  value,
+}: Policy): Pick<FabricConsenter, 'mspId' | 'identity'>[] {
   if (type !== policyTypes.signature) return [];
   return new Message(value).repeated(proto.SignaturePolicyEnvelope.identities).flatMap((bytes) => {
     const principal = new Message(bytes);

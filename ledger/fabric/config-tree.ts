@@ -110,6 +110,20 @@ export function encodeConfig({ sequence, channelGroup }: Config): Uint8Array {
   ]);
 }
 
+/** Encodes common.ConfigUpdate. */
+export function encodeConfigUpdate(channel: string, readSet: ConfigGroup, writeSet: ConfigGroup) {
+  return concat([
+    textField(proto.ConfigUpdate.channelId, channel),
+    messageField(proto.ConfigUpdate.readSet, encodeGroup(readSet)),
+    messageField(proto.ConfigUpdate.writeSet, encodeGroup(writeSet)),
+  ]);
+}
+
+/** `group` at its version with these members only. An update leaves the others as they are. */
+export function stub(group: ConfigGroup | undefined, members?: Partial<ConfigGroup>): ConfigGroup {
+  return { ...emptyGroup, ...members, version: group?.version ?? 0 };
+}
+
 export function encodeGroup(group: ConfigGroup): Uint8Array {
   return concat([
     uintField(proto.ConfigGroup.version, group.version),

@@ -14,7 +14,7 @@ import { openEnvelope, parseConfigEnvelope } from './envelopes.ts';
 import { ConfigError, inContext } from './message.ts';
 import { GroupPolicies, Signers, validSigners } from './policies.ts';
 import { readRaftConsenters } from './raft.ts';
-import type { Consenter } from './values.ts';
+import type { FabricConsenter } from './values.ts';
 
 /** A channel config under Fabric's rules, checked and ready for evaluation. */
 export interface FabricConfig {
@@ -40,7 +40,7 @@ export interface FabricConfig {
    * 1, with the identities that BlockValidation lists in the same order. If it lists none, `identity`
    * is the TLS certificate, and `mspId` is empty.
    */
-  readonly consenters: readonly Consenter[];
+  readonly consenters: readonly FabricConsenter[];
   readonly ordererEndpoints: readonly {
     readonly mspId: string;
     readonly endpoints: readonly string[];
@@ -64,7 +64,7 @@ export class LoadedConfig implements FabricConfig {
   readonly policies: GroupPolicies;
   /** The elements by their keys. */
   readonly elements: ConfigMap;
-  readonly consenters: readonly Consenter[];
+  readonly consenters: readonly FabricConsenter[];
   readonly #crypto: Crypto;
   readonly #noSigners = new Signers([]);
   /** Verdicts about single signers. The identities are in the bounded cache of `msps`. */

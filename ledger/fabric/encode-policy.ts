@@ -1,9 +1,7 @@
 /** Encodes signature policies of the form "at least n of these principals", as Fabric's tools do. */
+import { principalKinds } from '../msp/principal.ts';
 import { bytesField, concat, messageField, uintField, varint, wireTypes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-
-/** The values of msp.MSPPrincipal.Classification that our policies use. */
-export const principalKinds = { role: 0, identity: 2 } as const;
 
 /** Returns a common.SignaturePolicyEnvelope. `principals`: msp.MSPRole or msp.SerializedIdentity. */
 export function encodeThreshold(

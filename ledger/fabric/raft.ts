@@ -8,7 +8,7 @@ import { proto } from '../protobuf-fields.ts';
 import { blockValidationPolicy, listedIdentities } from './block-validation.ts';
 import type { Config } from './config-tree.ts';
 import { Message } from './message.ts';
-import type { Consenter } from './values.ts';
+import type { FabricConsenter } from './values.ts';
 
 export type RaftMetadata = {
   readonly consenters: readonly RaftConsenter[];
@@ -16,7 +16,7 @@ export type RaftMetadata = {
 };
 
 export type RaftConsenter = Pick<
-  Consenter,
+  FabricConsenter,
   'host' | 'port' | 'clientTlsCertificate' | 'serverTlsCertificate'
 >;
 
@@ -64,7 +64,7 @@ function parseOptions(bytes: Uint8Array): RaftOptions {
 export function readRaftConsenters(
   { channelGroup }: Config,
   metadata: Uint8Array,
-): readonly Consenter[] {
+): readonly FabricConsenter[] {
   let consenters: readonly RaftConsenter[];
   try {
     ({ consenters } = parseRaftMetadata(metadata));
@@ -91,7 +91,7 @@ export function hasConsenterIdentities({
   consenters,
 }: {
   readonly consensus: { readonly type: string };
-  readonly consenters: readonly Consenter[];
+  readonly consenters: readonly FabricConsenter[];
 }): boolean {
   return consensus.type !== 'etcdraft' || consenters.every(({ mspId }) => mspId !== '');
 }

@@ -11,19 +11,11 @@
 
 import type { PublicKey, Signer } from '../crypto/crypto.ts';
 import { encodeEnvelope, encodePayload, headerTypes, parseHeaders } from '../envelope.ts';
-import {
-  bytesField,
-  concat,
-  empty,
-  equalBytes,
-  messageField,
-  textField,
-  toUtf8,
-} from '../protobuf.ts';
+import { bytesField, empty, equalBytes, toUtf8 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { fromHex, toHex } from '../text.ts';
 import type { FabricConfig } from './config.ts';
-import { type ConfigGroup, emptyGroup, encodeGroup, parseConfig } from './config-tree.ts';
+import { encodeConfigUpdate, parseConfig, stub } from './config-tree.ts';
 import { openConfigUpdate, openEnvelope, parseConfigUpdate } from './envelopes.ts';
 
 export type NamedRestart = {
@@ -52,19 +44,12 @@ export function restartUpdate(
   tlsSigner?: Signer,
 ): Uint8Array {
   const { channelGroup } = parseConfig(bytes);
-  const stub = (version = 0, groups: ConfigGroup['groups'] = new Map()): ConfigGroup => {
-    return { ...emptyGroup, version, groups };
-  };
-  const ordererGroup = stub(channelGroup.groups.get(group)?.version);
+  const orderer = channelGroup.groups.get(group);
   const policy = { version: 0, policy: undefined, modPolicy: 'Admins' };
   const policies = new Map([[`VerbatimRestart.${id}.${toHex(nonce)}`, policy]]);
-  const readSet = stub(channelGroup.version, new Map([[group, ordererGroup]]));
-  const writeSet = stub(channelGroup.version, new Map([[group, { ...ordererGroup, policies }]]));
-  const update = concat([
-    textField(proto.ConfigUpdate.channelId, channel),
-    messageField(proto.ConfigUpdate.readSet, encodeGroup(readSet)),
-    messageField(proto.ConfigUpdate.writeSet, encodeGroup(writeSet)),
-  ]);
+  const readSet = stub(channelGroup, { groups: new Map([[group, stub(orderer)]]) });
+  const writeSet = stub(channelGroup, { groups: new Map([[group, stub(orderer, { policies })]]) });
+  const update = encodeConfigUpdate(channel, readSet, writeSet);
   const payload = encodePayload({
     type: headerTypes.configUpdate,
     channel,

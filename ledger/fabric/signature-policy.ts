@@ -8,6 +8,7 @@
  */
 
 import type { Identity, MspManager } from '../msp/msp.ts';
+import { principalKinds } from '../msp/principal.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { ConfigError, Message } from './message.ts';
@@ -101,9 +102,6 @@ function evaluate(rule: Rule, identities: readonly Identity[], used: Uint8Array)
   return satisfied >= rule.count;
 }
 
-/** msp.MSPPrincipal.Classification */
-const classifications = { role: 0, organizationUnit: 1, identity: 2 } as const;
-
 /**
  * A set of identities: a role or unit in an organisation, or one certificate. Most identities are
  * excluded by their organisation or certificate, before the principal is evaluated.
@@ -124,8 +122,8 @@ class Principal {
     const message = new Message(bytes);
     const classification = message.int32(proto.MSPPrincipal.principalClassification);
     const principal = message.bytes(proto.MSPPrincipal.principal);
-    if (classification <= classifications.identity) this.#mspId = readMspId(principal);
-    if (classification === classifications.identity) this.#identity = principal;
+    if (classification <= principalKinds.identity) this.#mspId = readMspId(principal);
+    if (classification === principalKinds.identity) this.#identity = principal;
   }
 
   /** False if it names an organisation that the channel does not have, or an invalid certificate. */

@@ -12,7 +12,7 @@ import {
   parseEnvelope,
   parseHeaders,
 } from '../envelope.ts';
-import { bytesField, concat, messageField } from '../protobuf.ts';
+import { concat, messageField } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { applyUpdate } from './authorise.ts';
 import { checkBftConfig, checkBftOperation } from './bft.ts';
@@ -115,10 +115,8 @@ export type WrapOptions = {
 export function wrapConfig(options: WrapOptions): Uint8Array {
   const { channel, config, lastUpdate, timestampMs, nonce, creator, signer } = options;
   const update = new Message(lastUpdate);
-  const envelope = concat([
-    bytesField(proto.Envelope.payload, update.bytes(proto.Envelope.payload)),
-    bytesField(proto.Envelope.signature, update.bytes(proto.Envelope.signature)),
-  ]);
+  const { payload: payloadField, signature: signatureField } = proto.Envelope;
+  const envelope = encodeEnvelope(update.bytes(payloadField), update.bytes(signatureField));
   const payload = encodePayload({
     type: headerTypes.config,
     channel,

@@ -99,7 +99,9 @@ function readConsensusType(value: Uint8Array) {
   };
 }
 
-export type Consenter = {
+export type Consenter = FabricConsenter;
+
+export type FabricConsenter = {
   readonly id: number;
   readonly host: string;
   readonly port: number;
@@ -111,7 +113,7 @@ export type Consenter = {
 };
 
 /** common.Orderers */
-function readConsenters(value: Uint8Array): readonly Consenter[] {
+function readConsenters(value: Uint8Array): readonly FabricConsenter[] {
   return new Message(value).repeated(proto.Orderers.consenterMapping).map((bytes) => {
     const message = new Message(bytes);
     return {

@@ -36,6 +36,8 @@ export type FabricMspConfig = {
   };
 };
 
+const fields = proto.FabricMSPConfig;
+
 export const roleFields: readonly (readonly [NodeRole, number])[] = [
   ['client', proto.FabricNodeOUs.clientOuIdentifier],
   ['peer', proto.FabricNodeOUs.peerOuIdentifier],
@@ -51,16 +53,16 @@ type Schema = {
 
 const ouSchema: Schema = { texts: [proto.FabricOUIdentifier.organizationalUnitIdentifier] };
 const configSchema: Schema = {
-  texts: [proto.FabricMSPConfig.name],
+  texts: [fields.name],
   messages: {
-    [proto.FabricMSPConfig.signingIdentity]: {
+    [fields.signingIdentity]: {
       messages: {
         [proto.SigningIdentityInfo.privateSigner]: { texts: [proto.KeyInfo.keyIdentifier] },
       },
     },
-    [proto.FabricMSPConfig.organizationalUnitIdentifiers]: ouSchema,
-    [proto.FabricMSPConfig.cryptoConfig]: { texts: Object.values(proto.FabricCryptoConfig) },
-    [proto.FabricMSPConfig.fabricNodeOus]: {
+    [fields.organizationalUnitIdentifiers]: ouSchema,
+    [fields.cryptoConfig]: { texts: Object.values(proto.FabricCryptoConfig) },
+    [fields.fabricNodeOus]: {
       messages: Object.fromEntries(roleFields.map(([, field]) => [field, ouSchema])),
     },
   },
@@ -74,28 +76,27 @@ export function decodeMspConfig(bytes: Uint8Array): FabricMspConfig | undefined 
     certificate: getBytes(message, proto.FabricOUIdentifier.certificate),
   });
   if (!isWellFormed(bytes, configSchema)) return undefined;
-  const hashes = getMessage(bytes, proto.FabricMSPConfig.cryptoConfig) ?? empty;
-  const nodeOus = getMessage(bytes, proto.FabricMSPConfig.fabricNodeOus);
+  const hashes = getMessage(bytes, fields.cryptoConfig) ?? empty;
+  const nodeOus = getMessage(bytes, fields.fabricNodeOus);
   const roles = roleFields.flatMap(([role, field]) => {
     const message = getMessage(nodeOus ?? empty, field);
     return message === undefined ? [] : [[role, ouIdentifier(message)] as const];
   });
   return {
-    name: text(bytes, proto.FabricMSPConfig.name) ?? '',
-    roots: getRepeatedBytes(bytes, proto.FabricMSPConfig.rootCerts),
-    intermediates: getRepeatedBytes(bytes, proto.FabricMSPConfig.intermediateCerts),
-    admins: getRepeatedBytes(bytes, proto.FabricMSPConfig.admins),
-    revocationLists: getRepeatedBytes(bytes, proto.FabricMSPConfig.revocationList),
-    hasSigningIdentity: getRepeatedBytes(bytes, proto.FabricMSPConfig.signingIdentity).length > 0,
-    organizationalUnits: getRepeatedBytes(
-      bytes,
-      proto.FabricMSPConfig.organizationalUnitIdentifiers,
-    ).map(ouIdentifier),
+    name: text(bytes, fields.name) ?? '',
+    roots: getRepeatedBytes(bytes, fields.rootCerts),
+    intermediates: getRepeatedBytes(bytes, fields.intermediateCerts),
+    admins: getRepeatedBytes(bytes, fields.admins),
+    revocationLists: getRepeatedBytes(bytes, fields.revocationList),
+    hasSigningIdentity: getRepeatedBytes(bytes, fields.signingIdentity).length > 0,
+    organizationalUnits: getRepeatedBytes(bytes, fields.organizationalUnitIdentifiers).map(
+      ouIdentifier,
+    ),
     signatureHashFamily: text(hashes, proto.FabricCryptoConfig.signatureHashFamily) || 'SHA2',
     identityHashFunction:
       text(hashes, proto.FabricCryptoConfig.identityIdentifierHashFunction) || 'SHA256',
-    tlsRoots: getRepeatedBytes(bytes, proto.FabricMSPConfig.tlsRootCerts),
-    tlsIntermediates: getRepeatedBytes(bytes, proto.FabricMSPConfig.tlsIntermediateCerts),
+    tlsRoots: getRepeatedBytes(bytes, fields.tlsRootCerts),
+    tlsIntermediates: getRepeatedBytes(bytes, fields.tlsIntermediateCerts),
     ...(nodeOus && {
       nodeOus: {
         isEnabled: getUint(nodeOus, proto.FabricNodeOUs.enable) !== 0,

@@ -21,7 +21,14 @@ export interface PrincipalCandidate {
   identityError(identity: Uint8Array): string | undefined;
 }
 
-const kinds = { role: 0, organizationalUnit: 1, identity: 2, anonymity: 3, combined: 4 };
+/** msp.MSPPrincipal.Classification */
+export const principalKinds = {
+  role: 0,
+  organizationalUnit: 1,
+  identity: 2,
+  anonymity: 3,
+  combined: 4,
+};
 const member = 0;
 const roles: Readonly<Record<number, NodeRole>> = {
   1: 'admin',
@@ -45,8 +52,8 @@ export function principalError(
     const kind = getUint(next, proto.MSPPrincipal.principalClassification) | 0;
     const content = getBytes(next, proto.MSPPrincipal.principal);
     if (!isWellFormed(next)) return 'could not unmarshal MSPPrincipal';
-    if (isLimited && kind >= kinds.anonymity) return `invalid principal type ${kind}`;
-    if (kind === kinds.combined) {
+    if (isLimited && kind >= principalKinds.anonymity) return `invalid principal type ${kind}`;
+    if (kind === principalKinds.combined) {
       const parts = getRepeatedBytes(content, proto.CombinedPrincipal.principals);
       if (parts.length === 0) return 'No principals in CombinedPrincipal';
       for (const part of parts.reverse()) waiting.push(part);
@@ -63,15 +70,15 @@ function simpleError(
   kind: number,
   content: Uint8Array,
 ): string | undefined {
-  if (kind === kinds.identity) return candidate.identityError(content);
+  if (kind === principalKinds.identity) return candidate.identityError(content);
   if (!isWellFormed(content)) return 'could not unmarshal the content of the principal';
   switch (kind) {
-    case kinds.role:
+    case principalKinds.role:
       return (
         foreignError(candidate, content) ??
         roleError(candidate, getUint(content, proto.MSPRole.role) | 0)
       );
-    case kinds.organizationalUnit: {
+    case principalKinds.organizationalUnit: {
       const name = decodeUtf8(
         getBytes(content, proto.OrganizationUnit.organizationalUnitIdentifier),
       );
@@ -85,7 +92,7 @@ function simpleError(
         )
       );
     }
-    case kinds.anonymity: {
+    case principalKinds.anonymity: {
       const type = getUint(content, proto.MSPIdentityAnonymity.anonymityType) | 0;
       if (type === 0) return undefined;
       return type === 1

@@ -1,7 +1,9 @@
 /** Checks blocks against their hashes and checksums. A disk can return wrong bytes without an error. */
+
 import { headerHash, parseRawDataBlock } from '../block.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { empty, equalBytes, FieldReader } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import type { BlockNumber } from '../types.ts';
 import { type Entry, encodeSummary, hasValidChecksum, headerHashOf } from './segment-entry.ts';
 import type { NewBlock } from './store.ts';
@@ -59,11 +61,13 @@ export function assertFollows(
   bytes: Uint8Array,
   tip: Uint8Array,
 ): void {
-  const fields = new FieldReader(new FieldReader(bytes).message(1) ?? new Uint8Array(0));
+  const fields = new FieldReader(
+    new FieldReader(bytes).message(proto.Block.header) ?? new Uint8Array(0),
+  );
   const header = {
-    number: fields.uint(1),
-    previousHash: fields.bytes(2),
-    dataHash: fields.bytes(3),
+    number: fields.uint(proto.BlockHeader.number),
+    previousHash: fields.bytes(proto.BlockHeader.previousHash),
+    dataHash: fields.bytes(proto.BlockHeader.dataHash),
   };
   if (header.number !== number || !equalBytes(headerHash(sha256, header), hash)) {
     throw new Error(`block ${number}: the header does not match the given number and hash`);

@@ -8,8 +8,9 @@
  * the config changes meanwhile. Next step: `own-batches.ts` seals the open batch.
  */
 
-import { type Columns, validationCodes } from '../../ledger/bulk/bulk.ts';
+import type { Columns } from '../../ledger/bulk/bulk.ts';
 import { countItems } from '../../ledger/envelope.ts';
+import { validationCodes } from '../../ledger/envelope-rule.ts';
 import { admitConfig, admitRows, admitRun, scanList } from './admit-rows.ts';
 import { type ChainLookup, findConflicts, findPlace, findPlaces } from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';

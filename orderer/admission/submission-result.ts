@@ -4,7 +4,7 @@
  * envelope on demand.
  */
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
-import type { ConfigRejection } from '../../ledger/config/update.ts';
+import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { Place } from '../../ledger/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { PendingBatch } from './envelope-pool.ts';

@@ -1,5 +1,5 @@
 /** Types that several files of admission share. */
-import type { ConfigRejection } from '../../ledger/config/update.ts';
+import type { ConfigRejection } from '../../ledger/config/config.ts';
 
 /** How far an envelope has come. */
 export type Progress = 'admitted' | 'decided' | 'certified';

@@ -6,7 +6,7 @@ import type { RejectionCode as ApiRejectionCode } from '../../api/port.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import { parsePublicKey } from '../../ledger/crypto/public-key.ts';
-import { hasHighS } from '../../ledger/crypto/strict-p256.ts';
+import { hasHighS } from '../../ledger/crypto/strict-ecdsa.ts';
 import {
   computeEnvelopeId,
   parseEnvelope,

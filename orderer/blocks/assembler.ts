@@ -8,7 +8,7 @@
 import { encodeBlockPrefix, headerDer } from '../../ledger/block.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
-import type { ConfigRejection } from '../../ledger/config/update.ts';
+import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { Decision, Digest, Reference, Sequence } from '../consensus/types.ts';
 import { fromHex, toHex } from '../encoding/bytes.ts';
 import type { Batch } from '../payload/batch.ts';

@@ -3,7 +3,7 @@ import t from 'tap';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
-import { hasHighS } from '../../ledger/crypto/strict-p256.ts';
+import { hasHighS } from '../../ledger/crypto/strict-ecdsa.ts';
 import {
   computeEnvelopeId,
   encodeEnvelope,

@@ -21,7 +21,7 @@ import { type FabricConfig, fabricConfigOfBlock } from '../../../ledger/fabric/c
 import { parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { parseConfigUpdate } from '../../../ledger/fabric/envelopes.ts';
 import { proposeUpdate } from '../../../ledger/fabric/update.ts';
-import type { Consenter } from '../../../ledger/fabric/values.ts';
+import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import { vector } from '../../ledger/vectors.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
@@ -39,7 +39,7 @@ async function createChannel(t: Test, peers: '3' | '2.5' = '3') {
   const administrator = loadLocalMsp({ id: 'OrdererMSP', folder }).identity;
   return {
     config: fabricConfigOfBlock(nodeCrypto, readFileSync(blockFile(network))),
-    createOrderer: (id: number): Promise<Consenter> => createOrderer(home, network, id),
+    createOrderer: (id: number): Promise<FabricConsenter> => createOrderer(home, network, id),
     /** The config that orderers and peers compute. */
     apply(config: FabricConfig, change: ConsenterChange): FabricConfig {
       const update = createConsenterUpdate(config, change);

@@ -15,7 +15,7 @@ import {
   policyTypes,
 } from '../../../ledger/fabric/config-tree.ts';
 import { capability, newGroup } from '../../../ledger/fabric/new-group.ts';
-import type { Consenter } from '../../../ledger/fabric/values.ts';
+import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import {
   bytesField,
   concat,
@@ -94,7 +94,7 @@ export const bftOptions = concat([
   textField(14, '1s'),
 ]);
 
-export type TestConsenter = { readonly entry: Consenter; readonly identity: TestIdentity };
+export type TestConsenter = { readonly entry: FabricConsenter; readonly identity: TestIdentity };
 
 export function consenter({ organisation }: Member, id: number): TestConsenter {
   const host = `orderer${id}.example.com`;

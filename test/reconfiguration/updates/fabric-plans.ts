@@ -2,7 +2,7 @@
 import { metaPolicy } from '../../../cli/fabric/config-group.ts';
 import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
 import type { ConfigGroup } from '../../../ledger/fabric/config-tree.ts';
-import type { Consenter } from '../../../ledger/fabric/values.ts';
+import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import type { TestCertificate } from '../../fabric/support/certificates.ts';
 import type { TestIdentity } from '../../fabric/support/organisation.ts';
 import {
@@ -17,7 +17,7 @@ import { mspConfig, usualNodeOus } from '../../ledger/msp/msp-config.ts';
 
 /** An orderer with its keys, and the entry that describes it correctly. */
 export type Machine = {
-  readonly entry: Consenter;
+  readonly entry: FabricConsenter;
   readonly identity: TestIdentity;
   readonly tls: TestCertificate;
 };
@@ -45,7 +45,7 @@ export const machines = [1, 2, 3, 4, 5, 6].map(createMachine);
 export type Plan = {
   /** `raft` lists only TLS certificates; `raft with identities` has them in BlockValidation. */
   readonly kind: 'BFT' | 'raft' | 'raft with identities';
-  readonly consenters: readonly Consenter[];
+  readonly consenters: readonly FabricConsenter[];
   readonly isInMaintenance?: boolean;
   /** Elements that differ from the usual ones, by their paths. Undefined ones are missing. */
   readonly elements?: Readonly<Record<string, unknown>>;
@@ -61,7 +61,11 @@ export const withElement = (plan: Plan, path: string, element: unknown): Plan =>
   elements: { ...plan.elements, [path]: element },
 });
 
-export const withConsenter = (plan: Plan, position: number, change: Partial<Consenter>): Plan => ({
+export const withConsenter = (
+  plan: Plan,
+  position: number,
+  change: Partial<FabricConsenter>,
+): Plan => ({
   ...plan,
   consenters: plan.consenters.map((entry, at) =>
     at === position ? { ...entry, ...change } : entry,
