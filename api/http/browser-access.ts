@@ -7,7 +7,8 @@
  * - DNS rebinding: the owner of a page lets its host name resolve to the address of the orderer. For
  *   the browser, page and orderer are then one site, and only `Host` shows the foreign name.
  *
- * Clients other than browsers may use any name in `Host`. `docs/security.md` gives the reasons.
+ * Clients other than browsers may use any name in `Host`: a web site cannot act through them, and an
+ * orderer cannot know all names of its machine and of the proxies in front of it.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
