@@ -18,7 +18,7 @@ export class Child<Functions extends Handlers> {
     this.#process.on('message', ({ failure }: Reply) => {
       if (failure !== undefined) this.#failure = failure;
     });
-    this.#exit = new Promise((resolve) => this.#process.once('exit', resolve));
+    this.#exit = new Promise((resolve) => this.#process.once('close', resolve));
   }
 
   get pid(): number {

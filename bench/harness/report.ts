@@ -2,18 +2,11 @@
 import { availableParallelism, cpus, loadavg } from 'node:os';
 import { printJson, printTable } from '../../cli/terminal/output.ts';
 
-/** Where a benchmark ran. */
-export type Host = {
-  readonly machine: string;
-  /** Load average of the last minute before the start, caused by other processes. */
-  readonly load: number;
+/** Where a benchmark runs. `load` is the load average of the last minute before its start. */
+export const host = {
+  machine: `${cpus()[0]?.model.trim() || process.arch}, ${availableParallelism()} cores, Node ${process.versions.node}`,
+  load: loadavg()[0] ?? 0,
 };
-
-export function describeHost(): Host {
-  const model = cpus()[0]?.model.trim() || process.arch;
-  const machine = `${model}, ${availableParallelism()} cores, Node ${process.versions.node}`;
-  return { machine, load: loadavg()[0] ?? 0 };
-}
 
 /** Replaces the progress line. Prints nothing if standard error is not a terminal. */
 export function showProgress(text: string): void {
@@ -31,7 +24,6 @@ export async function runAndPrint<Report>(
   measure: () => Promise<Report>,
   describe: (report: Report) => Text,
 ): Promise<void> {
-  const host = describeHost();
   const report = roundNumbers(await measure().finally(() => showProgress('')));
   if (json) return printJson({ ...host, ...report });
   const { lines = [], table } = describe(report);

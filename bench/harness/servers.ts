@@ -82,14 +82,17 @@ export function requirePid(name: string, folder: string): number {
 
 /** Polls `isDone`. `problem` is the message of the Failure after the timeout. */
 export async function waitUntil(
-  problem: string,
+  problem: string | (() => string),
   isDone: () => boolean | Promise<boolean>,
   timeoutMs = waitTimeoutMs,
 ): Promise<void> {
   const deadline = performance.now() + timeoutMs;
   while (!(await isDone())) {
     if (performance.now() > deadline)
-      throw new Failure('timeout', `${problem} after ${timeoutMs / 1000} s.`);
+      throw new Failure(
+        'timeout',
+        `${typeof problem === 'string' ? problem : problem()} after ${timeoutMs / 1000} s.`,
+      );
     await sleep(20);
   }
 }

@@ -97,13 +97,17 @@ function writeToPlainFile({ home }: Network, bytes: number): number {
  */
 async function measureFetch(network: Network, height: number) {
   const chain = new RemoteChain(apiUrl(network, joiningId), network.channel);
+  const pids = ordererPids({ network });
+  const startClocks = () => [startClock(pids.slice(0, -1)), startClock(pids.slice(-1))] as const;
+  let [readSources, readJoining] = startClocks();
   let first = 0;
   await waitUntil(`Orderer ${joiningId} does not answer`, async () => {
     first = await chain.height(0).catch(() => 0);
     return ordererPids({ network }) && first > 0;
   });
-  const pids = ordererPids({ network });
-  const [readSources, readJoining] = [startClock(pids.slice(0, -1)), startClock(pids.slice(-1))];
+  // A short chain may be complete at the first answer. Then the start of the orderer counts, too.
+  if (first < height) [readSources, readJoining] = startClocks();
+  else first = 1;
   let last = first;
   while (last < height) last = await chain.height(height - 1);
   const { seconds, cpuMicros } = readJoining();

@@ -56,7 +56,8 @@ async function waitForEqualHeights(network: Network): Promise<number> {
     heights = await Promise.all(clients.map(async (client) => (await client.chain()).height));
     return new Set(heights).size === 1;
   };
-  await waitUntil('The orderers have different heights', areEqual, convergenceTimeoutMs);
+  const problem = () => `The orderers have the heights ${heights.join(', ')}`;
+  await waitUntil(problem, areEqual, convergenceTimeoutMs);
   return Number(heights[0]);
 }
 

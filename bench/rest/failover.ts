@@ -89,7 +89,9 @@ export async function waitUntilAllVote(network: Network): Promise<number> {
     const haveSimilarHeights = Math.max(...heights) - Math.min(...heights) <= heightDifferenceMax;
     return haveSimilarHeights && clusters.every((cluster) => isVoting(cluster, clusters[0]!.view));
   };
-  await waitUntil('The orderers do not all vote in one view', doAllVote, readyTimeoutMs);
+  const roles = () => clusters.map(({ self, role, view }) => `${self} ${role} in view ${view}`);
+  const problem = () => `The orderers do not all vote (${roles().join(', ')})`;
+  await waitUntil(problem, doAllVote, readyTimeoutMs);
   return clusters[0]!.primary;
 }
 

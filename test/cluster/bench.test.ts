@@ -89,6 +89,12 @@ t.test('bench: wrong options of a comparison start nothing', async (t) => {
   t.strictSame(readdirSync(folder), []);
 });
 
+t.test('bench --idle --channels: measures further channels and a restart', async (t) => {
+  const report = await bench(t, '--idle', '--channels', '1', ...shortRun);
+  t.match(report, { mode: 'idle', idlePercentOfCore: Number, idleChannel: { cpuPercent: Number } });
+  t.ok(report.idleChannel.restartSeconds > 0);
+});
+
 t.test('bench look-ups: measures reads in a generated chain', async (t) => {
   const report = await bench(t, 'look-ups', '--blocks', '3000');
   t.match(report, { blocks: 3000, latencyMs: { transaction: {}, absentTransaction: {} } });

@@ -11,7 +11,7 @@ import { parseArgs } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { envelopesType } from '../../api/http/media-types.ts';
 import type { BlockJson, ChainJson } from '../../api/json-types.ts';
-import { describeHost } from '../../bench/harness/report.ts';
+import { host } from '../../bench/harness/report.ts';
 import { readCpuTime } from '../../bench/harness/usage.ts';
 import { writeLongChain } from '../../bench/ledger/long-chain.ts';
 import { EnvelopeGenerator } from '../../bench/rest/envelope-generator.ts';
@@ -126,7 +126,7 @@ try {
   const { genesis } = await getJson<ChainJson>(`${url}/v1/chain`);
   const { hash, transactions } = await getJson<BlockJson>(`${url}/v1/blocks/${blocks >> 1}`);
   browser = await launchBrowser();
-  console.log(`${blocks} blocks; ${describeHost().machine}; load ${loadavg()[0]?.toFixed(1)}`);
+  console.log(`${blocks} blocks; ${host.machine}; load ${loadavg()[0]?.toFixed(1)}`);
   printTable([
     await measureLoad(browser, 'overview', url, '#blocks'),
     await measureLoad(browser, 'orderers', `${url}/#/orderers`, '.member'),
