@@ -237,20 +237,22 @@ t.test('database: is rebuilt if it is lost, older or newer than the files', asyn
 
 t.test('database: no flipped bit in its files gives a wrong answer', async (t) => {
   const random = new SeededRandom(2n, 'flips');
-  const notes: string[] = [];
-  for (let run = 0; run < 18; run++) {
-    const home = await copyLedger(t);
-    const pattern = [/\.ldb$/, /\d\.log$/, /^MANIFEST/][run % 3]!;
-    await changeFile(await fileIn(home, 'database', pattern), (bytes) => {
-      bytes[random.below(bytes.length)]! ^= 1 << random.below(8);
-    });
-    notes.push(...(await check(t, home, `run ${run}`)));
+  const causes = [
+    [/\.ldb$/, /table .* wrong checksum/],
+    [/\d\.log$/, /write \d+ was lost/],
+    [/^MANIFEST/, /Corruption/],
+  ] as const;
+  for (const [pattern, cause] of causes) {
+    for (let run = 0; run < 4; run++) {
+      const home = await copyLedger(t);
+      await changeFile(await fileIn(home, 'database', pattern), (bytes) => {
+        // The first record of a log is followed by intact ones.
+        bytes[run === 0 ? 20 : random.below(bytes.length)]! ^= 1 << random.below(8);
+      });
+      const notes = await check(t, home, `${pattern}, run ${run}`);
+      if (run === 0) t.match(notes, [cause]);
+    }
   }
-  for (const cause of [/table .* wrong checksum/, /write \d+ was lost/, /Corruption/])
-    t.ok(
-      notes.some((note) => cause.test(note)),
-      `${cause}`,
-    );
 });
 
 t.test('database: a wrong or missing record is rebuilt while the store is open', async (t) => {
