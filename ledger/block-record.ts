@@ -1,5 +1,7 @@
 /** What a ledger knows about a block without reading its envelopes. */
-import { isOwnCertificate, parseCertificate, parseConsenterMetadata } from './certificate.ts';
+import { isOwnCertificate, parseConsenterMetadata } from './certificate.ts';
+import { empty, getBytes, getUint } from './protobuf.ts';
+import { proto } from './protobuf-fields.ts';
 import type { BlockHeader, BlockNumber, Digest } from './types.ts';
 
 export type BlockRecord = {
@@ -23,9 +25,15 @@ export type BlockRecord = {
 /** A creator by the fingerprint of its key, or all creators of an organisation (`creator.ts`). */
 export type CreatorName = { readonly fingerprint: Digest } | { readonly mspId: string };
 
-/** The agreed time of a block; 0 for block 0 and the blocks of Fabric's own orderers. */
-export function agreedTimeMs(metadata: readonly Uint8Array[]): number {
-  const certificate = parseCertificate(metadata);
-  if (certificate === undefined || !isOwnCertificate(certificate)) return 0;
-  return parseConsenterMetadata(certificate.consenterMetadata)?.timeMs ?? 0;
+/**
+ * The newest config block and the agreed time that a block names, without parsing its signatures. The
+ * time is 0 for block 0 and the blocks of Fabric's own orderers.
+ */
+export function readSignedValue([certificate = empty]: readonly Uint8Array[]) {
+  const value = getBytes(certificate, proto.Metadata.value);
+  const lastConfigMessage = getBytes(value, proto.OrdererBlockMetadata.lastConfig);
+  const lastConfig = getUint(lastConfigMessage, proto.LastConfig.index);
+  const consenterMetadata = getBytes(value, proto.OrdererBlockMetadata.consenterMetadata);
+  const isOwn = isOwnCertificate({ value, lastConfig, consenterMetadata, signatures: [] });
+  return { lastConfig, timeMs: isOwn ? parseConsenterMetadata(consenterMetadata)!.timeMs : 0 };
 }

@@ -1,8 +1,7 @@
 /** Derives from the bytes of a block what the database stores about it. */
 import { parseRawDataBlock } from '../block.ts';
-import { agreedTimeMs, type BlockRecord } from '../block-record.ts';
+import { type BlockRecord, readSignedValue } from '../block-record.ts';
 import { findCreators } from '../bulk/block-creators.ts';
-import { parseCertificate } from '../certificate.ts';
 import { describeCreator } from '../creator.ts';
 import type { Crypto } from '../crypto/crypto.ts';
 import { encodeText, listOf, unlisted } from './record-keys.ts';
@@ -62,14 +61,14 @@ export function describeBlock(crypto: Crypto, entry: Entry, timeMsMin: number): 
   const block = parseRawDataBlock(bytes);
   if (block === undefined) throw new Error(`block ${number} is malformed`);
   const { header, metadata } = block;
-  const certificate = parseCertificate(metadata);
+  const signed = readSignedValue(metadata);
   const { count, creators } = findCreators(block.data, listedCreatorsMax);
   const hash = encodeText(headerHashOf(entry), 'hex');
-  const timeMs = Math.max(timeMsMin, agreedTimeMs(metadata));
+  const timeMs = Math.max(timeMsMin, signed.timeMs);
   const lists = creators?.flatMap((creator) => listsOf(crypto, creator)) ?? [unlisted];
   return {
     record: { number, hash, header, metadata, timeMs, count, size: bytes.length },
-    isConfig: number === 0 || certificate?.lastConfig === number,
+    isConfig: signed.lastConfig === number,
     lists: [...new Set(lists)],
   };
 }

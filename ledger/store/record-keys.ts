@@ -70,19 +70,21 @@ const crcMember = ',"crc":';
 
 export function put(key: string, value: object): Change {
   const text = JSON.stringify(value).slice(0, -1);
-  return { key, value: `${text}${crcMember}${crc32(text, crc32(key))}}` };
+  return { key, value: `${text}${crcMember}${crc32(key + text)}}` };
 }
 
 /** Throws a `DamagedDatabaseError` unless `put` wrote this value for this key. */
 export function parseValue<T>(key: string, value: string): T {
   const end = value.lastIndexOf(crcMember);
-  if (value.slice(end) !== `${crcMember}${crc32(value.slice(0, end), crc32(key))}}`)
+  if (value.slice(end) !== `${crcMember}${crc32(key + value.slice(0, end))}}`)
     throw new DamagedDatabaseError(`the value of ${JSON.stringify(key)} has a wrong checksum`);
   return JSON.parse(value);
 }
 
 export const encodeText = (bytes: Uint8Array, encoding: 'hex' | 'base64'): string =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(encoding);
+  bytes.length === 0
+    ? ''
+    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(encoding);
 
 /** A copy, because a small Buffer shares its memory with others. */
 export const decodeText = (text: string, encoding: 'hex' | 'base64'): Uint8Array =>

@@ -1,7 +1,7 @@
 /** Answers the look-ups of a ledger's database by reading every block, for fakes and for comparison. */
 import type { ChannelPort } from '../../api/port.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
-import { agreedTimeMs, type BlockRecord } from '../../ledger/block-record.ts';
+import { type BlockRecord, readSignedValue } from '../../ledger/block-record.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { creatorOf } from '../../ledger/envelope.ts';
@@ -26,7 +26,7 @@ export function scannedRecords(
     return chain().map((bytes, number) => {
       const { header, metadata, data } = parseBlock(bytes)!;
       const hash = toHex(headerHash(sha256, header));
-      timeMs = Math.max(timeMs, agreedTimeMs(metadata));
+      timeMs = Math.max(timeMs, readSignedValue(metadata).timeMs);
       return { number, hash, header, metadata, timeMs, count: data.length, size: bytes.length };
     });
   };

@@ -62,6 +62,8 @@ bool findCreators(Bytes data, std::span<uint32_t> words) {
   const bool isData = forEachEnvelope(data, [&](Bytes bytes) {
     count++;
     if (creators > creatorsMax) return true;
+    // The block has left the processor's cache by now, and each step of the parser depends on a load.
+    for (size_t ahead = 1024; ahead < 1024 + 320; ahead += 64) __builtin_prefetch(bytes.data() + ahead);
     Envelope envelope;
     Headers headers;
     if (!readEnvelope(bytes, envelope) || !readHeaders(envelope.payload, headers)) return false;
