@@ -4,8 +4,10 @@ import {
   accessSync,
   closeSync,
   constants,
+  fstatSync,
   openSync,
   readFileSync,
+  readSync,
   renameSync,
   statfsSync,
   statSync,
@@ -131,6 +133,24 @@ export function exitReasonIn(folder: string): string {
   const lines = readLog(folder).trimEnd().split('\n');
   const entries = lines.findLastIndex((line) => line.startsWith('{')) + 1;
   return lines.slice(entries).slice(-10).join('\n');
+}
+
+/** The last step of a migration or rebuild of a ledger, if the end of the log has one. */
+export function findLedgerProgress(folder: string): string | undefined {
+  const tail = Buffer.alloc(4096);
+  let file: number | undefined;
+  try {
+    file = openSync(logFileIn(folder), 'r');
+    readSync(file, tail, 0, tail.length, Math.max(0, fstatSync(file).size - tail.length));
+  } catch {
+    return undefined; // `exitReasonIn` explains a log that cannot be read.
+  } finally {
+    if (file !== undefined) closeSync(file);
+  }
+  return tail
+    .toString('latin1')
+    .match(/(converting|indexing): \d+ of \d+ blocks/g)
+    ?.at(-1);
 }
 
 /** Empty if the orderer was never started. */

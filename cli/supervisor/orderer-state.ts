@@ -13,6 +13,8 @@ export type OrdererState = {
   /** Number of its blocks; undefined if it has not reported them. */
   readonly height?: number | undefined;
   readonly providers?: Providers | undefined;
+  /** The latest step that it has logged while it migrates a ledger or rebuilds its database. */
+  readonly ledgerProgress?: string | undefined;
   /** True if it has joined the channel, and has not opened it yet. */
   readonly isOpening?: boolean;
   /** Defined if it cannot become ready until an operator acts: a message that says how. */
@@ -58,16 +60,28 @@ export function watchState(
   { name = 'ready', isReached = isReady, timeoutMs = 60_000, advice }: Goal,
 ): (state: OrdererState) => boolean {
   const progress = new Progress(timeoutMs);
+  const ledger = { step: '', steps: 0 };
   return (current) => {
     if (isReached(current)) return true;
-    const { state, why, height, deadEnd } = current;
+    const { state, why, height, deadEnd, ledgerProgress = ledger.step } = current;
     if (state === 'stopped')
       throw new Failure(
         'failed',
         `Orderer ${id} exited during its start:\n${why || 'see its log'}`,
       );
     if (deadEnd !== undefined) throw new Failure('failed', deadEnd);
-    progress.update(height, `Orderer ${id}: ${height} blocks, not ${name} yet (${why})`);
+    if (ledgerProgress !== ledger.step) {
+      ledger.step = ledgerProgress;
+      progress.update(
+        ++ledger.steps + (height ?? 0),
+        `Orderer ${id} opens its ledger, ${ledger.step}`,
+      );
+    } else if (height !== undefined) {
+      progress.update(
+        ledger.steps + height,
+        `Orderer ${id}: ${height} blocks, not ${name} yet (${why})`,
+      );
+    }
     if (!progress.hasTimedOut) return false;
     const message = `Orderer ${id} is not ${name} after ${timeoutMs / 1000} s: ${why || state}.`;
     throw new Failure('timeout', advice === undefined ? message : `${message} ${advice}`);

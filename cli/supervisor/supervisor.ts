@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import {
   exitReasonIn,
+  findLedgerProgress,
   type LaunchedProgram,
   launchFailure,
   launchProgram,
@@ -225,7 +226,9 @@ export class Supervisor {
     const state = await this.state(id, this.isRunning(id));
     if (state.state === 'not joined') await this.network.join(id);
     // An orderer on this machine listens soon after its launch.
-    if (state.state !== 'unreachable' || this.network.hosts === undefined) return state;
+    if (this.network.hosts === undefined)
+      return { ...state, ledgerProgress: findLedgerProgress(this.folder(id)) };
+    if (state.state !== 'unreachable') return state;
     throw new Failure('unreachable', state.why);
   }
 }
