@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { DeliverClient } from '../../fabric/grpc/deliver-client.ts';
+import { DeliverClient } from '../../fabric/channels/deliver-client.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { empty, fromUtf8 } from '../../ledger/protobuf.ts';

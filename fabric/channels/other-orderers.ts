@@ -5,7 +5,7 @@ import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/conf
 import { fromUtf8 } from '../../ledger/protobuf.ts';
 import type { ChannelConnections } from '../../orderer/host/channels/open-channel.ts';
 import { joinAddress } from '../../orderer/transport/listen-addresses.ts';
-import { DeliverClient } from '../grpc/deliver-client.ts';
+import { DeliverClient } from './deliver-client.ts';
 import type { OwnCredentials } from './own-credentials.ts';
 
 export class OtherOrderers {

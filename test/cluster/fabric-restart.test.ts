@@ -18,7 +18,7 @@ import {
 import { portsOf } from '../../cli/fabric/orderers.ts';
 import { readAdminTls } from '../../cli/fabric/participation.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { DeliverClient } from '../../fabric/grpc/deliver-client.ts';
+import { DeliverClient } from '../../fabric/channels/deliver-client.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verifyBlockSignatures } from '../../ledger/fabric/block-signatures.ts';

@@ -32,7 +32,7 @@ import { opcodes } from '../../coordination/wire/protocol.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
-import { openOrderer } from '../../orderer/host/orderer.ts';
+import { openOrderer } from '../../orderer/host/rest/orderer.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
 import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';

@@ -12,7 +12,7 @@ import { readGenesis } from '../../ledger/verify/audit.ts';
 import { createChannelFolder } from '../../orderer/host/channels/channel-folders.ts';
 import { ChannelThreads } from '../../orderer/host/channels/channel-threads.ts';
 import { HostedChannel } from '../../orderer/host/channels/hosted-channel.ts';
-import { findSigner } from '../../orderer/host/rest-channel.ts';
+import { findSigner } from '../../orderer/host/rest/channel-kind.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { makeFurtherGenesis } from '../support/further-channels.ts';

@@ -1,7 +1,7 @@
 /** The kind of `channel-threads.test.ts`: a REST channel in which a test can cause errors. */
 import { strict as assert } from 'node:assert';
 import type { RunContext } from '../../orderer/host/channels/channel-run.ts';
-import { openKind as openRestKind, type RestSetup } from '../../orderer/host/rest-channel.ts';
+import { openKind as openRestKind, type RestSetup } from '../../orderer/host/rest/channel-kind.ts';
 
 export type FaultyCalls = Awaited<ReturnType<typeof openKind>>['calls'];
 

@@ -1,7 +1,7 @@
 /**
  * One run of a channel: from its opening until it is closed or fails. It takes place in the thread
  * that calls `runChannel`. A `ChannelKind` supplies what differs between the channels of a REST
- * orderer (`../rest-channel.ts`) and those of Fabric (`fabric/channels/channel-kind.ts`).
+ * orderer (`../rest/channel-kind.ts`) and those of Fabric (`fabric/channels/channel-kind.ts`).
  */
 import type { MessagePort } from 'node:worker_threads';
 import type { ChannelPort, Check } from '../../../api/port.ts';

@@ -2,22 +2,22 @@
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Participation, ParticipationError } from '../../api/port.ts';
-import { headerHash, parseBlock } from '../../ledger/block.ts';
-import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
-import { makeDurable } from '../../ledger/io/durable-folder.ts';
-import { empty, equalBytes } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
-import type { Log } from '../observability/log.ts';
-import { describeError } from '../observability/log-output.ts';
-import type { OrdererConfig } from '../settings/config.ts';
+import { type Participation, ParticipationError } from '../../../api/port.ts';
+import { headerHash, parseBlock } from '../../../ledger/block.ts';
+import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
+import { makeDurable } from '../../../ledger/io/durable-folder.ts';
+import { empty, equalBytes } from '../../../ledger/protobuf.ts';
+import { toHex } from '../../../ledger/text.ts';
+import { readGenesis } from '../../../ledger/verify/audit.ts';
+import type { Log } from '../../observability/log.ts';
+import { describeError } from '../../observability/log-output.ts';
+import type { OrdererConfig } from '../../settings/config.ts';
 import {
   createChannelFolder,
   deleteChannelFolder,
   genesisFile,
-} from './channels/channel-folders.ts';
-import type { ChannelRegistry, JoinedChannel } from './channels/channel-registry.ts';
+} from '../channels/channel-folders.ts';
+import type { ChannelRegistry, JoinedChannel } from '../channels/channel-registry.ts';
 
 export type ParticipationOptions<Channel extends JoinedChannel> = {
   readonly config: OrdererConfig;

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import t, { type Test } from 'tap';
-import { DeliverClient } from '../../../fabric/grpc/deliver-client.ts';
+import { DeliverClient } from '../../../fabric/channels/deliver-client.ts';
 import { bytesField, messageField } from '../../../ledger/protobuf.ts';
 import { type CertificateRequest, TestAuthority } from '../support/certificates.ts';
 import {

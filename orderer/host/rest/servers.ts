@@ -1,15 +1,15 @@
 /** Serves the REST interface of an orderer, and the operations port of one in a REST network. */
 import { hostname } from 'node:os';
-import type { Port } from '../../api/port.ts';
-import { buildServer, type ServerOptions } from '../../api/rest/server.ts';
-import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
-import type { Log } from '../observability/log.ts';
-import type { OrdererConfig } from '../settings/config.ts';
-import { isLoopback } from '../settings/host-settings.ts';
-import type { Host } from './host.ts';
-import { listen } from './listen.ts';
-import { closeHttpServer } from './operations/management-server.ts';
-import { metricsRoute } from './operations/operations-server.ts';
+import type { Port } from '../../../api/port.ts';
+import { buildServer, type ServerOptions } from '../../../api/rest/server.ts';
+import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
+import type { Log } from '../../observability/log.ts';
+import type { OrdererConfig } from '../../settings/config.ts';
+import { isLoopback } from '../../settings/host-settings.ts';
+import type { Host } from '../host.ts';
+import { listen } from '../listen.ts';
+import { closeHttpServer } from '../operations/management-server.ts';
+import { metricsRoute } from '../operations/operations-server.ts';
 
 export type ApiServers = {
   /** Base URL of the REST API. */

@@ -3,27 +3,27 @@
  * addresses in the settings, and reads their chains through their REST API.
  */
 import { join } from 'node:path';
-import { RemoteChain } from '../../api/client/remote-chain.ts';
-import type { Fetch } from '../../api/client/request.ts';
-import type { Consenter } from '../../ledger/config/membership.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
-import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
-import { diskFolder } from '../../ledger/io/disk.ts';
-import { makeDurable } from '../../ledger/io/durable-folder.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
-import { createAdministration } from '../api-adapter/administration.ts';
-import type { SigningConsenter } from '../api-adapter/client-signer.ts';
-import { loadOrdererKeys } from '../files/identity.ts';
-import { checkFoldersWritable, explainStartError } from '../files/start-error.ts';
-import { FileError, readStoredFile } from '../files/stored-file.ts';
-import { hasForeignFiles } from '../recovery/incarnation.ts';
-import type { OrdererConfig } from '../settings/config.ts';
-import { joinAddress } from '../transport/listen-addresses.ts';
-import { transportOpener } from '../transport/open-transport.ts';
-import { genesisFile } from './channels/channel-folders.ts';
-import type { RunContext } from './channels/channel-run.ts';
-import type { ChannelConnections } from './channels/open-channel.ts';
-import { smallJournal } from './channels/open-storage.ts';
+import { RemoteChain } from '../../../api/client/remote-chain.ts';
+import type { Fetch } from '../../../api/client/request.ts';
+import type { Consenter } from '../../../ledger/config/membership.ts';
+import type { Signer } from '../../../ledger/crypto/crypto.ts';
+import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
+import { diskFolder } from '../../../ledger/io/disk.ts';
+import { makeDurable } from '../../../ledger/io/durable-folder.ts';
+import { readGenesis } from '../../../ledger/verify/audit.ts';
+import { createAdministration } from '../../api-adapter/administration.ts';
+import type { SigningConsenter } from '../../api-adapter/client-signer.ts';
+import { loadOrdererKeys } from '../../files/identity.ts';
+import { checkFoldersWritable, explainStartError } from '../../files/start-error.ts';
+import { FileError, readStoredFile } from '../../files/stored-file.ts';
+import { hasForeignFiles } from '../../recovery/incarnation.ts';
+import type { OrdererConfig } from '../../settings/config.ts';
+import { joinAddress } from '../../transport/listen-addresses.ts';
+import { transportOpener } from '../../transport/open-transport.ts';
+import { genesisFile } from '../channels/channel-folders.ts';
+import type { RunContext } from '../channels/channel-run.ts';
+import type { ChannelConnections } from '../channels/open-channel.ts';
+import { smallJournal } from '../channels/open-storage.ts';
 import { openPeerCredentials, peerFetchOf } from './peer-fetch.ts';
 
 /** The settings at the start of the orderer, and as they are in its file now. */

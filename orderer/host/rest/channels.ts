@@ -3,23 +3,23 @@
  * thread, so that its requests need no hand-over. Further ones run in the threads of the host.
  */
 import { join } from 'node:path';
-import type { Fetch } from '../../api/client/request.ts';
-import type { ChannelSummary, Check, Port } from '../../api/port.ts';
-import type { SigningConsenter } from '../api-adapter/client-signer.ts';
-import type { ApiDependencies } from '../api-adapter/dependencies.ts';
-import type { Log } from '../observability/log.ts';
-import { describeError } from '../observability/log-output.ts';
-import { version } from '../runtime/version.ts';
-import type { OrdererConfig } from '../settings/config.ts';
-import { SharedPorts } from '../transport/shared-port.ts';
-import { listChannelFolders } from './channels/channel-folders.ts';
-import { ChannelRegistry } from './channels/channel-registry.ts';
-import { type RunContext, runChannel } from './channels/channel-run.ts';
-import { ChannelThreads } from './channels/channel-threads.ts';
-import { HostedChannel } from './channels/hosted-channel.ts';
-import type { Host } from './host.ts';
-import { findSigner, openRestChannel, type RestSetup } from './rest-channel.ts';
-import { channelsFolderOf, createParticipation } from './rest-participation.ts';
+import type { Fetch } from '../../../api/client/request.ts';
+import type { ChannelSummary, Check, Port } from '../../../api/port.ts';
+import type { SigningConsenter } from '../../api-adapter/client-signer.ts';
+import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
+import type { Log } from '../../observability/log.ts';
+import { describeError } from '../../observability/log-output.ts';
+import { version } from '../../runtime/version.ts';
+import type { OrdererConfig } from '../../settings/config.ts';
+import { SharedPorts } from '../../transport/shared-port.ts';
+import { listChannelFolders } from '../channels/channel-folders.ts';
+import { ChannelRegistry } from '../channels/channel-registry.ts';
+import { type RunContext, runChannel } from '../channels/channel-run.ts';
+import { ChannelThreads } from '../channels/channel-threads.ts';
+import { HostedChannel } from '../channels/hosted-channel.ts';
+import type { Host } from '../host.ts';
+import { findSigner, openRestChannel, type RestSetup } from './channel-kind.ts';
+import { channelsFolderOf, createParticipation } from './participation.ts';
 
 export type RestChannelsOptions = {
   readonly config: OrdererConfig;
@@ -52,7 +52,7 @@ export async function openRestChannels(options: RestChannelsOptions): Promise<Re
   const registry: RestChannels['registry'] = new ChannelRegistry();
   const ports = new SharedPorts();
   const threads = new ChannelThreads(
-    new URL('./rest-channel.js', import.meta.url),
+    new URL('./channel-kind.js', import.meta.url),
     config.channelThreads,
   );
   let lastSetup: RestSetup = { atStart: config, current: config };

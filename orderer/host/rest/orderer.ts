@@ -1,13 +1,13 @@
 /** The composition root of a REST orderer: its files, its channels, and its servers. */
-import { explainStartError } from '../files/start-error.ts';
-import type { Log } from '../observability/log.ts';
-import type { OrdererConfig } from '../settings/config.ts';
-import { openApiServers } from './api-servers.ts';
-import { channelMetrics } from './operations/host-metrics.ts';
+import { explainStartError } from '../../files/start-error.ts';
+import type { Log } from '../../observability/log.ts';
+import type { OrdererConfig } from '../../settings/config.ts';
+import { channelMetrics } from '../operations/host-metrics.ts';
+import type { RunningOrderer } from '../process.ts';
+import { readGenesisFile } from './channel-kind.ts';
+import { openRestChannels, type RestChannels } from './channels.ts';
 import { openOrdererFiles } from './orderer-files.ts';
-import type { RunningOrderer } from './process.ts';
-import { readGenesisFile } from './rest-channel.ts';
-import { openRestChannels, type RestChannels } from './rest-channels.ts';
+import { openApiServers } from './servers.ts';
 
 export interface Orderer extends RunningOrderer {
   /** Base URL of the REST API. */

@@ -1,11 +1,11 @@
 /** The host of an orderer of a REST network, with the files that only such an orderer has. */
 import { join } from 'node:path';
-import type { Log } from '../observability/log.ts';
-import type { OrdererConfig } from '../settings/config.ts';
-import { findIgnoredSettings } from '../settings/ignored-settings.ts';
-import { Host } from './host.ts';
-import { certificateExpiryMetric } from './operations/host-metrics.ts';
-import { MetricRegistry } from './operations/metric-registry.ts';
+import type { Log } from '../../observability/log.ts';
+import type { OrdererConfig } from '../../settings/config.ts';
+import { findIgnoredSettings } from '../../settings/ignored-settings.ts';
+import { Host } from '../host.ts';
+import { certificateExpiryMetric } from '../operations/host-metrics.ts';
+import { MetricRegistry } from '../operations/metric-registry.ts';
 import { openPeerCredentials, peerFetchOf } from './peer-fetch.ts';
 import { findTlsFault, openServerTls } from './server-tls.ts';
 

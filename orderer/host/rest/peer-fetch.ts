@@ -1,11 +1,11 @@
 /** How a REST orderer calls the API of other orderers. Token and CAs follow their files. */
 import { existsSync } from 'node:fs';
-import { createFetch } from '../../api/client/credentials.ts';
-import { type Fetch, isTlsFailure, reasonOf } from '../../api/client/request.ts';
-import { LiveFiles } from '../files/live-files.ts';
-import { readCertificates, readToken } from '../files/tls-files.ts';
-import type { Log } from '../observability/log.ts';
-import type { OrdererConfig } from '../settings/config.ts';
+import { createFetch } from '../../../api/client/credentials.ts';
+import { type Fetch, isTlsFailure, reasonOf } from '../../../api/client/request.ts';
+import { LiveFiles } from '../../files/live-files.ts';
+import { readCertificates, readToken } from '../../files/tls-files.ts';
+import type { Log } from '../../observability/log.ts';
+import type { OrdererConfig } from '../../settings/config.ts';
 
 /** `fetch` with the token and the CAs of this orderer. Throws if their files cannot be used. */
 export function openPeerCredentials(

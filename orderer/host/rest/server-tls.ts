@@ -1,15 +1,15 @@
 /** The certificate of a REST orderer's ports. It follows its files while the orderer runs. */
-import type { TlsCredentials } from '../../api/http/tls-handshakes.ts';
+import type { TlsCredentials } from '../../../api/http/tls-handshakes.ts';
 import {
   type CertificateUse,
   earliestExpiryMs,
   findCertificateFault,
-} from '../files/certificate-check.ts';
-import { LiveFiles } from '../files/live-files.ts';
-import { FileError } from '../files/stored-file.ts';
-import { readCertificates, readKeyPair } from '../files/tls-files.ts';
-import type { Log } from '../observability/log.ts';
-import type { OrdererConfig } from '../settings/config.ts';
+} from '../../files/certificate-check.ts';
+import { LiveFiles } from '../../files/live-files.ts';
+import { FileError } from '../../files/stored-file.ts';
+import { readCertificates, readKeyPair } from '../../files/tls-files.ts';
+import type { Log } from '../../observability/log.ts';
+import type { OrdererConfig } from '../../settings/config.ts';
 
 export type ServerTls = TlsCredentials & {
   /** The earliest expiry in the chain. */
