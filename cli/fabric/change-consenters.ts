@@ -1,6 +1,5 @@
 /** Adds, removes and replaces consenters of a running channel, each with one config update. */
-import type { LocalIdentity } from '../../fabric/channels/channel.ts';
-import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
+import { type LocalIdentity, loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { proposeUpdate } from '../../ledger/fabric/update.ts';

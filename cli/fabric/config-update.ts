@@ -4,7 +4,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import type { LocalIdentity } from '../../fabric/channels/channel.ts';
+import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
 import {
   encodeEnvelope,
   encodePayload,

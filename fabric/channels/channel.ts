@@ -3,9 +3,7 @@
  * `registrar.ts` implement them with the channels of the host (`orderer/host/channels/`).
  */
 
-import type { KeyObject } from 'node:crypto';
 import type { ChannelStatus } from '../../api/port.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { BlockNumber, ChannelId } from '../../ledger/types.ts';
 import type { ChannelHealth } from '../../orderer/host/channels/channel-health.ts';
@@ -100,13 +98,3 @@ export interface Registrar {
   /** Called after a channel was joined or removed, got another config, or lost or found its leader. */
   onChange(listener: () => void): () => void;
 }
-
-/** The identity with which this orderer signs configs and blocks. */
-export type LocalIdentity = {
-  readonly mspId: string;
-  /** PEM */
-  readonly certificate: string;
-  readonly signer: Signer;
-  /** The key of `signer`, for the threads of the channels. */
-  readonly privateKey: KeyObject;
-};

@@ -9,13 +9,8 @@ import { serializedIdentity } from '../../ledger/envelope.ts';
 import { proposeUpdate, wrapConfig } from '../../ledger/fabric/update.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Log } from '../../orderer/observability/log.ts';
-import {
-  type Channel,
-  isLeaderless,
-  isRaft,
-  type LocalIdentity,
-  type OrderResult,
-} from './channel.ts';
+import type { LocalIdentity } from '../settings/local-msp.ts';
+import { type Channel, isLeaderless, isRaft, type OrderResult } from './channel.ts';
 import {
   checkEnvelope,
   checkWriter,

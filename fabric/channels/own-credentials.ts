@@ -7,23 +7,14 @@ import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { identitySignerFromKey, signerFromKey } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
-import type { LocalIdentity } from './channel.ts';
+import type { LocalIdentity } from '../settings/local-msp.ts';
+import type { ClientTls } from '../settings/tls-files.ts';
 
 /** An identity in a form that can be sent to a thread. */
 export type SentIdentity = {
   readonly mspId: string;
   readonly certificate: string;
   readonly privateKey: KeyObject;
-};
-
-/** The certificate that this orderer presents to others, in PEM. */
-export type ClientTls = {
-  readonly certificate: string;
-  readonly privateKey: string;
-  /** Authorities of other orderers, besides those that the channel config lists. */
-  readonly roots: readonly string[];
-  /** Their certificates may have expired this long ago. */
-  readonly handshakeTimeShiftMs?: number;
 };
 
 /** What this orderer presents to others. */

@@ -17,7 +17,7 @@ import { serializedIdentity } from '../../ledger/envelope.ts';
 import { bytesField, concat, getBytes, messageField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
-import type { LocalIdentity } from './channel.ts';
+import type { LocalIdentity } from '../settings/local-msp.ts';
 
 /** A field of common.Metadata with the signatures of the quorum. Peers ignore it. */
 const certificateField = 1001;

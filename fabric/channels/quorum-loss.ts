@@ -14,7 +14,8 @@ import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { hasConsenterIdentities } from '../../ledger/fabric/raft.ts';
 import type { Consenter } from '../../ledger/fabric/values.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import { type Channel, isRaft, type LocalIdentity } from './channel.ts';
+import type { LocalIdentity } from '../settings/local-msp.ts';
+import { type Channel, isRaft } from './channel.ts';
 
 const connectTimeoutMs = 2_000;
 

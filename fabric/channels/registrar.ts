@@ -15,7 +15,8 @@ import type { DurationName } from '../../orderer/observability/metrics.ts';
 import { version as ownVersion } from '../../orderer/runtime/version.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import type { SharedPorts } from '../../orderer/transport/shared-port.ts';
-import type { Channel, LocalIdentity, Registrar } from './channel.ts';
+import type { LocalIdentity } from '../settings/local-msp.ts';
+import type { Channel, Registrar } from './channel.ts';
 import {
   createChannelFolder,
   listChannelFolders,

@@ -2,7 +2,8 @@
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
-import type { LocalIdentity, Registrar } from '../channels/channel.ts';
+import type { Registrar } from '../channels/channel.ts';
+import type { LocalIdentity } from '../settings/local-msp.ts';
 import type { OrdererSettings } from '../settings/orderer-settings.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
 import type { CallCounts } from './http2/call-limit.ts';

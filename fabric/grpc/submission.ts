@@ -10,7 +10,6 @@ import {
   type Channel,
   isLeaderless,
   isRaft,
-  type LocalIdentity,
   type OrderResult,
   type Registrar,
 } from '../channels/channel.ts';
@@ -35,6 +34,7 @@ import {
   readEnvelope,
   readHeaders,
 } from '../channels/envelope-headers.ts';
+import type { LocalIdentity } from '../settings/local-msp.ts';
 import type { BroadcastMetrics } from './broadcast-metrics.ts';
 import type { CallPort } from './http2/call.ts';
 import type { RecentEnvelopes } from './recent-envelopes.ts';

@@ -5,8 +5,17 @@ import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { identitySignerFromKey, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readMsp } from '../../ledger/msp/msp.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
-import type { LocalIdentity } from '../channels/channel.ts';
 import { readMspFolder, readPemFiles } from './msp-folder.ts';
+
+/** The identity with which this orderer signs configs and blocks. */
+export type LocalIdentity = {
+  readonly mspId: string;
+  /** PEM */
+  readonly certificate: string;
+  readonly signer: Signer;
+  /** The key of `signer`, for the threads of the channels. */
+  readonly privateKey: KeyObject;
+};
 
 export type LocalMspSettings = {
   readonly id: string;

@@ -5,7 +5,6 @@ import type { Log } from '../../orderer/observability/log.ts';
 import { describeError } from '../../orderer/observability/log-output.ts';
 import { type Files, openOrdererFiles, type ServerName } from '../settings/orderer-files.ts';
 import type { OrdererSettings } from '../settings/orderer-settings.ts';
-import { RenewableIdentity } from '../settings/renewable-identity.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
 import { serverCredentials } from './server-credentials.ts';
 
@@ -25,7 +24,7 @@ export function openCredentials(
   log: Log,
 ) {
   const renew = ({ identity: renewed, clientTls }: Files): void => {
-    identity.renew(renewed);
+    Object.assign(identity, renewed);
     getChannels()
       ?.addCredentials({ identity: renewed, clientTls })
       .catch((error) =>
@@ -43,7 +42,8 @@ export function openCredentials(
   const { live, status } = openOrdererFiles(settings, { channelRoots, onChange: renew, log });
   // Not `live.get()`, which could call `renew` before there is an identity.
   const first = live.current;
-  const identity = new RenewableIdentity(first.identity);
+  /** The servers keep this object, and a renewal changes its members. */
+  const identity = { ...first.identity };
   for (const message of first.warnings) log({ level: 'warn', message });
   host.watch(live, status);
   host.metrics.add(() => {

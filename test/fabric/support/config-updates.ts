@@ -1,7 +1,7 @@
 /** Config updates for the channel `mychannel`. */
 
 import { signConfigUpdate } from '../../../cli/fabric/config-update.ts';
-import type { LocalIdentity } from '../../../fabric/channels/channel.ts';
+import type { LocalIdentity } from '../../../fabric/settings/local-msp.ts';
 import type { FabricConfig } from '../../../ledger/fabric/config.ts';
 import { encodeGroup, parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { concat, messageField, textField } from '../../../ledger/protobuf.ts';

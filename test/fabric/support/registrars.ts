@@ -22,14 +22,13 @@ import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import { portsOf } from '../../../cli/fabric/orderers.ts';
 import { createIdentity, identityFolder } from '../../../cli/fabric/organisation.ts';
 import { findFreeBasePort } from '../../../cli/machine/ports.ts';
-import type { LocalIdentity } from '../../../fabric/channels/channel.ts';
 import {
   type FabricRegistrar,
   openRegistrar,
   type RegistrarOptions,
 } from '../../../fabric/channels/registrar.ts';
 import { createGrpcServer, type GrpcServer } from '../../../fabric/grpc/server.ts';
-import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
+import { type LocalIdentity, loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { certificateMetadata, metadataValue } from '../../../ledger/certificate.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
