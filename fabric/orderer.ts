@@ -16,7 +16,7 @@ import type { Channel, Registrar } from './channels/channel.ts';
 import { submitConfigUpdate } from './channels/config-update.ts';
 import type { Credentials } from './channels/own-credentials.ts';
 import type { RegistrarOptions } from './channels/registrar.ts';
-import { createGrpcServer, type GrpcServer } from './grpc/server.ts';
+import { GrpcServer } from './grpc/server.ts';
 import { addChannelMetrics, addDurations, addStorageTimes } from './operations/channel-metrics.ts';
 import type { LogLevels } from './operations/log-levels.ts';
 import { addCollectionCount, addVersionMetric } from './operations/process-metrics.ts';
@@ -158,7 +158,7 @@ async function open(
   }
 
   const openGrpc = (name: 'general' | 'cluster', serverMetrics: MetricRegistry): GrpcServer => {
-    const server = createGrpcServer({
+    const server = new GrpcServer({
       registrar,
       identity,
       crypto,

@@ -2,12 +2,11 @@
  * The gRPC server of a Fabric orderer: Broadcast, Deliver and health. It reads no settings and files;
  * `fabric/orderer.ts` does.
  */
-import { once } from 'node:events';
-import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import { serverCredentials } from '../tls/server-credentials.ts';
+import type { Socket } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
+import { channelRootsOf, serverCredentials } from '../tls/server-credentials.ts';
 import { AtomicBroadcast } from './atomic-broadcast.ts';
 import { ByteBudget } from './byte-budget.ts';
-import { watchClientRoots } from './client-roots.ts';
 import { Connections } from './connections.ts';
 import { serveHealthCheck, serveHealthWatch } from './health.ts';
 import type { Call } from './http2/call.ts';
@@ -16,31 +15,17 @@ import { Connection, type ConnectionDependencies } from './http2/connection.ts';
 import { defaultLimits, type GrpcLimits, type GrpcServerOptions } from './options.ts';
 import { countedMethods } from './service-metrics.ts';
 
-export interface GrpcServer {
-  /** Rejects if the port is in use. */
-  listen(port: number, host: string): Promise<AddressInfo>;
-  /** Serves a connection that was accepted elsewhere. Bytes that were read from it are unshifted. */
-  accept(socket: Socket): void;
-  /** Refuses new connections, lets pending responses be sent, and closes all connections. */
-  close(): Promise<void>;
-}
-
 /** Besides its largest message, a call can hold those that wait behind it. */
 const heldBytesExtra = 16 << 20;
 /** Time for responses that are under way when the server closes. */
 const closeTimeoutMs = 500;
 
-export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
-  return new FabricGrpcServer(options);
-}
-
-class FabricGrpcServer implements GrpcServer {
+export class GrpcServer {
   readonly #sockets: Connections;
   readonly #connections = new Set<Connection>();
   readonly #atomicBroadcast: AtomicBroadcast;
   readonly #unwatchRoots: () => void;
   readonly #keepaliveTimer: NodeJS.Timeout;
-  readonly #listeners: Server[] = [];
   #channelRoots: readonly string[] = [];
   #isClosed = false;
 
@@ -73,30 +58,24 @@ class FabricGrpcServer implements GrpcServer {
     this.#keepaliveTimer = setInterval(() => {
       for (const connection of this.#connections) connection.checkAlive();
     }, settings.keepalive.timeoutMs).unref();
-    this.#unwatchRoots = watchClientRoots(registrar, (roots) => {
-      this.#channelRoots = roots;
-    });
+    const updateRoots = (): void => {
+      const roots = channelRootsOf(registrar.channels);
+      // Another array would make the next handshake build its TLS context again.
+      if (!isDeepStrictEqual(roots, this.#channelRoots)) this.#channelRoots = roots;
+    };
+    updateRoots();
+    this.#unwatchRoots = registrar.onChange(updateRoots);
   }
 
-  async listen(port: number, host: string): Promise<AddressInfo> {
-    const listener = createServer((socket) => this.accept(socket));
-    listener.listen(port, host);
-    await once(listener, 'listening');
-    this.#listeners.push(listener);
-    return listener.address() as AddressInfo;
-  }
-
+  /** Serves a connection of a port. Bytes that were read from it must be unshifted. */
   accept(socket: Socket): void {
     if (this.#isClosed) socket.destroy();
     else this.#sockets.accept(socket);
   }
 
+  /** Refuses new connections, lets pending responses be sent, and closes all connections. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    const closed = this.#listeners.map((listener) => {
-      listener.close();
-      return once(listener, 'close');
-    });
     clearInterval(this.#keepaliveTimer);
     this.#unwatchRoots();
     this.#atomicBroadcast.close();
@@ -104,7 +83,6 @@ class FabricGrpcServer implements GrpcServer {
     const timer = setTimeout(() => this.#sockets.close(), closeTimeoutMs);
     await this.#sockets.idle();
     clearTimeout(timer);
-    await Promise.all(closed);
   }
 }
 

@@ -6,10 +6,10 @@ import { describeError } from '../../orderer/observability/log-output.ts';
 import { type Files, openOrdererFiles, type ServerName } from '../settings/orderer-files.ts';
 import type { OrdererSettings } from '../settings/orderer-settings.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
-import { serverCredentials } from './server-credentials.ts';
+import { type ChannelWithRoots, channelRootsOf, serverCredentials } from './server-credentials.ts';
 
 type Channels = {
-  readonly channels: readonly { readonly config: { readonly tlsRoots: readonly Uint8Array[] } }[];
+  readonly channels: readonly ChannelWithRoots[];
   addCredentials(credentials: Pick<Files, 'identity' | 'clientTls'>): Promise<void>;
 };
 
@@ -35,10 +35,7 @@ export function openCredentials(
         }),
       );
   };
-  const channelRoots = (): string[] => {
-    const roots = getChannels()?.channels.flatMap(({ config }) => config.tlsRoots) ?? [];
-    return [...new Set(roots.map((root) => Buffer.from(root).toString()))];
-  };
+  const channelRoots = () => channelRootsOf(getChannels()?.channels ?? []);
   const { live, status } = openOrdererFiles(settings, { channelRoots, onChange: renew, log });
   // Not `live.get()`, which could call `renew` before there is an identity.
   const first = live.current;

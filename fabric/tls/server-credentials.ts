@@ -24,6 +24,14 @@ const grpcCiphers = [...ciphers, 'AES128-GCM-SHA256', 'AES256-GCM-SHA384'];
 const protocols = { grpc: ['h2'], management: ['http/1.1'], rest: ['h2', 'http/1.1'] };
 const noRoots: readonly string[] = [];
 
+export type ChannelWithRoots = { readonly config: { readonly tlsRoots: readonly Uint8Array[] } };
+
+/** The TLS authorities of the organisations in these channels, in PEM and without repetition. */
+export function channelRootsOf(channels: readonly ChannelWithRoots[]): string[] {
+  const roots = channels.flatMap(({ config }) => config.tlsRoots);
+  return [...new Set(roots.map((root) => Buffer.from(root).toString()))];
+}
+
 /**
  * The function returns the same object until the files or the roots are other objects.
  * `getChannelRoots`: further authorities of clients, from the channel configs.

@@ -1,13 +1,16 @@
 /** A gRPC server with a channel in memory, and clients made of Fabric's own packages. */
+
+import { createServer } from 'node:net';
 import { ChannelCredentials, type ClientReadableStream, type ServiceError } from '@grpc/grpc-js';
 import { common, orderer } from '@hyperledger/fabric-protos';
 import type { Test } from 'tap';
 import type { GrpcServerOptions, GrpcSettings } from '../../../fabric/grpc/options.ts';
-import { createGrpcServer, type GrpcServer } from '../../../fabric/grpc/server.ts';
+import { GrpcServer } from '../../../fabric/grpc/server.ts';
 import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodePayload, type Headers, headerTypes } from '../../../ledger/envelope.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
+import { listen } from '../../../orderer/host/listen.ts';
 import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
 import { MemoryChannel, type MemoryChannelOptions, MemoryRegistrar } from './memory-channels.ts';
 import { memoryConfig, type TestIdentity, TestOrganisation } from './organisation.ts';
@@ -55,7 +58,7 @@ export async function startServer(t: Test, options: FixtureOptions = {}): Promis
   const identity = ordererOrganisation.identity('orderer1', { units: ['orderer'] });
   const logged: Readonly<Record<string, unknown>>[] = [];
   const { tls } = options;
-  const server = createGrpcServer({
+  const server = new GrpcServer({
     registrar,
     identity,
     crypto: nodeCrypto,
@@ -66,7 +69,9 @@ export async function startServer(t: Test, options: FixtureOptions = {}): Promis
     log: (entry) => logged.push(entry),
     now: options.now ?? Date.now,
   });
-  const { port } = await server.listen(0, '127.0.0.1');
+  const listener = createServer((socket) => server.accept(socket));
+  const { port } = await listen(listener, { host: '127.0.0.1', port: 0 }, 'test', () => {});
+  t.teardown(() => void listener.close());
   t.teardown(() => server.close());
   return { server, registrar, channel, metrics, logged, address: `localhost:${port}` };
 }

@@ -27,7 +27,7 @@ import {
   openRegistrar,
   type RegistrarOptions,
 } from '../../../fabric/channels/registrar.ts';
-import { createGrpcServer, type GrpcServer } from '../../../fabric/grpc/server.ts';
+import { GrpcServer } from '../../../fabric/grpc/server.ts';
 import { type LocalIdentity, loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { certificateMetadata, metadataValue } from '../../../ledger/certificate.ts';
@@ -116,7 +116,7 @@ export class FabricOrderers {
     // An orderer that misses the last block of an epoch gets it from Deliver only.
     const [certificate, privateKey] = [tls('server.crt'), tls('server.key')];
     const files = { certificate, privateKey, clientAuthRequired: false, clientRoots: [] };
-    const grpc = createGrpcServer({
+    const grpc = new GrpcServer({
       registrar,
       identity: this.identity(id),
       crypto: nodeCrypto,
