@@ -22,8 +22,6 @@ export type HttpServerOptions = {
   readonly getTls?: (() => TlsCredentials) | undefined;
   /** Gets each connection of HTTP/1.1 before Node's server does. */
   readonly accept?: AcceptConnection;
-  /** File descriptors that serving one connection can take. Default: 1. */
-  readonly descriptorsEach?: number;
 };
 
 const nodeOptionsOf = (limits: Limits) => ({
@@ -44,7 +42,7 @@ const nodeOptionsOf = (limits: Limits) => ({
 export function createHttpServer(
   limits: Limits,
   serve: RequestListener,
-  { getTls, accept, descriptorsEach }: HttpServerOptions = {},
+  { getTls, accept }: HttpServerOptions = {},
 ): Server {
   const server = createServer(nodeOptionsOf(limits));
   onRequest(server, guard(onePerConnection(serve)));
@@ -53,7 +51,7 @@ export function createHttpServer(
   const serveHttp1 = (socket: Socket): void =>
     accept && !isExcessConnection(socket) ? accept(socket, serveByNode) : serveByNode(socket);
   server.removeAllListeners('connection');
-  limitConnections(server, limits, descriptorsEach);
+  limitConnections(server, limits);
   if (getTls === undefined) return server.on('connection', serveHttp1);
 
   const sessions = new Http2Sessions(limits, guard(serve));
@@ -134,8 +132,8 @@ function checkHost({ headers, rawHeaders }: IncomingMessage): Problem | undefine
 }
 
 /** Counts the connections of the server, and lets `closeAllConnections` reach all of them. */
-function limitConnections(server: Server, limits: Limits, descriptorsEach = 1): void {
-  const limit = new ConnectionLimit({ countMax: limits.connectionsMax, descriptorsEach });
+function limitConnections(server: Server, limits: Limits): void {
+  const limit = new ConnectionLimit({ countMax: limits.connectionsMax });
   const sockets = new Set<Socket>();
   server.prependListener('connection', (socket: Socket) => {
     sockets.add(socket);

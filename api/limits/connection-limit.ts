@@ -13,8 +13,6 @@ import { networkOf } from './network-of.ts';
 export type ConnectionLimitOptions = {
   /** Connections of this server. */
   readonly countMax: number;
-  /** File descriptors that serving one connection can take. Default: 1. */
-  readonly descriptorsEach?: number;
   /** Called before an anonymous connection is closed to make room. */
   readonly onEvict?: (socket: Socket) => void;
 };
@@ -31,15 +29,16 @@ const anonymousConnectionsMin = 32;
 class Pool {
   readonly anonymous = new EvictionOrder<Entry, string>();
   keptCount = 0;
-  descriptors = 0;
-  keptDescriptors = 0;
+
+  get count(): number {
+    return this.keptCount + this.anonymous.size;
+  }
 }
 
 type Entry = {
   readonly socket: Socket;
   readonly server: Pool;
   readonly options: ConnectionLimitOptions;
-  readonly descriptors: number;
   isKept: boolean;
 };
 
@@ -63,20 +62,15 @@ export class ConnectionLimit {
     const [server, options] = [this.#pool, this.#options];
     if (entries.has(socket)) remove(socket);
     else socket.once('close', () => remove(socket));
-    const descriptors = options.descriptorsEach ?? 1;
-    const entry = { socket, server, options, descriptors, isKept: false };
+    const entry = { socket, server, options, isKept: false };
     const network = networkOf(socket.remoteAddress ?? '');
     entries.set(socket, entry);
-    for (const pool of [server, processPool]) {
-      pool.anonymous.add(entry, network);
-      pool.descriptors += descriptors;
-    }
-    evictWhile(server, () => server.keptCount + server.anonymous.size > options.countMax);
-    const descriptorsMax = descriptorsForClients(processPool.descriptors);
+    for (const pool of [server, processPool]) pool.anonymous.add(entry, network);
+    evictWhile(server, () => server.count > options.countMax);
+    const descriptorsMax = descriptorsForClients(processPool.count);
     evictWhile(
       processPool,
-      ({ descriptors, anonymous }) =>
-        descriptors > descriptorsMax || anonymous.size > anonymousConnectionsMax,
+      ({ count, anonymous }) => count > descriptorsMax || anonymous.size > anonymousConnectionsMax,
     );
   }
 }
@@ -93,7 +87,6 @@ export function keepConnection(socket: Socket): boolean {
   for (const pool of [entry.server, processPool]) {
     pool.anonymous.delete(entry);
     pool.keptCount++;
-    pool.keptDescriptors += entry.descriptors;
   }
   return true;
 }
@@ -109,10 +102,10 @@ export function isExcessConnection(socket: Socket): boolean {
   return entry !== undefined && !entry.isKept && !hasRoom(entry);
 }
 
-function hasRoom({ server, options, descriptors }: Entry): boolean {
+function hasRoom({ server, options }: Entry): boolean {
   return (
     server.keptCount < options.countMax &&
-    processPool.keptDescriptors + descriptors <= descriptorsForClients(processPool.descriptors)
+    processPool.keptCount < descriptorsForClients(processPool.count)
   );
 }
 
@@ -137,9 +130,6 @@ function remove(socket: Socket): void {
   entries.delete(socket);
   for (const pool of [entry.server, processPool]) {
     pool.anonymous.delete(entry);
-    pool.descriptors -= entry.descriptors;
-    if (!entry.isKept) continue;
-    pool.keptCount--;
-    pool.keptDescriptors -= entry.descriptors;
+    if (entry.isKept) pool.keptCount--;
   }
 }
