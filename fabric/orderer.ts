@@ -3,15 +3,15 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { hostname } from 'node:os';
 import type { Port } from '../api/port.ts';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
+import { buildApiServer } from '../orderer/host/api-server.ts';
 import { Host } from '../orderer/host/host.ts';
 import { listen } from '../orderer/host/listen.ts';
 import { channelMetrics } from '../orderer/host/operations/host-metrics.ts';
 import { closeHttpServer } from '../orderer/host/operations/management-server.ts';
 import { MetricRegistry } from '../orderer/host/operations/metric-registry.ts';
 import type { RunningOrderer } from '../orderer/host/process.ts';
-import { buildApiServer } from '../orderer/host/rest/servers.ts';
 import type { Log } from '../orderer/observability/log.ts';
-import type { HostSettings } from '../orderer/settings/host-settings.ts';
+import { type HostSettings, isLoopback } from '../orderer/settings/host-settings.ts';
 import type { Channel, Registrar } from './channels/channel.ts';
 import { submitConfigUpdate } from './channels/config-update.ts';
 import type { Credentials } from './channels/own-credentials.ts';
@@ -208,6 +208,10 @@ async function open(
     closers.push(() => rest.close().then(() => closeHttpServer(rest.server)));
     await rest.ready();
     restAddress = await listenAt(rest.server, address, 'Verbatim.ListenAddress');
+    if (getTls === undefined && host.clients !== undefined && !isLoopback(address.host)) {
+      const why = 'Verbatim.TLS is off: tokens and transactions can be read on their way';
+      log({ level: 'warn', message: 'the API is not encrypted', why });
+    }
   }
 
   const openPort = (address: Address, key: string, server: GrpcServer): Promise<AddressInfo> => {

@@ -1,12 +1,10 @@
-/** Serves the REST interface of an orderer, and the operations port of one in a REST network. */
+/** Opens the two ports of a REST orderer: its API, and its operations port. */
 import { hostname } from 'node:os';
 import type { Port } from '../../../api/port.ts';
-import { buildServer, type ServerOptions } from '../../../api/rest/server.ts';
-import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { isLoopback } from '../../settings/host-settings.ts';
-import type { Host } from '../host.ts';
+import { type ApiServerOptions, buildApiServer } from '../api-server.ts';
 import { listen } from '../listen.ts';
 import { closeHttpServer } from '../operations/management-server.ts';
 import { metricsRoute } from '../operations/operations-server.ts';
@@ -16,31 +14,6 @@ export type ApiServers = {
   readonly url: string;
   close(): Promise<void>;
 };
-
-export type ApiServerOptions = Pick<ServerOptions, 'getTls'> & {
-  readonly host: Host;
-  readonly log: Log;
-};
-
-/**
- * The REST interface of either kind of orderer, with the host's access control and draining. `names`:
- * those under which the orderers are known. The caller calls `listen`.
- */
-export function buildApiServer(
-  port: Port,
-  names: readonly string[],
-  { host, getTls, log }: ApiServerOptions,
-): ReturnType<typeof buildServer> {
-  const checks: Port['checks'] = (channel) => [...host.checks(), ...port.checks(channel)];
-  return buildServer(Object.create(port, { checks: { value: checks } }), {
-    crypto: fastestCrypto,
-    browsers: { names: [hostname(), ...names], hosts: host.settings.get().api.hosts },
-    access: host.access,
-    getTls,
-    isDraining: () => host.isDraining,
-    logger: { error: (details, message) => log({ level: 'error', message, ...details }) },
-  });
-}
 
 export async function openApiServers(
   config: OrdererConfig,
