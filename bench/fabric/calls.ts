@@ -1,5 +1,5 @@
 /** The calls of `orderer.AtomicBroadcast` that the load makes. */
-import { encodeSeekRange } from '../../fabric/grpc/seek-info.ts';
+import { encodeSeekRange } from '../../fabric/channels/seek-info.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { fromUtf8, getBytes, getRepeatedBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';

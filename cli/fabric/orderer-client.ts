@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { connectToOrderer } from '../../fabric/channels/orderer-connection.ts';
-import { encodeSeekRange, type SeekBound } from '../../fabric/grpc/seek-info.ts';
+import { encodeSeekRange, type SeekBound } from '../../fabric/channels/seek-info.ts';
 import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

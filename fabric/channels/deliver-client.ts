@@ -15,10 +15,10 @@ import { concat, empty, FieldReader, getBytes, getUint, uintField } from '../../
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
-import { encodeSeekRange, type SeekBound } from '../grpc/seek-info.ts';
 import type { LocalIdentity } from '../settings/local-msp.ts';
 import { connectToOrderer, type OrdererTls } from './orderer-connection.ts';
 import { restoreCertificate } from './peer-signature.ts';
+import { encodeSeekRange, type SeekBound } from './seek-info.ts';
 
 export type DeliverClientOptions = {
   /** Host and port, as in the endpoints of the channel config. */

@@ -14,13 +14,13 @@ import {
   readEnvelope,
   readHeaders,
 } from '../channels/envelope-headers.ts';
+import { readSeekInfo, resolveRange, type SeekInfo } from '../channels/seek-info.ts';
 import type { BlockFeed, BlockResponse } from './block-feed.ts';
 import { DeliverCall, requestBytesMax } from './deliver-call.ts';
 import type { DeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import { ReaderAccess } from './reader-access.ts';
 import { encodeDeliverStatus, malformedMessage, type Status } from './responses.ts';
-import { readSeekInfo, resolveRange, type SeekInfo } from './seek-info.ts';
 import { hasFailed, isServed } from './served-channel.ts';
 import { type SignerDetails, signerDetails } from './signer-details.ts';
 import type { UnreadBlocks } from './unread-blocks.ts';

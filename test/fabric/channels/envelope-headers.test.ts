@@ -5,7 +5,7 @@ import {
   readEnvelope,
   readHeaders,
 } from '../../../fabric/channels/envelope-headers.ts';
-import { readSeekInfo } from '../../../fabric/grpc/seek-info.ts';
+import { readSeekInfo } from '../../../fabric/channels/seek-info.ts';
 import { parseEnvelope } from '../../../ledger/envelope.ts';
 import { concat, empty, messageField, uintField } from '../../../ledger/protobuf.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';

@@ -1,7 +1,7 @@
 /** Protobuf: the readers of envelopes, Deliver requests, lists, blocks and config messages. */
 import { strict as assert } from 'node:assert';
 import { readEnvelope, readHeaders } from '../../../fabric/channels/envelope-headers.ts';
-import { readSeekInfo } from '../../../fabric/grpc/seek-info.ts';
+import { readSeekInfo } from '../../../fabric/channels/seek-info.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import {
   countItems,

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { readSeekInfo, resolveRange } from '../../../fabric/grpc/seek-info.ts';
+import { readSeekInfo, resolveRange } from '../../../fabric/channels/seek-info.ts';
 import { concat, messageField, uintField } from '../../../ledger/protobuf.ts';
 
 const newest = messageField(1);
