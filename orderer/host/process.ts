@@ -63,7 +63,6 @@ async function supervise(program: Program): Promise<void> {
     log({ level: 'error', message: 'fatal error', why: describeError(error) });
     fail(program, 1, error);
   };
-  const { log, starting } = program.start(onFatal);
   let started: RunningOrderer | undefined;
   let isStopping = false;
   let isDraining = false;
@@ -74,7 +73,7 @@ async function supervise(program: Program): Promise<void> {
     setTimeout(() => process.exit(0), stopTimeoutMs).unref();
     starting.then((orderer) => orderer.close()).then(() => process.exit(0), onFatal);
   };
-  // Installed before the start is complete: a process that is killed during its start may lose votes.
+  // Installed before the start begins: a process that is killed during its start may lose votes.
   process.on('SIGINT', stop);
   process.on('SIGTERM', (signal) => {
     if (started === undefined) stop(signal);
@@ -88,6 +87,7 @@ async function supervise(program: Program): Promise<void> {
     for (const why of started?.reload() ?? [])
       log({ level: 'warn', message: 'a file stays rejected after SIGHUP', why });
   });
+  const { log, starting } = program.start(onFatal);
   started = await starting;
 }
 
