@@ -38,6 +38,8 @@ export type Api = {
 declare module 'fastify' {
   interface FastifyInstance {
     readonly api: Api;
+    /** Returns the OpenAPI document. `prefix`: the path before all of its paths. */
+    readonly readOpenApi: (prefix: string) => Promise<object>;
   }
 
   interface FastifyContextConfig {

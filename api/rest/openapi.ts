@@ -1,10 +1,12 @@
 /** Lets `@fastify/swagger` make the OpenAPI 3.1 document from the schemas of the routes. */
 import { fastifySwagger, type SwaggerTransform } from '@fastify/swagger';
+import { fastify, type RouteOptions } from 'fastify';
 import type { App } from './context.ts';
 import { responseHeaders } from './schemas/operations.ts';
 import { channelParams, named } from './schemas/parameters.ts';
 import type { Schema } from './schemas/values.ts';
 import { schemas } from './schemas.ts';
+import { schemaController } from './validation.ts';
 
 const securitySchemes = {
   token: {
@@ -18,31 +20,42 @@ const securitySchemes = {
   },
 };
 
-/** Call before the routes are registered. The document is made at its first use. */
+/** Call before the routes are registered. */
 export function addOpenApi(app: App): void {
-  const components = { securitySchemes } as never;
-  app.register(fastifySwagger, { openapi: { openapi: '3.1.0', components }, transform });
+  const routes: RouteOptions[] = [];
+  let paths: Promise<object | undefined> | undefined;
+  app.addHook('onRoute', (route) => void routes.push(route as RouteOptions));
+  app.decorate('readOpenApi', async (prefix: string) => {
+    paths ??= describePaths(routes);
+    return {
+      openapi: '3.1.0',
+      info: {
+        title: 'Verbatim',
+        version: app.api.port.version,
+        description:
+          'A Byzantine fault-tolerant ordering service: submit transactions, read certified blocks.',
+      },
+      ...(prefix && { servers: [{ url: prefix }] }),
+      paths: await paths,
+      components: { schemas, securitySchemes },
+    };
+  });
 }
 
-/** `prefix`: the path before all paths of the document. */
-export function readOpenApi(app: App, prefix: string): object {
-  // HEAD needs no description besides that of GET.
-  const paths = Object.entries(app.swagger().paths ?? {}).map(([path, { head: _, ...others }]) => [
-    path,
-    others,
-  ]);
-  return {
-    openapi: '3.1.0',
-    info: {
-      title: 'Verbatim',
-      version: app.api.port.version,
-      description:
-        'A Byzantine fault-tolerant ordering service: submit transactions, read certified blocks.',
-    },
-    ...(prefix && { servers: [{ url: prefix }] }),
-    paths: Object.fromEntries(paths),
-    components: { schemas, securitySchemes },
-  };
+/**
+ * Registers the plugin on an instance of its own, at the first use of the document. On the server,
+ * loading it would add 45 ms to the start of each orderer.
+ */
+async function describePaths(routes: readonly RouteOptions[]): Promise<object | undefined> {
+  const app = fastify({ schemaController });
+  const components = { securitySchemes } as never;
+  await app.register(fastifySwagger, { openapi: { openapi: '3.1.0', components }, transform });
+  for (const { method, url, schema = {}, config = {}, handler } of routes) {
+    // HEAD needs no description besides that of GET.
+    app.route({ method: Array.isArray(method) ? 'GET' : method, url, schema, config, handler });
+  }
+  await app.ready();
+  return app.swagger().paths;
 }
 
 /** Adds what the hooks do for a route: the role, and the name and the height of the channel. */

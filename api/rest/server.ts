@@ -22,7 +22,7 @@ import { handleError, handleUnmatched } from './replies.ts';
 import { RetryAfterScheduler } from './retry-after.ts';
 import { allRoutes } from './routes.ts';
 import { SubmissionServer } from './submission-server.ts';
-import { validatorCompiler } from './validation.ts';
+import { schemaController } from './validation.ts';
 
 export type ServerOptions = {
   readonly crypto: Crypto;
@@ -64,13 +64,7 @@ export function buildServer(port: Port, options: ServerOptions): FastifyInstance
     exposeHeadRoutes: false,
     return503OnClosing: false,
     routerOptions: { maxParamLength: limits.headerBytesMax },
-    schemaController: {
-      compilersFactory: {
-        buildValidator: () => validatorCompiler as never,
-        // Handlers return text, because the JSON of a block is made once for all of its readers.
-        buildSerializer: () => () => JSON.stringify,
-      },
-    },
+    schemaController,
   });
   app.decorate('api', api);
   app.removeAllContentTypeParsers();

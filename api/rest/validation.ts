@@ -46,8 +46,17 @@ export function createValidator(schema: Schema): Validator {
 }
 
 /** Bodies stay bytes, of which `submission.ts` checks each item. Handlers parse their own headers. */
-export const validatorCompiler: FastifySchemaCompiler<Schema> = ({ schema, httpPart }) =>
+const validatorCompiler: FastifySchemaCompiler<Schema> = ({ schema, httpPart }) =>
   httpPart === 'querystring' || httpPart === 'params' ? createValidator(schema) : () => true;
+
+/** fastify's option that replaces its compilers. */
+export const schemaController = {
+  compilersFactory: {
+    buildValidator: () => validatorCompiler as never,
+    // Handlers return text, because the JSON of a block is made once for all of its readers.
+    buildSerializer: () => () => JSON.stringify,
+  },
+};
 
 /** Names the first parameter that is not valid. */
 export function validationProblem(errors: readonly ErrorObject[]): Problem {

@@ -17,7 +17,6 @@ import {
   type ResponseHeaders,
 } from '../../http/responses.ts';
 import type { App } from '../context.ts';
-import { readOpenApi } from '../openapi.ts';
 import { responses } from '../schemas/operations.ts';
 import { anyText, named } from '../schemas/parameters.ts';
 import { plainText } from '../schemas/values.ts';
@@ -48,9 +47,7 @@ function encodedResponse(
 }
 
 export async function pageRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'GET',
-    url: '/assets/:name',
+  app.get('/assets/:name', {
     schema: {
       operationId: 'getAsset',
       summary: 'Scripts and styles of the dashboard',
@@ -69,35 +66,32 @@ export async function pageRoutes(app: App): Promise<void> {
     },
   });
 
-  app.route({
-    method: 'GET',
-    url: '/docs',
+  app.get('/docs', {
     schema: {
       operationId: 'getReference',
       summary: 'Reference of this interface, for browsers',
       response: responses({ [htmlType]: plainText }),
     },
     config: { role: 'none' },
-    handler(request) {
+    async handler(request) {
+      const document = await app.readOpenApi('');
       const { version } = app.api.port;
       const assets = getAssets();
       if (reference?.version !== version || reference.assets !== assets)
-        reference = makeReference(version, assets, readOpenApi(app, ''));
+        reference = makeReference(version, assets, document);
       const headers = { ...noCache, ...securityHeaders(assets) };
       return encodedResponse(request, reference.content, reference.tag, headers);
     },
   });
 
-  app.route({
-    method: 'GET',
-    url: '/openapi.json',
+  app.get('/openapi.json', {
     schema: {
       operationId: 'getOpenApi',
       summary: 'OpenAPI 3.1 document of this interface',
       response: responses({ [jsonType]: openApiSchema }),
     },
     config: { role: 'none' },
-    handler: ({ location }) => jsonResponse(readOpenApi(app, location.prefix), noCache),
+    handler: async ({ location }) => jsonResponse(await app.readOpenApi(location.prefix), noCache),
   });
 }
 
