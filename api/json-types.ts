@@ -236,7 +236,6 @@ export type HealthJson = {
   readonly checks: Readonly<Record<string, CheckJson>>;
 };
 
-/** The response at `/`. */
 /** A channel that the orderer has joined. */
 export type ChannelJson = {
   readonly name: string;
@@ -253,6 +252,7 @@ export type ChannelJson = {
 
 export type ChannelsJson = { readonly channels: readonly ChannelJson[] };
 
+/** The response at `/`. */
 export type IndexJson = {
   readonly name: 'verbatim';
   readonly version: string;

@@ -7,6 +7,13 @@
 import type { BlockRecord, CreatorName } from '../ledger/block-record.ts';
 import type { BlockNumber, ChannelId, Digest, Place } from '../ledger/types.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
+import type {
+  CheckJson,
+  ClusterJson,
+  InstallationJson,
+  MemberJson,
+  WarningJson,
+} from './json-types.ts';
 
 /** Stages of a transaction, in this order. A client chooses for which one to wait. */
 export type TransactionStage = 'admitted' | 'decided' | 'certified';
@@ -94,28 +101,11 @@ export type StoredBlock = {
 export type BlockResult = StoredBlock | { readonly missing: true } | { readonly damaged: string };
 export type RecordResult = BlockRecord | { readonly missing: true } | { readonly damaged: string };
 
-export type Member = {
-  readonly id: number;
-  readonly mspId: string;
-  readonly endpoint: string;
-  readonly publicKey: string;
-  readonly connected: boolean;
-  /** Version of its program; empty if it is unknown. */
-  readonly version: string;
-  /** The protocol between it and this orderer; of this orderer: the newest one it supports. */
-  readonly protocol: number;
+/** Like `MemberJson`, with numbers. */
+export type Member = Omit<MemberJson, 'height' | 'lag' | 'view'> & {
   readonly height: number;
   readonly lag: number;
   readonly view: number;
-  readonly role: MemberRole;
-  /** What carries the connection to it. */
-  readonly provider: string;
-  /** Its faults that this orderer has counted since its start. */
-  readonly suspicions: readonly { readonly reason: string; readonly count: number }[];
-  /** True if it is the primary, and this orderer suspects it. */
-  readonly isSuspected: boolean;
-  /** Sentences: why it is not ready, as far as this orderer can see. */
-  readonly notReady: readonly string[];
 };
 
 export type MemberRole = 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
@@ -133,36 +123,19 @@ export type Sample = {
   readonly poolTransactions: number;
 };
 
-export type ClusterStatus = {
-  readonly self: number;
-  readonly n: number;
-  readonly f: number;
-  readonly quorum: number;
+/** Like `ClusterJson`, with numbers. The optional members are absent where they are unknown. */
+export type ClusterStatus = Omit<
+  ClusterJson,
+  'view' | 'members' | 'disk' | 'certificateExpires' | 'clientsDigest'
+> & {
   readonly view: number;
-  readonly primary: number;
-  readonly role: 'primary' | 'backup' | 'changing' | 'recovering' | 'following';
-  /** Transactions certified at this orderer, averaged over the last ten seconds. */
-  readonly transactionsPerSecond: number;
-  readonly provider: string;
-  readonly durability: 'sync' | 'memory';
   readonly members: readonly Member[];
-  /** Of the ledger. This member and the next ones are absent where they are unknown. */
   readonly disk?: { readonly freeBytes: number; readonly totalBytes: number } | undefined;
-  /** The earliest expiry in the certificate chain of the API. */
   readonly certificateExpiresAtMs?: number | undefined;
-  /** Equal at orderers that have the same clients. */
   readonly clientsDigest?: string | undefined;
-  readonly warnings?: readonly Warning[];
 };
 
-/** A fault of the files or settings of an orderer. It does not affect readiness. */
-export type Warning = {
-  readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored';
-  /** The path of the file, or the name of the setting. */
-  readonly subject: string;
-  /** Sentences with the cause and the remedy. */
-  readonly detail: string;
-};
+export type Warning = WarningJson;
 
 export type ChainStatus = {
   readonly channel: ChannelId;
@@ -175,13 +148,7 @@ export type ChainStatus = {
   readonly time: number;
 };
 
-export type Check = {
-  readonly name: string;
-  readonly pass: boolean;
-  readonly observed: string;
-  readonly limit?: string;
-  readonly hint?: string;
-};
+export type Check = Omit<CheckJson, 'status'> & { readonly name: string; readonly pass: boolean };
 
 /** The rejection of a call to a channel that has failed, or was closed or removed. */
 export class ChannelStoppedError extends Error {}
@@ -231,7 +198,7 @@ export interface ChannelPort {
    */
   blocks(from: BlockNumber, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]>;
   /**
-   * Who could write to the channel when this block was made. With `anyone`, orderers do not verify the
+   * The writers of the channel when this block was made. With `anyone`, orderers do not verify the
    * signatures of transactions.
    */
   writersAt(number: BlockNumber): 'listed' | 'anyone';
@@ -265,19 +232,9 @@ export interface ChannelPort {
 }
 
 /** What an orderer has on its machine. */
-export type Installation = {
-  readonly id: number;
-  readonly folder: string;
-  readonly access: 'owner' | 'clients' | 'anyone';
-  /** The settings `transport.addresses` and `transport.fallback` that it uses now. */
-  readonly addresses: Readonly<Record<string, string>>;
-  readonly fallback: Readonly<Record<string, string>>;
+export type Installation = Omit<InstallationJson, 'keys'> & {
   /** The keys that it can read. `proof`: the signature of `keyProofMessage`. */
   readonly keys: readonly { readonly publicKey: string; readonly proof: Uint8Array }[];
-  /** Why its other key files cannot be used. */
-  readonly keyErrors: readonly string[];
-  /** In hex. The approval of a restart is signed for it, and so for this process only. */
-  readonly restartChallenge: string;
 };
 
 export interface Administration {

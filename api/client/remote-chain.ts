@@ -2,9 +2,8 @@
  * Reads the chain of one orderer, for another orderer that follows it (`chain-follower.ts`). The
  * size of every response is bounded; the caller verifies the blocks.
  */
-import { fromUtf8 } from '../../ledger/protobuf.ts';
 import type { ChainJson } from '../json-types.ts';
-import { type Fetch, ProblemError, readBody, request } from './request.ts';
+import { type Fetch, ProblemError, parseJson, readBody, request } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 
 /** An orderer without a new block responds after this time. */
@@ -39,11 +38,9 @@ export class RemoteChain {
   async height(known: number): Promise<number> {
     const url = `${this.#base}/chain?minHeight=${known + 1}&timeout=${longPollSeconds}`;
     try {
-      const body = await readBody(
-        await request(url, { fetch: this.#fetch, signal: this.#createSignal() }),
-        chainBytesMax,
-      );
-      const { height, oldest } = JSON.parse(fromUtf8(body)) as Partial<ChainJson>;
+      const options = { fetch: this.#fetch, signal: this.#createSignal() };
+      const body = await readBody(await request(url, options), chainBytesMax);
+      const { height, oldest } = parseJson<Partial<ChainJson>>(body);
       if (!isNumber(height)) throw new Error('the response has no valid height');
       this.oldest = isNumber(oldest) ? Number(oldest) : 0;
       return Number(height);

@@ -3,7 +3,7 @@
  * Buffer, which is faster.
  */
 
-const toBuffer = (bytes: Uint8Array): Buffer =>
+export const toBuffer = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
 export const hex = (bytes: Uint8Array): string => toBuffer(bytes).toString('hex');

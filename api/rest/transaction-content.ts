@@ -1,13 +1,14 @@
 /** What the envelope of a transaction says, as JSON: type, creator, time, and its data. */
 import { isUtf8 } from 'node:buffer';
-import { describeCreator, headerTypeNames } from '../../ledger/creator.ts';
+import { describeCreator } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto/crypto.ts';
-import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
-import { empty, getBytes } from '../../ledger/protobuf.ts';
-import type { ContentJson, CreatorJson, ListedTransactionJson } from '../json-types.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import { type EnvelopeContent, readContent } from '../envelope-content.ts';
+import type { CreatorJson, ListedTransactionJson } from '../json-types.ts';
 import type { ParsedBlock } from './block-cache.ts';
 import { enumParameter } from './schemas/parameters.ts';
-import { base64, formatTime, hex } from './text.ts';
+import { base64, hex, toBuffer } from './text.ts';
 
 export type Decoding = 'base64' | 'text' | 'json';
 
@@ -17,30 +18,12 @@ export const decodeParameter = enumParameter(
   undefined,
 );
 
-const toBuffer = (bytes: Uint8Array): Buffer =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-
-/** The last millisecond of the year 9999: RFC 3339 has no later time. */
-const timeMsMax = 253_402_300_799_999;
-
-/** An envelope that cannot be parsed, as Fabric's own orderers may have ordered it, has no content. */
-export function contentAt(
+export const contentAt = (
   sha256: Crypto['sha256'],
   block: ParsedBlock,
   index: number,
-): { readonly content: ContentJson; readonly data: Uint8Array } {
-  const envelope = block.envelopes[index] ?? empty;
-  // Not `parseEnvelope`: the envelope of block 0 has no signature.
-  const headers = parseHeaders(getBytes(envelope, 1));
-  const timeMs = headers?.timestampMs ?? 0;
-  const content = {
-    type: headerTypeNames[headers?.type ?? -1] ?? 'UNKNOWN',
-    creator: creatorJson(sha256, headers?.creator ?? empty),
-    time: timeMs > 0 && timeMs <= timeMsMax ? formatTime(timeMs) : null,
-    size: envelope.length,
-  };
-  return { content, data: headers?.data ?? empty };
-}
+): EnvelopeContent =>
+  readContent(block.envelopes[index] ?? empty, (creator) => creatorJson(sha256, creator));
 
 const cachedCreatorsMax = 1024;
 const cachedCreatorBytesMax = 4096;

@@ -2,11 +2,9 @@
 
 const whole = new Intl.NumberFormat('en');
 const rounded = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
-const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 
 /** Takes the decimal strings of the API, too. */
 export const formatCount = (value: number | string): string => whole.format(Number(value));
-export const formatCompact = (value: number): string => compact.format(value);
 
 export function formatRate(value: number): string {
   return value < 100 ? rounded.format(value) : whole.format(Math.round(value));

@@ -28,9 +28,7 @@ const approval = parameter(
 );
 
 export async function administrationRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'GET',
-    url: '/installation',
+  app.get('/installation', {
     schema: {
       operationId: 'getInstallation',
       summary:
@@ -50,9 +48,7 @@ export async function administrationRoutes(app: App): Promise<void> {
     },
   });
 
-  app.route({
-    method: 'POST',
-    url: '/restart',
+  app.post('/restart', {
     schema: {
       operationId: 'restartChannel',
       summary: 'For operators: continue with a restart block that the administrators have signed',

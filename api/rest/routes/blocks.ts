@@ -40,9 +40,7 @@ const blockNames = 'number, hash, time, `latest` or `oldest`';
 const rangeBytesMax = 4 << 20;
 
 export async function blockRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'GET',
-    url: '/blocks/:block',
+  app.get('/blocks/:block', {
     schema: {
       operationId: 'getBlock',
       summary: `One block, by ${blockNames}; as octet-stream, common.Block`,
@@ -69,9 +67,7 @@ export async function blockRoutes(app: App): Promise<void> {
     },
   });
 
-  app.route({
-    method: 'GET',
-    url: '/blocks/:block/header',
+  app.get('/blocks/:block/header', {
     schema: {
       operationId: 'getHeader',
       summary: `Header and certificate of a block, by ${blockNames}: all a light client needs`,
@@ -87,9 +83,7 @@ export async function blockRoutes(app: App): Promise<void> {
     },
   });
 
-  app.route({
-    method: 'GET',
-    url: '/blocks',
+  app.get('/blocks', {
     schema: {
       operationId: 'listBlocks',
       summary: 'A range of blocks; the header `Link` has the URL of the next range',

@@ -10,9 +10,7 @@ import { schemaRef } from '../schemas.ts';
 import { formatTime } from '../text.ts';
 
 export async function chainRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'GET',
-    url: '/chain',
+  app.get('/chain', {
     schema: {
       operationId: 'getChain',
       summary: 'Height, newest block hash, genesis hash and time of the chain',
@@ -33,9 +31,7 @@ export async function chainRoutes(app: App): Promise<void> {
     },
   });
 
-  app.route({
-    method: 'GET',
-    url: '/cluster',
+  app.get('/cluster', {
     schema: {
       operationId: 'getCluster',
       summary: 'The orderers of the channel, as seen by this one',
@@ -65,9 +61,7 @@ export async function chainRoutes(app: App): Promise<void> {
     },
   });
 
-  app.route({
-    method: 'GET',
-    url: '/statistics',
+  app.get('/statistics', {
     schema: {
       operationId: 'getStatistics',
       summary:

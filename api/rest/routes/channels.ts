@@ -50,9 +50,7 @@ export async function channelListRoutes(app: App): Promise<void> {
     };
   };
 
-  app.route({
-    method: 'GET',
-    url: '/v1/channels',
+  app.get('/v1/channels', {
     schema: {
       operationId: 'listChannels',
       summary: 'The channels of this orderer, with their state and base URL',
@@ -66,9 +64,7 @@ export async function channelListRoutes(app: App): Promise<void> {
     },
   });
 
-  app.route({
-    method: 'POST',
-    url: '/v1/channels',
+  app.post('/v1/channels', {
     schema: {
       operationId: 'joinChannel',
       summary: 'For administrators: join the channel that begins with this block 0',
@@ -94,9 +90,7 @@ export async function channelListRoutes(app: App): Promise<void> {
     },
   });
 
-  app.route({
-    method: 'DELETE',
-    url: '/v1/channels/:channel',
+  app.delete('/v1/channels/:channel', {
     schema: {
       operationId: 'removeChannel',
       summary: 'For administrators: stop a channel on this orderer, and delete its ledger there',

@@ -14,9 +14,7 @@ import { arrayOf } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 
 export async function evidenceRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'GET',
-    url: '/evidence',
+  app.get('/evidence', {
     schema: {
       operationId: 'listEvidence',
       summary:

@@ -17,9 +17,7 @@ import { schemaRef } from '../schemas.ts';
 import { pageResponse } from './pages.ts';
 
 export async function guideRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'GET',
-    url: '/',
+  app.get('/', {
     schema: {
       operationId: 'getIndex',
       summary: 'Links to the main resources; for browsers, the dashboard',
@@ -54,9 +52,7 @@ export async function guideRoutes(app: App): Promise<void> {
   });
 
   // The `type` of every problem document is a link to this route.
-  app.route({
-    method: 'GET',
-    url: '/problems/:code',
+  app.get('/problems/:code', {
     schema: {
       operationId: 'getProblemType',
       summary: 'Meaning and remedy of a problem code',

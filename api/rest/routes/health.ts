@@ -9,9 +9,7 @@ import { responses } from '../schemas/operations.ts';
 import { schemaRef } from '../schemas.ts';
 
 export async function healthRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'GET',
-    url: '/livez',
+  app.get('/livez', {
     schema: {
       operationId: 'getLiveness',
       summary: 'Liveness: responds while the process works. Restart the orderer only if this fails',
@@ -21,9 +19,7 @@ export async function healthRoutes(app: App): Promise<void> {
     handler: () => healthResponse({}),
   });
 
-  app.route({
-    method: 'GET',
-    url: '/readyz',
+  app.get('/readyz', {
     schema: {
       operationId: 'getReadiness',
       summary: 'Readiness: 200 or 503, with the value and the limit of every check',

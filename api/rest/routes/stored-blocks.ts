@@ -18,9 +18,7 @@ const responseBytesMax = 4 << 20;
 const partBytes = 1 << 19;
 
 export async function storedBlockRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'GET',
-    url: '/blocks/stored',
+  app.get('/blocks/stored', {
     schema: {
       operationId: 'listStoredBlocks',
       summary:
@@ -39,9 +37,7 @@ export async function storedBlockRoutes(app: App): Promise<void> {
     },
   });
 
-  app.route({
-    method: 'GET',
-    url: '/blocks/stored/stream',
+  app.get('/blocks/stored/stream', {
     schema: {
       operationId: 'streamStoredBlocks',
       summary:

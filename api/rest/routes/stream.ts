@@ -50,9 +50,7 @@ export const blockEvents = (detail: TransactionDetail): EventFormat<BlockView> =
 });
 
 export async function streamRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'GET',
-    url: '/blocks/stream',
+  app.get('/blocks/stream', {
     schema: {
       operationId: 'streamBlocks',
       summary:
@@ -65,9 +63,7 @@ export async function streamRoutes(app: App): Promise<void> {
       openStream(request, request.query, blockEvents(request.query.transactions)),
   });
 
-  app.route({
-    method: 'GET',
-    url: '/headers/stream',
+  app.get('/headers/stream', {
     schema: {
       operationId: 'streamHeaders',
       summary:
@@ -79,9 +75,7 @@ export async function streamRoutes(app: App): Promise<void> {
     handler: (request) => openStream(request, request.query, headerEvents),
   });
 
-  app.route({
-    method: 'GET',
-    url: '/transactions/stream',
+  app.get('/transactions/stream', {
     schema: {
       operationId: 'streamTransactions',
       summary:

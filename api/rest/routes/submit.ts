@@ -59,9 +59,7 @@ export const submitSchema = {
 };
 
 export async function submitRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'POST',
-    url: '/transactions',
+  app.post('/transactions', {
     schema: submitSchema,
     config: { role: 'writer' },
     handler: (request) => submit(app.api, request),
@@ -142,14 +140,7 @@ async function singleResponse(
   result: ItemResult,
   wait: TransactionStage,
 ): Promise<HttpResponse | Problem> {
-  if (result.kind === 'rejected') {
-    const { code, detail, id, place } = result;
-    return problem(code, detail, {
-      id,
-      ...(code === 'too-large' && { limit: channel.port.envelopeBytesMax }),
-      ...(place && { block: placeJson(place) }),
-    });
-  }
+  if (result.kind === 'rejected') return rejectionProblem(result, channel.port.envelopeBytesMax);
   const { id, duplicate, status, place } = result;
   const block = await readPlaceJson(channel, status, place);
   const body: TransactionJson = { id, status, duplicate, ...(block && { block }) };
@@ -178,11 +169,11 @@ function listResponse(
     for (let index = 0; index < list.count + invalidItems.size; index++) {
       const invalid = invalidItems.get(index);
       if (invalid !== undefined) {
-        items.push(invalidItemJson(index, invalid));
+        items.push(refusedItemJson(index, invalid));
         continue;
       }
       const result = list.item(listIndex++);
-      if (result.kind === 'rejected') items.push(rejectedItemJson(index, result));
+      if (result.kind === 'rejected') items.push(refusedItemJson(index, rejectionProblem(result)));
       else if (!rejectedOnly) items.push(admittedItemJson(index, result, wait));
     }
   }
@@ -200,24 +191,17 @@ function admittedItemJson(index: number, result: AdmittedItem, wait: Transaction
   return { index, status: httpStatus(result, wait), id, duplicate, ...block };
 }
 
-function rejectedItemJson(index: number, { id, code, detail, place }: RejectedItem): ItemJson {
-  return {
-    index,
-    status: problems[code].status,
-    ...(id !== undefined && { id }),
+function rejectionProblem({ code, detail, id, place }: RejectedItem, limit?: number): Problem {
+  return problem(code, detail, {
+    id,
+    ...(code === 'too-large' && { limit }),
     ...(place && { block: placeJson(place) }),
-    problem: { code, detail },
-  };
+  });
 }
 
-function invalidItemJson(index: number, { code, detail, extensions }: Problem): ItemJson {
+function refusedItemJson(index: number, { code, detail, extensions }: Problem): ItemJson {
   const problem = { code, detail } as NonNullable<ItemJson['problem']>;
   const { id, block } = extensions as Pick<ItemJson, 'id' | 'block'>;
-  return {
-    index,
-    status: problems[code].status,
-    ...(id && { id }),
-    ...(block && { block }),
-    problem,
-  };
+  const { status } = problems[code];
+  return { index, status, ...(id && { id }), ...(block && { block }), problem };
 }

@@ -43,9 +43,7 @@ function nextLink(
 }
 
 export async function transactionListRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'GET',
-    url: '/blocks/:block/transactions',
+  app.get('/blocks/:block/transactions', {
     schema: {
       operationId: 'listBlockTransactions',
       summary:
@@ -94,9 +92,7 @@ export async function transactionListRoutes(app: App): Promise<void> {
     },
   });
 
-  app.route({
-    method: 'GET',
-    url: '/transactions',
+  app.get('/transactions', {
     schema: {
       operationId: 'listTransactions',
       summary:

@@ -80,9 +80,7 @@ async function findCertified(
 }
 
 export async function transactionRoutes(app: App): Promise<void> {
-  app.route({
-    method: 'GET',
-    url: '/transactions/:id',
+  app.get('/transactions/:id', {
     schema: {
       operationId: 'getTransaction',
       summary:
@@ -113,9 +111,7 @@ export async function transactionRoutes(app: App): Promise<void> {
     },
   });
 
-  app.route({
-    method: 'GET',
-    url: '/transactions/:id/receipt',
+  app.get('/transactions/:id/receipt', {
     schema: {
       operationId: 'getReceipt',
       summary: 'Proof that a transaction is in the chain, verifiable offline; 404 until certified',

@@ -1,0 +1,28 @@
+/** What the envelope of a transaction says. The dashboard derives it again to verify a response. */
+import { headerTypeNames } from '../ledger/creator.ts';
+import { parseHeaders } from '../ledger/envelope.ts';
+import { empty, getBytes } from '../ledger/protobuf.ts';
+import { proto } from '../ledger/protobuf-fields.ts';
+import type { ContentJson, CreatorJson } from './json-types.ts';
+
+export type EnvelopeContent = { readonly content: ContentJson; readonly data: Uint8Array };
+
+/** The last millisecond of the year 9999: RFC 3339 has no later time. */
+const timeMsMax = 253_402_300_799_999;
+
+/** An envelope that cannot be parsed, as Fabric's own orderers may have ordered it, has no content. */
+export function readContent(
+  envelope: Uint8Array,
+  describeCreator: (creator: Uint8Array) => CreatorJson,
+): EnvelopeContent {
+  // Not `parseEnvelope`: the envelope of block 0 has no signature.
+  const headers = parseHeaders(getBytes(envelope, proto.Envelope.payload));
+  const timeMs = headers?.timestampMs ?? 0;
+  const content = {
+    type: headerTypeNames[headers?.type ?? -1] ?? 'UNKNOWN',
+    creator: describeCreator(headers?.creator ?? empty),
+    time: timeMs > 0 && timeMs <= timeMsMax ? new Date(timeMs).toISOString() : null,
+    size: envelope.length,
+  };
+  return { content, data: headers?.data ?? empty };
+}
