@@ -45,8 +45,10 @@ export function checkJoined(
   name: string | undefined,
   client: Client,
 ): Problem | undefined {
-  const names = port.channels().map(({ name }) => name);
   const wanted = name ?? port.defaultChannel;
+  // Probes need no credentials, and the list runs the readiness checks of every channel.
+  if (wanted !== undefined && port.channel(wanted) !== undefined) return undefined;
+  const names = port.channels().map(({ name }) => name);
   if (wanted !== undefined && names.includes(wanted)) return undefined;
   if (names.length === 0) return problem('no-such-channel', 'This orderer has joined no channel.');
   const bases = client.roles.has('reader')

@@ -59,8 +59,9 @@ function sendResponse(reply: FastifyReply, { status, type, body, headers }: Http
   const content = typeof body === 'string' ? compactText(body) : body;
   // With a serializer, fastify appends no charset to the media types of JSON.
   reply.code(status).headers(headers).type(type).serializer(asItIs).send(content);
-  // Over HTTP/2, fastify writes a large body piece by piece, and keeps all of it until the end.
   const { raw } = reply;
+  if (raw.destroyed) return;
+  // Over HTTP/2, fastify writes a large body piece by piece, and keeps all of it until the end.
   reply.server.api.responseBuffers.add(raw, raw.writableEnded ? undefined : content.length);
 }
 
