@@ -66,7 +66,7 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M9',
     bug: 'new-view: skips condition A2, and can choose a proposal that one replica invented',
     file: `${core}/new-view`,
-    was: 'const a2 = supporting.length >= weakQuorumSize(config.n);',
+    was: 'const a2 = supporting.length >= config.f + 1;',
     becomes: 'const a2 = true;',
   },
   {
@@ -137,7 +137,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M19',
     bug: 'accepts a batch whose envelopes were validated under another config',
-    file: 'orderer/payload/payload',
+    file: 'orderer/payload/batch-receiver',
     was: 'configSequence === this.#options.configSequence && ',
     becomes: '',
   },
@@ -210,7 +210,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M31',
     bug: 'sends a vote before its record is durable',
-    file: 'orderer/replica/replica-runner',
+    file: 'orderer/replica/durable-actions',
     was: 'const group = this.#currentGroup ?? this.#pendingGroups.at(-1);',
     becomes: 'const group = undefined;',
   },
@@ -218,7 +218,7 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M32',
     bug: 'retries a failed write',
     file: 'orderer/journal/journal-writer',
-    was: '(error) => this.#fail(error)',
+    was: "(cause) => this.#fail(new Error('cannot write the journal', { cause }))",
     becomes: '() => this.#write(group)',
   },
   {
@@ -247,9 +247,10 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M36',
     bug: 'trims journal records above the stable checkpoint',
-    file: 'orderer/recovery/recovered-state',
+    file: 'orderer/replica/journal-compactor',
     was: 'this.#journal.whenDurable(() => this.#journal.trim(sequence));',
-    becomes: 'this.#journal.whenDurable(() => this.#journal.trim(this.#replica.decided));',
+    becomes:
+      'this.#journal.whenDurable(() => this.#journal.trim(protocol.status(this.#state).decided));',
   },
   {
     id: 'M37',
@@ -327,9 +328,10 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M49',
     bug: 'accepts signatures of consenters that were removed',
-    file: 'ledger/audit',
+    file: 'ledger/verify/audit',
     was: 'config: audited.config }',
     becomes: 'config: { ...audited.config, consenters: config.consenters } }',
+    tests: ['ledger/config/update'],
   },
   {
     id: 'M50',

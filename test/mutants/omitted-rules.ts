@@ -198,9 +198,10 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M78',
     bug: 'signs messages without the epoch',
-    file: 'orderer/consensus/pbft/wire/codec',
+    file: 'orderer/consensus/pbft/wire/signed-messages',
     was: '/1`).raw(context.epoch);',
     becomes: '/1`);',
+    tests: ['consensus/wire/codec'],
   },
   {
     id: 'M79',
