@@ -298,3 +298,21 @@ t.test(
     t.ok(changeCount > 500);
   },
 );
+
+t.test('state: a session is resumed only with its password', async (t) => {
+  const machine = new Machine();
+  const { session } = machine.run(connect());
+  const guess = { ...connect(session), passwordHash: 'q'.repeat(32) } as Operation;
+  t.equal(machine.run(guess).code, codes.sessionExpired);
+  t.equal(machine.run(connect(session)).code, codes.ok);
+});
+
+t.test('state: only the super user imports nodes', async (t) => {
+  const machine = new Machine();
+  const importAs = (scheme: string): number => {
+    const { session } = machine.run(connect(0, scheme));
+    return machine.run({ kind: 'import', session, zxid: 9, node: newNode('/a', '', 1, 1) }).code;
+  };
+  t.equal(importAs('ip'), codes.noAuth);
+  t.equal(importAs('super'), codes.ok);
+});

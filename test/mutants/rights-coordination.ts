@@ -9,7 +9,7 @@ export const coordinationRights: readonly Mutant[] = [
     was: 'transaction.permits(node, permission, session.identities)',
     becomes:
       "(request.kind === 'setData' || transaction.permits(node, permission, session.identities))",
-    tests: ['coordination/state'],
+    tests: ['coordination/rights'],
   },
   {
     id: 'M111',
@@ -18,7 +18,7 @@ export const coordinationRights: readonly Mutant[] = [
     was: 'transaction.permits(node, permission, session.identities)',
     becomes:
       "(request.kind === 'check' || transaction.permits(node, permission, session.identities))",
-    tests: ['coordination/state'],
+    tests: ['coordination/rights'],
   },
   {
     id: 'M112',
@@ -26,7 +26,7 @@ export const coordinationRights: readonly Mutant[] = [
     file: 'coordination/state/writes',
     was: 'transaction.permits(parent, permissions.create, session.identities)',
     becomes: 'true',
-    tests: ['coordination/state'],
+    tests: ['coordination/rights'],
   },
   {
     id: 'M113',
@@ -34,7 +34,7 @@ export const coordinationRights: readonly Mutant[] = [
     file: 'coordination/state/writes',
     was: 'transaction.permits(parent, permissions.delete, session.identities)',
     becomes: 'true',
-    tests: ['coordination/state'],
+    tests: ['coordination/rights'],
   },
   {
     id: 'M114',
@@ -42,7 +42,7 @@ export const coordinationRights: readonly Mutant[] = [
     file: 'coordination/state/writes',
     was: 'transaction.permits(node, permissions.admin, session.identities)',
     becomes: 'true',
-    tests: ['coordination/state'],
+    tests: ['coordination/rights'],
   },
   {
     id: 'M115',
@@ -50,7 +50,7 @@ export const coordinationRights: readonly Mutant[] = [
     file: 'coordination/state/writes',
     was: 'transaction.permits(node, permissions.read, session.identities)',
     becomes: 'true',
-    tests: ['coordination/state'],
+    tests: ['coordination/rights'],
   },
   {
     id: 'M116',
@@ -74,7 +74,7 @@ export const coordinationRights: readonly Mutant[] = [
     file: 'coordination/state/acl',
     was: 'range.bits === 0 ||',
     becomes: 'true ||',
-    tests: ['coordination/state'],
+    tests: ['coordination/rights'],
   },
   {
     id: 'M119',
@@ -90,7 +90,7 @@ export const coordinationRights: readonly Mutant[] = [
     file: 'coordination/gateway/reads',
     was: 'isAdmin ? acl : maskAcl(acl)',
     becomes: 'acl',
-    tests: ['coordination/gateway'],
+    tests: ['coordination/rights'],
   },
   {
     id: 'M121',
@@ -98,7 +98,7 @@ export const coordinationRights: readonly Mutant[] = [
     file: 'coordination/gateway/reads',
     was: '.filter(isVisible)',
     becomes: '',
-    tests: ['coordination/gateway'],
+    tests: ['coordination/rights'],
   },
   {
     id: 'M122',
@@ -106,7 +106,7 @@ export const coordinationRights: readonly Mutant[] = [
     file: 'coordination/gateway/watches',
     was: 'permits(acl, permissions.read, watcher.identities)',
     becomes: 'true',
-    tests: ['coordination/gateway'],
+    tests: ['coordination/rights'],
   },
   {
     id: 'M123',

@@ -290,3 +290,15 @@ t.test('recovery: an orderer with a wrong key only copies blocks', async (t) => 
   t.ok((await waiting)?.isComplete);
   await agree(t, cluster);
 });
+
+t.test('channel: an error in a turn closes the channel, and is reported once', async (t) => {
+  const { channel, epochs } = (await startCluster(t)).orderers[0] as TestOrderer;
+  const flush = t.capture(epochs.transport, 'flush', () => {
+    throw new Error('broken');
+  });
+  // The cluster's `onFatal` throws the error again.
+  t.throws(() => channel.turn(), /broken/);
+  t.doesNotThrow(() => channel.turn());
+  t.equal(flush().length, 1);
+  flush.restore();
+});
