@@ -10,7 +10,7 @@ import { ChannelApi } from '../../orderer/api-adapter/api-adapter.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import type { RunContext } from '../../orderer/host/channels/channel-run.ts';
 import type { ChannelConnections } from '../../orderer/host/channels/open-channel.ts';
-import { smallJournal } from '../../orderer/host/channels/open-storage.ts';
+import { oneOfMany } from '../../orderer/host/channels/open-storage.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { DurationName } from '../../orderer/observability/metrics.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
@@ -84,7 +84,7 @@ export async function openKind(context: Context) {
     else earlyReports.push(report);
   };
   const opened = await context.open(
-    { ...settings, ...smallJournal, id: journalOwner, idleTimeoutMs, isBatchHeld },
+    { ...settings, ...oneOfMany, id: journalOwner, idleTimeoutMs, isBatchHeld },
     await readGenesisBlock(folder),
     {
       ...createConnections(context, others, credentials),

@@ -14,7 +14,7 @@ import { openStore } from '../../ledger/store/disk-store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { genesisFile } from '../../orderer/host/channels/channel-folders.ts';
-import { smallJournal } from '../../orderer/host/channels/open-storage.ts';
+import { oneOfMany } from '../../orderer/host/channels/open-storage.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
 import { sharedBlockVerifier } from '../../orderer/verification/block-verifier-pool.ts';
 import {
@@ -73,7 +73,7 @@ export async function copyChain(options: OnboardingOptions): Promise<void> {
       // Followers, and consenters that this config adds, get an empty journal. Earlier consenters
       // have lost theirs, and must not vote in this epoch. An interrupted call may have created it.
       if ((wasOrderedByOthers || isNew) && !existsSync(journal.path))
-        await createJournal({ folder: journal, orderer: journalOwner, genesis, ...smallJournal });
+        await createJournal({ folder: journal, orderer: journalOwner, genesis, ...oneOfMany });
     } finally {
       await hashes.close();
     }

@@ -4,15 +4,20 @@
  */
 import type { BlockNumber } from '../types.ts';
 
+/** Until it is full for the first time, the ring has this size: an orderer may have many quiet channels. */
+const firstBytes = 256 << 10;
+
 export class RecentBlocks {
-  readonly #memory: Uint8Array;
+  readonly #bytesMax: number;
+  #memory: Uint8Array;
   /** Position of each block in the buffer, oldest first. */
   readonly #blocks = new Map<BlockNumber, { readonly from: number; readonly to: number }>();
   #end = 0;
   #durableHeight: BlockNumber = 0;
 
   constructor(bytes: number) {
-    this.#memory = new Uint8Array(bytes);
+    this.#bytesMax = bytes;
+    this.#memory = new Uint8Array(Math.min(bytes, firstBytes));
   }
 
   /** Reports that all blocks below `height` are durable, so that new blocks may overwrite them. */
@@ -47,6 +52,11 @@ export class RecentBlocks {
    * blocks that are not durable yet.
    */
   #reserve(number: BlockNumber, length: number): Uint8Array | undefined {
+    if (this.#end + length > this.#memory.length && this.#memory.length < this.#bytesMax) {
+      const full = this.#memory;
+      this.#memory = new Uint8Array(this.#bytesMax);
+      this.#memory.set(full);
+    }
     const { length: ringBytes } = this.#memory;
     if (length > ringBytes) return undefined;
     const wraps = this.#end + length > ringBytes;

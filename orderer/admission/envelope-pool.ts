@@ -100,7 +100,8 @@ export class EnvelopePool {
     this.#bulk = bulk;
     this.#limits = limits;
     this.#clock = clock;
-    this.#envelopes = new Uint8Array(limits.batchBytesMax);
+    // Not cleared, so that its pages use no memory in an idle channel.
+    this.#envelopes = new Uint8Array(Buffer.allocUnsafeSlow(limits.batchBytesMax).buffer);
     this.#lengths = new Uint32Array(limits.batchEnvelopesMax);
     this.#envelopeIds = new Uint8Array(32 * limits.batchEnvelopesMax);
     this.pendingEnvelopeIds = bulk.envelopeIdTable(limits.poolEnvelopesMax);

@@ -5,6 +5,7 @@
 import type { Check } from '../../api/port.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
 import type { Log } from '../observability/log.ts';
+import { msUntilMultiple, repeatAligned } from '../runtime/aligned-timers.ts';
 
 export type ReadinessSources = {
   readonly consensus: () => ConsensusStatus;
@@ -31,22 +32,22 @@ export class ReadinessMonitor {
   #secondsChanged = 0;
   #sources: ReadinessSources | undefined;
   #reportedResults = '';
-  #timer: NodeJS.Timeout | undefined;
+  #stopTimer: (() => void) | undefined;
   #unreadyTimer: NodeJS.Timeout | undefined;
 
   start(sources: ReadinessSources): void {
     this.#sources = sources;
-    this.#timer = setInterval(() => {
+    this.#stopTimer = repeatAligned(intervalMs, () => {
       this.observe(sources.consensus());
       this.#reportedResults = '';
       this.#logChange(this.reportChange(), sources.log);
-    }, intervalMs);
+    });
     this.reportChange();
   }
 
   stop(): void {
     this.#sources = undefined;
-    clearInterval(this.#timer);
+    this.#stopTimer?.();
     clearTimeout(this.#unreadyTimer);
   }
 
@@ -60,7 +61,10 @@ export class ReadinessMonitor {
     clearTimeout(this.#unreadyTimer);
     // An orderer that only follows a channel is never ready, and need not look often.
     if (checks.some(({ name, pass }) => !pass && name !== 'consenter'))
-      this.#unreadyTimer = setTimeout(() => this.reportChange(), unreadyIntervalMs);
+      this.#unreadyTimer = setTimeout(
+        () => this.reportChange(),
+        msUntilMultiple(unreadyIntervalMs),
+      );
     return checks;
   }
 

@@ -21,6 +21,7 @@ import { codecContext, type Epoch, epochFromBlock } from '../epoch/epoch.ts';
 import type { SelectProtocol } from '../epoch/select-protocol.ts';
 import type { JournalState } from '../journal/journal.ts';
 import type { JournalReplay, RecoveredState, ReplayedState } from '../recovery/journal-replay.ts';
+import { guardReceiver } from '../transport/guarded-receiver.ts';
 import { nullTransport } from '../transport/null-transport.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
@@ -77,7 +78,7 @@ export type Environment = Omit<
   readonly onEpoch?:
     | ((epoch: Epoch, self: ReplicaId, configs: readonly ChannelConfig[]) => void)
     | undefined;
-  /** Reports an error after which the process must exit. */
+  /** Reports an error after which the channel must be closed. */
   readonly onFatal: (error: Error) => void;
 };
 
@@ -237,7 +238,7 @@ export class EpochManager {
     const { channel, transport } = active;
     await channel.start(recovered);
     if (previous !== undefined) channel.takeOver(previous);
-    if (!this.#isClosed) await transport.start(channel);
+    if (!this.#isClosed) await transport.start(guardReceiver(channel, this.#environment.onFatal));
   }
 
   /** Ends the running epoch and begins the one of this config block. */
@@ -370,11 +371,17 @@ export class EpochManager {
     this.#amnesiaRecovery.requestRestart(channel, signer);
   }
 
-  async close(): Promise<void> {
+  /** Stops voting at once. Unlike `close`, it may be called while the transport delivers an event. */
+  halt(): void {
+    if (this.#isClosed) return;
     this.#isClosed = true;
     this.#historyCheck?.close();
     this.#observerMode.close();
     this.#active?.channel.close();
+  }
+
+  async close(): Promise<void> {
+    this.halt();
     await this.#active?.transport.close();
   }
 }

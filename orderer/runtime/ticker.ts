@@ -1,3 +1,5 @@
+import { msUntilMultiple } from './aligned-timers.ts';
+
 /** A component driven by ticks. */
 export type TickTarget = {
   /** True while it needs the short interval. */
@@ -48,7 +50,7 @@ export class Ticker {
   #schedule(): void {
     const target = this.#target;
     this.#isFast = target?.isBusy === true;
-    const ms = this.#isFast ? this.#tickMs : idleIntervalTicks * this.#tickMs;
+    const ms = this.#isFast ? this.#tickMs : msUntilMultiple(idleIntervalTicks * this.#tickMs);
     const dueAt = performance.now() + ms;
     this.#timer = setTimeout(() => {
       const missedTicks = Math.floor((performance.now() - dueAt) / this.#tickMs);

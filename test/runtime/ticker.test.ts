@@ -4,7 +4,8 @@ import { Ticker } from '../../orderer/runtime/ticker.ts';
 
 t.test('ticker: the interval is short while the target is busy, and long otherwise', async (t) => {
   mock.timers.enable({ apis: ['setTimeout'] });
-  t.teardown(() => mock.timers.reset());
+  mock.method(performance, 'now', () => 0);
+  t.teardown(() => mock.reset());
   const target = { isBusy: false, ticks: 0, tick: () => target.ticks++ };
   const ticker = new Ticker(10, (error) => t.error(error));
   ticker.start(target);

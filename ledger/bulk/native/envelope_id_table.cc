@@ -1,5 +1,6 @@
 #include "envelope_id_table.h"
 
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <bit>
@@ -7,14 +8,23 @@
 
 namespace bulk {
 
+void EnvelopeIdTable::Unmap::operator()(void* memory) const { munmap(memory, bytes); }
+
+template <typename Item>
+std::unique_ptr<Item[], EnvelopeIdTable::Unmap> EnvelopeIdTable::map(size_t count) {
+  const size_t bytes = count * sizeof(Item);
+  void* memory = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  return {memory == MAP_FAILED ? nullptr : static_cast<Item*>(memory), Unmap{bytes}};
+}
+
 std::unique_ptr<EnvelopeIdTable> EnvelopeIdTable::create(uint32_t capacity) {
   std::unique_ptr<EnvelopeIdTable> table(new (std::nothrow) EnvelopeIdTable);
   if (!table || getentropy(table->seed_, sizeof table->seed_) != 0) return nullptr;
   const uint32_t slots = std::bit_ceil(capacity * 2);  // at most half full: short probe sequences
   table->capacity_ = capacity;
   table->mask_ = slots - 1;
-  table->entries_.reset(static_cast<Entry*>(std::malloc(capacity * sizeof(Entry))));
-  table->slots_.reset(static_cast<Slot*>(std::calloc(slots, sizeof(Slot))));
+  table->entries_ = map<Entry>(capacity);
+  table->slots_ = map<Slot>(slots);
   return table->entries_ && table->slots_ ? std::move(table) : nullptr;
 }
 

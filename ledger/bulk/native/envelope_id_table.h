@@ -9,7 +9,6 @@
 #pragma once
 
 #include <algorithm>
-#include <cstdlib>
 #include <memory>
 
 #include "bytes.h"
@@ -74,9 +73,13 @@ class EnvelopeIdTable {
     uint32_t hash;
     uint32_t entry;  // index + 1; 0 = the slot is empty
   };
-  struct Free {
-    void operator()(void* memory) const { std::free(memory); }
+  struct Unmap {
+    size_t bytes;
+    void operator()(void* memory) const;
   };
+  /// Zeros, in pages that use no memory before they are written. `calloc` would write all of them.
+  template <typename Item>
+  static std::unique_ptr<Item[], Unmap> map(size_t count);
 
   EnvelopeIdTable() = default;
 
@@ -91,8 +94,8 @@ class EnvelopeIdTable {
   uint32_t touched_ = 0;  // number of entries that were ever used
   uint32_t free_ = 0;     // index + 1 of the first free entry below `touched_`
   uint64_t seed_[2] = {};
-  std::unique_ptr<Entry[], Free> entries_;
-  std::unique_ptr<Slot[], Free> slots_;
+  std::unique_ptr<Entry[], Unmap> entries_;
+  std::unique_ptr<Slot[], Unmap> slots_;
 };
 
 }  // namespace bulk

@@ -12,7 +12,7 @@ import { makeDurable } from '../../../ledger/io/durable-folder.ts';
 import { createStore } from '../../../ledger/store/disk-store.ts';
 import { createJournal, type JournalLocation } from '../../journal/disk-journal.ts';
 import { createIncarnation } from '../../recovery/incarnation.ts';
-import { smallJournal } from './open-storage.ts';
+import { oneOfMany } from './open-storage.ts';
 
 export const genesisFile = 'genesis.block';
 
@@ -42,7 +42,7 @@ export async function createChannelFolder(
     await createIncarnation(home);
     await createStore(home);
     if (journalOwner)
-      await createJournal({ folder: home.folder('journal'), ...journalOwner, ...smallJournal });
+      await createJournal({ folder: home.folder('journal'), ...journalOwner, ...oneOfMany });
     await makeDurable(building);
     await rename(building, folder);
   } finally {

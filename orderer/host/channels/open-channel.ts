@@ -74,6 +74,9 @@ const pruningIntervalMs = 1_000;
 /** A block of the administrators that begins a new epoch at the next start. */
 const restartFile = 'restart.block';
 
+/** Used by all channels of this thread. The rows are valid only until a stage returns. */
+let shared: Pick<Environment, 'rows' | 'bufferPool'> | undefined;
+
 /** Opens the channel that begins with `genesisBlock`. */
 export async function openChannel(
   settings: ChannelSettings,
@@ -87,6 +90,10 @@ export async function openChannel(
     host.onFatal(error);
   };
   const bulk = selectBulk(log);
+  shared ??= {
+    rows: allocateColumns(envelopesMax),
+    bufferPool: new BufferPool(settings.poolBytes),
+  };
   const metrics = new Metrics();
   const onJournalWrite = (ms: number) => metrics.onDuration?.('journalWrite', ms);
   const { store, journal, evidence, incarnation, mayBeSnapshot, journalReplay, journalState } =
@@ -114,8 +121,7 @@ export async function openChannel(
       },
       crypto: fastestCrypto,
       bulk,
-      rows: allocateColumns(envelopesMax),
-      bufferPool: new BufferPool(settings.poolBytes),
+      ...shared,
       store,
       journal,
       metrics,
@@ -149,7 +155,7 @@ export async function openChannel(
   );
   halt = () => {
     ticker.stop();
-    if (epochs.isRunning) epochs.channel.close();
+    epochs.halt();
   };
   onOpened(() => verifierPool?.close());
   onOpened(() => epochs.close());

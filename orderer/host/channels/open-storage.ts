@@ -23,6 +23,7 @@ import {
   readMachineStart,
 } from '../../recovery/incarnation.ts';
 import { JournalReplay } from '../../recovery/journal-replay.ts';
+import { repeatAligned } from '../../runtime/aligned-timers.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 
 /** `home` is the folder of the channel. */
@@ -30,10 +31,12 @@ export type StorageSettings = Pick<OrdererConfig, 'id' | 'home' | 'durability' |
   /** The file with block 0, for errors. */
   readonly genesis?: string;
   readonly segmentBytesMin?: number;
+  /** How often the channel checks that no other process has started in its folder. */
+  readonly folderCheckMs?: number;
 };
 
-/** For channels of which an orderer may have many: the start reads the journal of each. */
-export const smallJournal = { segmentBytesMin: 4 << 20 } as const;
+/** For channels of which an orderer may have many. Its start reads the journal of each. */
+export const oneOfMany = { segmentBytesMin: 4 << 20, folderCheckMs: 10_000 } as const;
 
 export type StorageHost = {
   readonly log: Log;
@@ -43,8 +46,6 @@ export type StorageHost = {
   readonly onOpened: (close: () => unknown) => void;
 };
 
-/** How often an orderer checks that no other process has started in its folder. */
-const folderCheckMs = 2_000;
 const copyCause =
   'the folder was copied, or restored from a copy, since the last start. If it is certainly the newest state, the setting copiedFolder=vote avoids this';
 
@@ -103,12 +104,12 @@ export async function openStorage(
   store.onDurable((height) => heightMark?.advance(height));
 
   // The ledger's lock prevents this, except on some network file systems.
-  const folderCheck = setInterval(async () => {
+  const stopFolderCheck = repeatAligned(settings.folderCheckMs ?? 2_000, async () => {
     const newest = await readIncarnation(home).catch(() => undefined);
     if (newest === undefined || newest <= incarnation) return;
     onFatal(new Error(`a newer process uses ${settings.home}: this one ends`));
-  }, folderCheckMs);
-  onOpened(() => clearInterval(folderCheck));
+  });
+  onOpened(stopFolderCheck);
 
   const evidence = await EvidenceFile.open(home, onFatal);
   onOpened(() => evidence.close());

@@ -23,7 +23,7 @@ import { transportOpener } from '../../transport/open-transport.ts';
 import { genesisFile } from '../channels/channel-folders.ts';
 import type { RunContext } from '../channels/channel-run.ts';
 import type { ChannelConnections } from '../channels/open-channel.ts';
-import { smallJournal } from '../channels/open-storage.ts';
+import { oneOfMany } from '../channels/open-storage.ts';
 import { openPeerCredentials, peerFetchOf } from './peer-fetch.ts';
 
 /** The settings at the start of the orderer, and as they are in its file now. */
@@ -74,7 +74,7 @@ export async function openRestChannel(
     }),
   };
   const opened = await open(
-    { ...atStart, ...(!isFirstChannel && smallJournal), genesis },
+    { ...atStart, ...(!isFirstChannel && oneOfMany), genesis },
     block,
     connections,
   );
