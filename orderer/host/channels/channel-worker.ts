@@ -1,5 +1,6 @@
 /** A thread that runs channels for the main thread (`channel-threads.ts`). */
 import { strict as assert } from 'node:assert';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort } from 'node:worker_threads';
 import type { Log, LogEntry } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
@@ -13,16 +14,34 @@ import {
   type ToThread,
 } from './thread-messages.ts';
 
+/**
+ * Only a few channels open at a time. Otherwise the handshakes of all would wait for each other until
+ * they time out, and each would hold its journal in memory meanwhile.
+ */
+const newestOpenings: Promise<unknown>[] = Array.from({ length: 4 }, () => Promise.resolve());
+/** The next channel waits no longer for one that migrates its ledger or copies a chain. */
+const openingWaitMsMax = 2_000;
+
 assert(parentPort !== null, 'started as a worker thread');
 parentPort.on('message', serve);
+
+function openInTurn<Result>(open: () => Promise<Result>): Promise<Result> {
+  const previous = newestOpenings.shift() as Promise<unknown>;
+  const opening = previous.then(open);
+  const timeout = previous.then(() => sleep(openingWaitMsMax));
+  newestOpenings.push(Promise.race([opening.catch(() => {}), timeout]));
+  return opening;
+}
 
 function serve({ kindUrl, name, folder, setup, hasDebugLog, port, sharedPorts }: RunRequest): void {
   const send = (message: ToMain, buffers?: ArrayBuffer[]) => port.postMessage(message, buffers);
   const write = (entry: LogEntry): void => send({ kind: 'log', entry });
   const debug: Log['debug'] = (message, details) => write({ level: 'debug', message, ...details });
   const log = Object.assign(write, { debug: hasDebugLog ? debug : undefined });
-  const kind: ChannelKind<unknown, unknown, ChannelCalls> = async (context) =>
-    (await import(kindUrl)).openKind(context);
+  const kind: ChannelKind<unknown, unknown, ChannelCalls> = (context) =>
+    openInTurn(async () =>
+      context.signal.aborted ? undefined : (await import(kindUrl)).openKind(context),
+    );
   let newestSetup = setup;
   let mirror: ChannelMirror | undefined;
   let calls: ChannelCalls = {};
