@@ -115,11 +115,12 @@ t.test('channels: after a crash, they catch up, and a damaged one fails alone', 
     notReady: [/genesis.block cannot be used/],
   });
   t.strictSame(readdirSync(folderOf(4)).sort(), ['blue', 'red']);
-  await until(4, 'main', ({ ready }) => ready);
-  t.match(await ask(4, '/readyz'), {
-    status: 200,
-    body: { checks: { channels: { observed: '2 of 3 ready', hint: /blue/ } } },
-  });
+  let readiness = await ask(4, '/readyz');
+  while (readiness.status !== 200 || readiness.body.checks.channels.observed !== '2 of 3 ready') {
+    await sleep(50);
+    readiness = await ask(4, '/readyz');
+  }
+  t.match(readiness.body.checks.channels, { status: 'pass', hint: /^not ready: blue;/ });
   t.match(await ask(4, '/channels/blue/readyz'), { status: 503 });
   t.match(await order(4, 'blue'), { status: 503 });
   t.match(await order(4, 'red'), { status: 200 });
