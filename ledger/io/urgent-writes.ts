@@ -5,6 +5,11 @@
  *
  * A native thread does the write, so that the wait can end before it: a disk that hangs delays the
  * event loop once, by `waitMsMax`. Slow disks and busy event loops write in libuv's pool.
+ *
+ * A single transaction takes a tenth less CPU and time; a request that arrives meanwhile waits for the
+ * write. A write on the main thread would save a fifth, but a disk that hangs would stop `/readyz` and
+ * the primary's proposals. Linux AIO would keep the sockets of a crashed process open 30 ms longer,
+ * which delays failover.
  */
 import { performance } from 'node:perf_hooks';
 import { getSystemErrorMap } from 'node:util';

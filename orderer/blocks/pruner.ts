@@ -4,6 +4,10 @@
  * - block 0, the config blocks, and the block before each (`ledger/verify/chain-start.ts`)
  * - the blocks from the stable checkpoint on, and the duplicate window before that checkpoint. An
  *   orderer needs them to continue after a start, and so does one that catches up from this one.
+ *
+ * The channel must allow pruning, although each orderer has its own limits. All orderers must find the
+ * same duplicates, so the window may not grow over blocks that some have deleted, and only a rule for
+ * configs can ensure that. Allowing it cannot be undone.
  */
 import { parseRawDataBlock, type RawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { FileError } from './stored-file.ts';
 
 /** The folders in which an orderer creates files long after its start. */
-const growingFolders = ['journal', 'ledger/blocks', 'ledger/index'];
+const growingFolders = ['journal', 'ledger/blocks', 'ledger/database', 'ledger/index'];
 
 /** Throws the error of the system now, that would otherwise end the orderer at its next segment. */
 export function checkFoldersWritable(home: string): void {

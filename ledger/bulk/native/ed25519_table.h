@@ -1,5 +1,8 @@
 // Multiples of a point of Ed25519's curve, −x² + y² = 1 + d·x²·y² (RFC 8032, section 5.1). With a
 // table for each of two points, a·P + b·Q takes 86 additions and no doubling.
+//
+// libsodium and OpenSSL have no interface for such tables, so the arithmetic is ours. It only verifies
+// and sees no secret, and the tests compare it with two libraries. A table takes 330 KB.
 #pragma once
 
 #include <optional>

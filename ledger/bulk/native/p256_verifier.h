@@ -1,4 +1,6 @@
-// Verifies ECDSA signatures on P-256 with tables of the public keys, many at a time.
+// Verifies ECDSA signatures on P-256 with tables of the public keys, many at a time. OpenSSL makes
+// the tables and computes with them; only the equation of ECDSA is ours. A table takes 35 ms and
+// 150 KB. OpenSSL has deprecated these functions: without them, `node:crypto` verifies all signatures.
 #pragma once
 
 #include "p256_table.h"
