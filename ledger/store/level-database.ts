@@ -52,6 +52,7 @@ export async function openLevelDatabase(
   isCleared: boolean,
 ): Promise<KeyValueDatabase> {
   if (isCleared) {
+    await folder.make();
     // If the whole disk fails, nothing is damaged.
     await checkDisk(folder);
     await destroy(folder.path).catch(rethrowFromOpen);
