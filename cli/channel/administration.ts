@@ -112,5 +112,5 @@ export function findConsenter<Entry extends { readonly id: number }>(
   const consenter = consenters.find((member) => member.id === id);
   if (consenter !== undefined) return consenter;
   const ids = consenters.map((member) => member.id).join(', ');
-  throw new Failure('usage', `Orderer ${id} is not in the channel. Orderers: ${ids}.`);
+  throw new Failure('usage', `Orderer ${id} is not in the channel. Its orderers: ${ids}.`);
 }

@@ -111,7 +111,7 @@ t.test('consenters: changes that would harm the channel are refused', async (t) 
   const { config, createOrderer } = await createChannel(t);
   const other = await createOrderer(5);
   t.throws(() => removeConsenter(config, 1), { message: /Fewer than 4/, exitCode: 7 });
-  t.throws(() => replaceConsenter(config, 9, other), { message: /Orderers: 1, 2, 3, 4/ });
+  t.throws(() => replaceConsenter(config, 9, other), { message: /orderers: 1, 2, 3, 4/ });
   t.throws(() => addConsenter(config, { ...other, port: 6050 }), {
     message: /Orderer 1 has the address 127\.0\.0\.1:6050 already/,
   });
