@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { fetchConfig } from '../../cli/channel/config-change.ts';
+import { useCredentials } from '../../cli/client/credentials.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { createOwnClients } from '../../cli/network/clients.ts';
 import {
@@ -51,6 +52,9 @@ t.test('channels add: creates a channel, and joins an orderer that was down', as
   // As in a network of an earlier version, the command line lacks the role administrator.
   rmSync(clientsFile(home));
   await createOwnClients(home);
+  // For the requests of this process.
+  process.env['VERBATIM_HOME'] = home;
+  useCredentials();
   await succeed(t, 'network up');
   t.match(await run('network channels add Trade'), { code: 2, stderr: /lowercase letters/ });
   const supervisor = supervise(openNetwork(home));
