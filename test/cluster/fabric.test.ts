@@ -7,15 +7,20 @@ import { signers } from '@hyperledger/fabric-gateway';
 import { common, orderer } from '@hyperledger/fabric-protos';
 import t, { type Test } from 'tap';
 import { fetchChannelConfig, loadAdministrator } from '../../cli/fabric/change-consenters.ts';
+import { createConfigBlock } from '../../cli/fabric/config-block.ts';
+import { readOrderer } from '../../cli/fabric/create-network.ts';
 import {
   administratorMspFolder,
   openFabricNetwork,
   operationsPort,
   ordererAddress,
+  ordererMspFolder,
   ordererTlsRoot,
 } from '../../cli/fabric/home.ts';
-import { portsOf } from '../../cli/fabric/orderers.ts';
+import { fetchFabricState, participationClient, portsOf } from '../../cli/fabric/orderers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { waitForState } from '../../cli/supervisor/orderer-state.ts';
+import { readMspFolder } from '../../fabric/settings/msp-folder.ts';
 import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { connect, Responses, signedEnvelope } from '../fabric/support/grpc-fixture.ts';
 import { verbatim } from '../support/command-line.ts';
@@ -69,6 +74,24 @@ async function orderTransaction(t: Test, home: string, from: number, to: number)
   t.ok(isDelivered, 'the block arrived');
 }
 
+/** Joins a second channel on all orderers, as an operator does with `osnadmin`. */
+async function joinSecondChannel(home: string): Promise<void> {
+  const network = openFabricNetwork(home);
+  const msp = readMspFolder(ordererMspFolder(home), 'OrdererMSP');
+  const block = createConfigBlock({
+    channel: 'second',
+    peers: '3',
+    ordererOrganisation: { name: 'OrdererOrg', mspId: 'OrdererMSP', msp },
+    consenters: network.orderers.map((id) => readOrderer(home, network, id)),
+    peerOrganisations: [],
+    timestampMs: Date.now(),
+    nonce: new Uint8Array(24),
+  });
+  for (const id of network.orderers) await participationClient(network, id).join(block);
+  for (const id of network.orderers)
+    await waitForState(id, () => fetchFabricState(network, id, 'second'));
+}
+
 t.test('fabric network: starts, continues after a crash, and changes its orderers', async (t) => {
   const home = join(await makeTempFolder(t), 'home');
   const basePort = await findFreeBasePort(5, undefined, portsOf);
@@ -88,12 +111,12 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
     return states.filter(({ state }) => state === 'ready').map(({ id }) => id);
   };
   /** The channel config, as orderer `id` delivers it. */
-  const fetchConfig = (id: number) => {
+  const fetchConfig = (id: number, channel = 'mychannel') => {
     const network = openFabricNetwork(home);
     return fetchChannelConfig({
       address: ordererAddress(network, id),
       tlsRoot: readFileSync(ordererTlsRoot(home)),
-      channel: 'mychannel',
+      channel,
       administrators: [loadAdministrator('OrdererMSP', administratorMspFolder(home))],
     });
   };
@@ -121,6 +144,7 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
   t.strictSame(await readyOrderers(), [2, 3, 4]);
   t.match(await run('network up'), /4 orderers are running/);
 
+  await joinSecondChannel(home);
   t.match(await run('orderer add'), /Orderer 5 was added/);
   t.strictSame(await readyOrderers(), [1, 2, 3, 4, 5]);
   const [before] = (await fetchConfig(5)).consenters;
@@ -135,5 +159,8 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
     [1, 3, 4, 5],
   );
   t.strictSame(await readyOrderers(), [1, 3, 4, 5]);
+  const identities = async (channel: string) =>
+    (await fetchConfig(1, channel)).consenters.map(({ identity }) => identity);
+  t.strictSame(await identities('second'), await identities('mychannel'), 'in both channels');
   t.match(await run('network access'), /^5 +clients/m, 'new orderers get the settings');
 });

@@ -78,6 +78,8 @@ t.test('channels add: creates a channel, and joins an orderer that was down', as
 });
 
 t.test('--channel: commands use that channel, and trust its block 0', async (t) => {
+  const [{ providers }] = JSON.parse(await succeed(t, 'status --channel trade --json'));
+  t.equal(Object.values(providers)[0], 'shm');
   const id = (await succeed(t, 'submit --channel trade', 'order')).slice(0, 64);
   const receipt = await succeed(t, `get receipt ${id} --channel trade`);
   t.match(await succeed(t, 'verify receipt --channel trade', receipt), 'block 1, index 0');
@@ -86,7 +88,7 @@ t.test('--channel: commands use that channel, and trust its block 0', async (t) 
   t.match(await succeed(t, 'network settings --channel trade window=128'), /^window +128$/m);
   t.notMatch(await succeed(t, 'network settings --channel main'), /^window +128$/m);
   const states = JSON.parse(await succeed(t, 'status --channel trade --json'));
-  t.match(states[0], { height: '3', providers: { 2: 'shm' } });
+  t.match(states[0], { height: '3' });
 });
 
 t.test('members: each change covers all channels', async (t) => {
