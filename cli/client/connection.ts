@@ -97,7 +97,8 @@ export function createClient(urls = networkUrls()): Client {
   const genesis = channelInUrls() === undefined ? findLocalGenesis() : undefined;
   return new Client({
     orderers: urls,
-    ...(selectedChannel !== undefined && { channel: selectedChannel }),
+    ...(selectedChannel !== undefined &&
+      selectedChannel !== channelInUrls() && { channel: selectedChannel }),
     firstRetryMs: 0,
     ...(genesis && { trust: { crypto: nodeCrypto, genesis } }),
   });
