@@ -133,9 +133,9 @@ export const fabricRights: readonly Mutant[] = [
   {
     id: 'M145',
     bug: "REST: accepts an expired certificate in a channel with Fabric's rules",
-    file: 'fabric/rest/client-rules',
+    file: 'fabric/channels/client-rules',
     was: 'hasExpired(current, headers.creator, options)',
     becomes: 'false',
-    tests: ['fabric/rest/client-rules'],
+    tests: ['fabric/channels/client-rules'],
   },
 ];
