@@ -17,7 +17,7 @@ import { submitConfigUpdate } from './channels/config-update.ts';
 import type { Credentials } from './channels/own-credentials.ts';
 import type { RegistrarOptions } from './channels/registrar.ts';
 import { GrpcServer } from './grpc/server.ts';
-import { addChannelMetrics, addDurations, addStorageTimes } from './operations/channel-metrics.ts';
+import { addChannelMetrics, addDurations } from './operations/channel-metrics.ts';
 import type { LogLevels } from './operations/log-levels.ts';
 import { addCollectionCount, addVersionMetric } from './operations/process-metrics.ts';
 import { createFabricOperations } from './operations/routes.ts';
@@ -146,7 +146,6 @@ async function open(
     clientTls: credentials.clientTls,
     log: logs('orderer.consensus'),
     logs,
-    onStored: addStorageTimes(metrics),
     onDurations: addDurations(metrics, (name) => serving?.find(name)),
   });
   closers.push(() => registrar.close());

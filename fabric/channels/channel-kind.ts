@@ -44,8 +44,6 @@ export type FabricSetup = {
 export type FabricEvent =
   /** The number of blocks that clients may read. */
   | { readonly kind: 'height'; readonly height: number }
-  /** Blocks are on disk, after as many seconds since their certificate. */
-  | { readonly kind: 'stored'; readonly seconds: readonly number[] }
   | { readonly kind: 'durations'; readonly name: DurationName; readonly seconds: readonly number[] }
   /** Another config is in force. */
   | {
@@ -178,8 +176,8 @@ function reportProgress({ epochs, store, metrics }: ApiDependencies, emit: Conte
   epochs.channel.deliver.subscribe(onCertified);
   onCertified(store.height);
   store.onDurable((height) => {
-    const seconds = storageTimes.onDurable(height, performance.now());
-    if (seconds.length > 0) emit({ kind: 'stored', seconds });
+    for (const seconds of storageTimes.onDurable(height, performance.now()))
+      durations.add('blockStorage', seconds);
   });
   return reportHeight;
 }

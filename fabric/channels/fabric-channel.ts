@@ -24,23 +24,24 @@ import { type Credentials, isListed } from './own-credentials.ts';
 import { PendingOrders } from './pending-orders.ts';
 import type { RestartAnswer, RestartStep } from './restart-steps.ts';
 
-export type FabricChannelOptions = Pick<
-  HostedChannelOptions<FabricEvent, FabricCalls>,
-  'name' | 'log' | 'run'
-> & {
-  /** The config with which this orderer joined; undefined if its file is damaged. */
-  readonly config: FabricConfig | undefined;
-  readonly credentials: readonly Credentials[];
-  /** Envelopes are refused when none could be ordered for this long. */
-  readonly standstillMs: number;
-  /** The log of another component. */
-  readonly logs: (component: string) => Log;
-  /** Relation, status, config or `hasLostLeader` have changed. */
-  readonly onChange: () => void;
-  /** Blocks are on disk, after as many seconds since their certificate. */
-  readonly onStored: (seconds: readonly number[]) => void;
-  readonly onDurations: (name: DurationName, seconds: readonly number[]) => void;
+/** The options that all channels of an orderer have in common. */
+export type CommonOptions = {
+  /** A channel refuses envelopes when it could order none for this long. Default: never. */
+  readonly standstillMs?: number;
+  readonly log: Log;
+  /** The logs of Fabric's components. Default: `log`. */
+  readonly logs?: (component: string) => Log;
+  readonly onDurations?: (channel: string, name: DurationName, seconds: readonly number[]) => void;
 };
+
+type FabricChannelOptions = CommonOptions &
+  Pick<HostedChannelOptions<FabricEvent, FabricCalls>, 'name' | 'run'> & {
+    /** The config with which this orderer joined; undefined if its file is damaged. */
+    readonly config: FabricConfig | undefined;
+    readonly credentials: readonly Credentials[];
+    /** Relation, status, config or `hasLostLeader` have changed. */
+    readonly onChange: () => void;
+  };
 
 export class FabricChannel implements Channel {
   readonly name: string;
@@ -56,11 +57,11 @@ export class FabricChannel implements Channel {
   readonly #orders = new PendingOrders(async (list) => this.#calls.order(list));
 
   constructor(options: FabricChannelOptions) {
-    const { name, log, run, config, credentials, onChange } = options;
+    const { name, log, logs = () => log, run, config, credentials, onChange } = options;
     this.name = name;
     this.#config = config;
     this.#options = options;
-    this.#clusterLog = new ClusterLog(this, options.logs);
+    this.#clusterLog = new ClusterLog(this, logs);
     this.consenters = new ClusterWatch(this.#clusterLog, onChange);
     this.relation = config && !isListed(config, credentials) ? 'follower' : 'consenter';
     this.hosted = new HostedChannel({
@@ -113,7 +114,8 @@ export class FabricChannel implements Channel {
     if (isConfig) orders.counts.configs++;
     else orders.counts.transactions++;
     if (this.status !== 'active') return orders.refuse(`channel ${this.name} is not running`);
-    if (this.hosted.health.blockedMs < this.#options.standstillMs) return orders.add(envelope);
+    if (this.hosted.health.blockedMs < (this.#options.standstillMs ?? Infinity))
+      return orders.add(envelope);
     return orders.refuse(
       `channel ${this.name} cannot order: /readyz at the operations port names the cause`,
     );
@@ -169,11 +171,8 @@ export class FabricChannel implements Channel {
         this.height = event.height;
         for (const listener of [...this.#listeners]) listener(event.height);
         break;
-      case 'stored':
-        this.#options.onStored(event.seconds);
-        break;
       case 'durations':
-        this.#options.onDurations(event.name, event.seconds);
+        this.#options.onDurations?.(this.name, event.name, event.seconds);
         break;
       case 'config':
         this.#setConfig(event.block, event.self > 0);

@@ -10,8 +10,6 @@ import type { LocalStatus } from '../../orderer/api-adapter/local-status.ts';
 import { deleteChannelFolder } from '../../orderer/host/channels/channel-folders.ts';
 import { ChannelRegistry } from '../../orderer/host/channels/channel-registry.ts';
 import { ChannelThreads } from '../../orderer/host/channels/channel-threads.ts';
-import type { Log } from '../../orderer/observability/log.ts';
-import type { DurationName } from '../../orderer/observability/metrics.ts';
 import { version as ownVersion } from '../../orderer/runtime/version.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import type { SharedPorts } from '../../orderer/transport/shared-port.ts';
@@ -24,31 +22,20 @@ import {
   readJoinBlock,
 } from './channel-folder.ts';
 import type { FabricSetup } from './channel-kind.ts';
-import { FabricChannel } from './fabric-channel.ts';
+import { type CommonOptions, FabricChannel } from './fabric-channel.ts';
 import { type Credentials, isListed } from './own-credentials.ts';
 
 export type RegistrarOptions = Credentials<LocalIdentity> &
+  CommonOptions &
   Partial<Pick<FabricSetup, 'honoursBatchTimeout' | 'hasExpirationChecks' | 'version'>> & {
     /** Holds a folder for each channel. */
     readonly folder: string;
     readonly settings: HostSettings;
     readonly ports: SharedPorts;
-    /** A channel refuses envelopes when it could order none for this long. Default: never. */
-    readonly standstillMs?: number;
-    readonly log: Log;
     /** True if the channels write lines of the level debug. */
     readonly hasDebugLog?: boolean;
     /** For `/v1/cluster`. */
     readonly localStatus?: () => LocalStatus;
-    /** The logs of Fabric's components. Default: `log`. */
-    readonly logs?: (component: string) => Log;
-    /** Blocks of a channel are on disk, after as many seconds since their certificate. */
-    readonly onStored?: (channel: string, seconds: readonly number[]) => void;
-    readonly onDurations?: (
-      channel: string,
-      name: DurationName,
-      seconds: readonly number[],
-    ) => void;
   };
 
 /** Opens the channels that were joined before. */
@@ -122,29 +109,17 @@ export class FabricRegistrar implements Registrar {
   }
 
   #createChannel(name: string, config: FabricConfig | undefined): FabricChannel {
-    const {
-      log,
-      logs = () => log,
-      ports,
-      hasDebugLog = false,
-      localStatus,
-      onStored,
-      onDurations,
-    } = this.#options;
+    const { log, ports, hasDebugLog = false, localStatus } = this.#options;
     const folder = join(this.#options.folder, name);
     const start = { name, folder, setup: () => this.#setup, log, hasDebugLog, localStatus };
     return new FabricChannel({
+      ...this.#options,
       name,
       run: (onEvent) =>
         this.#threads.run({ ...start, sharedPorts: ports.connectChannel() }, onEvent),
       config,
       credentials: this.#setup.credentials,
-      standstillMs: this.#options.standstillMs ?? Number.POSITIVE_INFINITY,
-      log,
-      logs,
       onChange: () => this.#registry.notify(),
-      onStored: (seconds) => onStored?.(name, seconds),
-      onDurations: (duration, seconds) => onDurations?.(name, duration, seconds),
     });
   }
 

@@ -8,22 +8,6 @@ import type { Channel, Registrar } from '../channels/channel.ts';
 const relations = { consenter: 1, follower: 2 } as const;
 const statuses = { inactive: 0, active: 1, onboarding: 2, failed: 3 } as const;
 
-/** Returns the function that records the times of new blocks. */
-export function addStorageTimes(
-  metrics: MetricRegistry,
-): (channel: string, seconds: readonly number[]) => void {
-  const times = metrics.histogram(
-    'ledger_blockstorage_commit_time',
-    'Seconds from the certificate of a block until it is on disk.',
-    ['channel'],
-    [0.005, 0.01, 0.015, 0.05, 0.1, 1, 10],
-  );
-  return (channel, seconds) => {
-    const series = times.with(channel);
-    for (const value of seconds) series.observe(value);
-  };
-}
-
 /** Returns the function that records durations. `find` returns a channel by its name. */
 export function addDurations(
   metrics: MetricRegistry,
@@ -34,6 +18,12 @@ export function addDurations(
       'blockcutter_block_fill_duration',
       'Seconds from the first transaction of a batch of this orderer until the batch is sealed.',
       ['channel'],
+    ),
+    blockStorage: metrics.histogram(
+      'ledger_blockstorage_commit_time',
+      'Seconds from the certificate of a block until it is on disk.',
+      ['channel'],
+      [0.005, 0.01, 0.015, 0.05, 0.1, 1, 10],
     ),
     journalWrite: metrics.histogram(
       'consensus_etcdraft_data_persist_duration',

@@ -25,9 +25,9 @@ class Counter {
 
 /**
  * `batchFill`: from the first envelope of an own batch until it is sealed. `journalWrite`: one durable
- * write of the journal.
+ * write of the journal. `blockStorage`: from the certificate of a block until it is on disk.
  */
-export type DurationName = 'batchFill' | 'journalWrite';
+export type DurationName = 'batchFill' | 'journalWrite' | 'blockStorage';
 export type OnDuration = (name: DurationName, ms: number) => void;
 
 export class Metrics {

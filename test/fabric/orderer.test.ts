@@ -139,7 +139,7 @@ t.test('orderer: serves clients, administrators and monitoring until it is close
   const chain = '/channels/mychannel/v1/chain';
   t.match(await askRest('GET', chain, { tls }), { status: 503, text: /is not running/ });
 
-  channels.opened[0]!.onStored('mychannel', [0.25, 0.5]);
+  channels.opened[0]!.onDurations('mychannel', 'blockStorage', [0.25, 0.5]);
   const askOperations = createHttpClient(addresses.operations.port);
   t.equal((await askOperations('GET', '/healthz')).status, 200);
   const metrics = (await askOperations('GET', '/metrics')).text;

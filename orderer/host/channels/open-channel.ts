@@ -11,12 +11,9 @@ import { nativeBulk } from '../../../ledger/bulk/native.ts';
 import { referenceBulk } from '../../../ledger/bulk/reference.ts';
 import type { Consenter } from '../../../ledger/config/membership.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
-import type { Store } from '../../../ledger/store/store.ts';
 import { makeEvidence } from '../../../ledger/verify/evidence.ts';
 import { Pruner, type Retention } from '../../blocks/pruner.ts';
-import type { EvidenceFile } from '../../evidence/evidence-file.ts';
 import { readStoredFile } from '../../files/stored-file.ts';
-import type { Journal } from '../../journal/journal.ts';
 import type { Log } from '../../observability/log.ts';
 import { Metrics } from '../../observability/metrics.ts';
 import { type Environment, EpochManager } from '../../reconfiguration/epoch-manager.ts';
@@ -55,15 +52,7 @@ export type ChannelHost = ChannelConnections & {
   readonly onOpened: (close: () => unknown) => void;
 };
 
-export type OpenChannel = {
-  readonly epochs: EpochManager;
-  readonly store: Store;
-  readonly journal: Journal;
-  readonly metrics: Metrics;
-  readonly evidence: EvidenceFile;
-  /** Number of the run that uses the folder. */
-  readonly incarnation: number;
-};
+export type OpenChannel = Awaited<ReturnType<typeof openChannel>>;
 
 /** Maximum number of envelopes in a client's list or a batch. */
 const envelopesMax = 10_000;
@@ -82,7 +71,7 @@ export async function openChannel(
   settings: ChannelSettings,
   genesisBlock: Uint8Array,
   host: ChannelHost,
-): Promise<OpenChannel> {
+) {
   const { log, onOpened, onTurnEnd } = host;
   let halt: (() => void) | undefined;
   const onFatal = (error: Error): void => {

@@ -109,8 +109,10 @@ export class FabricOrderers {
       folder: join(this.home, `ledger-${id}`),
       identity: this.identity(id),
       log: (entry) => this.lines.push(entry),
-      onStored: (_, seconds) =>
-        this.storageTimes.set(id, [...(this.storageTimes.get(id) ?? []), ...seconds]),
+      onDurations: (_, name, seconds) => {
+        if (name === 'blockStorage')
+          this.storageTimes.set(id, [...(this.storageTimes.get(id) ?? []), ...seconds]);
+      },
       ...options,
     });
     // An orderer that misses the last block of an epoch gets it from Deliver only.
