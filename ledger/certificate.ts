@@ -27,7 +27,7 @@ import type { BlockNumber, BlockSignature } from './types.ts';
 export type ConsenterMetadata = { readonly sequence: number; readonly timeMs: number };
 const consenterMetadataVersion = 1;
 
-/** Encodes { 1 version, 2 sequence, 3 time_ms }, which is opaque to Fabric peers. */
+/** Encodes the metadata, which is opaque to Fabric peers. */
 export function consenterMetadata({ sequence, timeMs }: ConsenterMetadata): Uint8Array {
   return concat([
     uintField(proto.ConsenterMetadata.version, consenterMetadataVersion),

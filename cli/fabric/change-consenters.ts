@@ -3,7 +3,7 @@ import { type LocalIdentity, loadLocalMsp } from '../../fabric/settings/local-ms
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { proposeUpdate } from '../../ledger/fabric/update.ts';
-import type { Consenter } from '../../ledger/fabric/values.ts';
+import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { findConsenter } from '../channel/administration.ts';
 import { formatAddress } from '../machine/addresses.ts';
 import { orderersMin } from '../machine/orderer-ids.ts';
@@ -81,7 +81,7 @@ export function signChange(
 /** Adds a consenter. One with the same address is an error. */
 export function addConsenter(
   config: FabricConfig,
-  consenter: Omit<Consenter, 'id'> & { readonly id?: number },
+  consenter: Omit<FabricConsenter, 'id'> & { readonly id?: number },
 ): ConsenterChange {
   const { host, port } = consenter;
   const present = config.consenters.find((each) => each.host === host && each.port === port);
@@ -123,7 +123,7 @@ export function removeConsenter(config: FabricConfig, id: number): ConsenterChan
 export function replaceConsenter(
   config: FabricConfig,
   id: number,
-  consenter: Omit<Consenter, 'id'>,
+  consenter: Omit<FabricConsenter, 'id'>,
 ): ConsenterChange {
   const replaced = findConsenter(config, id);
   const { host, port } = consenter;
@@ -141,13 +141,16 @@ export function replaceConsenter(
 }
 
 /** `present`: an entry of the config. In some Raft channels it has TLS certificates only. */
-function hasSameCertificates(present: Consenter, consenter: Omit<Consenter, 'id'>): boolean {
+function hasSameCertificates(
+  present: FabricConsenter,
+  consenter: Omit<FabricConsenter, 'id'>,
+): boolean {
   const isEqual = (key: 'identity' | 'serverTlsCertificate') =>
     present[key].trim() === consenter[key].trim();
   return isEqual('serverTlsCertificate') && (present.mspId === '' || isEqual('identity'));
 }
 
-type Place = Pick<Consenter, 'host' | 'port' | 'mspId'>;
+type Place = Pick<FabricConsenter, 'host' | 'port' | 'mspId'>;
 
 /** The endpoints without the address of one orderer, and with that of another. */
 function changeEndpoints(

@@ -18,10 +18,11 @@ import {
   type ConfigPolicy,
   type ConfigValue,
   emptyGroup,
-  encodeGroup,
+  encodeConfigUpdate,
   parseConfig,
+  stub,
 } from '../../ledger/fabric/config-tree.ts';
-import type { Consenter } from '../../ledger/fabric/values.ts';
+import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import {
   bytesField,
   concat,
@@ -39,7 +40,7 @@ import { encodeConsenter, encodeItems, encodeRaftConsenter } from './consenters.
 
 export type ConsenterChange = {
   /** Those that stay are the objects of the config in force. */
-  readonly consenters: readonly Consenter[];
+  readonly consenters: readonly FabricConsenter[];
   /** The addresses for clients and peers, of each organisation with orderers. */
   readonly endpoints: FabricConfig['ordererEndpoints'];
 };
@@ -61,23 +62,12 @@ export function createConsenterUpdate(
   const readOrganisations = [...organisations.keys()].map(
     (name) => [name, stub(orderer.groups.get(name))] as const,
   );
-  const read = { ...stub(orderer), groups: new Map(readOrganisations) };
-  const written = { ...stub(orderer), groups: organisations, values, policies };
-  const [readSet = empty, writeSet = empty] = [read, written].map((orderer) =>
-    encodeGroup({ ...stub(channel), groups: new Map([['Orderer', orderer]]) }),
-  );
-  return concat([
-    textField(proto.ConfigUpdate.channelId, config.channel),
-    messageField(proto.ConfigUpdate.readSet, readSet),
-    messageField(proto.ConfigUpdate.writeSet, writeSet),
-  ]);
+  const read = stub(orderer, { groups: new Map(readOrganisations) });
+  const written = stub(orderer, { groups: organisations, values, policies });
+  const inChannel = (group: ConfigGroup) =>
+    stub(channel, { groups: new Map([['Orderer', group]]) });
+  return encodeConfigUpdate(config.channel, inChannel(read), inChannel(written));
 }
-
-/** A group without its members, which an update then leaves as they are. */
-const stub = (group: ConfigGroup = emptyGroup): ConfigGroup => ({
-  ...emptyGroup,
-  version: group.version,
-});
 
 /** The values that differ, with their next versions. */
 function changedValues(
@@ -116,7 +106,7 @@ function blockValidation(
 function consentersValue(
   config: FabricConfig,
   orderer: ConfigGroup,
-  consenters: readonly Consenter[],
+  consenters: readonly FabricConsenter[],
 ): Record<string, Uint8Array> {
   const { type, metadata } = config.consensus;
   const isRaft = type === 'etcdraft';
@@ -154,7 +144,7 @@ function changedOrganisations(
       addresses.endpoints.map((address) => textField(proto.OrdererAddresses.addresses, address)),
     );
     const values = changedValues(group, { Endpoints: value });
-    return values.size === 0 ? [] : [[name, { ...stub(group), values }] as const];
+    return values.size === 0 ? [] : [[name, stub(group, { values })] as const];
   });
   return new Map(changed);
 }

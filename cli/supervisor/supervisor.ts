@@ -53,7 +53,7 @@ export type SupervisedNetwork = {
 };
 
 export type LaunchOptions = Partial<
-  Pick<LaunchedProgram, 'detached' | 'environment' | 'moreNodeOptions'>
+  Pick<LaunchedProgram, 'detached' | 'environment' | 'executable' | 'moreNodeOptions'>
 > & {
   /** Replaces the JavaScript file of an orderer, for tests and benchmarks. */
   readonly program?: string;

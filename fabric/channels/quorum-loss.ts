@@ -12,14 +12,14 @@ import {
 } from '../../ledger/fabric/availability.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { hasConsenterIdentities } from '../../ledger/fabric/raft.ts';
-import type { Consenter } from '../../ledger/fabric/values.ts';
+import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { LocalIdentity } from '../settings/local-msp.ts';
 import { type Channel, isRaft } from './channel.ts';
 
 const connectTimeoutMs = 2_000;
 
-export type IsListening = (consenter: Pick<Consenter, 'host' | 'port'>) => Promise<boolean>;
+export type IsListening = (consenter: Pick<FabricConsenter, 'host' | 'port'>) => Promise<boolean>;
 
 /** Undefined if a quorum of the next consenters runs. */
 export async function findQuorumLoss(
@@ -79,7 +79,10 @@ export function findIdentityMismatch(
   return `the identity of consenter ${host}:${port} is not the certificate in its signcerts`;
 }
 
-function acceptsConnections({ host, port }: Pick<Consenter, 'host' | 'port'>): Promise<boolean> {
+function acceptsConnections({
+  host,
+  port,
+}: Pick<FabricConsenter, 'host' | 'port'>): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, signal: AbortSignal.timeout(connectTimeoutMs) });
     socket.on('error', () => resolve(false));

@@ -9,8 +9,6 @@ import type { BlockDataReader } from '../crypto/crypto.ts';
 import type { EnvelopeRule } from '../envelope-rule.ts';
 import { validationCodes } from '../envelope-rule.ts';
 
-export type { EnvelopeRule };
-
 /**
  * The results of a scan, reused for many scans. Row i describes envelope i. Offsets count from the
  * beginning of the scanned bytes. The row of an invalid envelope has only code, offset and length;

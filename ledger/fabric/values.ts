@@ -99,8 +99,6 @@ function readConsensusType(value: Uint8Array) {
   };
 }
 
-export type Consenter = FabricConsenter;
-
 export type FabricConsenter = {
   readonly id: number;
   readonly host: string;

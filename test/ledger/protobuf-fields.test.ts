@@ -1,3 +1,5 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import protos from '@hyperledger/fabric-protos';
 import t from 'tap';
 import { proto } from '../../ledger/protobuf-fields.ts';
@@ -31,5 +33,25 @@ t.test('protobuf fields: names and numbers are those of @hyperledger/fabric-prot
     if (notFabric.test(message)) continue;
     const expected = Object.keys(fields).map((field) => [field, generatedNumber(message, field)]);
     t.strictSame(fields, Object.fromEntries(expected), message);
+  }
+});
+
+t.test('protobuf fields: no source file names a field by a bare number', async (t) => {
+  const bareNumbers = [
+    /\b((uint|bytes|text|message)Field|fieldParts)\(\s*\d/,
+    /\b(get(Bytes|RepeatedBytes|Message|Uint)|descend)\((?:[^()]|\([^()]*\))*,\s*\d+,?\s*\)/,
+    /\.(uint|uint32|int32|bytes|message|items|texts?|repeated)\(\d/,
+    /\b(reader|response|fields)\.number [!=]== [1-9]/i,
+  ];
+  const root = join(import.meta.dirname, '../../..');
+  for (const folder of ['api', 'bench', 'cli', 'coordination', 'fabric', 'ledger', 'orderer']) {
+    const files = readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' });
+    const found = files
+      .filter((file) => file.endsWith('.ts'))
+      .filter((file) => {
+        const source = readFileSync(join(root, folder, file), 'utf8');
+        return bareNumbers.some((pattern) => pattern.test(source));
+      });
+    t.strictSame(found, [], folder);
   }
 });
