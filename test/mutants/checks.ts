@@ -56,6 +56,7 @@ function relatedTests(file: string): Check[] {
 }
 
 function addonTests(file: string): string[] {
+  if (file.endsWith('region-table.h')) return ['rdma-binding/tcp', 'rdma-binding/provider-tcp'];
   const [, provider] = /providers\/(\w+)\//.exec(file) ?? [];
   if (provider !== undefined)
     return [`rdma-binding/${provider}`, `rdma-binding/provider-${provider}`];

@@ -25,7 +25,7 @@ export type OmittedMutant = {
   readonly why: string;
 };
 
-export const isNative = ({ file }: Mutant): boolean => file.endsWith('.cc');
+export const isNative = ({ file }: Mutant): boolean => /\.(cc|h)$/.test(file);
 
 function pathOf(home: string, mutant: Mutant): string {
   return join(home, isNative(mutant) ? mutant.file : `out/${mutant.file}.js`);

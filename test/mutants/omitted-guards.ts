@@ -2,36 +2,37 @@
 import type { Mutant } from './mutant.ts';
 
 const providers = 'rdma-binding/native/providers';
+const regionTable = 'rdma-binding/native/rdma/region-table.h';
 const memory = 'rdma-binding/native/memory';
 
 export const omittedGuards: readonly Mutant[] = [
   {
     id: 'M93',
     bug: 'tcp: accepts any key for a region',
-    file: `${providers}/tcp/endpoint.cc`,
-    was: 'token.key != frame.key || token.rights != rights',
+    file: regionTable,
+    was: 'token.key != key || token.rights != rights',
     becomes: 'token.rights != rights',
   },
   {
     id: 'M94',
     bug: 'tcp: ignores whether a region may be read or written',
-    file: `${providers}/tcp/endpoint.cc`,
-    was: 'token.key != frame.key || token.rights != rights',
-    becomes: 'token.key != frame.key',
+    file: regionTable,
+    was: 'token.key != key || token.rights != rights',
+    becomes: 'token.key != key',
   },
   {
     id: 'M95',
     bug: 'tcp: does not check the bounds of a region',
-    file: `${providers}/tcp/endpoint.cc`,
-    was: 'return isInside(token, frame.offset, bytes) ? &localRegions_[i] : nullptr;',
-    becomes: 'return &localRegions_[i];',
+    file: regionTable,
+    was: 'return isInside ? &entry : nullptr;',
+    becomes: 'return isInside ? &entry : &entry;',
   },
   {
     id: 'M96',
     bug: 'tcp: permits access after it was revoked',
     file: `${providers}/tcp/endpoint.cc`,
-    was: ' && !isFenced_',
-    becomes: '',
+    was: 'return isFenced_ ? nullptr : ',
+    becomes: 'return ',
   },
   {
     id: 'M97',

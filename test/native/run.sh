@@ -74,7 +74,7 @@ try 'allocations: none for a register or record' no_allocation
 try 'descriptor leaks: descriptors sent by a peer are closed' descriptor_leaks
 try 'missing functions: a Node without those of OpenSSL' missing_openssl
 try 'fuzzing: memory that a peer can write' fuzz fuzz-link -DALL_TAGS_PASS test/native/{fuzz-link,fake-openssl}.cc $native/memory/*.cc
-try 'fuzzing: frames over TCP' fuzz fuzz-tcp test/native/{fuzz-tcp,fake-openssl}.cc $native/rdma/{mirror,token}.cc $native/providers/tcp/{framed-socket,cipher,endpoint}.cc
+try 'fuzzing: frames over TCP' fuzz fuzz-tcp test/native/{fuzz-tcp,fake-openssl}.cc $native/rdma/mirror.cc $native/providers/tcp/{framed-socket,cipher,endpoint}.cc
 try 'fuzzing: handshake messages' fuzz_javascript fuzz-handshake
 try 'suites of both addons under AddressSanitizer and UndefinedBehaviorSanitizer' sanitized_suites
 echo "$passed passed, $failed failed"

@@ -4,8 +4,6 @@
 
 #include <cstring>
 
-#include "../../rdma/token.h"
-
 namespace rdma::shm {
 
 namespace {
@@ -41,7 +39,8 @@ Arrival ShmEndpoint::receive(std::span<std::byte> into) noexcept {
   header.msg_iovlen = 2;
   // The kernel drops descriptors for which there is no room: all from a peer that has not
   // authenticated, and any second one, for which the alignment of `control` would leave room.
-  if (localCount_ > 0) {
+  const bool isAuthenticated = !localRegions_.isEmpty();
+  if (isAuthenticated) {
     header.msg_control = control;
     header.msg_controllen = CMSG_LEN(sizeof(int));
   }
@@ -50,7 +49,7 @@ Arrival ShmEndpoint::receive(std::span<std::byte> into) noexcept {
   if (count <= 0) return {Arrival::disconnected};
 
   Descriptor descriptor;
-  if (const cmsghdr* rights = localCount_ > 0 ? CMSG_FIRSTHDR(&header) : nullptr;
+  if (const cmsghdr* rights = isAuthenticated ? CMSG_FIRSTHDR(&header) : nullptr;
       rights != nullptr && rights->cmsg_type == SCM_RIGHTS) {
     int value;
     std::memcpy(&value, CMSG_DATA(rights), sizeof value);
@@ -67,16 +66,13 @@ Arrival ShmEndpoint::receive(std::span<std::byte> into) noexcept {
 Arrival ShmEndpoint::attachRegion(const std::byte* packet, size_t bytes,
                                   Descriptor descriptor) noexcept {
   RegionToken token;
-  if (!descriptor || bytes != sizeof token || remoteCount_ == regionsMax) {
-    return {Arrival::violation};
-  }
+  if (!descriptor || bytes != sizeof token) return {Arrival::violation};
   std::memcpy(&token, packet, sizeof token);
-  const bool isKnown = token.rights == Rights::write || token.rights == Rights::read;
-  if (!isKnown || token.bytes == 0 || token.bytes > regionBytesMax) return {Arrival::violation};
+  if (!remoteRegions_.admits(token)) return {Arrival::violation};
   Result<Segment> segment = Segment::adopt(
       std::move(descriptor), token.bytes + marksHeaderBytes(token.rights), token.rights);
   if (!segment) return {Arrival::violation};
-  remoteRegions_[remoteCount_++] = {token, std::move(*segment)};
+  remoteRegions_.add(token).segment = std::move(*segment);
   return {Arrival::nothing};
 }
 
@@ -93,10 +89,7 @@ Code ShmEndpoint::send(std::span<const std::byte> message) noexcept {
 }
 
 Result<Region> ShmEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
-  if (bytes == 0 || bytes > regionBytesMax || localCount_ == regionsMax) {
-    return Failure{Code::badArgument, "invalid region size, or too many regions"};
-  }
-  Result<RegionToken> made = makeToken(bytes, rights);
+  Result<RegionToken> made = localRegions_.makeToken(bytes, rights);
   if (!made) return made.failure();
   RegionToken& token = *made;
   Result<Segment> segment = Segment::create(bytes + marksHeaderBytes(rights), rights);
@@ -120,23 +113,18 @@ Result<Region> ShmEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
     return Failure{codeOfErrno(), "cannot send the region to the peer"};
   }
   std::byte* memory = segment->memory() + marksHeaderBytes(rights);
-  localRegions_[localCount_++] = {token, std::move(*segment)};
+  localRegions_.add(token).segment = std::move(*segment);
   return Region{token, memory};
 }
 
 void ShmEndpoint::fence() noexcept {
-  for (SharedRegion& shared : localRegions_) shared.segment.detach();
+  for (SharedRegion& shared : localRegions_.all()) shared.segment.detach();
 }
 
 std::byte* ShmEndpoint::locate(uint64_t key, Rights rights, uint64_t offset,
                                size_t bytes) noexcept {
-  for (size_t i = 0; i < remoteCount_; ++i) {
-    const RegionToken& token = remoteRegions_[i].token;
-    if (token.key != key || token.rights != rights) continue;
-    if (bytes > token.bytes || offset > token.bytes - bytes) return nullptr;
-    return remoteRegions_[i].segment.memory() + marksHeaderBytes(rights) + offset;
-  }
-  return nullptr;
+  const SharedRegion* region = remoteRegions_.find(key, rights, offset, bytes);
+  return region == nullptr ? nullptr : region->segment.memory() + marksHeaderBytes(rights) + offset;
 }
 
 Code ShmEndpoint::write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept {
@@ -172,10 +160,10 @@ uint64_t ShmEndpoint::readMark(const Region& region, unsigned mark) const noexce
 // mark. Whatever the timing, one of the two sees the store of the other (Dekker's algorithm), so no
 // wake-up is lost.
 void ShmEndpoint::setSleeping(bool asleep) noexcept {
-  for (size_t i = 0; i < remoteCount_; ++i) {
-    if (remoteRegions_[i].token.rights != Rights::write) continue;
+  for (const auto& [token, segment] : remoteRegions_.all()) {
+    if (token.rights != Rights::write) continue;
     if (asleep != (sleeps_ % 2 == 1)) ++sleeps_;
-    std::byte* region = remoteRegions_[i].segment.memory() + marksBytes;
+    std::byte* region = segment.memory() + marksBytes;
     __atomic_store_n(markAt(region, sleepMark), sleeps_, __ATOMIC_RELEASE);
     break;
   }
@@ -185,8 +173,8 @@ void ShmEndpoint::setSleeping(bool asleep) noexcept {
 bool ShmEndpoint::wake() noexcept {
   __atomic_thread_fence(__ATOMIC_SEQ_CST);
   const Segment* segment = nullptr;
-  for (size_t i = 0; i < localCount_ && segment == nullptr; ++i) {
-    if (localRegions_[i].token.rights == Rights::write) segment = &localRegions_[i].segment;
+  for (const SharedRegion& region : localRegions_.all()) {
+    if (segment == nullptr && region.token.rights == Rights::write) segment = &region.segment;
   }
   if (segment == nullptr) return true;
   const uint64_t sleep =

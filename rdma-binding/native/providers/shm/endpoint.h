@@ -2,9 +2,9 @@
 // messages, the descriptors of memory, and wake-ups; all other data is written and read in place.
 #pragma once
 
-#include <array>
 #include <vector>
 
+#include "../../rdma/region-table.h"
 #include "segment.h"
 
 namespace rdma::shm {
@@ -40,10 +40,8 @@ class ShmEndpoint final : public Endpoint {
   std::byte* locate(uint64_t key, Rights rights, uint64_t offset, size_t bytes) noexcept;
 
   Descriptor socket_;
-  std::array<SharedRegion, regionsMax> localRegions_;
-  std::array<SharedRegion, regionsMax> remoteRegions_;
-  size_t localCount_ = 0;
-  size_t remoteCount_ = 0;
+  RegionTable<SharedRegion> localRegions_;
+  RegionTable<SharedRegion> remoteRegions_;
   std::vector<std::byte> readBuffer_;
   uint64_t sleeps_ = 0;          // odd while this side sleeps; published in the peer's memory
   uint64_t wakeUps_ = 0;         // received; a correct peer sends one per sleep at most

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cstring>
 
-#include "../../rdma/token.h"
-
 namespace rdma::tcp {
 
 namespace {
@@ -13,10 +11,6 @@ namespace {
 constexpr size_t pendingMessagesMax = 16;
 /** After this many sends in a turn it is the turn of other connections. */
 constexpr int sendsPerFlush = 8;
-
-bool isInside(const RegionToken& token, uint64_t offset, uint64_t bytes) noexcept {
-  return bytes <= token.bytes && offset <= token.bytes - bytes;
-}
 
 Bytes bytesOf(const Marks& marks) noexcept { return std::as_bytes(std::span(marks)); }
 
@@ -97,23 +91,15 @@ bool TcpEndpoint::handleFrame(const Frame& frame, Bytes body) noexcept {
 
 TcpEndpoint::LocalRegion* TcpEndpoint::findLocalRegion(const Frame& frame, Rights rights,
                                                        uint64_t bytes) noexcept {
-  for (size_t i = 0; i < localCount_ && !isFenced_; ++i) {
-    const RegionToken& token = localRegions_[i].token;
-    if (token.key != frame.key || token.rights != rights) continue;
-    return isInside(token, frame.offset, bytes) ? &localRegions_[i] : nullptr;
-  }
-  return nullptr;
+  return isFenced_ ? nullptr : localRegions_.find(frame.key, rights, frame.offset, bytes);
 }
 
 bool TcpEndpoint::addRemoteRegion(const Frame& frame, Rights rights) noexcept {
-  const bool isValid = frame.amount > 0 && frame.amount <= regionBytesMax;
+  const RegionToken token{frame.key, frame.amount, rights};
   // Before the first local grant the peer is not authenticated.
-  if (!isValid || localCount_ == 0 || remoteCount_ == regionsMax) return false;
-  RemoteRegion& next = remoteRegions_[remoteCount_];
-  if (rights == Rights::write && !next.mirror.open(frame.amount)) return false;
-  next.token = {frame.key, frame.amount, rights};
-  ++remoteCount_;
-  return true;
+  if (localRegions_.isEmpty() || !remoteRegions_.admits(token)) return false;
+  RemoteRegion& region = remoteRegions_.add(token);
+  return rights == Rights::read || region.mirror.open(token.bytes);
 }
 
 bool TcpEndpoint::appendReadData(Bytes part) noexcept {
@@ -126,41 +112,30 @@ bool TcpEndpoint::appendReadData(Bytes part) noexcept {
 // ── local regions ──
 
 Result<Region> TcpEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
-  if (bytes == 0 || bytes > regionBytesMax || localCount_ == regionsMax) {
-    return Failure{Code::badArgument, "invalid region size, or too many regions"};
-  }
-  Result<RegionToken> made = makeToken(bytes, rights);
+  Result<RegionToken> made = localRegions_.makeToken(bytes, rights);
   if (!made) return made.failure();
   const RegionToken& token = *made;
   Pages memory(bytes);
   if (!memory) return Failure{Code::system, "out of memory for a region"};
-  localRegions_[localCount_] = {token, std::move(memory)};
-  return Region{token, localRegions_[localCount_++].memory.get()};
+  LocalRegion& region = localRegions_.add(token);
+  region.memory = std::move(memory);
+  return Region{token, region.memory.get()};
 }
 
 void TcpEndpoint::fence() noexcept {
   isFenced_ = true;
   peerRead_ = {};
-  for (LocalRegion& region : localRegions_) region.marks = {};
+  for (LocalRegion& region : localRegions_.all()) region.marks = {};
 }
 
 uint64_t TcpEndpoint::readMark(const Region& region, unsigned mark) const noexcept {
-  for (size_t i = 0; i < localCount_; ++i) {
-    if (localRegions_[i].memory.get() == region.memory && mark < marksMax)
-      return localRegions_[i].marks[mark];
+  for (const LocalRegion& local : localRegions_.all()) {
+    if (local.memory.get() == region.memory && mark < marksMax) return local.marks[mark];
   }
   return 0;
 }
 
 // ── remote regions ──
-
-TcpEndpoint::RemoteRegion* TcpEndpoint::findRemoteRegion(uint64_t key, Rights rights) noexcept {
-  for (size_t i = 0; i < remoteCount_; ++i) {
-    const RegionToken& token = remoteRegions_[i].token;
-    if (token.key == key && token.rights == rights) return &remoteRegions_[i];
-  }
-  return nullptr;
-}
 
 Code TcpEndpoint::send(std::span<const std::byte> message) noexcept {
   if (message.empty()) return Code::badArgument;
@@ -175,13 +150,13 @@ Code TcpEndpoint::send(std::span<const std::byte> message) noexcept {
 
 Code TcpEndpoint::write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept {
   if (bytes.empty()) return Code::badArgument;
-  RemoteRegion* region = findRemoteRegion(key, Rights::write);
+  RemoteRegion* region = remoteRegions_.find(key, Rights::write);
   return region != nullptr && region->mirror.write(offset, bytes) ? Code::ok : Code::accessDenied;
 }
 
 Code TcpEndpoint::publish(uint64_t key, unsigned mark, uint64_t value) noexcept {
   if (mark >= marksMax) return Code::badArgument;
-  RemoteRegion* region = findRemoteRegion(key, Rights::write);
+  RemoteRegion* region = remoteRegions_.find(key, Rights::write);
   if (region == nullptr) return Code::accessDenied;
   region->mirror.publish(mark, value);
   return Code::ok;
@@ -189,8 +164,7 @@ Code TcpEndpoint::publish(uint64_t key, unsigned mark, uint64_t value) noexcept 
 
 Code TcpEndpoint::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
   if (bytes == 0 || bytes > readBytesMax) return Code::badArgument;
-  const RemoteRegion* region = findRemoteRegion(key, Rights::read);
-  if (region == nullptr || !isInside(region->token, offset, bytes)) return Code::accessDenied;
+  if (remoteRegions_.find(key, Rights::read, offset, bytes) == nullptr) return Code::accessDenied;
   // The peer treats a second read at the same time as a violation.
   if (readBytes_ < readBuffer_.size()) return Code::noSlot;
   pendingRead_ = {Frame::read, 0, key, offset, bytes};
@@ -221,8 +195,8 @@ void TcpEndpoint::flush() noexcept {
  */
 bool TcpEndpoint::fillSocket() noexcept {
   while (socket_.availableBytes() > 0) {
-    if (announced_ < localCount_) {
-      const RegionToken& token = localRegions_[announced_++].token;
+    if (announced_ < localRegions_.all().size()) {
+      const RegionToken& token = localRegions_.all()[announced_++].token;
       const bool isWritable = token.rights == Rights::write;
       socket_.add({isWritable ? Frame::grantWrite : Frame::grantRead, 0, token.key, 0, token.bytes},
                   {});
@@ -259,8 +233,7 @@ bool TcpEndpoint::fillReadResponse() noexcept {
 }
 
 bool TcpEndpoint::fillFromMirrors() noexcept {
-  for (size_t i = 0; i < remoteCount_; ++i) {
-    auto& [token, mirror] = remoteRegions_[i];
+  for (auto& [token, mirror] : remoteRegions_.all()) {
     const Mirror::Piece piece = mirror.next(socket_.availableBytes());
     if (piece.kind == Mirror::Piece::nothing) continue;
     if (piece.kind == Mirror::Piece::marks) {

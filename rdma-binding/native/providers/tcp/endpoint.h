@@ -3,10 +3,10 @@
 // socket accepts them.
 #pragma once
 
-#include <array>
 #include <deque>
 
 #include "../../rdma/mirror.h"
+#include "../../rdma/region-table.h"
 #include "framed-socket.h"
 
 namespace rdma::tcp {
@@ -56,7 +56,6 @@ class TcpEndpoint final : public Endpoint {
   };
 
   LocalRegion* findLocalRegion(const Frame& frame, Rights rights, uint64_t bytes) noexcept;
-  RemoteRegion* findRemoteRegion(uint64_t key, Rights rights) noexcept;
   /** Carries out a frame. Returns false if the peer may not send it. */
   bool handleFrame(const Frame& frame, Bytes body) noexcept;
   bool addRemoteRegion(const Frame& frame, Rights rights) noexcept;
@@ -69,11 +68,9 @@ class TcpEndpoint final : public Endpoint {
   FramedSocket socket_;
   bool isWritable_;  // false after the socket was full, until it may have room again
   std::deque<std::vector<std::byte>> pendingMessages_;
-  std::array<LocalRegion, regionsMax> localRegions_;
-  std::array<RemoteRegion, regionsMax> remoteRegions_;
-  size_t localCount_ = 0;
+  RegionTable<LocalRegion> localRegions_;
+  RegionTable<RemoteRegion> remoteRegions_;
   size_t announced_ = 0;  // local regions that were announced to the peer
-  size_t remoteCount_ = 0;
   bool isFenced_ = false;
   PeerRead peerRead_;
   bool isReadersTurn_ = false;

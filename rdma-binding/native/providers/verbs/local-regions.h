@@ -1,6 +1,7 @@
 // Local memory that one peer may access through the NIC.
 #pragma once
 
+#include "../../rdma/region-table.h"
 #include "frames.h"
 #include "registered-memory.h"
 
@@ -11,7 +12,7 @@ namespace rdma::verbs {
 class LocalRegions {
  public:
   Result<Region> open(const Library& verbs, ibv_pd* domain, uint64_t bytes, Rights rights) noexcept;
-  bool isEmpty() const noexcept { return count_ == 0; }
+  bool isEmpty() const noexcept { return entries_.isEmpty(); }
 
   /** The offer of the newest region, to be sent to the peer. */
   RegionBody offer() const noexcept;
@@ -28,8 +29,7 @@ class LocalRegions {
     Marks marks{};
   };
 
-  std::array<Entry, regionsMax> entries_;
-  size_t count_ = 0;
+  RegionTable<Entry> entries_;
   bool isFenced_ = false;
 };
 

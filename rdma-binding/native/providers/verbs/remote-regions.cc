@@ -16,25 +16,9 @@ constexpr size_t writeBytesMax = 32 << 10;
 
 bool RemoteRegions::add(const RegionBody& offer) noexcept {
   const auto& [token, rkey] = offer;
-  const bool isKnown = token.rights == Rights::write || token.rights == Rights::read;
-  if (!isKnown || token.bytes == 0 || token.bytes > regionBytesMax || count_ == regionsMax) {
-    return false;
-  }
-  Entry& next = entries_[count_++];
-  next.token = token;
-  next.rkey = static_cast<uint32_t>(rkey);
+  if (!entries_.admits(token)) return false;
+  entries_.add(token).rkey = static_cast<uint32_t>(rkey);
   return true;
-}
-
-RemoteRegions::Entry* RemoteRegions::find(uint64_t key, Rights rights, uint64_t offset,
-                                          uint64_t bytes) noexcept {
-  for (size_t i = 0; i < count_; ++i) {
-    const RegionToken& token = entries_[i].token;
-    if (token.key != key || token.rights != rights) continue;
-    const bool isInside = bytes <= token.bytes && offset <= token.bytes - bytes;
-    return isInside ? &entries_[i] : nullptr;
-  }
-  return nullptr;
 }
 
 /** Creates the mirror at the first write: regions that are never written cost no memory. */
@@ -48,7 +32,7 @@ bool RemoteRegions::openMirror(ibv_pd* domain, Entry& entry) noexcept {
 Code RemoteRegions::write(ibv_pd* domain, uint64_t key, uint64_t offset,
                           std::span<const std::byte> bytes) noexcept {
   if (bytes.empty()) return Code::badArgument;
-  Entry* region = find(key, Rights::write, offset, bytes.size());
+  Entry* region = entries_.find(key, Rights::write, offset, bytes.size());
   if (region == nullptr) return Code::accessDenied;
   return openMirror(domain, *region) && region->mirror.write(offset, bytes) ? Code::ok
                                                                             : Code::system;
@@ -56,7 +40,7 @@ Code RemoteRegions::write(ibv_pd* domain, uint64_t key, uint64_t offset,
 
 Code RemoteRegions::publish(uint64_t key, unsigned mark, uint64_t value) noexcept {
   if (mark >= marksMax) return Code::badArgument;
-  Entry* region = find(key, Rights::write, 0, 0);
+  Entry* region = entries_.find(key, Rights::write);
   if (region == nullptr) return Code::accessDenied;
   region->mirror.publish(mark, value);
   return Code::ok;
@@ -65,7 +49,7 @@ Code RemoteRegions::publish(uint64_t key, unsigned mark, uint64_t value) noexcep
 Code RemoteRegions::read(const QueuePair& queuePair, uint64_t key, uint64_t offset,
                          size_t bytes) noexcept {
   if (bytes == 0 || bytes > readBytesMax) return Code::badArgument;
-  const Entry* region = find(key, Rights::read, offset, bytes);
+  const Entry* region = entries_.find(key, Rights::read, offset, bytes);
   if (region == nullptr) return Code::accessDenied;
   if (isReading(queuePair)) return Code::noSlot;
   if (!readBuffer_) {
@@ -89,8 +73,7 @@ bool RemoteRegions::sendNext(QueuePair& queuePair, bool urgent) noexcept {
     queuePair.read(readRegistration_, offset, bytes, rkey);
     return true;
   }
-  for (size_t i = 0; i < count_; ++i) {
-    Entry& region = entries_[i];
+  for (Entry& region : entries_.all()) {
     const Mirror::Piece piece = region.mirror.next(writeBytesMax);
     if (piece.kind == Mirror::Piece::nothing) continue;
     if (piece.kind == Mirror::Piece::marks) {

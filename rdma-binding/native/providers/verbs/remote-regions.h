@@ -38,7 +38,6 @@ class RemoteRegions {
     size_t bytes;
   };
 
-  Entry* find(uint64_t key, Rights rights, uint64_t offset, uint64_t bytes) noexcept;
   bool openMirror(ibv_pd* domain, Entry& entry) noexcept;
   /** True until the last read is complete. */
   bool isReading(const QueuePair& queuePair) const noexcept {
@@ -46,8 +45,7 @@ class RemoteRegions {
   }
 
   const Library& verbs_;
-  std::array<Entry, regionsMax> entries_;
-  size_t count_ = 0;
+  RegionTable<Entry> entries_;
   Pages readBuffer_;  // destination of reads
   Registration readRegistration_;
   PendingRead pendingRead_{};  // the next read, until it is posted
