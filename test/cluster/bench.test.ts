@@ -8,9 +8,6 @@ import { makeTempFolder } from '../support/temp-folder.ts';
 const shortRun = ['--warmup', '1', '--duration', '1'];
 const projectFolder = join(import.meta.dirname, '../../..');
 
-// The benchmarks mostly wait for their phases to end, so they run at the same time.
-t.jobs = 2;
-
 /** Runs a benchmark, checks that it has removed its folders, and returns its report. */
 async function bench(t: Test, ...args: string[]) {
   const tempFolder = await makeTempFolder(t);
