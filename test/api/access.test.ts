@@ -143,7 +143,9 @@ t.test(
     t.teardown(() => agent.destroy());
     const send = async () => (await post(url, 'text/plain', 'a', bearer('writer'), agent)).result;
     t.equal(await send(), '202');
-    const stream = await fetch(`${url}/v1/blocks/stream?from=2`, { headers: bearer('writer') });
+    const stream = await fetch(`${url}/v1/blocks/stream?from=2&until=2`, {
+      headers: bearer('writer'),
+    });
     state.policy = policyOf({});
     t.equal(await send(), '401 no-credentials');
     port.main.extend(writer.envelope('secret'));
@@ -151,6 +153,16 @@ t.test(
     t.notMatch(await stream.text(), 'event: block');
   },
 );
+
+t.test('access: the fast path refuses a browser under an unknown host name', async (t) => {
+  const { url } = await startGuardedApi(t);
+  const send = async (host: string) => {
+    const headers = { host, 'user-agent': 'Mozilla/5.0 (X11)', ...bearer('writer') };
+    return (await post(url, 'text/plain', 'a', headers)).result;
+  };
+  t.equal(await send('evil.example'), '403 foreign-site');
+  t.equal(await send('localhost'), '202');
+});
 
 t.test('access: all clients have the roles of the entry anyone', async (t) => {
   const { url, state } = await startGuardedApi(t);

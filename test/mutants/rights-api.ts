@@ -80,7 +80,7 @@ export const apiRights: readonly Mutant[] = [
     file: 'api/rest/submission-server',
     was: "authorise(access, 'writer',",
     becomes: "authorise(access, 'none',",
-    tests: ['api/submission-connection', 'api/access'],
+    tests: ['api/access'],
   },
   {
     id: 'M156',
@@ -88,6 +88,6 @@ export const apiRights: readonly Mutant[] = [
     file: 'api/rest/submission-server',
     was: 'browsers) === undefined',
     becomes: 'browsers) !== null',
-    tests: ['api/submission-connection', 'api/browser-access'],
+    tests: ['api/access'],
   },
 ];

@@ -104,7 +104,7 @@ export const fabricRights: readonly Mutant[] = [
     file: 'fabric/grpc/deliver',
     was: '!equalBytes(headers.tlsCertificateHash, certificateHash)',
     becomes: 'false',
-    tests: ['fabric/grpc/deliver', 'fabric/grpc/tls'],
+    tests: ['fabric/grpc/tls'],
   },
   {
     id: 'M142',

@@ -200,8 +200,8 @@ t.test('Deliver: ends a stream whose client may no longer read', async (t) => {
   const config = memoryConfig([ordererOrganisation], { sequence: 1 });
   fixture.registrar.change('mychannel', { config });
   fixture.channel.append(signedEnvelope().serializeBinary());
+  t.same(summary(await revoked.atLeast(3)), ['#4', '#5', 403]);
   await revoked.ended;
-  t.same(summary(revoked.messages), ['#4', '#5', 403]);
 });
 
 t.test('Deliver: serves only orderers while the channel is in maintenance', async (t) => {

@@ -91,6 +91,18 @@ t.test(
   },
 );
 
+t.test(
+  'config update: the approvals of exactly half of the administrators are too few',
+  async (t) => {
+    const change = { administrators: administrators.map(({ identity }) => identity) };
+    const current = certifiedBlock(genesis, [update(change)], firstFour, { lastConfig: 1 });
+    const approvedBy = (...approvers: [Approver, ...Approver[]]) =>
+      validate(configUpdate(nodeCrypto, current, addFifth, approvers, options), current);
+    t.match(approvedBy(ann, bob), { code: 'config-unauthorised', why: /2 of 4/ });
+    t.match(approvedBy(ann, bob, dan), { kind: 'update' });
+  },
+);
+
 t.test('config update: requires approvals of more than half of the administrators', async (t) => {
   t.match(validate(update(addFifth, [cem, ann])), { kind: 'update' });
   t.match(validate(update(addFifth, [ann, bob, cem])), { kind: 'update' });
