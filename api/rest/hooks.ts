@@ -53,8 +53,8 @@ function beginRequest(request: FastifyRequest, reply: FastifyReply): Problem | u
     headers['vary'] = headers['vary'] === undefined ? 'accept' : `accept, ${headers['vary']}`;
   }
   reply.headers(headers).header('x-request-id', request.id);
-  // fastify's `mediaType` is empty for a header that it cannot parse.
-  if (request.method === 'POST' && request.mediaType === '') {
+  // fastify has no `mediaType` for a header that it cannot parse.
+  if (request.method === 'POST' && 'content-type' in request.headers && !request.mediaType) {
     return problem('unsupported-media-type', 'The header `Content-Type` is malformed.');
   }
   return checkRequest(request.raw, browsers);

@@ -194,6 +194,12 @@ t.test('problem document: has the reason, the location and the request id', asyn
   t.match(replaced.headers['x-request-id'], /^[0-9a-f]{8}-\w+$/, 'an invalid id is replaced');
 });
 
+t.test('submit: a malformed content type is the first fault that is reported', async (t) => {
+  const headers = { 'content-type': 'json', accept: 'image/png' };
+  const request = { method: 'POST', url: '/v1/transactions', payload: '{}', headers } as const;
+  t.equal((await createTestApi(t).app.inject(request)).statusCode, 415);
+});
+
 t.test('submit: rejects a compressed body', async (t) => {
   const { app, port } = createTestApi(t);
   const headers = { 'content-type': 'text/plain', 'content-encoding': 'gzip' };
