@@ -59,6 +59,7 @@ const longTests = [
   'dashboard/reference',
   'dashboard/verification',
   'deployment/compose',
+  'deployment/fabric',
   'deployment/gateway-unit',
   'deployment/helm',
   'deployment/helm-objects',
