@@ -19,6 +19,19 @@ let folder = import.meta.dirname;
 while (!existsSync(join(folder, 'package.json'))) folder = dirname(folder);
 export const root = folder;
 
+export const productFolders = [
+  'api',
+  'bench',
+  'cli',
+  'coordination',
+  'deploy',
+  'fabric',
+  'ledger',
+  'orderer',
+  'package',
+  'rdma-binding',
+];
+
 /** All TypeScript and JavaScript files in these folders. */
 export function sources(folders: readonly string[]): Source[] {
   return folders.flatMap((name) =>

@@ -1,0 +1,218 @@
+/** Checks that each folder imports only what its rule allows, and that the rules form no circle. */
+import t from 'tap';
+import { productFolders, type Source, sources } from './support/sources.ts';
+
+/**
+ * A name that ends in `/` stands for that folder with all its subfolders, and a name without it for the
+ * files that lie directly in the folder. Other names are packages; `node:` is all modules of Node.
+ */
+type Rule = {
+  readonly imports: readonly string[];
+  /** Folders of which only types may be imported. */
+  readonly types?: readonly string[];
+};
+
+/** The part of the ledger that has no I/O. It also runs in a browser. */
+const pureLedger = [
+  'ledger',
+  'ledger/config/',
+  'ledger/fabric/',
+  'ledger/msp/',
+  'ledger/x509/',
+  'ledger/verify/',
+];
+
+/** What the stages of a channel use. They are given these objects, and cannot create them. */
+const services = [
+  'ledger/store/',
+  'orderer/epoch/',
+  'orderer/evidence/',
+  'orderer/journal/',
+  'orderer/observability/',
+  'orderer/runtime/',
+  'orderer/transport/',
+  'orderer/verification/',
+];
+
+/** Formats and pure functions. */
+const base = [
+  ...pureLedger,
+  'ledger/bulk/',
+  'orderer/encoding/',
+  'orderer/consensus',
+  'node:assert',
+];
+
+/** A stage does no I/O, and calls no other stage. Batches have the types of `payload/`. */
+const stage: Rule = { imports: base, types: [...services, 'orderer/payload/'] };
+
+const belowCli = [
+  'fabric/',
+  'orderer/',
+  'coordination/',
+  'api/',
+  'ledger/',
+  'rdma-binding/',
+  'node:',
+];
+const command: Rule = { imports: ['cli/', ...belowCli, 'commander'] };
+const driver: Rule = { imports: ['bench/', ...command.imports] };
+const forFabric = ['fabric/', 'orderer/', 'api/', 'ledger/', 'node:'];
+const ofHost = ['orderer/', 'api/', 'ledger/', 'rdma-binding/', 'node:'];
+const pureCoordination = ['coordination/state/', 'coordination/wire/', ...pureLedger];
+
+/** From top to bottom. Whatever a rule names, a folder may import only folders further down. */
+const layers: Readonly<Record<string, Rule>> = {
+  package: { imports: ['deploy', 'coordination/', 'api/', 'ledger/', 'out/'] },
+  deploy: { imports: ['bench', 'cli', 'cli/commands/', 'api/dashboard/', 'node:'] },
+
+  bench: driver,
+  'bench/coordination/': driver,
+  'bench/etcd/': driver,
+  'bench/fabric/': driver,
+  'bench/ledger/': driver,
+  'bench/rdma/': driver,
+  'bench/rest/': driver,
+  'bench/harness/': driver,
+
+  cli: command,
+  'cli/commands/': command,
+  'cli/coordination/': command,
+  'cli/volume/': command,
+  'cli/backup/': command,
+  'cli/fabric/': {
+    imports: [...command.imports, '@grpc/grpc-js', '@peculiar/x509', 'reflect-metadata', 'yaml'],
+  },
+  'cli/members/': command,
+  'cli/channel/': command,
+  'cli/client/': command,
+  'cli/network/': command,
+  'cli/supervisor/': command,
+  'cli/machine/': command,
+  'cli/terminal/': command,
+
+  fabric: { imports: forFabric },
+  'fabric/participation/': { imports: forFabric },
+  'fabric/grpc/': { imports: [...forFabric, '@grpc/grpc-js'] },
+  'fabric/grpc/http2/': { imports: ['api/limits/', 'node:'] },
+  'fabric/operations/': { imports: forFabric },
+  'fabric/channels/': { imports: [...forFabric, '@grpc/grpc-js'] },
+  'fabric/tls/': { imports: forFabric },
+  'fabric/settings/': { imports: [...forFabric, 'yaml'] },
+
+  orderer: { imports: ofHost },
+  'orderer/host/rest/': { imports: ofHost },
+  'orderer/host': { imports: ofHost },
+  'orderer/host/channels/': { imports: ofHost },
+  'orderer/host/operations/': { imports: [...ofHost, 'prom-client'] },
+  'orderer/api-adapter/': { imports: base, types: ['orderer/', 'ledger/', 'api'] },
+  'orderer/reconfiguration/': { imports: ['orderer/', 'ledger/', 'node:assert'] },
+  'orderer/channel/': { imports: ['orderer/', ...base], types: services },
+  'orderer/admission/': stage,
+  'orderer/replica/': stage,
+  'orderer/blocks/': stage,
+  'orderer/deliver/': stage,
+  'orderer/payload/': stage,
+  'orderer/catch-up/': { imports: [...base, 'orderer/verification/'], types: services },
+  'orderer/transport/': { imports: ofHost },
+  'orderer/verification/': { imports: [...base, 'ledger/', 'node:'], types: services },
+  'orderer/recovery/': { imports: [...base, 'ledger/io/', 'node:'], types: services },
+  'orderer/journal/': { imports: ['ledger/bulk/', 'ledger/io/'] },
+  'orderer/evidence/': { imports: [...base, 'ledger/io/'] },
+  // It chooses the protocol of an epoch.
+  'orderer/epoch/': { imports: [...base, 'orderer/consensus/'], types: services },
+  'orderer/observability/': { imports: [...base, 'node:'] },
+  'orderer/consensus/pbft/': { imports: ['orderer/consensus', 'orderer/encoding/'] },
+  'orderer/consensus': { imports: [...pureLedger, 'orderer/encoding/'] },
+  'orderer/encoding/': { imports: [] },
+  'orderer/settings/': { imports: ['ledger', 'node:'] },
+  'orderer/files/': { imports: ['ledger/', 'node:'] },
+  'orderer/runtime/': { imports: ['node:'] },
+
+  'coordination/client/': { imports: ['coordination/wire/', 'node:'] },
+  'coordination/gateway/': { imports: ['coordination/', 'api/limits/', 'node:'] },
+  'coordination/import/': { imports: ['coordination/', 'ledger/io/', 'node:'] },
+  'coordination/chain/': { imports: [...pureCoordination, 'node:'], types: ['api/client/'] },
+  'coordination/state/': { imports: pureCoordination },
+  'coordination/wire/': { imports: [] },
+
+  'api/client/': { imports: ['api', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'] },
+  'api/rest/': { imports: ['api/', ...pureLedger, 'fastify', '@fastify/swagger', 'ajv', 'node:'] },
+  'api/access/': { imports: ['api/', 'ledger', 'node:'] },
+  'api/http/': { imports: ['api/', 'node:'] },
+  'api/limits/': { imports: ['node:'] },
+  'api/dashboard/browser/': { imports: ['api/dashboard/', 'api', ...pureLedger, 'ledger/crypto/'] },
+  'api/dashboard/': { imports: ['api', 'node:'] },
+  api: { imports: pureLedger },
+
+  'ledger/verify/': { imports: pureLedger, types: ['ledger/store/'] },
+  'ledger/store/': { imports: ['ledger/', 'level', 'node:'] },
+  'ledger/config/': { imports: [...pureLedger, 'ledger/crypto/'] },
+  'ledger/fabric/': { imports: [...pureLedger, 'ledger/crypto/'] },
+  'ledger/msp/': { imports: [...pureLedger, 'ledger/crypto/'] },
+  'ledger/x509/': { imports: ['ledger', 'ledger/crypto/'] },
+  'ledger/io/': { imports: ['ledger/bulk/', 'node:'] },
+  'ledger/crypto/': {
+    imports: ['ledger', 'ledger/bulk/', '@noble/', 'node:crypto', 'node:module'],
+  },
+  'ledger/bulk/': { imports: ['ledger', 'node:module'] },
+  ledger: { imports: ['@noble/'] },
+  'rdma-binding/': { imports: ['node:'] },
+};
+
+const all = sources(productFolders);
+const order = Object.keys(layers);
+
+function isIn(path: string, name: string): boolean {
+  if (/[/:]$/.test(name)) return path.startsWith(name);
+  return path === name || path.slice(0, path.lastIndexOf('/')) === name;
+}
+
+/** The most specific folder of `layers` that has this file; undefined for a package. */
+const layerOf = (path: string): string | undefined =>
+  order.filter((name) => isIn(path, name)).sort((a, b) => b.length - a.length)[0];
+
+function violationsOf({ path, imports }: Source): string[] {
+  const own = layerOf(path);
+  if (own === undefined) return [`${path} is in a folder without a rule`];
+  const { imports: values, types = [] } = layers[own]!;
+  return imports.flatMap(({ to, kind }) => {
+    const other = layerOf(to);
+    // A program that is started shares no code with its parent.
+    if (kind === 'start' || other === own) return [];
+    if (other !== undefined && order.indexOf(other) < order.indexOf(own))
+      return `${path} imports ${to} from above`;
+    const allowed = kind === 'type' ? [...values, ...types] : values;
+    return allowed.some((name) => isIn(to, name)) ? [] : `${path} imports ${to} (${kind})`;
+  });
+}
+
+t.test('layers: a folder imports only folders below it, and only those of its rule', async (t) => {
+  t.strictSame(all.flatMap(violationsOf), []);
+  const used = new Set(all.map(({ path }) => layerOf(path)));
+  t.strictSame(
+    order.filter((name) => !used.has(name)),
+    [],
+    'every rule has files',
+  );
+});
+
+t.test('layers: no circular imports between files, type imports included', async (t) => {
+  const sourceByPath = new Map(all.map((source) => [source.path, source]));
+  const finished = new Set<string>();
+  const findCycle = (path: string, importers: readonly string[]): string[] => {
+    if (importers.includes(path)) return [...importers.slice(importers.indexOf(path)), path];
+    if (finished.has(path)) return [];
+    for (const { to, kind } of sourceByPath.get(path)?.imports ?? []) {
+      const cycle = kind === 'start' ? [] : findCycle(to, [...importers, path]);
+      if (cycle.length > 0) return cycle;
+    }
+    finished.add(path);
+    return [];
+  };
+  const cycles = all.map(({ path }) => findCycle(path, []));
+  t.equal(
+    cycles.find((cycle) => cycle.length > 0),
+    undefined,
+  );
+});
