@@ -4,7 +4,7 @@
  * store different, equally valid certificates for the same block.
  */
 
-import type { Crypto } from './crypto/crypto.ts';
+import type { Crypto } from './crypto-interface.ts';
 import {
   bytesField,
   concat,

@@ -5,7 +5,7 @@
  * certify the same header, because a correct orderer signs only decided blocks.
  */
 
-import type { Signer } from './crypto/crypto.ts';
+import type { Signer } from './crypto-interface.ts';
 import {
   bytesField,
   concat,

@@ -1,7 +1,7 @@
 /** Short names of creators and envelope types, as the REST interface and the command line show them. */
-import type { Crypto } from './crypto/crypto.ts';
-import { parsePublicKey } from './crypto/public-key.ts';
+import type { Crypto } from './crypto-interface.ts';
 import { parseSerializedIdentity } from './envelope.ts';
+import { parsePublicKey } from './public-key.ts';
 import { toHex } from './text.ts';
 
 export type Creator = {

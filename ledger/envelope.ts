@@ -45,7 +45,7 @@
  * whole envelope. The ID of bytes with code 1 or 2 is their SHA-256.
  */
 
-import type { Crypto } from './crypto/crypto.ts';
+import type { Crypto } from './crypto-interface.ts';
 import { type EnvelopeRule, type ValidationCode, validationCodes } from './envelope-rule.ts';
 import {
   bytesField,

@@ -3,7 +3,7 @@
 import { sha1 } from '@noble/hashes/legacy.js';
 import { sha224, sha256, sha384, sha512 } from '@noble/hashes/sha2.js';
 import { sha3_256, sha3_384 } from '@noble/hashes/sha3.js';
-import type { Crypto, HashAlgorithm } from './crypto/crypto.ts';
+import type { Crypto, HashAlgorithm } from './crypto-interface.ts';
 
 /** The hash function that the curve P-224 is defined with. */
 export { sha224 };

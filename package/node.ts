@@ -39,11 +39,11 @@ export type {
 } from '../coordination/client/types.ts';
 export { CoordinationError } from '../coordination/client/types.ts';
 export type { AclEntry, Stat } from '../coordination/wire/protocol.ts';
-export type { Crypto, PublicKey, Signer } from '../ledger/crypto/crypto.ts';
 export {
   generateSigner,
   nodeCrypto as defaultCrypto,
   signerFromPem,
 } from '../ledger/crypto/node.ts';
+export type { Crypto, PublicKey, Signer } from '../ledger/crypto-interface.ts';
 export type { Receipt, ReceiptVerdict } from '../ledger/verify/receipt.ts';
 export { verifyReceipt } from '../ledger/verify/receipt.ts';

@@ -1,5 +1,5 @@
 /** Creates signed transactions, for applications and the command line. */
-import type { Signer } from '../../ledger/crypto/crypto.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import {
   encodeEnvelope,
   encodePayload,

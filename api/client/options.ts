@@ -1,5 +1,5 @@
 /** The options of a `Client`. */
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { Fetch } from './request.ts';
 
 export type ClientOptions = {

@@ -4,7 +4,7 @@
  */
 import { parseBlock } from '../../ledger/block.ts';
 import type { BlockRecord } from '../../ledger/block-record.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';

@@ -5,7 +5,7 @@ import {
   parseCertificate,
   parseConsenterMetadata,
 } from '../../ledger/certificate.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { BlockJson, CertificateJson, HeaderJson, PlaceJson } from '../json-types.ts';
 import { base64, formatTime, hex } from './text.ts';

@@ -1,5 +1,5 @@
 /** The state that the requests of a channel share, from its first request until it stops. */
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { ClientSignal } from '../http/client-signal.ts';
 import type { ChannelPort, Port } from '../port.ts';
 import { BlockCache } from './block-cache.ts';

@@ -1,7 +1,7 @@
 /** What handlers and hooks find on the fastify instance, on a route and on a request. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { FastifyBaseLogger, FastifyInstance, FastifyTypeProvider } from 'fastify';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { AccessControl } from '../access/access-control.ts';
 import type { Client, Role } from '../access/roles.ts';
 import type { BrowserAccess } from '../http/browser-access.ts';

@@ -4,7 +4,7 @@
  * (`replies.ts`). Only simple submissions bypass fastify (`submission-server.ts`).
  */
 import { type FastifyInstance, fastify } from 'fastify';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { AccessControl } from '../access/access-control.ts';
 import { BrowserAccess, type BrowserAccessOptions } from '../http/browser-access.ts';
 import { problem } from '../http/errors.ts';

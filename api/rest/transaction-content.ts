@@ -1,7 +1,7 @@
 /** What the envelope of a transaction says, as JSON: type, creator, time, and its data. */
 import { isUtf8 } from 'node:buffer';
 import { describeCreator } from '../../ledger/creator.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { type EnvelopeContent, readContent } from '../envelope-content.ts';

@@ -5,7 +5,7 @@
  */
 
 import { headerTypeNames } from '../../ledger/creator.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { ContentJson } from '../json-types.ts';
 import type { ChannelPort } from '../port.ts';

@@ -1,8 +1,8 @@
 /** Signs the transactions of a bench: endorser envelopes with a P-256 signature, as gateways send them. */
 import { randomBytes } from 'node:crypto';
 import { loadAdministrator } from '../../cli/fabric/change-consenters.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import {
   encodeEnvelope,
   encodePayload,

@@ -16,8 +16,8 @@ import {
   signBlock,
 } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId, splitList } from '../../ledger/envelope.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { concat, empty, messageField } from '../../ledger/protobuf.ts';

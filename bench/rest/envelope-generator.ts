@@ -4,8 +4,8 @@
  * what it measures.
  */
 import { randomBytes } from 'node:crypto';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import { encodeEnvelope, encodeList, encodePayload, headerTypes } from '../../ledger/envelope.ts';
 
 const nonceBytes = 24;

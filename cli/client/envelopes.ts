@@ -4,7 +4,7 @@
 import { accessSync, constants, createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { createEnvelope, type EnvelopeOptions } from '../../api/client/create-envelope.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
 import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';

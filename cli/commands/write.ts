@@ -2,8 +2,8 @@
 import { Command, Option } from 'commander';
 import type { Client, SubmitOptions } from '../../api/client/client.ts';
 import type { ItemJson } from '../../api/json-types.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import { toBase64 } from '../../ledger/text.ts';
 import { channelOption, createClient, requestFailure } from '../client/connection.ts';
 import {

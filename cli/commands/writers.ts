@@ -4,8 +4,8 @@ import { existsSync } from 'node:fs';
 import { Command, InvalidArgumentError } from 'commander';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { parsePublicKey } from '../../ledger/crypto/public-key.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import { parsePublicKey } from '../../ledger/public-key.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { changeConfig, checkChange, fetchConfig } from '../channel/config-change.ts';
 import {

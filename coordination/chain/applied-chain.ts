@@ -1,6 +1,6 @@
 /** The state of the service after a number of blocks, each of which was verified here. */
 
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
 import { apply, type BundleVerdict, readBlockContent } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';

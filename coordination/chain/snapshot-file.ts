@@ -15,7 +15,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
+import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';

@@ -3,7 +3,7 @@
  * reaches the channel, and why the channel's policy for writers refuses one.
  */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import {
   type Envelope,
   type Headers,

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { findWrappedHazard } from '../../ledger/config/proposed-update.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { proposeUpdate, wrapConfig } from '../../ledger/fabric/update.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';

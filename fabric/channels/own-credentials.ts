@@ -3,10 +3,10 @@
  * channel decides which of them are in force there.
  */
 import { createPrivateKey, type KeyObject } from 'node:crypto';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { identitySignerFromKey, signerFromKey } from '../../ledger/crypto/node.ts';
-import { publicKeyId } from '../../ledger/crypto/public-key.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { publicKeyId } from '../../ledger/public-key.ts';
 import type { LocalIdentity } from '../settings/local-msp.ts';
 import type { ClientTls } from '../settings/tls-files.ts';
 

@@ -4,7 +4,6 @@
  */
 
 import { connect } from 'node:net';
-import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import {
   type ConsenterChange,
   compareConsenters,
@@ -14,6 +13,7 @@ import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { hasConsenterIdentities } from '../../ledger/fabric/raft.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { publicKeyId } from '../../ledger/public-key.ts';
 import type { LocalIdentity } from '../settings/local-msp.ts';
 import { type Channel, isRaft } from './channel.ts';
 

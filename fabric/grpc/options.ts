@@ -1,5 +1,5 @@
 /** What the gRPC server is given: settings, limits and dependencies. */
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { Registrar } from '../channels/channel.ts';

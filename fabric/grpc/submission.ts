@@ -3,7 +3,7 @@
  * compare some of the texts.
  */
 
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import {

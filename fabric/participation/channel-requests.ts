@@ -1,7 +1,7 @@
 /** The requests of the participation API about channels: list, join, update, remove, fetch a block. */
 import type { IncomingMessage } from 'node:http';
 import { ParticipationError } from '../../api/port.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import { type Channel, isRaft, type Registrar } from '../channels/channel.ts';
 import { readBody } from '../operations/request-body.ts';

@@ -1,7 +1,7 @@
 /** Checks the files that administrators upload, with Fabric's errors. */
 
 import { hashData, parseBlock } from '../../ledger/block.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import {

@@ -1,8 +1,8 @@
 /** Loads an identity from its MSP folder: the certificate in `signcerts`, and the key that belongs to it. */
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { identitySignerFromKey, nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import { readMsp } from '../../ledger/msp/msp.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { readMspFolder, readPemFiles } from './msp-folder.ts';

@@ -3,7 +3,7 @@
  * functions for single envelopes.
  */
 import { splitBlockData } from '../block.ts';
-import type { BlockDataReader, Crypto } from '../crypto/crypto.ts';
+import type { BlockDataReader, Crypto } from '../crypto-interface.ts';
 import { computeEnvelopeId, parseEnvelope } from '../envelope.ts';
 import { concat } from '../protobuf.ts';
 

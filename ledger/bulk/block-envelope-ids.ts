@@ -3,7 +3,7 @@
  * envelope is unsigned.
  */
 import { parseRawDataBlock } from '../block.ts';
-import type { BlockDataReader } from '../crypto/crypto.ts';
+import type { BlockDataReader } from '../crypto-interface.ts';
 import { empty } from '../protobuf.ts';
 
 export function readEnvelopeIds(reader: BlockDataReader, block: Uint8Array): Uint8Array {

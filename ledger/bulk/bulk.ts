@@ -5,7 +5,7 @@
  * per envelope: results are columns (`Columns`), with one row per envelope.
  */
 
-import type { BlockDataReader } from '../crypto/crypto.ts';
+import type { BlockDataReader } from '../crypto-interface.ts';
 import type { EnvelopeRule } from '../envelope-rule.ts';
 import { validationCodes } from '../envelope-rule.ts';
 

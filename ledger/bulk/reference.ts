@@ -3,7 +3,7 @@
  * favours simplicity over speed, and is used where the native addon is not available.
  */
 
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import {
   computeEnvelopeId,
   parseEnvelope,

@@ -3,8 +3,7 @@
  * common.ConfigUpdateEnvelope. `update.ts` decides whose approvals a change needs.
  */
 
-import type { Crypto, Signer } from '../crypto/crypto.ts';
-import { publicKeyId } from '../crypto/public-key.ts';
+import type { Crypto, Signer } from '../crypto-interface.ts';
 import { parseSerializedIdentity } from '../envelope.ts';
 import {
   bytesField,
@@ -16,6 +15,7 @@ import {
   textField,
 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import { publicKeyId } from '../public-key.ts';
 
 /** An identity that signs approvals, as msp.SerializedIdentity. */
 export type Approver = { readonly identity: Uint8Array; readonly signer: Signer };

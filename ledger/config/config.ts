@@ -10,7 +10,7 @@ import {
   parseCertificate,
   parseConsenterMetadata,
 } from '../certificate.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { type Headers, headerTypes, parseHeaders, serializedIdentity } from '../envelope.ts';
 import { hasConsenterIds } from '../fabric/capabilities.ts';
 import { readFabricConfig } from '../fabric/config.ts';

@@ -4,8 +4,7 @@
  * administrators can remove hazards one update at a time.
  */
 
-import type { Crypto } from '../crypto/crypto.ts';
-import { publicKeyId } from '../crypto/public-key.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
 import { policyFor } from '../fabric/authorise.ts';
 import { addressOf, compareConsenters, losesQuorum } from '../fabric/availability.ts';
@@ -15,6 +14,7 @@ import { hasConsenterIdentities } from '../fabric/raft.ts';
 import type { FabricConsenter } from '../fabric/values.ts';
 import { byzantineFaultModel } from '../fault-model.ts';
 import type { Identity } from '../msp/msp.ts';
+import { publicKeyId } from '../public-key.ts';
 import { fabricSettings } from './settings.ts';
 
 /** A name that is equal in all configs with this hazard, and its description. */

@@ -15,7 +15,7 @@ import {
   type SignerName,
   signBlock,
 } from '../certificate.ts';
-import type { Crypto, Signer } from '../crypto/crypto.ts';
+import type { Crypto, Signer } from '../crypto-interface.ts';
 import { equalConfigs, parseConfig } from '../fabric/config-tree.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { channelConfig, orderOf } from './config.ts';

@@ -1,6 +1,6 @@
 /** Decides whether an ordered config takes effect in a channel under Fabric's rules. */
 
-import type { Crypto, Signer } from '../crypto/crypto.ts';
+import type { Crypto, Signer } from '../crypto-interface.ts';
 import { parseEnvelope, parseHeaders, serializedIdentity } from '../envelope.ts';
 import { type FabricConfig, fabricConfigInUse } from '../fabric/config.ts';
 import { equalConfigs, parseConfig } from '../fabric/config-tree.ts';

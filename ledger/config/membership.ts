@@ -1,7 +1,6 @@
 /** Encodes and reads the consenters of a channel config (common.Orderers). */
 
-import type { Crypto, PublicKey } from '../crypto/crypto.ts';
-import { publicKeyId } from '../crypto/public-key.ts';
+import type { Crypto, PublicKey } from '../crypto-interface.ts';
 import {
   bytesField,
   concat,
@@ -15,6 +14,7 @@ import {
   uintField,
 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import { publicKeyId } from '../public-key.ts';
 
 export type Consenter = {
   /**

@@ -14,11 +14,11 @@ import {
   type SignerName,
   signBlock,
 } from '../certificate.ts';
-import type { Crypto, PublicKey, Signer } from '../crypto/crypto.ts';
-import { publicKeyId } from '../crypto/public-key.ts';
+import type { Crypto, PublicKey, Signer } from '../crypto-interface.ts';
 import { encodeEnvelope, encodePayload, headerTypes } from '../envelope.ts';
 import { bytesField, concat, empty, equalBytes, getBytes, toUtf8 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import { publicKeyId } from '../public-key.ts';
 import { identityPem } from './approval.ts';
 import { type ChannelConfig, orderOf, readConfig } from './config.ts';
 import { type ConfigContent, encodeConfig } from './encode-config.ts';

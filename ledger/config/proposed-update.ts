@@ -8,7 +8,7 @@
 
 import { parseBlock } from '../block.ts';
 import { isOwnCertificate, parseCertificate } from '../certificate.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { parseHeaders } from '../envelope.ts';
 import { fabricConfigInUse } from '../fabric/config.ts';
 import { empty, getBytes } from '../protobuf.ts';

@@ -5,11 +5,11 @@
  */
 
 import { headerHash, parseBlock } from '../block.ts';
-import type { Crypto } from '../crypto/crypto.ts';
-import { publicKeyId } from '../crypto/public-key.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
 import { empty, equalBytes, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import { publicKeyId } from '../public-key.ts';
 import {
   type Approver,
   approve,

@@ -1,5 +1,5 @@
 /** Keys of certificates, from the one operation in which the implementations of `Crypto` differ. */
-import type { CertificateKey, Curve, HashAlgorithm, PublicKey } from './crypto.ts';
+import type { CertificateKey, Curve, HashAlgorithm, PublicKey } from '../crypto-interface.ts';
 import { parseLowSignature, parseSignature } from './strict-ecdsa.ts';
 
 /** Verifies r ‖ s over the hash of a message. */

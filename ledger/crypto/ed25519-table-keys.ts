@@ -4,7 +4,7 @@
  * The rules are those of `strict-ed25519.ts`.
  */
 import type { Ed25519Tables } from '../bulk/bulk.ts';
-import type { PublicKey } from './crypto.ts';
+import type { PublicKey } from '../crypto-interface.ts';
 import { KeyTables, type KeyTablesOptions } from './key-tables.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
 

@@ -9,7 +9,6 @@ import {
   verify,
 } from 'node:crypto';
 import { createBlockDataReader } from '../bulk/block-data-reader.ts';
-import { ecdsaKey, ed25519Key } from './certificate-key.ts';
 import type {
   CertificateCrypto,
   CertificateKey,
@@ -18,8 +17,9 @@ import type {
   KeyAlgorithm,
   PublicKey,
   Signer,
-} from './crypto.ts';
-import { parsePublicKey } from './public-key.ts';
+} from '../crypto-interface.ts';
+import { parsePublicKey } from '../public-key.ts';
+import { ecdsaKey, ed25519Key } from './certificate-key.ts';
 import { toLowSignature } from './strict-ecdsa.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
 

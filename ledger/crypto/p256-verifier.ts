@@ -4,7 +4,12 @@
  */
 
 import type { P256Tables } from '../bulk/bulk.ts';
-import type { CertificateKey, Crypto, HashAlgorithm, VerificationKey } from './crypto.ts';
+import type {
+  CertificateKey,
+  Crypto,
+  HashAlgorithm,
+  VerificationKey,
+} from '../crypto-interface.ts';
 import { defaultKeyTables, KeyTables, type KeyTablesOptions, type KeyUse } from './key-tables.ts';
 import { parseLowSignature } from './strict-ecdsa.ts';
 

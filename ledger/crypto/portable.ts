@@ -7,10 +7,16 @@ import { type ECDSA, ecdsa, weierstrass } from '@noble/curves/abstract/weierstra
 import { p256, p384, p521 } from '@noble/curves/nist.js';
 import { Point } from '@noble/ed25519';
 import { createBlockDataReader } from '../bulk/block-data-reader.ts';
+import type {
+  CertificateKey,
+  Crypto,
+  Curve,
+  KeyAlgorithm,
+  PublicKey,
+} from '../crypto-interface.ts';
 import { hashWith, portableSha256, sha224 } from '../portable-hashes.ts';
+import { parsePublicKey } from '../public-key.ts';
 import { ecdsaKey, ed25519Key } from './certificate-key.ts';
-import type { CertificateKey, Crypto, Curve, KeyAlgorithm, PublicKey } from './crypto.ts';
-import { parsePublicKey } from './public-key.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
 
 export const portableCrypto: Crypto = {

@@ -8,12 +8,18 @@
  */
 import { createRequire } from 'node:module';
 import { nativeBulk } from '../bulk/native.ts';
+import type {
+  CertificateCrypto,
+  Crypto,
+  PublicKey,
+  Signer,
+  VerificationKey,
+} from '../crypto-interface.ts';
+import { parsePublicKey } from '../public-key.ts';
 import { ed25519Key } from './certificate-key.ts';
-import type { CertificateCrypto, Crypto, PublicKey, Signer, VerificationKey } from './crypto.ts';
 import { Ed25519TableKeys } from './ed25519-table-keys.ts';
 import { ed25519Seed, nodeCertificates, nodeCrypto, signerFromPem } from './node.ts';
 import { P256Verifier } from './p256-verifier.ts';
-import { parsePublicKey } from './public-key.ts';
 import { isStrictVerifier } from './strict-verifier.ts';
 
 type Sodium = {

@@ -5,8 +5,8 @@
  * high s, because X.509 does not forbid it.
  */
 
+import type { Curve } from '../crypto-interface.ts';
 import { fromHex } from '../text.ts';
-import type { Curve } from './crypto.ts';
 
 /** n, the order of the base point, and ⌊n/2⌋; both big-endian, as long as r and s. */
 type Order = { readonly n: Uint8Array; readonly half: Uint8Array };

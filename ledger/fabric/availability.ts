@@ -3,8 +3,8 @@
  * the channel orders nothing more, not even the update that undoes the change.
  */
 
-import { publicKeyId } from '../crypto/public-key.ts';
 import { byzantineFaultModel } from '../fault-model.ts';
+import { publicKeyId } from '../public-key.ts';
 import type { FabricConfig } from './config.ts';
 import { hasConsenterIdentities } from './raft.ts';
 import type { FabricConsenter } from './values.ts';

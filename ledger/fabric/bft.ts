@@ -2,7 +2,7 @@
  * The rules for configs of BFT channels. Each consenter has a certificate, and peers accept a block
  * if a quorum of these certificates signed it, as the policy BlockValidation says.
  */
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { equalBytes } from '../protobuf.ts';
 import { checkBftOptions, readBftOptions } from './bft-options.ts';
 import { blockValidationPolicy, listedIdentities } from './block-validation.ts';

@@ -4,7 +4,7 @@
  */
 
 import { type Block, headerDer } from '../block.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
 import type { SignedData } from '../msp/msp.ts';
 import { concat } from '../protobuf.ts';

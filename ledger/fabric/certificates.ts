@@ -1,5 +1,5 @@
 /** Checks the certificates of consenters. */
-import type { CertificateCrypto, Crypto } from '../crypto/crypto.ts';
+import type { CertificateCrypto, Crypto } from '../crypto-interface.ts';
 import type { Msp } from '../msp/msp.ts';
 import { toUtf8 } from '../protobuf.ts';
 import { parseCertificate, type X509Certificate } from '../x509/certificate.ts';

@@ -2,7 +2,7 @@
  * Reads and checks the groups of a channel config: the channel's own values, its orderers and its
  * applications. The errors are Fabric's.
  */
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import type { Msp } from '../msp/msp.ts';
 import {
   type Capabilities,

@@ -3,7 +3,7 @@
  * must reach the same verdict about it.
  */
 import { parseBlock } from '../block.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { headerTypes } from '../envelope.ts';
 import { type Identity, MspManager, type SignedData } from '../msp/msp.ts';
 import { type Capabilities, capabilityError } from './capabilities.ts';

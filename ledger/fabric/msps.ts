@@ -3,7 +3,7 @@
  * definition. Definitions that did not change since the previous config are not read again.
  */
 
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { type Msp, type MspLevel, readMsp } from '../msp/msp.ts';
 import { roleFields } from '../msp/msp-config.ts';
 import { equalBytes } from '../protobuf.ts';

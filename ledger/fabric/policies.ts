@@ -3,7 +3,7 @@
  * how many of its group's child groups the policy of a given name is satisfied.
  */
 
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import type { Identity, MspManager, SignedData } from '../msp/msp.ts';
 import { proto } from '../protobuf-fields.ts';
 import { toHex } from '../text.ts';

@@ -2,7 +2,7 @@
  * The rules for config updates of channels whose consensus type is `etcdraft`, in Fabric's words.
  * Whether consenters are active is not checked: orderers would reach different verdicts.
  */
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { checkTlsCertificate } from './certificates.ts';
 import { type FabricConfig, type LoadedConfig, loadedConfig } from './config.ts';
 import { readDuration } from './duration.ts';

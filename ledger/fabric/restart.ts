@@ -9,7 +9,7 @@
  * its TLS certificate only, it signs the update with that key.
  */
 
-import type { PublicKey, Signer } from '../crypto/crypto.ts';
+import type { PublicKey, Signer } from '../crypto-interface.ts';
 import { encodeEnvelope, encodePayload, headerTypes, parseHeaders } from '../envelope.ts';
 import { bytesField, empty, equalBytes, toUtf8 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';

@@ -4,7 +4,7 @@
  * and peers repeat the computation.
  */
 
-import type { Crypto, Signer } from '../crypto/crypto.ts';
+import type { Crypto, Signer } from '../crypto-interface.ts';
 import {
   encodeEnvelope,
   encodePayload,

@@ -2,7 +2,7 @@
  * The certificate authorities of an organisation: which chains lead to its roots, and which
  * certificates it has revoked. Errors have Fabric's words.
  */
-import type { CertificateCrypto, HashAlgorithm } from '../crypto/crypto.ts';
+import type { CertificateCrypto, HashAlgorithm } from '../crypto-interface.ts';
 import { equalBytes } from '../protobuf.ts';
 import { toHex } from '../text.ts';
 import { parseCertificate, type X509Certificate } from '../x509/certificate.ts';

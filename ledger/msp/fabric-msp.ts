@@ -3,14 +3,14 @@
  * its members, and in which roles. Errors have Fabric's words.
  */
 
+import type { RsaKey } from '../crypto/rsa.ts';
+import { parseLowSignature } from '../crypto/strict-ecdsa.ts';
 import type {
   CertificateCrypto,
   CertificateKey,
   HashAlgorithm,
   VerificationKey,
-} from '../crypto/crypto.ts';
-import type { RsaKey } from '../crypto/rsa.ts';
-import { parseLowSignature } from '../crypto/strict-ecdsa.ts';
+} from '../crypto-interface.ts';
 import { bytesField, concat, equalBytes, getBytes, textField, uintField } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { parseDeferringKey } from '../x509/certificate.ts';

@@ -1,5 +1,5 @@
 /** A certificate that claims to belong to an organisation, and what is known about it. */
-import type { VerificationKey } from '../crypto/crypto.ts';
+import type { VerificationKey } from '../crypto-interface.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { Chain } from '../x509/chain.ts';
 import { organizationalUnit, valuesOf } from '../x509/distinguished-name.ts';

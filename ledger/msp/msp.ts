@@ -3,7 +3,7 @@
  * MSPs), their members, and what policies require of a signer.
  */
 
-import type { Crypto, VerificationKey } from '../crypto/crypto.ts';
+import type { Crypto, VerificationKey } from '../crypto-interface.ts';
 import { getBytes, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { decodeUtf8 } from '../x509/text.ts';

@@ -1,7 +1,7 @@
 /** Checks blocks against their hashes and checksums. A disk can return wrong bytes without an error. */
 
 import { headerHash, parseRawDataBlock } from '../block.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { empty, equalBytes, FieldReader } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import type { BlockNumber } from '../types.ts';

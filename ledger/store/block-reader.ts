@@ -1,6 +1,6 @@
 /** Reads whole blocks: the newest ones from memory, all others from the disk, where each is verified. */
 import { readEnvelopeIds } from '../bulk/block-envelope-ids.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { fromHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 import { entryError, intactBlocks } from './block-integrity.ts';

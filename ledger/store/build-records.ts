@@ -4,7 +4,7 @@
  * if the database is new, lost or damaged. Each write is a valid state, so an interrupted run goes on
  * at the next start.
  */
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import type { BlockFiles } from './block-files.ts';

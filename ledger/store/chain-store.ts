@@ -4,7 +4,7 @@
  * and `lookups.ts`.
  */
 import type { BlockRecord, CreatorName } from '../block-record.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import type { DualSlotFile } from '../io/dual-slot-file.ts';
 import { toHex } from '../text.ts';
 import type { BlockNumber, Digest, Place } from '../types.ts';

@@ -3,7 +3,7 @@ import { parseRawDataBlock } from '../block.ts';
 import { type BlockRecord, readSignedValue } from '../block-record.ts';
 import { findCreators } from '../bulk/block-creators.ts';
 import { describeCreator } from '../creator.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { encodeText, listOf, unlisted } from './record-keys.ts';
 import { type Entry, headerHashOf } from './segment-entry.ts';
 

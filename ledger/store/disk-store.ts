@@ -2,7 +2,7 @@
  * Creates and opens the store on disk. Opening succeeds even if files are damaged or missing,
  * and reports what was found.
  */
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import type { Folder } from '../io/disk.ts';
 import { DualSlotFile } from '../io/dual-slot-file.ts';
 import { BlockFiles, defaultFileOptions } from './block-files.ts';

@@ -4,7 +4,7 @@
  */
 import { parseBlock } from '../block.ts';
 import type { BlockRecord, CreatorName } from '../block-record.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { computeEnvelopeId } from '../envelope.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber, Digest, Place } from '../types.ts';

@@ -1,6 +1,6 @@
 /** Reads entries from the places that their records name. Neighbours in a file share one read. */
 import { readEnvelopeIds } from '../bulk/block-envelope-ids.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import type { BlockFiles } from './block-files.ts';
 import { integrityError } from './block-integrity.ts';
 import { markerOf } from './file-names.ts';

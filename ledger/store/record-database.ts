@@ -3,7 +3,7 @@
  * config blocks. Everything here is derived from the files of blocks. So most writes are not synced,
  * which would delay the syncs of the journal: the next start adds what a power failure has undone.
  */
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import type { BlockNumber, Digest } from '../types.ts';
 import { type BlockDescription, describeBlock } from './describe-block.ts';
 import { isSegment } from './file-names.ts';

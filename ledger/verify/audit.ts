@@ -26,7 +26,7 @@ import {
 } from '../certificate.ts';
 import { type ChannelConfig, channelConfig } from '../config/config.ts';
 import { isOperatorRestart, restartSignerSet, type SignerSet } from '../config/operator-restart.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { isConfigEnvelope } from '../envelope.ts';
 import { isRaftConfig, verifyRaftBlock } from '../fabric/block-signatures.ts';
 import { empty, equalBytes } from '../protobuf.ts';

@@ -11,7 +11,7 @@
 
 import { headerDer, parseRawDataBlock } from '../block.ts';
 import { metadataValue, signedBytes, signerHeader } from '../certificate.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { empty, equalBytes, FieldReader, toUtf8, wireTypes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { fromBase64, toBase64, toHex } from '../text.ts';

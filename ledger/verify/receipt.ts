@@ -7,7 +7,7 @@
 import { encodeBlock, parseBlock, parseRawDataBlock } from '../block.ts';
 import { certificateMetadata, parseCertificate } from '../certificate.ts';
 import type { ChannelConfig } from '../config/config.ts';
-import type { Crypto } from '../crypto/crypto.ts';
+import type { Crypto } from '../crypto-interface.ts';
 import { computeEnvelopeId } from '../envelope.ts';
 import { getBytes, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';

@@ -2,7 +2,7 @@
  * X.509 certificates (RFC 5280). What is accepted is what Go's parser accepts, because all Fabric
  * peers use it. An error has the words of that parser.
  */
-import type { CertificateCrypto } from '../crypto/crypto.ts';
+import type { CertificateCrypto } from '../crypto-interface.ts';
 import { constructedTag, contextTag, DerReader, tags } from '../der.ts';
 import { equalBytes } from '../protobuf.ts';
 import { toHex } from '../text.ts';

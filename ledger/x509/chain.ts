@@ -2,7 +2,7 @@
  * Finds the chains from a certificate to the roots of an organisation, as Go's `Certificate.Verify`
  * does (RFC 5280, 6.1). Errors have the words of that function.
  */
-import type { CertificateCrypto } from '../crypto/crypto.ts';
+import type { CertificateCrypto } from '../crypto-interface.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { X509Certificate } from './certificate.ts';
 import { hasValidPolicies } from './certificate-policies.ts';

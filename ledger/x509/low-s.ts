@@ -3,8 +3,8 @@
  * replacing s in its ECDSA signature by n − s. So the certificate with the lower s stands for both.
  */
 
-import type { CertificateCrypto } from '../crypto/crypto.ts';
 import { parseSignature, toLowSignature } from '../crypto/strict-ecdsa.ts';
+import type { CertificateCrypto } from '../crypto-interface.ts';
 import { DerReader, encodeElement, tags } from '../der.ts';
 import { equalBytes } from '../protobuf.ts';
 import { parseDeferringKey, type X509Certificate } from './certificate.ts';

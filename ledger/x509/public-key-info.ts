@@ -1,7 +1,12 @@
 /** Reads the key of a certificate (SubjectPublicKeyInfo). */
 
-import type { CertificateCrypto, CertificateKey, Curve, KeyAlgorithm } from '../crypto/crypto.ts';
 import type { RsaKey } from '../crypto/rsa.ts';
+import type {
+  CertificateCrypto,
+  CertificateKey,
+  Curve,
+  KeyAlgorithm,
+} from '../crypto-interface.ts';
 import { DerReader } from '../der.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 

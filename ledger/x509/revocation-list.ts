@@ -1,5 +1,5 @@
 /** Certificate revocation lists (RFC 5280, 5), in PEM or DER. Their times are ignored, as in Fabric. */
-import type { CertificateCrypto } from '../crypto/crypto.ts';
+import type { CertificateCrypto } from '../crypto-interface.ts';
 import { constructedTag, contextTag, DerReader, encodeElement, tags } from '../der.ts';
 import { empty } from '../protobuf.ts';
 import { toHex } from '../text.ts';

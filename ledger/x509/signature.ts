@@ -1,7 +1,7 @@
 /** The signatures of certificates and revocation lists. */
 
-import type { CertificateCrypto, HashAlgorithm } from '../crypto/crypto.ts';
 import { verifyRsa, verifyRsaPss } from '../crypto/rsa.ts';
+import type { CertificateCrypto, HashAlgorithm } from '../crypto-interface.ts';
 import { constructedTag, DerReader } from '../der.ts';
 import type { SubjectKey } from './public-key-info.ts';
 

@@ -1,7 +1,7 @@
 /** What admission needs of the running epoch. */
 import type { Columns, Scanner } from '../../ledger/bulk/bulk.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
 import type { ChainLookup } from './chain-lookup.ts';

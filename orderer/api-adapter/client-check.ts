@@ -3,7 +3,7 @@
  * do not apply to other orderers. Refused envelopes do not affect the others of a list.
  */
 import type { ItemResult, ListResult, RejectionCode } from '../../api/port.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId, encodeList, splitList } from '../../ledger/envelope.ts';
 import { toHex } from '../encoding/bytes.ts';
 

@@ -4,7 +4,7 @@
  */
 import type { SignedForClient } from '../../api/port.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import {
   encodeEnvelope,
   encodePayload,

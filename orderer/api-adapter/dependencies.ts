@@ -1,6 +1,6 @@
 /** The parts of a running orderer that the API reads and calls. */
 import type { Administration, CancelSignal } from '../../api/port.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { Journal } from '../journal/journal.ts';

@@ -4,9 +4,8 @@
  */
 import type { RejectionCode as ApiRejectionCode } from '../../api/port.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
-import { parsePublicKey } from '../../ledger/crypto/public-key.ts';
 import { hasHighS } from '../../ledger/crypto/strict-ecdsa.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import {
   computeEnvelopeId,
   parseEnvelope,
@@ -14,6 +13,7 @@ import {
   parseSerializedIdentity,
 } from '../../ledger/envelope.ts';
 import { readVarint } from '../../ledger/protobuf.ts';
+import { parsePublicKey } from '../../ledger/public-key.ts';
 import type { RejectionCode } from '../admission/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import { findWriterDefect } from './writer-defect.ts';

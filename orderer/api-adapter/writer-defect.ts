@@ -3,9 +3,9 @@
  * a listed key is rejected if its PEM is written differently, or if it has another MSP ID.
  */
 
-import { publicKeyId } from '../../ledger/crypto/public-key.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes, fromUtf8 } from '../../ledger/protobuf.ts';
+import { publicKeyId } from '../../ledger/public-key.ts';
 
 type Writer = { readonly mspId: string; readonly idBytes: Uint8Array };
 

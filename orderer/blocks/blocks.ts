@@ -8,7 +8,7 @@ import { strict as assert } from 'node:assert';
 import { encodeBlockSuffix } from '../../ledger/block.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { certificateMetadata } from '../../ledger/certificate.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { Trace } from '../consensus/trace.ts';

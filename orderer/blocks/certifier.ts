@@ -17,7 +17,7 @@ import {
   signedBytes,
   signerHeader,
 } from '../../ledger/certificate.ts';
-import type { PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
+import type { PublicKey, Signer } from '../../ledger/crypto-interface.ts';
 import { equalBytes, FieldReader } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockReadResult } from '../../ledger/store/store.ts';

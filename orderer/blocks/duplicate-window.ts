@@ -6,7 +6,7 @@
  */
 import { readEnvelopeIds } from '../../ledger/bulk/block-envelope-ids.ts';
 import type { BulkOperations, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
-import type { BlockDataReader } from '../../ledger/crypto/crypto.ts';
+import type { BlockDataReader } from '../../ledger/crypto-interface.ts';
 import type { Store } from '../../ledger/store/store.ts';
 
 /** The IDs of a block's envelopes, 32 bytes each. */

@@ -1,6 +1,6 @@
 /** Options and dependencies of a channel. */
 import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
-import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
+import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { ReplicaId } from '../consensus/types.ts';

@@ -4,7 +4,7 @@
  * and stores. `ReplicaRunner` passes its state, messages and records on without looking into them.
  * `README.md` says how to add a protocol.
  */
-import type { PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
+import type { PublicKey, Signer } from '../../ledger/crypto-interface.ts';
 import type { StatementKind } from '../../ledger/verify/evidence.ts';
 import type { ReplicaConfig } from './config.ts';
 import type { CommonRecord, Effect } from './effect.ts';

@@ -7,7 +7,7 @@ import { headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts
 import { readEnvelopeIds } from '../../ledger/bulk/block-envelope-ids.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { keptBlocks } from '../../ledger/verify/chain-start.ts';

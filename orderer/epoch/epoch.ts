@@ -10,7 +10,7 @@ import { headerHash, parseBlock } from '../../ledger/block.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { CodecContext, Protocol } from '../consensus/interface.ts';
 import { VoteBoard } from '../consensus/vote-board.ts';
 import { type SelectProtocol, selectProtocol } from './select-protocol.ts';

@@ -8,7 +8,7 @@
  * For this a block signature carries the header that it signs, which costs a hundred bytes.
  */
 
-import type { PublicKey } from '../../ledger/crypto/crypto.ts';
+import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import {
   locateStatement,
   parseStatement,

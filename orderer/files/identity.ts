@@ -1,7 +1,7 @@
 /** Loads the private key of an orderer, or of a client of the command line. */
 import { existsSync, statSync } from 'node:fs';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { fastestSigner } from '../../ledger/crypto/sodium.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import { FileError } from './stored-file.ts';
 import { readTextFile } from './text-file.ts';
 

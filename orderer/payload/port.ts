@@ -1,7 +1,7 @@
 /** Options, dependencies and callbacks of the payload stage. */
 import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
-import type { PublicKey } from '../../ledger/crypto/crypto.ts';
+import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';

@@ -4,7 +4,7 @@
  * which is stored in the batch (protocol.md §3.2). Verifying it for every push is expensive, so
  * pushes are verified only after an invalid signature was seen in the origin's name.
  */
-import type { PublicKey } from '../../ledger/crypto/crypto.ts';
+import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { type Batch, encodeBatchId, signatureOf } from './batch.ts';
 

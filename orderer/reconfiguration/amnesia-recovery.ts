@@ -11,7 +11,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { restartRequest } from '../../ledger/config/update.ts';
-import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
+import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Channel } from '../channel/channel.ts';

@@ -8,7 +8,7 @@ import { strict as assert } from 'node:assert';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';

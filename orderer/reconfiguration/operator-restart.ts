@@ -18,7 +18,7 @@ import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { isOperatorRestart, isRestartApproved } from '../../ledger/config/operator-restart.ts';
 import { restartRequest } from '../../ledger/config/update.ts';
-import type { Crypto, Signer } from '../../ledger/crypto/crypto.ts';
+import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';

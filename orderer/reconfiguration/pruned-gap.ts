@@ -4,7 +4,7 @@
  */
 
 import type { Consenter } from '../../ledger/config/membership.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { verifyChainStart } from '../../ledger/verify/chain-start.ts';

@@ -26,7 +26,7 @@ import {
   type KeyObject,
   timingSafeEqual,
 } from 'node:crypto';
-import type { PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
+import type { PublicKey, Signer } from '../../ledger/crypto-interface.ts';
 import { macKeysBytes, streamKeyBytes } from '../../rdma-binding/interface.ts';
 import { legacyVersion, type PeerVersion } from '../encoding/protocol-versions.ts';
 import type { PeerId } from './transport.ts';

@@ -9,7 +9,7 @@
 import { basename, dirname, join } from 'node:path';
 import type { MessagePort } from 'node:worker_threads';
 import type { Consenter } from '../../ledger/config/membership.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import { toHex } from '../../ledger/text.ts';
 import { versionOf } from '../encoding/protocol-versions.ts';
 import type { Epoch } from '../epoch/epoch.ts';

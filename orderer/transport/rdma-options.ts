@@ -1,5 +1,5 @@
 /** What `rdma-transport.ts` needs to know of its peers, and of how to reach them. */
-import type { PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
+import type { PublicKey, Signer } from '../../ledger/crypto-interface.ts';
 import type { Device, NicSettings } from '../../rdma-binding/interface.ts';
 import type { PeerVersion } from '../encoding/protocol-versions.ts';
 import type { ConnectionLog, ConnectionTrace } from './connections.ts';

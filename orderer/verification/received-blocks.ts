@@ -10,7 +10,7 @@
 import { headerHash, parseRawDataBlock, type RawDataBlock } from '../../ledger/block.ts';
 import { readEnvelopeIds } from '../../ledger/bulk/block-envelope-ids.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';

@@ -3,7 +3,7 @@
  * so an orderer verifies its own copy, and receives others in the batches of its peers. A hash takes
  * 3 % of the time of a verification.
  */
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 
 const digestBytes = 32;

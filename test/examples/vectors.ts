@@ -9,8 +9,8 @@ import { channelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { operatorRestartBlock, type RestartChange } from '../../ledger/config/operator-restart.ts';
 import { configUpdate } from '../../ledger/config/update.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { nodeCrypto, signerFromKey } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import {
   computeEnvelopeId,
   encodeEnvelope,

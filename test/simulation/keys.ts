@@ -6,7 +6,7 @@
 import { createPrivateKey, createPublicKey, hash } from 'node:crypto';
 import { createBlockDataReader } from '../../ledger/bulk/block-data-reader.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import type { Crypto, PublicKey, Signer } from '../../ledger/crypto/crypto.ts';
+import type { Crypto, PublicKey, Signer } from '../../ledger/crypto-interface.ts';
 
 const algorithm = 'ed25519';
 /** The PKCS #8 prefix of a 32-byte Ed25519 private key. */

@@ -1,5 +1,5 @@
 /** Replaces the worker threads that verify signatures: results arrive after a simulated delay. */
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import {
   parseEnvelope,
   parseHeaders,

@@ -11,7 +11,7 @@ import { makeReferenceBulk } from '../../ledger/bulk/reference.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import type { CodecContext } from '../../orderer/consensus/interface.ts';

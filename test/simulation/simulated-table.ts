@@ -3,7 +3,7 @@
  * and any block can come back changed without an error.
  */
 import type { BlockRecord } from '../../ledger/block-record.ts';
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { describeBlock } from '../../ledger/store/describe-block.ts';
 import { wholeChain } from '../../ledger/store/pruning-marks.ts';
 import {

@@ -6,8 +6,8 @@ import {
   metadataValue,
   signBlock,
 } from '../../ledger/certificate.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 
 export type BlockSigner = { readonly id: number; readonly signer: Signer };
 

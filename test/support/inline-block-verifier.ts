@@ -1,5 +1,5 @@
 /** A block verifier without worker threads. */
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { BlockVerifier } from '../../orderer/verification/block-verifier-pool.ts';
 

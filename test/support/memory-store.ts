@@ -1,5 +1,5 @@
 /** A block store in memory. Tests control when blocks are durable; a crash loses the others. */
-import type { Crypto } from '../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { assertFollows, integrityError } from '../../ledger/store/block-integrity.ts';
 import type { BlockReadResult, NewBlock, Store } from '../../ledger/store/store.ts';
 import type { Place } from '../../ledger/types.ts';

@@ -9,8 +9,8 @@ import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
-import type { Signer } from '../../ledger/crypto/crypto.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import {
   encodeEnvelope,
   encodeList,

@@ -1,6 +1,6 @@
 /** Routes that read a transaction: its status, its data, its envelope, its receipt. */
 import { strict as assert } from 'node:assert';
-import type { Crypto } from '../../../ledger/crypto/crypto.ts';
+import type { Crypto } from '../../../ledger/crypto-interface.ts';
 import type { Place } from '../../../ledger/types.ts';
 import { makeReceipt } from '../../../ledger/verify/receipt.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';

@@ -5,7 +5,7 @@
  */
 import { deserialize, serialize } from 'node:v8';
 import type { ChannelPort, ListResult, SubmitOptions } from '../../../api/port.ts';
-import type { Signer } from '../../../ledger/crypto/crypto.ts';
+import type { Signer } from '../../../ledger/crypto-interface.ts';
 import type { ChannelState } from '../../api-adapter/api-adapter.ts';
 import { type SigningConsenter, signAs } from '../../api-adapter/client-signer.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';

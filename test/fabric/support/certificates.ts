@@ -1,8 +1,8 @@
 /** Authorities that issue TLS certificates and identities. All keys are P-256. */
 import { type KeyObject, X509Certificate } from 'node:crypto';
 import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
-import type { Signer } from '../../../ledger/crypto/crypto.ts';
 import { signerFromKey } from '../../../ledger/crypto/node.ts';
+import type { Signer } from '../../../ledger/crypto-interface.ts';
 import {
   extensions,
   generateKey,

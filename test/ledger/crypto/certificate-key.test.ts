@@ -1,17 +1,17 @@
 import { constants, createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import t from 'tap';
+import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { portableCrypto } from '../../../ledger/crypto/portable.ts';
+import { type RsaKey, verifyRsa, verifyRsaPss } from '../../../ledger/crypto/rsa.ts';
+import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
+import { isHighS, toLowSignature } from '../../../ledger/crypto/strict-ecdsa.ts';
 import type {
   CertificateCrypto,
   CertificateKey,
   Curve,
   HashAlgorithm,
   KeyAlgorithm,
-} from '../../../ledger/crypto/crypto.ts';
-import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { portableCrypto } from '../../../ledger/crypto/portable.ts';
-import { type RsaKey, verifyRsa, verifyRsaPss } from '../../../ledger/crypto/rsa.ts';
-import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
-import { isHighS, toLowSignature } from '../../../ledger/crypto/strict-ecdsa.ts';
+} from '../../../ledger/crypto-interface.ts';
 import { concat } from '../../../ledger/protobuf.ts';
 import { generateKey } from '../msp/certificate-writer.ts';
 import { flipped } from '../vectors.ts';

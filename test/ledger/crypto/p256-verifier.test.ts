@@ -1,10 +1,10 @@
 import t from 'tap';
 import type { P256Tables } from '../../../ledger/bulk/bulk.ts';
-import type { CertificateCrypto, CertificateKey } from '../../../ledger/crypto/crypto.ts';
 import { KeyTables } from '../../../ledger/crypto/key-tables.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { P256Verifier } from '../../../ledger/crypto/p256-verifier.ts';
-import { parsePublicKey } from '../../../ledger/crypto/public-key.ts';
+import type { CertificateCrypto, CertificateKey } from '../../../ledger/crypto-interface.ts';
+import { parsePublicKey } from '../../../ledger/public-key.ts';
 import { native, Random } from '../bulk/fixtures.ts';
 import { flipped } from '../vectors.ts';
 

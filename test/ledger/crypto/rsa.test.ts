@@ -1,8 +1,8 @@
 import { constants, createHash, generateKeyPairSync, privateEncrypt } from 'node:crypto';
 import t from 'tap';
-import type { CertificateCrypto } from '../../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { verifyRsaPss } from '../../../ledger/crypto/rsa.ts';
+import type { CertificateCrypto } from '../../../ledger/crypto-interface.ts';
 
 const sha512 = (...parts: readonly Uint8Array[]) =>
   createHash('sha512').update(Buffer.concat(parts)).digest();

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { readConfig } from '../../../ledger/config/config.ts';
-import type { Signer } from '../../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import type { Signer } from '../../../ledger/crypto-interface.ts';
 import { parseEnvelope } from '../../../ledger/envelope.ts';
 import { openConfigUpdate, parseConfigUpdate } from '../../../ledger/fabric/envelopes.ts';
 import { readRestart, restartUpdate } from '../../../ledger/fabric/restart.ts';

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { metaPolicy } from '../../../cli/fabric/config-group.ts';
-import type { CertificateCrypto, Crypto } from '../../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import type { CertificateCrypto, Crypto } from '../../../ledger/crypto-interface.ts';
 import {
   encodeEnvelope,
   encodePayload,

@@ -1,7 +1,7 @@
 import t from 'tap';
-import type { Crypto } from '../../../ledger/crypto/crypto.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
+import type { Crypto } from '../../../ledger/crypto-interface.ts';
 import { MspManager, readMsp } from '../../../ledger/msp/msp.ts';
 import type { MspCase } from './cases/case.ts';
 import { chainCases } from './cases/chains.ts';

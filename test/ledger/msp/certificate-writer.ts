@@ -1,7 +1,7 @@
 /** Creates X.509 certificates and revocation lists with real keys, valid ones and others. */
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
-import type { Curve } from '../../../ledger/crypto/crypto.ts';
 import { isHighS, toLowSignature } from '../../../ledger/crypto/strict-ecdsa.ts';
+import type { Curve } from '../../../ledger/crypto-interface.ts';
 import { constructedTag, contextTag, encodeElement, tags } from '../../../ledger/der.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { toBase64 } from '../../../ledger/text.ts';

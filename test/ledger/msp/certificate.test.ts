@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import t from 'tap';
-import type { CertificateCrypto } from '../../../ledger/crypto/crypto.ts';
 import { nodeCertificates } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
+import type { CertificateCrypto } from '../../../ledger/crypto-interface.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { parseCertificate } from '../../../ledger/x509/certificate.ts';
 import { formatName } from '../../../ledger/x509/distinguished-name.ts';

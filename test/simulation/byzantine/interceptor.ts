@@ -6,7 +6,7 @@
  */
 import type { BulkOperations } from '../../../ledger/bulk/bulk.ts';
 import type { ChannelSettings } from '../../../ledger/config/settings.ts';
-import type { Signer } from '../../../ledger/crypto/crypto.ts';
+import type { Signer } from '../../../ledger/crypto-interface.ts';
 import type { CodecContext } from '../../../orderer/consensus/interface.ts';
 import type { Digest } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';

@@ -4,8 +4,8 @@
  * a certificate, only the key is used: the channel config decides which keys are trusted.
  */
 
-import { elementAt } from '../der.ts';
-import { toHex } from '../text.ts';
+import { elementAt } from './der.ts';
+import { toHex } from './text.ts';
 
 export type RawPublicKey = {
   readonly algorithm: 'ed25519' | 'p256';
