@@ -3,12 +3,36 @@
  * `rest/schemas.ts` describes them in OpenAPI. Unbounded numbers are decimal strings, digests
  * lowercase hex, bytes base64, times RFC 3339.
  */
-import type { MemberRole, RejectionCode, TransactionStage } from './port.ts';
 
 /**
  * Position of a transaction in the chain. `hash` and `time` are present once the block is
  * certified.
  */
+/** Stages of a transaction, in this order. A client chooses for which one to wait. */
+export type TransactionStage = 'admitted' | 'decided' | 'certified';
+
+/** Reasons to reject an envelope. `api/http/errors.ts` has status, title and remedy for each. */
+export type RejectionCode =
+  | 'bad-envelope'
+  | 'wrong-type'
+  | 'no-such-channel'
+  | 'too-large'
+  | 'bad-signature'
+  | 'not-a-writer'
+  | 'identity-conflict'
+  | 'pool-full'
+  | 'recovering'
+  | 'catching-up'
+  | 'shutting-down'
+  | 'not-a-consenter'
+  | 'config-outdated'
+  | 'config-unauthorised'
+  | 'config-invalid'
+  | 'restart-too-soon'
+  | 'too-many-waiters';
+
+export type MemberRole = 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
+
 export type PlaceJson = {
   readonly number: string;
   readonly index: number;

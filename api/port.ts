@@ -12,31 +12,10 @@ import type {
   ClusterJson,
   InstallationJson,
   MemberJson,
+  RejectionCode,
+  TransactionStage,
   WarningJson,
 } from './json-types.ts';
-
-/** Stages of a transaction, in this order. A client chooses for which one to wait. */
-export type TransactionStage = 'admitted' | 'decided' | 'certified';
-
-/** Reasons to reject an envelope. `api/http/errors.ts` has status, title and remedy for each. */
-export type RejectionCode =
-  | 'bad-envelope'
-  | 'wrong-type'
-  | 'no-such-channel'
-  | 'too-large'
-  | 'bad-signature'
-  | 'not-a-writer'
-  | 'identity-conflict'
-  | 'pool-full'
-  | 'recovering'
-  | 'catching-up'
-  | 'shutting-down'
-  | 'not-a-consenter'
-  | 'config-outdated'
-  | 'config-unauthorised'
-  | 'config-invalid'
-  | 'restart-too-soon'
-  | 'too-many-waiters';
 
 /** Result for one envelope of a submission. */
 export type ItemResult =
@@ -107,8 +86,6 @@ export type Member = Omit<MemberJson, 'height' | 'lag' | 'view'> & {
   readonly lag: number;
   readonly view: number;
 };
-
-export type MemberRole = 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
 
 /** One second of a channel. Height, view and pool are those at its end. */
 export type Sample = {

@@ -105,7 +105,10 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/host': { imports: ofHost },
   'orderer/host/channels/': { imports: ofHost },
   'orderer/host/operations/': { imports: [...ofHost, 'prom-client'] },
-  'orderer/api-adapter/': { imports: base, types: ['orderer/', 'ledger/', 'api'] },
+  'orderer/api-adapter/': {
+    imports: [...base, 'ledger/crypto/', 'orderer/observability/', 'orderer/runtime/'],
+    types: ['orderer/', 'ledger/', 'api'],
+  },
   'orderer/reconfiguration/': { imports: ['orderer/', 'ledger/', 'node:assert'] },
   'orderer/channel/': { imports: ['orderer/', ...base], types: services },
   'orderer/admission/': stage,

@@ -70,6 +70,7 @@ const longTests = [
   'fabric/channels/registrar',
   'fabric/host',
   'fabric/ingress',
+  'ledger/store/crash',
   'ledger/store/database',
   'ledger/store/migration',
   'orderer/channel-threads',

@@ -15,8 +15,8 @@ import type {
   ItemJson,
   ListedTransactionJson,
   TransactionJson,
+  TransactionStage,
 } from '../json-types.ts';
-import type { TransactionStage } from '../port.ts';
 import { type BlockName, encodeBlockName, requireBytes, requireUrls } from './arguments.ts';
 import { followChain, isBlockNumber, type StreamOptions } from './block-stream.ts';
 import { submitToOne } from './data-submission.ts';

@@ -2,7 +2,9 @@
  * Rules for the envelopes of clients that admission does not have, because they depend on the clock or
  * do not apply to other orderers. Refused envelopes do not affect the others of a list.
  */
-import type { ItemResult, ListResult, RejectionCode } from '../../api/port.ts';
+
+import type { RejectionCode } from '../../api/json-types.ts';
+import type { ItemResult, ListResult } from '../../api/port.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId, encodeList, splitList } from '../../ledger/envelope.ts';
 import { toHex } from '../encoding/bytes.ts';

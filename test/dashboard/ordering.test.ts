@@ -1,6 +1,6 @@
 /** Tests that no page is green while nothing can be ordered, and the warnings about the machine. */
 import t from 'tap';
-import type { MemberRole } from '../../api/port.ts';
+import type { MemberRole } from '../../api/json-types.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { createTabOpener, findBarriers, see, skipReason } from './browser.ts';
 

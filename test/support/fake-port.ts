@@ -5,6 +5,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
+import type { RejectionCode, TransactionStage } from '../../api/json-types.ts';
 import type {
   Administration,
   BlockResult,
@@ -16,11 +17,9 @@ import type {
   ItemResult,
   ListResult,
   Port,
-  RejectionCode,
   Sample,
   SignedForClient,
   SubmitOptions,
-  TransactionStage,
   TransactionStatus,
 } from '../../api/port.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';

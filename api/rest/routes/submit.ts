@@ -10,9 +10,9 @@ import {
   textType,
 } from '../../http/media-types.ts';
 import { type HttpResponse, httpResponse, noStore } from '../../http/responses.ts';
-import type { ItemJson, TransactionJson } from '../../json-types.ts';
+import type { ItemJson, TransactionJson, TransactionStage } from '../../json-types.ts';
 import { keepConnection } from '../../limits/connection-limit.ts';
-import type { ItemResult, ListResult, TransactionStage } from '../../port.ts';
+import type { ItemResult, ListResult } from '../../port.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { Api, App } from '../context.ts';
 import { parseIdempotencyKey, submitWithKey } from '../idempotency.ts';

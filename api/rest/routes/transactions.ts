@@ -12,8 +12,7 @@ import {
   noCache,
   noStore,
 } from '../../http/responses.ts';
-import type { PlaceJson, TransactionJson } from '../../json-types.ts';
-import type { TransactionStage } from '../../port.ts';
+import type { PlaceJson, TransactionJson, TransactionStage } from '../../json-types.ts';
 import type { ParsedBlock } from '../block-cache.ts';
 import { placeIn } from '../block-head.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
