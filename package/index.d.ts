@@ -235,10 +235,6 @@ type CreatorJson = {
     readonly fingerprint: string;
 };
 
-/**
- * Position of a transaction in the chain. `hash` and `time` are present once the block is
- * certified.
- */
 type PlaceJson = {
     readonly number: string;
     readonly index: number;
@@ -964,7 +960,7 @@ export { CoordinationClient };
 export type { CoordinationOptions, CreateOptions, Lock, NodeChange, TransactionPart, WatchOptions };
 export { CoordinationError };
 export type { AclEntry, Stat };
-export type { Crypto, PublicKey, Signer };
 export { generateSigner, nodeCrypto as defaultCrypto, signerFromPem };
+export type { Crypto, PublicKey, Signer };
 export type { Receipt, ReceiptVerdict };
 export { verifyReceipt };
