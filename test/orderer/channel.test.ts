@@ -53,23 +53,27 @@ t.test('channel: envelopes of all orderers are certified once, in one chain', as
 });
 
 t.test('certifier: missing signatures of many blocks are fetched with few requests', async (t) => {
+  const { onFrame } = Channel.prototype;
+  let [areSignaturesLost, requests] = [true, 0];
+  // The transport takes this method when an epoch starts.
+  Channel.prototype.onFrame = function (peer, kind, bytes) {
+    const { self } = this.consensus;
+    const isSignature = kind === frameKinds.blockSignature;
+    if (isSignature && areSignaturesLost && self === 0) return;
+    if (isSignature && !areSignaturesLost && self === 1 && peer === 0 && bytes[8] === 1) requests++;
+    onFrame.call(this, peer, kind, bytes);
+  };
+  t.teardown(() => {
+    Channel.prototype.onFrame = onFrame;
+  });
   const cluster = await startCluster(t);
   const [behind, other] = cluster.orderers as [TestOrderer, TestOrderer];
   const { channel, store } = behind;
-  channel.onFrame = (peer, kind, bytes) => {
-    if (kind !== frameKinds.blockSignature)
-      Channel.prototype.onFrame.call(channel, peer, kind, bytes);
-  };
   while (other.store.height <= 40)
     await other.channel.admission.submit(cluster.list('x'), certified);
   await until(() => pbftStateOf(channel).assembled === pbftStateOf(other.channel).assembled);
   t.equal(store.height, 1);
-  let requests = 0;
-  other.channel.onFrame = (peer, kind, bytes) => {
-    if (peer === 0 && kind === frameKinds.blockSignature && bytes[8] === 1) requests++;
-    Channel.prototype.onFrame.call(other.channel, peer, kind, bytes);
-  };
-  channel.onFrame = Channel.prototype.onFrame;
+  areSignaturesLost = false;
   await until(() => store.height === other.store.height);
   t.ok(requests < 40, `${requests} requests`);
 });
