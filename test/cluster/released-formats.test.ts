@@ -1,4 +1,5 @@
 /** Networks that released versions stored (`test/vectors/released/`), opened by today's code. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { verbatim } from '../support/command-line.ts';
@@ -35,5 +36,20 @@ for (const format of releasedFormats) {
     const base = Number(environment.VERBATIM_BASE_PORT);
     for (let port = base; port < base + 5; port++)
       await run(`verify chain --from localhost:${port}`);
+
+    for (const [name, { blocks, transactions }] of Object.entries(contents.channels ?? {})) {
+      const url = `http://127.0.0.1:${base}/channels/${name}`;
+      const get = async (path: string) => (await fetch(`${url}/v1/${path}`)).json();
+      while (!(await fetch(`${url}/readyz`)).ok) await sleep(100);
+      for (const [number, expected] of blocks.entries())
+        t.match(await get(`blocks/${number}`), expected);
+      for (const { id, block, index } of transactions)
+        t.match(await get(`transactions/${id}`), { block: { number: block, index } });
+      const submitted = await fetch(`${url}/v1/transactions?wait=certified`, {
+        method: 'POST',
+        body: 'new',
+      });
+      t.match(await submitted.json(), { block: { number: String(blocks.length) } }, name);
+    }
   });
 }

@@ -14,6 +14,8 @@ export type ReleasedContents = {
     readonly block: string;
     readonly index: number;
   }[];
+  /** Further channels, by their names. */
+  readonly channels?: Readonly<Record<string, ReleasedContents>>;
 };
 
 const folder = join(root, 'test/vectors/released');
