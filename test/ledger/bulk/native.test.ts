@@ -1,6 +1,6 @@
 /** The native addon in Node: invalid arguments, worker threads, and a missing or broken addon. */
 import { once } from 'node:events';
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -44,15 +44,18 @@ t.test('native addon: works in worker threads, which may be terminated at any ti
   t.equal(native.envelopeIdTable(4).size, 0, 'the main thread is not affected');
 });
 
+/** Imports a copy of `native.js`, which finds its addon by the `package.json` in `directory`. */
+function importCopy(directory: string) {
+  cpSync(join(import.meta.dirname, '../../../ledger'), directory, { recursive: true });
+  return import(join(directory, 'bulk/native.js'));
+}
+
 t.test('native addon: returns the reason if it cannot be loaded', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'verbatim-bulk-'));
   t.teardown(() => rmSync(directory, { recursive: true }));
   const imports = { '#bulk': './bulk.node' };
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module', imports }));
-  for (const file of ['bulk.js', 'native.js']) {
-    copyFileSync(new URL(`../../../ledger/bulk/${file}`, import.meta.url), join(directory, file));
-  }
-  const { nativeBulk } = await import(join(directory, 'native.js'));
+  const { nativeBulk } = await importCopy(directory);
   t.match(nativeBulk(), /cannot be loaded: .*bulk\.node/);
   writeFileSync(join(directory, 'bulk.node'), 'no addon');
   t.match(nativeBulk(), /cannot be loaded: .*bulk\.node/);
@@ -64,10 +67,7 @@ t.test('native addon: has no P-256 tables where OpenSSL has none', async (t) => 
   const imports = { '#bulk': './addon.cjs' };
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module', imports }));
   writeFileSync(join(directory, 'addon.cjs'), 'exports.Scanner = class {};');
-  for (const file of ['bulk.js', 'native.js']) {
-    copyFileSync(new URL(`../../../ledger/bulk/${file}`, import.meta.url), join(directory, file));
-  }
-  const { nativeBulk } = await import(join(directory, 'native.js'));
+  const { nativeBulk } = await importCopy(directory);
   t.match(nativeBulk(), { name: 'native', createP256Tables: undefined });
   t.ok(native.createP256Tables);
 });
