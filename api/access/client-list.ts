@@ -1,4 +1,8 @@
-/** The file `clients.json`: the clients of an orderer by name, each with its credentials and roles. */
+/**
+ * The file `clients.json`: the clients of an orderer by name, each with its credentials and roles. It is
+ * not part of the channel config, so that each operator decides on the readers of their machine, and
+ * removing one needs no quorum. Signed tokens would need no file, but could not be revoked without one.
+ */
 import { createHash } from 'node:crypto';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
 import { type Client, type Role, roles } from './roles.ts';

@@ -3,7 +3,7 @@
  * orderers at once, so another one may have ordered it before it arrives here.
  */
 
-/** At least so many are remembered, and at most twice as many. */
+/** The least number that is remembered; the most is twice that. */
 const envelopesMax = 50_000;
 /** Clients use 24 bytes. */
 const nonceBytesMax = 64;

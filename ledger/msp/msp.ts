@@ -84,7 +84,7 @@ function idemixMsp(config: Uint8Array, level: MspLevel): Msp {
   return { id, tlsRoots: [], tlsIntermediates: [], member: () => undefined };
 }
 
-/** At least so many identities are kept, and at most twice as many. */
+/** The least number of identities that is kept; the most is twice that. */
 const identitiesMax = 1_000;
 /** Longer identities are not kept. They have about 900 bytes. */
 const cachedBytesMax = 8_192;
