@@ -26,7 +26,7 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
       const { problem } = transport.peerInfo(peer);
       return [`no connection to ${id}${problem === undefined ? '' : ` (${problem})`}`];
     }
-    const state = peer === self ? consensus : consensus.peers[peer]?.status;
+    const state = peer === self ? consensus : channel.currentStatusOf(peer);
     if (state === undefined) return [`no status from ${id} yet`];
     if (backlog.isSilent(peer)) return [`${id} is connected, but has stopped reporting its status`];
     return state.recovering ? [`${id} may have lost votes`] : [];

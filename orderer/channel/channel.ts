@@ -10,7 +10,7 @@ import type { BlockNumber } from '../../ledger/types.ts';
 import type { Admission } from '../admission/admission.ts';
 import type { EnvelopePool } from '../admission/envelope-pool.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
-import type { ConsensusStatus } from '../consensus/status.ts';
+import type { ConsensusStatus, PeerStatus } from '../consensus/status.ts';
 import type { DeliverService } from '../deliver/deliver.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Epoch } from '../epoch/epoch.ts';
@@ -31,6 +31,8 @@ export class Channel implements Receiver {
   readonly #stages: Stages;
   readonly #dependencies: ChannelDependencies;
   readonly #tickMs: number;
+  /** By peer: its last status before its connection ended. */
+  readonly #outdatedStatuses: (PeerStatus | undefined)[] = [];
   #isTurnScheduled = false;
   #isClosed = false;
 
@@ -153,9 +155,16 @@ export class Channel implements Receiver {
     );
   }
 
+  /** Undefined until the peer has reported on its present connection: it may have lost its votes meanwhile. */
+  currentStatusOf(peer: PeerId): PeerStatus | undefined {
+    const status = this.consensus.peers[peer]?.status;
+    return status === this.#outdatedStatuses[peer] ? undefined : status;
+  }
+
   // Callbacks of the transport.
 
-  onConnection(peer: PeerId): void {
+  onConnection(peer: PeerId, isUp: boolean): void {
+    if (!isUp) this.#outdatedStatuses[peer] = this.consensus.peers[peer]?.status;
     this.#stages.replica.onConnection(peer);
   }
 

@@ -9,9 +9,11 @@ import { config, genesis, initialStatus } from '../consensus/fixtures.ts';
 t.test('readiness: after a start, an orderer is not ready until it votes', async (t) => {
   const replica = restore(config, [], { certificate: genesis, isCheckingChains: true });
   const consenters = [1, 2, 3, 4].map((id) => ({ id }));
+  const consensus = new StatusView(replica);
+  const currentStatusOf = (peer: number) => consensus.peers[peer]?.status;
   const dependencies = {
     epochs: {
-      channel: { consensus: new StatusView(replica), config: { faultModel: config, consenters } },
+      channel: { consensus, currentStatusOf, config: { faultModel: config, consenters } },
       backlog: { isStarting: false, stalledMs: 0, isSilent: () => false },
       self: config.self,
       transport: { isConnected: () => true },

@@ -41,6 +41,15 @@ async function agree(t: Test, cluster: TestCluster): Promise<void> {
   for (const chain of chains) t.strictSame(chain, chains[0]);
 }
 
+t.test('channel: the status of a peer does not outlast its connection', async (t) => {
+  const { channel } = (await startCluster(t)).orderers[0] as TestOrderer;
+  await until(() => channel.currentStatusOf(1) !== undefined);
+  channel.onConnection(1, false);
+  channel.onConnection(1, true);
+  t.equal(channel.currentStatusOf(1), undefined, 'it may have lost its votes meanwhile');
+  await until(() => channel.currentStatusOf(1) !== undefined);
+});
+
 t.test('channel: envelopes of all orderers are certified once, in one chain', async (t) => {
   const cluster = await startCluster(t);
   const lists = Array.from({ length: 12 }, (_, i) => cluster.list(`a${i}`, `b${i}`, `c${i}`));
