@@ -92,7 +92,8 @@ export function describeFabric({ channels, results }: Report): Text {
     ['  CPU, µs per tx', ({ single }) => single.cpuMicros],
     ['an idle channel more, % of a core', ({ idleChannel }) => idleChannel.cpuPercent],
     ['  memory, MiB', ({ idleChannel }) => idleChannel.mebibytes],
-    [`  restart with ${channels} more, s`, ({ idleChannel }) => idleChannel.restartSeconds],
+    [`  restart of one with ${channels} more, s`, ({ idleChannel }) => idleChannel.restartSeconds],
+    ['  of all at once, s', ({ idleChannel }) => idleChannel.restartAllSeconds],
   ];
   return { table: compareServices(rows, results) };
 }

@@ -84,7 +84,7 @@ export function hostOrderers(
       await supervisors[0]!.launch(orderers, launch);
       for (const supervisor of supervisors) await supervisor.waitUntilReady();
     },
-    stop: () => supervisors[0]!.stop(),
+    stop: (ids?: readonly number[]) => supervisors[0]!.stop(ids),
     addChannel(channel) {
       const { bytes } = fabricConfigOfBlock(nodeCrypto, readFileSync(blockFile(network)));
       const first = { channel, timestampMs: Date.now(), nonce: randomBytes(24) };

@@ -7,15 +7,19 @@ import { residentBytes, startClock, sum } from './usage.ts';
 /** CPU time in percent of one core, and memory. */
 type IdleUsage = { readonly cpuPercent: number; readonly mebibytes: number };
 
-/** The usage of one channel at one orderer, and the time until all are ready after a stop. */
-export type IdleChannelFigures = IdleUsage & { readonly restartSeconds: number };
+/** The usage of one channel at one orderer, and the time until one or all are ready after a stop. */
+export type IdleChannelFigures = IdleUsage & {
+  readonly restartSeconds: number;
+  readonly restartAllSeconds: number;
+};
 
 export type ChannelHost = {
   pids(): readonly number[];
   /** These two resolve when all orderers are ready in all their channels. */
   addChannel(name: string): Promise<unknown>;
   start(): Promise<unknown>;
-  stop(): Promise<unknown>;
+  /** Default: all orderers. */
+  stop(ids?: readonly number[]): Promise<unknown>;
 };
 
 /**
@@ -49,13 +53,17 @@ export async function measureIdleChannels(host: ChannelHost, count: number, timi
     await host.addChannel(`idle${index}`);
   }
   const after = await measureIdle(pids, { ...timing, warmupSeconds });
-  await host.stop();
-  const readClock = startClock([]);
-  await host.start();
+  const restart = async (ids?: readonly number[]): Promise<number> => {
+    await host.stop(ids);
+    const readClock = startClock([]);
+    await host.start();
+    return readClock().seconds;
+  };
   const idleChannel: IdleChannelFigures = {
     cpuPercent: (after.cpuPercent - before.cpuPercent) / (count * pids.length),
     mebibytes: (after.mebibytes - before.mebibytes) / (count * pids.length),
-    restartSeconds: readClock().seconds,
+    restartSeconds: await restart([2]),
+    restartAllSeconds: await restart(),
   };
   return { before, idleChannel };
 }

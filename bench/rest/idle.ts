@@ -17,7 +17,7 @@ export async function measureIdleNetwork(
     pids: () => ordererPids({ network }),
     addChannel: (name) => runNetworkCommand(ownBuild, network, ['channels', 'add', name]),
     start,
-    stop: () => supervise(network).stop(),
+    stop: (ids) => supervise(network).stop(ids),
   };
   const added = channels > 0 ? await measureIdleChannels(host, channels, timing) : undefined;
   const { cpuPercent } = added?.before ?? (await measureIdle(host.pids(), timing));
@@ -29,12 +29,12 @@ export function describeIdle(report: Awaited<ReturnType<typeof measureIdleNetwor
   const lines: Line[] = describeRun(report);
   lines.push(['CPU', `${report.idlePercentOfCore} % of one core for all orderers together`]);
   if (report.idleChannel === undefined) return { lines };
-  const { cpuPercent, mebibytes, restartSeconds } = report.idleChannel;
+  const { cpuPercent, mebibytes, restartSeconds, restartAllSeconds } = report.idleChannel;
   lines.push(
     ['a channel', `${cpuPercent} % of one core and ${mebibytes} MiB more for each orderer`],
     [
       'restart',
-      `${restartSeconds} s until all orderers are ready with ${report.channels} more channels`,
+      `with ${report.channels} more channels, one orderer is ready after ${restartSeconds} s, and all at once after ${restartAllSeconds} s`,
     ],
   );
   return { lines };
