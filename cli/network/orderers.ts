@@ -89,6 +89,9 @@ export async function fetchChannelState(
   return { state: 'not ready', why, height, deadEnd };
 }
 
+/** Limits the channels whose causes one line names. */
+const namedChannelsMax = 3;
+
 /** An orderer is ready if it is so in the first channel, and in those that were added in `home`. */
 export async function fetchNetworkState(
   home: string,
@@ -110,6 +113,10 @@ export async function fetchNetworkState(
   const reasons = others
     .filter(({ ready }) => !ready)
     .map(({ name, notReady }) => `channel ${name}: ${notReady.join(' ')}`);
+  if (reasons.length > namedChannelsMax) {
+    const more = reasons.splice(namedChannelsMax).length;
+    reasons.push(`and ${more} more, which \`verbatim network channels list\` names`);
+  }
   return {
     ...first,
     ...(reasons.length > 0 && { state: 'not ready' }),
