@@ -5,7 +5,7 @@
 #
 #   run.sh COMMAND...        exits with the status of the command, or with 125 if it did not start
 #
-# The machine is emulated, so it is of no use for benchmarks. GUEST_SECONDS (900) is its time limit.
+# The machine is emulated, so it is of no use for benchmarks. GUEST_SECONDS (1500) is its time limit.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cache=${VERBATIM_GUEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/verbatim-guest}
@@ -38,7 +38,7 @@ BEGIN
   printf '\necho $? > /run/guest/status\n'
 } > "$exchange/begin"
 
-timeout --foreground "${GUEST_SECONDS:-900}" qemu-system-x86_64 \
+timeout --foreground "${GUEST_SECONDS:-1500}" qemu-system-x86_64 \
   -nodefaults -no-user-config -display none -serial stdio -no-reboot \
   -M q35 -accel tcg,thread=multi -cpu Nehalem -smp 2 -m 3072 \
   -kernel "$cache/kernel" -initrd "$cache/initramfs" -append 'console=ttyS0 quiet panic=-1 mitigations=off' \
