@@ -848,6 +848,20 @@ type NextConfig = ChannelRules & {
     readonly administrators: readonly Uint8Array[];
 };
 
+type ChannelRules = VerbatimRules | FabricRules;
+
+/** The lists `writers` and `administrators` decide what an identity may do. */
+type VerbatimRules = {
+    readonly kind: 'verbatim';
+    readonly fabricConfig?: undefined;
+};
+
+/** The policies in `fabricConfig`, a common.Config, decide that. Both lists are empty. */
+type FabricRules = {
+    readonly kind: 'fabric';
+    readonly fabricConfig: Uint8Array;
+};
+
 type Consenter = {
     /**
      * Identifies the consenter in block signatures; at least 1. Its replica ID is its index in the

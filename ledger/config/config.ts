@@ -68,11 +68,13 @@ export type NextConfig = ChannelRules & {
   readonly administrators: readonly Uint8Array[];
 };
 
-export type ChannelRules =
-  /** The lists `writers` and `administrators` decide what an identity may do. */
-  | { readonly kind: 'verbatim'; readonly fabricConfig?: undefined }
-  /** The policies in `fabricConfig`, a common.Config, decide that. Both lists are empty. */
-  | { readonly kind: 'fabric'; readonly fabricConfig: Uint8Array };
+export type ChannelRules = VerbatimRules | FabricRules;
+
+/** The lists `writers` and `administrators` decide what an identity may do. */
+type VerbatimRules = { readonly kind: 'verbatim'; readonly fabricConfig?: undefined };
+
+/** The policies in `fabricConfig`, a common.Config, decide that. Both lists are empty. */
+type FabricRules = { readonly kind: 'fabric'; readonly fabricConfig: Uint8Array };
 
 export type ConfigRejection = {
   readonly kind: 'rejected';
