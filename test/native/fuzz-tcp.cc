@@ -97,7 +97,7 @@ bool processArrivals(Endpoint& endpoint) {
 }  // namespace
 
 /** Replaces random region keys by small numbers that the fuzzer can guess. */
-extern "C" ssize_t getrandom(void* into, size_t bytes, unsigned) noexcept {
+extern "C" ssize_t getrandom(void* into, size_t bytes, unsigned) {
   ++lastKey;
   std::memcpy(into, &lastKey, std::min(bytes, sizeof lastKey));
   return static_cast<ssize_t>(bytes);
