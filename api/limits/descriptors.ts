@@ -21,7 +21,7 @@ export function descriptorsForClients(clientDescriptors: number): number {
   if (descriptorsMax === Number.POSITIVE_INFINITY) return descriptorsMax;
   const nowMs = performance.now();
   if (nowMs - others.countedAtMs >= countIntervalMs)
-    others = { countedAtMs: nowMs, count: Math.max(0, countOpen() - clientDescriptors) };
+    others = { countedAtMs: nowMs, count: Math.max(0, countOpenDescriptors() - clientDescriptors) };
   return Math.floor((descriptorsMax - others.count) / 2);
 }
 
@@ -33,7 +33,7 @@ export function takeSpareDescriptors(count: number): boolean {
   if (descriptorsMax === Number.POSITIVE_INFINITY) return true;
   const nowMs = performance.now();
   if (nowMs - spare.countedAtMs >= countIntervalMs)
-    spare = { countedAtMs: nowMs, count: descriptorsMax - reserve - countOpen() };
+    spare = { countedAtMs: nowMs, count: descriptorsMax - reserve - countOpenDescriptors() };
   if (spare.count < count) return false;
   spare.count -= count;
   return true;
@@ -48,7 +48,7 @@ function readLimit(): number {
   }
 }
 
-function countOpen(): number {
+export function countOpenDescriptors(): number {
   try {
     // From Linux 6.2 on, the size of the folder is the number of its entries.
     return statSync('/proc/self/fd').size || readdirSync('/proc/self/fd').length;

@@ -15,6 +15,10 @@ export class EvictionOrder<Item, Group> {
     return this.#groupOf.size;
   }
 
+  sizeOf(group: Group): number {
+    return this.#items.get(group)?.size ?? 0;
+  }
+
   /** The item to evict; undefined if there is none. */
   get first(): Item | undefined {
     const [group] = this.#groupsBySize.get(this.#largestSize) ?? [];

@@ -21,21 +21,12 @@ export type AdmissionLimits = { readonly all: number; readonly perAddress: numbe
 const sessionsPerConnection = 2;
 const sessionsPerAddressMin = 10_000;
 
-function addCount(counts: Map<string, number>, network: string, amount: number): void {
-  const count = (counts.get(network) ?? 0) + amount;
-  if (count === 0) counts.delete(network);
-  else counts.set(network, count);
-}
-
 export class Admission {
   readonly limits: AdmissionLimits;
   readonly #sessionsMax: number;
+  /** Connections, and the sessions that were opened here, by address. */
   readonly #admitted = new EvictionOrder<Applicant, string>();
-  /** Both by address. */
-  readonly #connectionCounts = new Map<string, number>();
-  readonly #sessionCounts = new Map<string, number>();
-  /** The addresses that have opened sessions here, by session. */
-  readonly #openers = new Map<number, string>();
+  readonly #sessions = new EvictionOrder<number, string>();
 
   constructor(limits: AdmissionLimits) {
     this.limits = limits;
@@ -45,34 +36,31 @@ export class Admission {
   /** Returns the limit that keeps the connection out, if any. */
   admit(applicant: Applicant, isNewSession: boolean): LimitName | undefined {
     const { network, socket } = applicant;
-    const count = this.#connectionCounts.get(network) ?? 0;
-    if (isNewSession && (this.#sessionCounts.get(network) ?? 0) >= this.#sessionsMax)
+    const count = this.#admitted.sizeOf(network);
+    if (isNewSession && this.#sessions.sizeOf(network) >= this.#sessionsMax)
       return 'sessions_per_address';
     const { all, perAddress } = this.limits;
     if (count >= perAddress) return perAddress < all ? 'connections_per_address' : 'connections';
     if (this.#admitted.size >= all || !keepConnection(socket)) {
       const oldest = this.#admitted.first;
-      if (!oldest || this.#connectionCounts.get(oldest.network)! <= count + 1) return 'connections';
+      if (!oldest || this.#admitted.sizeOf(oldest.network) <= count + 1) return 'connections';
       // Its file descriptor is free only then.
       oldest.socket.once('close', () => keepConnection(socket));
       oldest.closeAtLimit('connections');
     }
     this.#admitted.add(applicant, network);
-    addCount(this.#connectionCounts, network, 1);
     return undefined;
   }
 
   release(applicant: Applicant): void {
-    if (this.#admitted.delete(applicant)) addCount(this.#connectionCounts, applicant.network, -1);
+    this.#admitted.delete(applicant);
   }
 
   onSessionOpened(session: number, network: string): void {
-    this.#openers.set(session, network);
-    addCount(this.#sessionCounts, network, 1);
+    this.#sessions.add(session, network);
   }
 
   onSessionEnd(session: number): void {
-    const network = this.#openers.get(session);
-    if (this.#openers.delete(session)) addCount(this.#sessionCounts, network!, -1);
+    this.#sessions.delete(session);
   }
 }

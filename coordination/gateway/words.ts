@@ -2,9 +2,8 @@
  * Four-letter words: a connection that begins with one gets a text, and is closed. Names and layouts are
  * those of ZooKeeper, because monitors parse them.
  */
-import { readdirSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { descriptorsMax } from '../../api/limits/descriptors.ts';
+import { countOpenDescriptors, descriptorsMax } from '../../api/limits/descriptors.ts';
 import type { Connection } from './connection.ts';
 import { type GatewayView, outstandingOf } from './view.ts';
 
@@ -24,17 +23,6 @@ function ephemeralCount({ follower }: GatewayView): number {
   let count = 0;
   for (const id of sessions.keys()) count += tree.ephemeralsOf(id).size;
   return count;
-}
-
-/** None on a system that does not show them. */
-function descriptorCounts(): Record<string, number> {
-  try {
-    const open = statSync('/proc/self/fd').size || readdirSync('/proc/self/fd').length;
-    if (!Number.isFinite(descriptorsMax)) return {};
-    return { zk_open_file_descriptor_count: open, zk_max_file_descriptor_count: descriptorsMax };
-  } catch {
-    return {};
-  }
 }
 
 function serverLines(view: GatewayView): string[] {
@@ -83,7 +71,10 @@ function monitorLines(view: GatewayView): string[] {
     zk_global_sessions: sessions.size,
     zk_uptime: Math.round(1000 * process.uptime()),
     zk_auth_failed_count: view.totals.authenticationFailures,
-    ...descriptorCounts(),
+    ...(Number.isFinite(descriptorsMax) && {
+      zk_open_file_descriptor_count: countOpenDescriptors(),
+      zk_max_file_descriptor_count: descriptorsMax,
+    }),
     verbatim_data_size_limit: limits.treeBytes,
     verbatim_zxid: zxid,
     verbatim_height: appliedChain.head.height,
