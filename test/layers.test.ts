@@ -135,7 +135,10 @@ const layers: Readonly<Record<string, Rule>> = {
   'coordination/client/': { imports: ['coordination/wire/', 'node:'] },
   'coordination/gateway/': { imports: ['coordination/', 'api/limits/', 'node:'] },
   'coordination/import/': { imports: ['coordination/', 'ledger/io/', 'node:'] },
-  'coordination/chain/': { imports: [...pureCoordination, 'node:'], types: ['api/client/'] },
+  'coordination/chain/': {
+    imports: [...pureCoordination, 'ledger/io/', 'node:'],
+    types: ['api/client/'],
+  },
   'coordination/state/': { imports: pureCoordination },
   'coordination/wire/': { imports: [] },
 

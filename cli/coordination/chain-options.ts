@@ -62,7 +62,7 @@ function defaultSnapshots(): string {
   return join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'verbatim-coordination');
 }
 
-export function followerOptions(flags: ChainFlags, log: Log): FollowerOptions {
+export function followerOptions(flags: ChainFlags, log: Log) {
   const urls = networkUrls();
   const genesis = readTrustedGenesis(flags.genesis);
   const { config, hash } = readGenesis(fastestCrypto, genesis);
@@ -84,5 +84,5 @@ export function followerOptions(flags: ChainFlags, log: Log): FollowerOptions {
     orderers: urls.map((url) => new NodeConnection(url, config.channel, credentials)),
     snapshotFolder: flags.snapshots ?? join(defaultSnapshots(), toHex(hash).slice(0, 16)),
     log,
-  };
+  } satisfies FollowerOptions;
 }

@@ -15,11 +15,13 @@ async function runSnapshot(
   source: string,
   flags: ChainFlags & { readonly digest?: string },
 ): Promise<void> {
-  const { snapshotFolder, ...options } = followerOptions(flags, () => {});
+  const options = followerOptions(flags, () => {});
   try {
-    const target = { ...options, snapshotFolder: snapshotFolder! };
-    const { file, nodeCount, height, digest } = await installSnapshot(source, target, flags.digest);
-    console.log(`Installed ${file}: ${nodeCount} nodes, ${height} blocks, digest ${digest}.`);
+    const { file, appliedChain, digest } = await installSnapshot(source, options, flags.digest);
+    const { state, head } = appliedChain;
+    console.log(
+      `Installed ${file}: ${state.tree.size} nodes, ${head.height} blocks, digest ${digest}.`,
+    );
     console.log('A gateway with this folder begins there at its next start.');
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;

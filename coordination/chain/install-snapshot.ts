@@ -1,6 +1,5 @@
 /** Checks a snapshot that was copied from another gateway, and puts it into the own folder. */
-import { createReadStream } from 'node:fs';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
@@ -10,16 +9,8 @@ import type { FollowerOptions } from './follower.ts';
 import { describeError, escapeControls } from './log.ts';
 import { OperatorError } from './operator-link.ts';
 import { isPruned, type OrdererConnection } from './orderer-selector.ts';
-import { type Credentials, readSnapshot, replaceFile } from './snapshot-file.ts';
+import { type Credentials, readSnapshot, storeSnapshot } from './snapshot-file.ts';
 import { snapshotName } from './snapshots.ts';
-
-export type InstalledSnapshot = {
-  readonly file: string;
-  readonly zxid: number;
-  readonly height: number;
-  readonly nodeCount: number;
-  readonly digest: string;
-};
 
 const fetchTimeoutMs = 5_000;
 
@@ -31,7 +22,7 @@ export async function installSnapshot(
   source: string,
   { credentials, orderers, snapshotFolder }: FollowerOptions & { readonly snapshotFolder: string },
   expectedDigest?: string,
-): Promise<InstalledSnapshot> {
+): Promise<{ file: string; appliedChain: AppliedChain; digest: string }> {
   const { appliedChain, digest } = await readSnapshot(source, credentials).catch((error) => {
     throw new OperatorError(`${source}: ${describeError(error)}`);
   });
@@ -40,9 +31,8 @@ export async function installSnapshot(
   await confirmPosition(appliedChain, credentials, orderers);
   await mkdir(snapshotFolder, { recursive: true, mode: 0o700 });
   const file = join(snapshotFolder, snapshotName(appliedChain));
-  await replaceFile(file, (handle) => writeFile(handle, createReadStream(source)));
-  const { state, head } = appliedChain;
-  return { file, zxid: state.zxid, height: head.height, nodeCount: state.tree.size, digest };
+  await storeSnapshot(file, (await open(source)).createReadStream());
+  return { file, appliedChain, digest };
 }
 
 async function confirmPosition(

@@ -11,12 +11,13 @@
  * lengths; it is the same for all gateways.
  */
 import { createHash, randomUUID } from 'node:crypto';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { type FileHandle, open } from 'node:fs/promises';
+import type { Readable } from 'node:stream';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
+import { replaceFile } from '../../ledger/io/durable-write.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { isOrdererIdentity } from '../state/apply.ts';
@@ -52,50 +53,26 @@ export async function writeSnapshot(
   position.list(configBlocks, (writer, block) => writer.buffer(block));
   const chunks = [[position.finish()], encodeState(state)];
   const magic = magicOf(state);
-  return replaceFile(file, async (handle) => {
-    const hash = createHash('sha256');
-    await handle.writeFile(magic);
+  const hash = createHash('sha256');
+  function* encodeFile(): Generator<Uint8Array> {
+    yield Buffer.from(magic);
     for (const part of chunks) {
       for (const chunk of part) {
         const bytes = new JuteWriter(4 + chunk.length).buffer(chunk).finish();
         hash.update(bytes);
-        await handle.writeFile(bytes);
+        yield bytes;
       }
     }
-    const digest = hash.digest();
-    const trailer = new JuteWriter()
-      .int(0)
-      .buffer(creator)
-      .buffer(signer.sign(signedBytes(digest)));
-    await handle.writeFile(trailer.finish());
-    return digest.toString('hex');
-  });
-}
-
-/** A crash leaves no file with this name, or a complete one. */
-export async function replaceFile<T>(
-  file: string,
-  write: (handle: FileHandle) => Promise<T>,
-): Promise<T> {
-  const unfinished = `${file}.${randomUUID()}.unfinished`;
-  const handle = await open(unfinished, 'wx', 0o600);
-  try {
-    const result = await write(handle);
-    await handle.datasync();
-    await rename(unfinished, file);
-    await syncFolder(dirname(file));
-    return result;
-  } finally {
-    await handle.close();
-    await rm(unfinished, { force: true });
+    const signature = signer.sign(signedBytes(hash.copy().digest()));
+    yield new JuteWriter().int(0).buffer(creator).buffer(signature).finish();
   }
+  await storeSnapshot(file, encodeFile());
+  return hash.digest('hex');
 }
 
-/** Older snapshots are deleted next, and the blocks after them may be pruned already. */
-async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, 'r');
-  await handle.sync().finally(() => handle.close());
-}
+/** A crash leaves no file with this name, or a complete one. Other gateways may write the same file. */
+export const storeSnapshot = (file: string, content: Iterable<Uint8Array> | Readable) =>
+  replaceFile(file, `${file}.${randomUUID()}.unfinished`, content, 0o600);
 
 /** Throws an Error with the reason unless the file is an intact snapshot of a trusted gateway. */
 export async function readSnapshot(

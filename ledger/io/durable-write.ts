@@ -1,9 +1,11 @@
 /** Writes a small file so that a power failure leaves its old content or its new one. */
-import { open, realpath, rename, rm, stat } from 'node:fs/promises';
+import { open, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { syncEntry, syncFile } from './durable-folder.ts';
 
 export type Owner = { readonly uid: number; readonly gid: number };
+
+type Content = Parameters<typeof writeFile>[1];
 
 export type WriteOptions = {
   /** True if the write rejects with `EEXIST` when the file exists. */
@@ -19,31 +21,37 @@ export async function writeFileDurably(
   content: string | Uint8Array,
   { isNew = false, mode = 0o666, findOwner }: WriteOptions = {},
 ): Promise<void> {
-  // A symbolic link stays, and its target is replaced.
-  const target = isNew ? path : await realpath(path).catch(() => path);
   if (isNew) {
-    await writeNewFile(target, content, mode, findOwner?.(dirname(target)));
-  } else {
-    const previous = await stat(target).catch(() => undefined);
-    await rm(`${target}.new`, { force: true });
-    const owner = (process.geteuid?.() === 0 && previous) || findOwner?.(dirname(target));
-    await writeNewFile(`${target}.new`, content, (previous?.mode ?? mode) & 0o777, owner);
-    await rename(`${target}.new`, target);
+    await writeNewFile(path, content, mode, findOwner?.(dirname(path)));
+    return syncEntry(dirname(path));
   }
-  await syncEntry(dirname(target));
+  // A symbolic link stays, and its target is replaced.
+  const target = await realpath(path).catch(() => path);
+  const previous = await stat(target).catch(() => undefined);
+  await rm(`${target}.new`, { force: true });
+  const owner = (process.geteuid?.() === 0 && previous) || findOwner?.(dirname(target));
+  await replaceFile(target, `${target}.new`, content, (previous?.mode ?? mode) & 0o777, owner);
 }
 
-async function writeNewFile(
+/** The file has the path `unfinished`, which must not exist, until it is complete. */
+export async function replaceFile(
   path: string,
-  content: string | Uint8Array,
+  unfinished: string,
+  content: Content,
   mode: number,
-  owner: Owner | undefined,
-) {
+  owner?: Owner,
+): Promise<void> {
+  await writeNewFile(unfinished, content, mode, owner);
+  await rename(unfinished, path).finally(() => rm(unfinished, { force: true }));
+  await syncEntry(dirname(path));
+}
+
+async function writeNewFile(path: string, content: Content, mode: number, owner?: Owner) {
   const file = await open(path, 'wx', mode);
   try {
     // Root of a container, or of a network file system, may not give files away.
     if (owner !== undefined) await file.chown(owner.uid, owner.gid).catch(() => {});
-    await file.writeFile(content);
+    await writeFile(file, content);
     await syncFile(file.fd);
   } catch (error) {
     await rm(path, { force: true });
