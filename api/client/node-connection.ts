@@ -5,9 +5,17 @@
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { readVarint } from '../../ledger/protobuf.ts';
+import type { ChainJson } from '../json-types.ts';
 import { type Credentials, createFetch, tlsOptionsOf } from './credentials.ts';
 import { PostSocket } from './post-socket.ts';
-import { type Fetch, ProblemError, ResponseError } from './request.ts';
+import {
+  type Fetch,
+  ProblemError,
+  parseJson,
+  ResponseError,
+  readBody,
+  request,
+} from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 
 /** Above the largest block of any channel. */
@@ -63,7 +71,7 @@ export class NodeConnection {
     let isStopped = false;
     const stop = (): void => {
       isStopped = true;
-      request.destroy();
+      stream.destroy();
     };
     const fail = (error: Error): void => {
       if (isStopped) return;
@@ -90,7 +98,7 @@ export class NodeConnection {
     const url = `${this.#base}/blocks/stored/stream?from=${from}`;
     const { token } = this.#credentials;
     const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
-    const request = this.#protocol.get(
+    const stream = this.#protocol.get(
       url,
       { agent: false, timeout: streamTimeoutMs, headers, ...tlsOptionsOf(this.#credentials) },
       (response) => {
@@ -102,13 +110,25 @@ export class NodeConnection {
             .on('end', () => fail(streamEnd()));
       },
     );
-    request.on('error', fail).on('timeout', () => fail(new Error('timeout')));
+    stream.on('error', fail).on('timeout', () => fail(new Error('timeout')));
     return stop;
   }
 
   /** One range of blocks. */
   blocks(from: number, countMax: number, signal: AbortSignal): Promise<Uint8Array[]> {
     return fetchStoredBlocks(this.#base, from, { fetch: this.#fetch, countMax, signal });
+  }
+
+  /** Whether the orderer says that it is ready, and which blocks it has. */
+  async state(signal: AbortSignal): Promise<{ isReady: boolean; height: number; oldest: number }> {
+    const response = await request(`${this.#base}/chain`, { fetch: this.#fetch, signal });
+    const chain = parseJson<ChainJson>(await readBody(response, responseBytesMax));
+    const [height, oldest] = [Number(chain.height), Number(chain.oldest)];
+    if (![height, oldest].every(Number.isSafeInteger))
+      throw new ResponseError('the response does not describe a chain');
+    const readiness = await this.#fetch(`${this.url.replace(/\/$/, '')}/readyz`, { signal });
+    await readBody(readiness, responseBytesMax);
+    return { isReady: readiness.ok, height, oldest };
   }
 
   close(): void {

@@ -3,11 +3,9 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import type { Address } from '../../coordination/client/link.ts';
 import { Gateway, type GatewayOptions } from '../../coordination/gateway/gateway.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
 import { jsonLog, type Log } from '../../orderer/observability/log.ts';
 import { optimiseEarly } from '../../orderer/runtime/optimise-early.ts';
 import { version } from '../../orderer/runtime/version.ts';
-import { readCredentials } from '../client/credentials.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { chainCommand, followerOptions, withVariables } from './chain-options.ts';
@@ -15,7 +13,6 @@ import { type GatewayFiles, openGatewayFiles } from './gateway-files.ts';
 import { addStartFlags, type StartFlags } from './gateway-flags.ts';
 import { gatewayMetrics } from './gateway-metrics.ts';
 import { createGatewayOperations, type OperationsPort } from './gateway-operations.ts';
-import { ordererProbe } from './orderer-probe.ts';
 
 const defaultListen: Address = { host: '127.0.0.1', port: 2181 };
 const fileCheckIntervalMs = 1_000;
@@ -31,11 +28,9 @@ function checkFlags(flags: StartFlags): void {
 
 function gatewayOptions(flags: StartFlags, { tls, users }: GatewayFiles, log: Log): GatewayOptions {
   const options = followerOptions(flags, log);
-  const { channel } = readGenesis(options.credentials.crypto, options.credentials.genesis).config;
-  const credentials = readCredentials();
   return {
     ...options,
-    probes: options.orderers.map(({ url }) => ordererProbe(url, channel, credentials)),
+    probes: options.orderers.map((orderer) => (signal) => orderer.state(signal)),
     listen: flags.listen ?? defaultListen,
     version,
     tls: tls?.live.get(),
