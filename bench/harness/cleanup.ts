@@ -8,16 +8,8 @@
 import { rmSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { findNodeProcesses, findRunningPid } from '../../cli/machine/processes.ts';
+import { findNodeProcesses, findRunningPid, signalPid } from '../../cli/machine/processes.ts';
 import { socketFolder } from '../../cli/network/home.ts';
-
-function kill(pid: number): void {
-  try {
-    process.kill(pid, 'SIGKILL');
-  } catch {
-    // The process has already exited.
-  }
-}
 
 async function cleanUp(
   home: string,
@@ -29,7 +21,7 @@ async function cleanUp(
     ...pidFiles.flatMap((file) => findRunningPid(file) ?? []),
   ];
   for (let pids = findProcesses(); pids.length > 0; pids = findProcesses()) {
-    for (const pid of pids) kill(pid);
+    for (const pid of pids) signalPid(pid, 'SIGKILL');
     await sleep(10);
   }
   if (folderAction !== 'remove') return;

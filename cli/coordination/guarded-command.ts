@@ -5,7 +5,7 @@ import { readdirSync } from 'node:fs';
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lock } from '../../coordination/client/types.ts';
-import { readProcessStat } from '../machine/processes.ts';
+import { readProcessStat, signalPid } from '../machine/processes.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 
 /**
@@ -32,9 +32,9 @@ export async function runUnderLock(
   const ended = await Promise.race([exit, once(lost, 'abort').then(() => undefined)]);
   if (ended !== undefined) return ended[0] ?? 128 + constants.signals[ended[1]];
   const pids = withDescendants([child.pid!]);
-  signalAll(pids, 'SIGTERM');
+  for (const pid of pids) signalPid(pid, 'SIGTERM');
   await sleep(graceMs);
-  signalAll(withDescendants(pids), 'SIGKILL');
+  for (const pid of withDescendants(pids)) signalPid(pid, 'SIGKILL');
   await exit;
   return undefined;
 }
@@ -53,14 +53,4 @@ function withDescendants(roots: readonly number[]): number[] {
   for (const pid of pids)
     for (const [child, parent] of parents) if (parent === pid) pids.add(child);
   return [...pids];
-}
-
-function signalAll(pids: readonly number[], signal: NodeJS.Signals): void {
-  for (const pid of pids) {
-    try {
-      process.kill(pid, signal);
-    } catch {
-      // It has exited.
-    }
-  }
 }

@@ -75,12 +75,16 @@ export async function stopProcess(
 /** Returns false if the process is not running. */
 export function signalProcess(file: string, signal: NodeJS.Signals): boolean {
   const pid = findRunningPid(file);
-  if (pid === undefined) return false;
+  return pid !== undefined && signalPid(pid, signal);
+}
+
+/** Returns false if the process has exited. */
+export function signalPid(pid: number, signal: NodeJS.Signals): boolean {
   try {
     process.kill(pid, signal);
     return true;
   } catch {
-    return false; // it has exited in the meantime
+    return false;
   }
 }
 
