@@ -91,10 +91,11 @@ export const createPutSender = (ports: readonly number[]): RequestSender<UnaryRe
 const unavailable = 14;
 
 const puts: Protocol<UnaryResult> = {
-  connect: (port) => new UnaryConnection(port, [0, frameHeaderBytes + headers.length]),
+  openSession: (onResult, close) =>
+    new UnaryConnection([0, frameHeaderBytes + headers.length], onResult, close),
   retryDelayOf({ status, why }) {
     if (status === 0) return undefined;
-    if (status === 'disconnected' || status === unavailable) return defaultRetryDelayMs;
+    if (status === unavailable) return defaultRetryDelayMs;
     throw new Error(`etcd rejected a put: gRPC status ${status} ${why}`);
   },
 };

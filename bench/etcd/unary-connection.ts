@@ -3,7 +3,6 @@
  * a call as etcd itself, on the same cores.
  */
 
-import type { Socket } from 'node:net';
 import {
   encodeFrameHeader,
   encodeNumber,
@@ -15,11 +14,9 @@ import {
 } from '../../fabric/grpc/http2/frames.ts';
 import { HeaderReader } from '../../fabric/grpc/http2/header-reader.ts';
 import { encodeSettings } from '../../fabric/grpc/http2/settings.ts';
-import { openSocket } from '../harness/load.ts';
-import type { Connection } from '../harness/request-sender.ts';
+import type { Session } from '../harness/request-sender.ts';
 
-/** `disconnected`: the connection ended before the call did. */
-export type UnaryResult = { readonly status: number | 'disconnected'; readonly why: string };
+export type UnaryResult = { readonly status: number; readonly why: string };
 
 /** Enough for 50 million short responses, so that the connection never has to renew it. */
 const windowBytes = 2 ** 31 - 1 - 65_535;
@@ -30,46 +27,40 @@ const connectionStart = Buffer.concat([
   encodeNumber(frameTypes.windowUpdate, 0, windowBytes),
 ]);
 
-export class UnaryConnection implements Connection<UnaryResult> {
-  readonly #socket: Socket;
+export class UnaryConnection implements Session {
   readonly #frameOffsets: readonly number[];
+  readonly #onResult: (result: UnaryResult) => void;
+  readonly #close: () => void;
   readonly #frames = new FrameReader();
   readonly #headers = new HeaderReader();
   /** Sent together with the next request: etcd pings after almost every one. */
-  #acknowledgements: Buffer[] = [];
+  readonly #unsent: Buffer[] = [connectionStart];
   /** Clients use odd numbers. */
   #stream = -1;
-  #onResult: ((result: UnaryResult) => void) | undefined;
 
   /** `frameOffsets`: where the frames of each request begin. */
-  constructor(port: number, frameOffsets: readonly number[]) {
+  constructor(
+    frameOffsets: readonly number[],
+    onResult: (result: UnaryResult) => void,
+    close: () => void,
+  ) {
     this.#frameOffsets = frameOffsets;
-    this.#frames.isOpen = true; // a server sends no preface
-    const onClose = () => this.#disconnect('the connection ended');
-    this.#socket = openSocket(port, (bytes) => this.#read(Buffer.from(bytes)), onClose);
-    this.#socket.write(connectionStart);
-  }
-
-  get isOpen(): boolean {
-    return this.#socket.writable;
-  }
-
-  send(request: Buffer, onResult: (result: UnaryResult) => void): void {
     this.#onResult = onResult;
+    this.#close = close;
+    this.#frames.isOpen = true; // a server sends no preface
+  }
+
+  encode(request: Buffer): Buffer {
     this.#stream += 2;
     for (const offset of this.#frameOffsets) request.writeUInt32BE(this.#stream, offset + 5);
-    const isAlone = this.#acknowledgements.length === 0;
-    this.#socket.write(isAlone ? request : Buffer.concat([...this.#acknowledgements, request]));
-    this.#acknowledgements = [];
+    return this.#unsent.length === 0
+      ? request
+      : Buffer.concat([...this.#unsent.splice(0), request]);
   }
 
-  close(): void {
-    this.#socket.destroy();
-  }
-
-  #read(bytes: Buffer): void {
-    const fault = this.#frames.read(bytes, (frame) => this.#readFrame(frame));
-    if (fault !== undefined) this.#disconnect(fault.why);
+  read(bytes: Buffer): void {
+    const fault = this.#frames.read(Buffer.from(bytes), (frame) => this.#readFrame(frame));
+    if (fault !== undefined) this.#close();
   }
 
   #readFrame(frame: Frame): Fault | undefined {
@@ -86,7 +77,7 @@ export class UnaryConnection implements Connection<UnaryResult> {
         return undefined;
       case frameTypes.resetStream:
       case frameTypes.goAway:
-        this.#disconnect('the server ended the call');
+        this.#close();
         return undefined;
       default:
         return undefined; // the message itself is not needed
@@ -95,7 +86,7 @@ export class UnaryConnection implements Connection<UnaryResult> {
 
   #acknowledge(type: number, content: Buffer): void {
     const header = encodeFrameHeader(type, frameFlags.acknowledged, 0, content.length);
-    this.#acknowledgements.push(header, content);
+    this.#unsent.push(header, content);
   }
 
   /** The last headers of a response have its status. */
@@ -105,18 +96,7 @@ export class UnaryConnection implements Connection<UnaryResult> {
     const { headers, isLast } = result;
     if (!isLast || typeof headers === 'string') return undefined;
     const status = Number(headers.get('grpc-status') ?? Number.NaN);
-    this.#finish({ status, why: headers.get('grpc-message') ?? '' });
+    this.#onResult({ status, why: headers.get('grpc-message') ?? '' });
     return undefined;
-  }
-
-  #disconnect(why: string): void {
-    this.close();
-    this.#finish({ status: 'disconnected', why });
-  }
-
-  #finish(result: UnaryResult): void {
-    const onResult = this.#onResult;
-    this.#onResult = undefined;
-    onResult?.(result);
   }
 }

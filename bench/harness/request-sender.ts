@@ -1,21 +1,22 @@
 /** Sends requests to the servers of a service, and repeats them until they are confirmed. */
+import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { openSocket } from './load.ts';
 
 /** The bytes of a request, and the part of them that changes from one use to the next. */
 export type PreparedRequest = { readonly bytes: Buffer; readonly body: Buffer };
 
-/** A connection for one request after another. */
-export type Connection<Result> = {
-  /** False if no other request can be sent. */
-  readonly isOpen: boolean;
-  /** `onResult` is called once. */
-  send(request: Buffer, onResult: (result: Result) => void): void;
-  close(): void;
+/** What a protocol remembers about one connection, which has one request at a time. */
+export type Session = {
+  /** The bytes to write for this request. Default: the request as it is. */
+  encode?(request: Buffer): Buffer;
+  /** The bytes are valid only during the call. */
+  read(bytes: Buffer): void;
 };
 
 export type Protocol<Result> = {
-  /** Connects to a port of this machine. */
-  connect(port: number): Connection<Result>;
+  /** After `close`, a request without a result is repeated on another connection. */
+  openSession(onResult: (result: Result) => void, close: () => void): Session;
   /**
    * Returns undefined if the request is confirmed, otherwise the delay before the next attempt in
    * ms. Throws if the request was rejected for good.
@@ -29,12 +30,36 @@ export const defaultRetryDelayMs = 10;
 /** Number of rejected attempts, and the time of the last one. */
 export type Attempts = { readonly rejected: number; readonly lastSentMs: number };
 
+class Connection<Result> {
+  readonly socket: Socket;
+  readonly #session: Session;
+  #resolve: (result: Result | undefined) => void = () => {};
+
+  constructor(port: number, { openSession }: Protocol<Result>) {
+    const finish = (result?: Result) => this.#resolve(result);
+    this.#session = openSession(finish, () => this.socket.destroy());
+    this.socket = openSocket(
+      port,
+      (bytes) => this.#session.read(bytes),
+      () => finish(),
+    );
+  }
+
+  /** Resolves with undefined if the connection ends before the response. */
+  send(request: Buffer): Promise<Result | undefined> {
+    this.socket.write(this.#session.encode?.(request) ?? request);
+    return new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+  }
+}
+
 export class RequestSender<Result> {
   readonly #ports: readonly number[];
   readonly #protocol: Protocol<Result>;
   /** Connections without a request, by the index of their port. */
   readonly #idleConnections: readonly Connection<Result>[][];
-  readonly #busyConnections = new Set<Connection<Result>>();
+  readonly #sockets = new Set<Socket>();
   #requestCount = 0;
   #isStopped = false;
 
@@ -49,8 +74,13 @@ export class RequestSender<Result> {
   async sendUntilConfirmed({ bytes }: PreparedRequest): Promise<Attempts | undefined> {
     for (let rejected = 0; !this.#isStopped; rejected++) {
       const lastSentMs = performance.now();
-      const result = await this.#send(this.#requestCount++ % this.#ports.length, bytes);
-      const retryDelayMs = this.#protocol.retryDelayOf(result);
+      const portIndex = this.#requestCount++ % this.#ports.length;
+      const connection = this.#takeConnection(portIndex);
+      const result = await connection.send(bytes);
+      this.#idleConnections[portIndex]!.push(connection);
+      // The server is down or shutting down. The next attempt goes to another one.
+      const retryDelayMs =
+        result === undefined ? defaultRetryDelayMs : this.#protocol.retryDelayOf(result);
       if (retryDelayMs === undefined) return { rejected, lastSentMs };
       await sleep(retryDelayMs);
     }
@@ -60,22 +90,17 @@ export class RequestSender<Result> {
   /** Aborts all pending requests. */
   stop(): void {
     this.#isStopped = true;
-    for (const connection of [...this.#busyConnections, ...this.#idleConnections.flat()])
-      connection.close();
+    for (const socket of this.#sockets) socket.destroy();
   }
 
-  #send(portIndex: number, request: Buffer): Promise<Result> {
+  #takeConnection(portIndex: number): Connection<Result> {
     const idleConnections = this.#idleConnections[portIndex]!;
-    let connection = idleConnections.pop();
-    while (connection?.isOpen === false) connection = idleConnections.pop();
-    const used = connection ?? this.#protocol.connect(this.#ports[portIndex]!);
-    this.#busyConnections.add(used);
-    return new Promise((resolve) => {
-      used.send(request, (result) => {
-        this.#busyConnections.delete(used);
-        if (used.isOpen) idleConnections.push(used);
-        resolve(result);
-      });
-    });
+    for (let idle = idleConnections.pop(); idle !== undefined; idle = idleConnections.pop()) {
+      if (idle.socket.writable) return idle;
+      this.#sockets.delete(idle.socket);
+    }
+    const connection = new Connection(this.#ports[portIndex]!, this.#protocol);
+    this.#sockets.add(connection.socket);
+    return connection;
   }
 }

@@ -6,24 +6,40 @@ import {
   type Protocol,
   RequestSender,
 } from '../harness/request-sender.ts';
-import { HttpConnection, type HttpResult, preparePost } from './http-connection.ts';
-import { headerIn } from './http-response.ts';
+import { type HttpResponse, headerIn, ResponseReader } from './http-response.ts';
 
-const requestPath = '/v1/transactions?wait=certified&results=refused';
+type HttpResult = HttpResponse | 'malformed';
 
 /** A request that submits a copy of this list. Its body may be changed between two submissions. */
-export const prepareSubmission = (list: Uint8Array): PreparedRequest =>
-  preparePost(requestPath, 'application/vnd.verbatim.envelopes', list);
+export function prepareSubmission(list: Uint8Array): PreparedRequest {
+  const lines = [
+    'POST /v1/transactions?wait=certified&results=refused HTTP/1.1',
+    'host: 127.0.0.1',
+    'content-type: application/vnd.verbatim.envelopes',
+    `content-length: ${list.length}`,
+  ];
+  const head = Buffer.from(`${lines.join('\r\n')}\r\n\r\n`);
+  const bytes = Buffer.concat([head, list]);
+  return { bytes, body: bytes.subarray(head.length) };
+}
 
 /** Submits to the orderers with these API ports. A list is confirmed when all of it is certified. */
 export const createSubmissionSender = (ports: readonly number[]): RequestSender<HttpResult> =>
   new RequestSender(ports, submissions);
 
 const submissions: Protocol<HttpResult> = {
-  connect: (port) => new HttpConnection(port),
+  openSession(onResult, close) {
+    const reader = new ResponseReader();
+    return {
+      read(bytes) {
+        const response = reader.read(bytes);
+        if (response === undefined) return;
+        if (response === 'malformed' || headerIn(response.head, 'connection') === 'close') close();
+        onResult(response);
+      },
+    };
+  },
   retryDelayOf(result) {
-    // The orderer is down or shutting down. The next attempt goes to another one.
-    if (result === 'disconnected') return defaultRetryDelayMs;
     if (result === 'malformed') throw new Error('an orderer sent a malformed HTTP response');
     const { status, head, body } = result;
     if (status < 300 && headerIn(head, 'verbatim-rejected') === '0')
