@@ -44,7 +44,7 @@ async function reportError(error: unknown): Promise<number> {
   const { requestFailure } = await import('./client/connection.ts');
   const failure = fileFailure(requestFailure(error));
   if (failure instanceof Failure) {
-    console.error(failure.message);
+    (failure.kind === 'unfinished' ? console.log : console.error)(failure.message);
     return failure.exitCode;
   }
   console.error(error);

@@ -5,25 +5,23 @@ import { requireMember } from '../machine/orderer-ids.ts';
 import type { TypedOptions } from '../members/joining-folder.ts';
 import { joinOrderer, removeOrderer } from '../members/members.ts';
 import { type RekeyOptions, rekeyOrderer } from '../members/rekey.ts';
-import type { Outcome } from '../members/remote-steps.ts';
 import { restartNetwork } from '../members/restart.ts';
 import type { Network } from '../network/home.ts';
-import { exitCodes, Failure } from '../terminal/failure.ts';
+import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser } from '../terminal/output.ts';
 import { changeCommand, type KeyOption } from './change-command.ts';
 
-/** Runs a change, and prints what was done, or what must be done on other machines first. */
+/** Runs a change, and prints what was done. */
 async function runChange(
   { key, ...remoteFlags }: KeyOption,
   ids: readonly number[],
-  change: (administration: Administration) => Promise<Outcome>,
+  change: (administration: Administration) => Promise<string>,
 ): Promise<void> {
-  const { isDone, message } = await administer(key, (administration) => {
+  const message = await administer(key, (administration) => {
     if (administration.local) requireLocalChange(administration.local, ids, remoteFlags);
     return change(administration);
   });
   console.log(message);
-  if (!isDone) process.exitCode = exitCodes.failed;
 }
 
 /** A local network chooses addresses and keys by itself, and would ignore these flags. */

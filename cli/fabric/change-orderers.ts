@@ -19,8 +19,8 @@ import {
   keepOldFolder,
   type MemberChannel,
 } from '../members/procedure.ts';
-import { describeState, isReady, listening } from '../supervisor/orderer-state.ts';
-import { Failure, throwFailures } from '../terminal/failure.ts';
+import { describeState, isReady } from '../supervisor/orderer-state.ts';
+import { Failure } from '../terminal/failure.ts';
 import {
   addConsenter,
   type ChannelAccess,
@@ -123,7 +123,7 @@ async function admit(
   channels: readonly Channel[],
 ): Promise<void> {
   const supervisor = superviseFabric(network);
-  const admission = await admitOrderer<{ readonly member: FabricConsenter }>({
+  await admitOrderer<{ readonly member: FabricConsenter }>({
     id,
     channels,
     async prepare(check) {
@@ -133,10 +133,12 @@ async function admit(
     },
     async start() {
       if (network.hosts && (await supervisor.state(id)).state === 'unreachable')
-        return `Copy ${supervisor.folder(id)} to ${ordererHost(network, id)}, start \`orderer\` there with FABRIC_CFG_PATH set to the folder, and run the same command again.`;
-      throwFailures((await supervisor.start([id], listening)).failures.values());
+        throw new Failure(
+          'failed',
+          `Copy ${supervisor.folder(id)} to ${ordererHost(network, id)}, start \`orderer\` there with FABRIC_CFG_PATH set to the folder, and run the same command again.`,
+        );
+      await supervisor.startListening([id]);
       await inEach(channels, (channel) => channel.join());
-      return undefined;
     },
     fetchState: (_, channel) =>
       network.hosts || supervisor.isRunning(id)
@@ -145,7 +147,6 @@ async function admit(
     record: () =>
       save({ ...network, orderers: [...new Set([...network.orderers, id])].sort((a, b) => a - b) }),
   });
-  if (admission.kind === 'waiting') throw new Failure('failed', admission.steps);
 }
 
 /**

@@ -8,8 +8,7 @@ import { joinChannel } from '../network/channels.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { channelUrl, findOrdererFolders } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
-import { listening } from '../supervisor/orderer-state.ts';
-import { Failure, throwFailures } from '../terminal/failure.ts';
+import { Failure } from '../terminal/failure.ts';
 import { recordAddresses, recordMembers } from './addresses.ts';
 import { memberChannels } from './consenter-change.ts';
 import {
@@ -20,15 +19,15 @@ import {
   type TypedOptions,
 } from './joining-folder.ts';
 import { admitOrderer, changeEntry } from './procedure.ts';
-import { findMissingSteps } from './remote-join.ts';
-import { done, layoutOf, type Outcome, placeOf, step } from './remote-steps.ts';
+import { requireInstalled } from './remote-join.ts';
+import { layoutOf, placeOf, step } from './remote-steps.ts';
 
 /** Adds an orderer, or replaces orderer `replacedId` by one with a new key and empty ledgers. */
 export async function joinOrderer(
   survey: Survey,
   typed: TypedOptions,
   replacedId?: number,
-): Promise<Outcome> {
+): Promise<string> {
   const { home, config, local } = survey;
   if (replacedId !== undefined) findConsenter(config, replacedId);
   const unfinished = findUnfinished(survey, typed, replacedId);
@@ -37,17 +36,15 @@ export async function joinOrderer(
   const blocks = further.map((name) => readChannelFile(home, name));
   const supervisor = local && supervise(local);
   const command = replacedId === undefined ? 'add' : 'replace';
-  const admission = await admitOrderer<JoiningOrderer>({
+  const admitted = await admitOrderer<JoiningOrderer>({
     id,
     channels: memberChannels(survey, further, id, true),
     prepare: async (check) =>
       unfinished ?? createJoiningFolder(survey, id, { ...typed, command }, check),
     async start(orderer) {
-      const steps = supervisor ? undefined : await findMissingSteps(survey, orderer, !!unfinished);
-      if (steps !== undefined) return steps;
-      if (supervisor) throwFailures((await supervisor.start([id], listening)).failures.values());
+      if (supervisor) await supervisor.startListening([id]);
+      else await requireInstalled(survey, orderer, !!unfinished);
       for (const block of blocks) await joinChannel(orderer.url, id, block);
-      return undefined;
     },
     fetchState: ({ url }, channel) =>
       supervisor?.isRunning(id) === false
@@ -60,18 +57,15 @@ export async function joinOrderer(
       if (local || command === 'replace') endJoining(orderer);
     },
   });
-  if (admission.kind === 'waiting') return { isDone: false, message: admission.steps };
-  endJoining(admission.orderer);
-  if (local && command === 'add') return done(`Orderer ${id} was added.`);
+  endJoining(admitted);
+  if (local && command === 'add') return `Orderer ${id} was added.`;
   if (local)
-    return done(
-      `Orderer ${id} was replaced. The folder of the old one was renamed to orderer${id}.old.`,
-    );
-  const { folder } = admission.orderer;
+    return `Orderer ${id} was replaced. The folder of the old one was renamed to orderer${id}.old.`;
+  const { folder } = admitted;
   const note = existsSync(ordererKeyFile(folder))
     ? ` If you copied its folder to another machine, delete key.pem, journal and ledger in the one here: ${folder}`
     : '';
-  return done(`Orderer ${id} is in the channel and ready.${note}`);
+  return `Orderer ${id} is in the channel and ready.${note}`;
 }
 
 /** The lowest number that is neither that of a member nor that of a folder. */
@@ -86,17 +80,15 @@ function findFreeId({ home, config, local }: Survey): number {
 }
 
 /** Removes an orderer from all channels, and stops it if it runs here. Its folder is kept. */
-export async function removeOrderer(survey: Survey, id: number): Promise<Outcome> {
+export async function removeOrderer(survey: Survey, id: number): Promise<string> {
   await changeEntry(memberChannels(survey, await fetchFurtherChannels(survey), id), undefined);
   await recordMembers(survey);
   if (survey.local !== undefined) {
     await supervise(survey.local).stop([id]);
-    return done(`Orderer ${id} was removed.`);
+    return `Orderer ${id} was removed.`;
   }
   const stop = `Orderer ${id} is not in the channel. Stop it${placeOf(survey, id)}:`;
-  return done(
-    layoutOf(survey.installations, id) === 'unit'
-      ? step(stop, `systemctl disable --now ${unitName(id)}`)
-      : `${stop} end \`verbatim start\`, or its service.`,
-  );
+  return layoutOf(survey.installations, id) === 'unit'
+    ? step(stop, `systemctl disable --now ${unitName(id)}`)
+    : `${stop} end \`verbatim start\`, or its service.`;
 }

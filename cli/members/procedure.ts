@@ -28,16 +28,12 @@ export type Place<Orderer extends { readonly member: unknown }> = {
   readonly channels: readonly MemberChannel<Orderer['member']>[];
   /** Creates the folder and the key unless `check` throws, or finds those of an interrupted command. */
   prepare(check: (entry: Orderer['member']) => Promise<void>): Promise<Orderer>;
-  /** Starts the orderer, and joins it to the channels. Returns what an operator must do instead. */
-  start(orderer: Orderer): Promise<string | undefined>;
+  /** Starts the orderer, and joins it to the channels. Throws if an operator must do that. */
+  start(orderer: Orderer): Promise<void>;
   fetchState(orderer: Orderer, channel: string | undefined): Promise<OrdererState>;
   /** Writes the new members into the files of the network. */
   record(orderer: Orderer): Promise<void>;
 };
-
-export type Admission<Orderer> =
-  | { readonly kind: 'admitted'; readonly orderer: Orderer }
-  | { readonly kind: 'waiting'; readonly steps: string };
 
 /** An orderer that reaches the others' height within this time keeps up with them. */
 const keepsUpMs = 10_000;
@@ -45,11 +41,10 @@ const keepsUpMs = 10_000;
 /** The orderer copies all chains first, so that it can vote as soon as a config lists it. */
 export async function admitOrderer<Orderer extends { readonly member: unknown }>(
   place: Place<Orderer>,
-): Promise<Admission<Orderer>> {
+): Promise<Orderer> {
   const { id, channels } = place;
   const orderer = await place.prepare((entry) => inEach(channels, (each) => each.check(entry)));
-  const steps = await place.start(orderer);
-  if (steps !== undefined) return { kind: 'waiting', steps };
+  await place.start(orderer);
   await inEach(channels, async ({ name, fetchHeight }) => {
     for (let begin = 0; begin === 0 || performance.now() - begin > keepsUpMs; ) {
       begin = performance.now();
@@ -68,7 +63,7 @@ export async function admitOrderer<Orderer extends { readonly member: unknown }>
       advice: 'It is in the channel. Check that the orderers reach each other.',
     }),
   );
-  return { kind: 'admitted', orderer };
+  return orderer;
 }
 
 /** Removes an orderer, or gives it another key. No channel is changed unless all accept the change. */

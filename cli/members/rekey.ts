@@ -22,15 +22,7 @@ import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { isListed, memberChannels } from './consenter-change.ts';
 import { changeEntry, inEach } from './procedure.ts';
-import {
-  done,
-  folderAt,
-  layoutOf,
-  listSteps,
-  type Outcome,
-  placeOf,
-  step,
-} from './remote-steps.ts';
+import { folderAt, layoutOf, listSteps, placeOf, step } from './remote-steps.ts';
 
 /** Maximum time until an orderer votes with its new key. */
 const readyTimeoutMs = 60_000;
@@ -46,7 +38,7 @@ export async function rekeyOrderer(
   survey: Survey,
   id: number,
   options: RekeyOptions,
-): Promise<Outcome> {
+): Promise<string> {
   const { config, responders, installations, local } = survey;
   const { publicKey: file, withoutProof = false } = options;
   const consenter = findConsenter(config, id);
@@ -55,7 +47,7 @@ export async function rekeyOrderer(
     ? ordererKeyFile(ordererHome(local.home, id))
     : `${folderAt(installations, id)}/key.pem`;
   const identity = local ? await prepareNextKey(keyFile, id) : file && readPublicKey(file);
-  if (!identity) return { isDone: false, message: stepsForKey(survey, id, keyFile) };
+  if (!identity) throw new Failure('unfinished', stepsForKey(survey, id, keyFile));
   const member = { ...consenter, identity };
   const url = responders.find((found) => found.id === id)?.url;
   const isAbsent = url === undefined && (local ? !supervise(local).isRunning(id) : withoutProof);
@@ -65,15 +57,16 @@ export async function rekeyOrderer(
   if (local) {
     renameSync(`${keyFile}.next`, keyFile);
     await syncEntry(dirname(keyFile));
-    return done(`Orderer ${id} uses a new key.`);
+    return `Orderer ${id} uses a new key.`;
   }
   const rename = `mv --backup ${keyFile}.next ${keyFile}`;
   if (isAbsent)
-    return done(
-      step(`The channel has the new key of orderer ${id}. Run this${place}, and start it:`, rename),
+    return step(
+      `The channel has the new key of orderer ${id}. Run this${place}, and start it:`,
+      rename,
     );
   await inEach(channels, ({ name }) => waitUntilVoting(accessTo(survey, name).urls, config, id));
-  return done(step(`Orderer ${id} uses the new key. Now run${place}:`, rename));
+  return step(`Orderer ${id} uses the new key. Now run${place}:`, rename);
 }
 
 /** Creates the successor of a key on this machine. Returns its public key. */

@@ -6,6 +6,7 @@ import type { Survey } from '../channel/administration.ts';
 import { describeMissingKey, fetchReport, holdsKey } from '../client/installations.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { fetchCluster } from '../network/health.ts';
+import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { isListed } from './consenter-change.ts';
 import type { JoiningOrderer } from './joining-folder.ts';
@@ -14,27 +15,28 @@ import { addressSteps, installSteps, layoutOf, listSteps } from './remote-steps.
 /** Time for an orderer that was started just now to respond. */
 const startTimeoutMs = 30_000;
 
-/** What must be done on other machines before the orderer can join; undefined if nothing. */
-export async function findMissingSteps(
+/** Throws a Failure with the steps on other machines that the orderer needs before it can join. */
+export async function requireInstalled(
   survey: Survey,
   orderer: JoiningOrderer,
   mayBeStarting: boolean,
-): Promise<string | undefined> {
+): Promise<void> {
   const { id } = orderer.member;
-  if (isListed(survey.config, orderer.member)) return undefined;
+  if (isListed(survey.config, orderer.member)) return;
   const problem = await waitOut(
     mayBeStarting ? startTimeoutMs : 0,
     () => checkNewOrderer(orderer),
     true,
   );
-  if (problem === undefined && findWithoutAddress(survey, orderer).length === 0) return undefined;
+  if (problem === undefined && findWithoutAddress(survey, orderer).length === 0) return;
   const steps = [
     ...stepsForOthers(survey, orderer),
     ...(problem === undefined ? [] : stepsToInstall(survey, orderer)),
     'Run this command again. It adds the orderer to the channel.',
   ];
   const state = problem ?? `Other orderers do not know the address of orderer ${id}.`;
-  return `${state} The channel is not changed yet.\n${listSteps(steps, layoutOf(survey.installations, id))}`;
+  const list = listSteps(steps, layoutOf(survey.installations, id));
+  throw new Failure('unfinished', `${state} The channel is not changed yet.\n${list}`);
 }
 
 /** Undefined if the new orderer responds, and proves that it holds its key. */

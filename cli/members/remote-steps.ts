@@ -9,11 +9,6 @@ import { findNetwork, isOwnAddress, networkHome, sharedFiles } from '../network/
 /** `unit`: systemd runs the orderers as `docs/operations.md` says. `unknown`: no orderer reports it. */
 export type Layout = 'unit' | 'other' | 'unknown';
 
-/** `isDone` is false if the steps in the message must be done before the command is run again. */
-export type Outcome = { readonly isDone: boolean; readonly message: string };
-
-export const done = (message: string): Outcome => ({ isDone: true, message });
-
 /** Where the orderer runs, for a message. */
 export function placeOf(survey: Survey, id: number): string {
   const endpoint = findEndpoints(survey)[id];

@@ -17,8 +17,8 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
 import { channelUrl, ordererHome } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
-import { listening, waitForState } from '../supervisor/orderer-state.ts';
-import { Failure, throwFailures } from '../terminal/failure.ts';
+import { waitForState } from '../supervisor/orderer-state.ts';
+import { Failure } from '../terminal/failure.ts';
 import { recordAddresses } from './addresses.ts';
 import { isListed, memberChannels } from './consenter-change.ts';
 import {
@@ -29,7 +29,7 @@ import {
 } from './joining-folder.ts';
 import { changeEntry, inEach } from './procedure.ts';
 import { stepsForOthers, stepsToInstall } from './remote-join.ts';
-import { done, layoutOf, listSteps, type Outcome, step } from './remote-steps.ts';
+import { layoutOf, listSteps, step } from './remote-steps.ts';
 import { createRestartBlock, findRestartNumber, handOver, type Survivor } from './restart-block.ts';
 import { findSurvivors } from './survivors.ts';
 
@@ -53,7 +53,7 @@ type StoppedChannel = {
 export async function restartNetwork(
   administration: Administration,
   { lost, isDryRun }: RestartOptions,
-): Promise<Outcome> {
+): Promise<string> {
   const { home, local, adminKey } = administration;
   const { survivors, quorum } = await findSurvivors(administration, lost);
   const left = { ...administration, urls: survivors.map(({ url }) => url) };
@@ -64,7 +64,7 @@ export async function restartNetwork(
   requireKeys(survey, survivors);
   const running = survey.responders.map(({ id }) => id).filter((id) => lost.includes(id));
   console.error(describeRisks(stopped, lost, running));
-  if (isDryRun) return done('The channel was not changed.');
+  if (isDryRun) return 'The channel was not changed.';
 
   const joining: JoiningOrderer[] = [];
   for (const id of lost) joining.push(await prepareReplacement(survey, id, stopped));
@@ -99,9 +99,9 @@ export async function restartNetwork(
   if (local !== undefined) {
     joining.forEach(endJoining);
     const supervisor = supervise(local);
-    throwFailures((await supervisor.start(local.orderers, listening)).failures.values());
+    await supervisor.startListening(local.orderers);
     for (const id of local.orderers) await waitForState(id, () => supervisor.state(id));
-    return done(`${result}, signed by the administrator.`);
+    return `${result}, signed by the administrator.`;
   }
   for (const orderer of joining) {
     if (orderer.hasNewAddress) await recordAddresses(home, orderer.member.id, orderer.addresses);
@@ -114,11 +114,11 @@ export async function restartNetwork(
   if (steps.length > 0) {
     steps.push('`verbatim status` shows when all are ready.');
     const list = listSteps(steps, layoutOf(survey.installations));
-    return done(`${result}, which the administrator has signed, after these steps:\n${list}`);
+    return `${result}, which the administrator has signed, after these steps:\n${list}`;
   }
   for (const { id, url } of stopped.flatMap(({ survivors }) => survivors))
     await waitForState(id, () => fetchChannelState(url, id));
-  return done(`${result}, which the administrator has signed. All orderers are ready.`);
+  return `${result}, which the administrator has signed. All orderers are ready.`;
 }
 
 const ofChannel = (name: string | undefined): string => (name ? ` of channel "${name}"` : '');

@@ -8,8 +8,7 @@ import { requestFailure } from '../client/connection.ts';
 import { findResponders, type Responder, urlsOf } from '../client/installations.ts';
 import { apiUrl, type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
-import { listening } from '../supervisor/orderer-state.ts';
-import { exitCodes, Failure, throwFailures } from '../terminal/failure.ts';
+import { exitCodes, Failure } from '../terminal/failure.ts';
 import type { Survivor } from './restart-block.ts';
 
 /** Time for orderers that were started just now to respond. */
@@ -26,7 +25,7 @@ async function startSurvivors(network: Network, lost: readonly number[]): Promis
       `The folder of orderer ${missing.join(', ')} is missing. If it is lost for good, continue with new orderers: \`verbatim network restart --replace ${all}\`.`,
     );
   }
-  throwFailures((await supervise(network).start(left, listening)).failures.values());
+  await supervise(network).startListening(left);
   return left.map((id) => apiUrl(network, id));
 }
 

@@ -46,11 +46,6 @@ export type Goal = {
   readonly advice?: string;
 };
 
-export const listening: Goal = {
-  name: 'listening',
-  isReached: ({ state }) => state !== 'stopped' && state !== 'unreachable',
-};
-
 /**
  * Returns a function that takes each new state of an orderer, and returns true if the goal is reached.
  * It throws a Failure if it is of no use to wait longer.

@@ -121,6 +121,12 @@ export class Supervisor {
     return { started: started.filter((id) => reached.has(id)), failures };
   }
 
+  /** Launches orderers, and waits until they respond. Throws if one does not. */
+  async startListening(ids: readonly number[]): Promise<void> {
+    const isReached = ({ state }: OrdererState) => state !== 'stopped' && state !== 'unreachable';
+    throwFailures((await this.start(ids, { name: 'listening', isReached })).failures.values());
+  }
+
   /** `timeoutMs`: maximum time without a new block at an orderer that is not ready. */
   async waitUntilReady(ids = this.network.orderers, timeoutMs?: number): Promise<void> {
     const failures = new Map<number, Failure>();

@@ -5,6 +5,8 @@ import { FileError } from '../../orderer/files/stored-file.ts';
 export const exitCodes = {
   /** Not found, not running, not ready, or another failure. */
   failed: 1,
+  /** Steps on other machines must be done first. The message lists them, on standard output. */
+  unfinished: 1,
   usage: 2,
   configuration: 3,
   unreachable: 4,
@@ -14,13 +16,15 @@ export const exitCodes = {
   rejected: 7,
 } as const;
 
-/** Ends the command with a message on standard error and an exit code. */
+/** Ends the command with a message and an exit code. */
 export class Failure extends Error {
   override readonly name = 'Failure';
+  readonly kind: keyof typeof exitCodes;
   readonly exitCode: number;
 
   constructor(kind: keyof typeof exitCodes, message: string) {
     super(message);
+    this.kind = kind;
     this.exitCode = exitCodes[kind];
   }
 }
@@ -46,7 +50,5 @@ export function throwFailures(failures: Iterable<Failure>): void {
   const [first, ...others] = failures;
   if (first === undefined) return;
   const messages = new Set([first, ...others].map(({ message }) => message));
-  throw Object.assign(new Failure('failed', [...messages].join('\n')), {
-    exitCode: first.exitCode,
-  });
+  throw new Failure(first.kind, [...messages].join('\n'));
 }
