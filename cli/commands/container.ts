@@ -1,16 +1,11 @@
-/** `verbatim seed` and `verbatim probe`: prepare and check the orderer of a container. */
-import { once } from 'node:events';
-import { get as getHttp, type IncomingMessage } from 'node:http';
-import { get as getHttps } from 'node:https';
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { probe } from '../machine/probe.ts';
+import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { type SeedResult, seedOrderer } from '../volume/seed.ts';
 import { folderRecords, kubernetesRecords } from '../volume/seed-records.ts';
-
-const probeTimeoutMs = 4_000;
 
 const homeOption = (): Option =>
   new Option('--home <folder>', 'folder of the orderer')
@@ -58,30 +53,18 @@ const seed = new Command('seed')
     console.log(`Orderer ${id} ${outcomes[kind]}`);
   });
 
-const probe = new Command('probe')
+const probeCommand = new Command('probe')
   .description('exit with 0 if the orderer of a folder on this machine is ready')
   .addOption(homeOption())
   .option('--live', 'if it responds, ready or not')
   .addHelpText('after', exampleHelp('verbatim probe --home /var/lib/verbatim/orderer2'))
-  .action(async ({ home, live }: { readonly home: string; readonly live?: true }) => {
+  .action(async ({ home, live = false }: { readonly home: string; readonly live?: boolean }) => {
     const { id, api, tls } = readFolderConfig(resolve(home));
-    const { host, port } = api.listen;
-    const request = (tls.certificateFile === undefined ? getHttp : getHttps)({
-      host: { '0.0.0.0': '127.0.0.1', '::': '::1' }[host] ?? host,
-      port,
-      path: live ? '/livez' : '/readyz',
-      // The certificate is for other names than this address, and the request has no credentials.
-      rejectUnauthorized: false,
-      signal: AbortSignal.timeout(probeTimeoutMs),
-    });
-    // Always exit code 1: Docker reserves the others.
-    const [{ statusCode }] = (await once(request, 'response').catch((error: Error) => {
-      const why = error.name === 'AbortError' ? 'timeout' : (errorCode(error) ?? error.message);
-      throw new Failure('failed', `Orderer ${id} does not respond: ${why}.`);
-    })) as [IncomingMessage];
-    if (statusCode !== 200)
+    const options = { live, hasTls: tls.certificateFile !== undefined };
+    const { isGood } = await probe(api.listen, options, `Orderer ${id} does not respond`);
+    if (!isGood)
       throw new Failure('failed', `Orderer ${id} is not ready. \`verbatim status\` shows why.`);
     console.log(`Orderer ${id} is ${live ? 'running' : 'ready'}.`);
   });
 
-export const commands = [seed, probe];
+export const commands = [seed, probeCommand];

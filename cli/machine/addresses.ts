@@ -3,6 +3,12 @@ import { isIP } from 'node:net';
 import { Failure } from '../terminal/failure.ts';
 import { orderersMax, orderersMin } from './orderer-ids.ts';
 
+export type Address = { readonly host: string; readonly port: number };
+
+/** The host at which this machine reaches a server that listens at `host`. */
+export const reachableHost = (host: string): string =>
+  ({ '0.0.0.0': '127.0.0.1', '::': '::1' })[host] ?? host;
+
 export const withoutBrackets = (host: string): string => host.replace(/^\[(.*)\]$/, '$1');
 
 /** `host:port`, with an IPv6 address in brackets. */
@@ -11,7 +17,7 @@ export function formatAddress(host: string, port: number): string {
 }
 
 /** An address with a port, such as `10.0.0.5:7050` or `[fd00::5]:7050`. */
-export function parseAddress(text: string): { readonly host: string; readonly port: number } {
+export function parseAddress(text: string): Address {
   const [, address = '', digits = ''] = /^(.+):(\d{1,5})$/.exec(text) ?? [];
   const host = withoutBrackets(address);
   const isAddress = isIP(host) === (host === address ? 4 : 6) || isHostName(address);

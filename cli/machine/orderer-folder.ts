@@ -8,6 +8,7 @@ import { readTextFile } from '../../orderer/files/text-file.ts';
 import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { Failure } from '../terminal/failure.ts';
+import { formatAddress, reachableHost } from './addresses.ts';
 import { findInstalledFolders, readUnitVariables, unitOrdererOf } from './unit.ts';
 
 /** The environment of the orderer in this folder: with the variables of the unit, if that runs it. */
@@ -41,9 +42,7 @@ export function findInstalledConfig(home: string): OrdererConfig | undefined {
 
 /** The URL at which this machine reaches the API of its orderer. */
 export function ownApiUrl({ id, api, tls }: OrdererConfig): string {
-  const { host, port } = api.listen;
-  const ip = { '0.0.0.0': '127.0.0.1', '::': '::1' }[host] ?? host;
-  const address = `${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
+  const address = formatAddress(reachableHost(api.listen.host), api.listen.port);
   // The certificate is valid for the name in `api.endpoints`.
   if (tls.certificateFile === undefined) return `http://${address}`;
   return api.endpoints[id] ?? `https://${address}`;
