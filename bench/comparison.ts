@@ -1,12 +1,13 @@
 import { Failure } from '../cli/terminal/failure.ts';
-import { planSetData, setDataBytesMax } from './coordination/set-data.ts';
+import { setDataBytesMax, setDataModule } from './coordination/set-data.ts';
 import { findZooKeeper, startZooKeeper } from './coordination/zookeeper.ts';
-import { planPuts, putBytesMax } from './etcd/puts.ts';
+import { putBytesMax, putsModule } from './etcd/puts.ts';
 import { findEtcd, startEtcd } from './etcd/servers.ts';
 import type { LoadPlans } from './harness/load-processes.ts';
 import { figuresOf, measurePlans, type Timing } from './harness/measure.ts';
 import { compareServices, type Row, type Text } from './harness/report.ts';
 import type { LoadOptions } from './harness/request-load.ts';
+import { planRequests } from './harness/request-load.ts';
 import { measureInTurns } from './harness/rounds.ts';
 import type { RunningService } from './harness/servers.ts';
 import type { BenchOptions } from './options.ts';
@@ -52,10 +53,11 @@ async function findServices(run: Run, timing: Timing, options: BenchOptions): Pr
   const servers = (
     name: string,
     start: () => Promise<RunningService>,
-    plan: typeof planPuts,
+    module: string,
   ): Service => ({
     name,
-    start: () => start().then((service) => ({ ...service, load: plan(run, service.ports) })),
+    start: () =>
+      start().then((service) => ({ ...service, load: planRequests(module, run, service.ports) })),
   });
   const requireSize = (option: string, bytesMax: number): string => {
     if (run.envelopeBytes <= bytesMax) return option;
@@ -65,13 +67,13 @@ async function findServices(run: Run, timing: Timing, options: BenchOptions): Pr
   if (options.compare !== undefined) services.push(orderers(findBuild(options.compare)));
   if (options.compareEtcd !== undefined) {
     const etcd = await findEtcd(requireSize('--compare-etcd', putBytesMax), options.compareEtcd);
-    services.push(servers(`etcd ${etcd.version}`, () => startEtcd(etcd), planPuts));
+    services.push(servers(`etcd ${etcd.version}`, () => startEtcd(etcd), putsModule));
   }
   if (options.compareZookeeper !== undefined) {
     const option = requireSize('--compare-zookeeper', setDataBytesMax);
     const program = await findZooKeeper(option, options.compareZookeeper);
     const start = () => startZooKeeper(program, { servers: 3 });
-    services.push(servers(`ZooKeeper ${program.version}`, start, planSetData));
+    services.push(servers(`ZooKeeper ${program.version}`, start, setDataModule));
   }
   return services;
 }

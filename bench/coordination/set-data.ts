@@ -1,22 +1,13 @@
 /** The load of `verbatim bench --compare-zookeeper`: one setData in each request. */
 import type { Load, Results } from '../harness/load.ts';
-import type { LoadPlans } from '../harness/load-processes.ts';
-import {
-  createRequestLoad,
-  createSchedules,
-  type LoadOptions,
-  type Schedule,
-} from '../harness/request-load.ts';
+import { createRequestLoad, type Schedule } from '../harness/request-load.ts';
 import { encodeSetData } from './frames.ts';
 import { openClients } from './loads.ts';
 
 /** Largest data of a setData: with its path, it is one frame of the size that ZooKeeper accepts. */
 export const setDataBytesMax = 1_000_000;
 
-export const planSetData = (options: LoadOptions, ports: readonly number[]): LoadPlans => ({
-  module: import.meta.url,
-  plans: createSchedules(options, ports),
-});
+export const setDataModule = import.meta.url;
 
 /** The data of each setData is as large as an envelope. */
 export async function openLoad(plan: Schedule, results: Results): Promise<Load> {

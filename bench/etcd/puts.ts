@@ -11,13 +11,7 @@ import { encodeHeaders } from '../../fabric/grpc/http2/headers.ts';
 import { messagePrefixBytes } from '../../fabric/grpc/http2/message-reader.ts';
 import { bytesField } from '../../ledger/protobuf.ts';
 import type { Load, Results } from '../harness/load.ts';
-import type { LoadPlans } from '../harness/load-processes.ts';
-import {
-  createRequestLoad,
-  createSchedules,
-  type LoadOptions,
-  type Schedule,
-} from '../harness/request-load.ts';
+import { createRequestLoad, type Schedule } from '../harness/request-load.ts';
 import {
   defaultRetryDelayMs,
   type PreparedRequest,
@@ -42,10 +36,7 @@ const headers = encodeHeaders({
   te: 'trailers',
 });
 
-export const planPuts = (options: LoadOptions, ports: readonly number[]): LoadPlans => ({
-  module: import.meta.url,
-  plans: createSchedules(options, ports),
-});
+export const putsModule = import.meta.url;
 
 /** Each put has a new key. Key and value together are as large as an envelope. */
 export function openLoad(plan: Schedule, results: Results): Load {

@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Load, Results } from './load.ts';
+import type { LoadPlans } from './load-processes.ts';
 import type { Attempts } from './request-sender.ts';
 
 export type LoadOptions = {
@@ -29,12 +30,18 @@ const processesMax = 2;
 /** Time that requests in flight have to be confirmed when the load stops. */
 const drainTimeoutMs = 10_000;
 
-export function createSchedules(options: LoadOptions, ports: readonly number[]): Schedule[] {
+/** `module` gets a Schedule, with the other members of `options`. */
+export function planRequests(
+  module: string,
+  options: LoadOptions,
+  ports: readonly number[],
+): LoadPlans {
   const processes = Math.min(processesMax, options.connections);
-  return Array.from({ length: processes }, (_, index) => {
+  const plans = Array.from({ length: processes }, (_, index): Schedule => {
     const connections = Math.floor((options.connections + index) / processes);
     return { ...options, connections, index, processes, ports };
   });
+  return { module, plans };
 }
 
 export type Requests<Request> = {

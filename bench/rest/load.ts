@@ -10,8 +10,8 @@ import type { Timing } from '../harness/measure.ts';
 import { formatCount, showProgress } from '../harness/report.ts';
 import {
   createRequestLoad,
-  createSchedules,
   type LoadOptions,
+  planRequests,
   type Schedule,
 } from '../harness/request-load.ts';
 import { measureVerification } from './baseline.ts';
@@ -45,10 +45,8 @@ export function planSubmissions(
     showProgress(`Signing ${formatCount(presignedCount)} envelopes …`);
   }
   const ports = network.orderers.map((id) => apiPort(network, id));
-  const plans = createSchedules(run, ports).map(
-    (schedule): Plan => ({ ...schedule, network, isSigned, presignedCount }),
-  );
-  return { module: import.meta.url, plans };
+  const plan = { ...run, network, isSigned, presignedCount };
+  return planRequests(import.meta.url, plan, ports);
 }
 
 /** Transactions per second whose signatures all cores could verify, if f + 1 orderers verify each. */
