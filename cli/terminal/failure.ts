@@ -46,9 +46,9 @@ export function fileFailure(error: unknown): unknown {
 }
 
 /** Throws one Failure with all messages and the exit code of the first, if there are any. */
-export function throwFailures(failures: Iterable<Failure>): void {
+export function throwFailures(failures: Iterable<Error>): void {
   const [first, ...others] = failures;
   if (first === undefined) return;
   const messages = new Set([first, ...others].map(({ message }) => message));
-  throw new Failure(first.kind, [...messages].join('\n'));
+  throw new Failure(first instanceof Failure ? first.kind : 'failed', [...messages].join('\n'));
 }

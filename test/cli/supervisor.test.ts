@@ -17,6 +17,7 @@ import {
   ordererHome,
 } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { throwFailures } from '../../cli/terminal/failure.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
@@ -97,6 +98,14 @@ t.test('start: reports why an orderer is not ready in time', async (t) => {
     /not ready after 0 s: quorum: no connection to 2/,
   );
   t.equal(notReadyReasons(undefined), 'no response');
+});
+
+t.test('start: an error that is no Failure ends the command with exit code 1', async (t) => {
+  const network = await createFakeNetwork(t);
+  await supervise(network).launch([1], launchOptions);
+  const fetchState = () => Promise.reject(new Error('block 0 is empty'));
+  const supervisor = new Supervisor({ ...supervise(network).network, fetchState });
+  await t.rejects(supervisor.waitUntilReady([1]), { message: 'block 0 is empty', exitCode: 1 });
 });
 
 /** Another program on the API port of these orderers. */
