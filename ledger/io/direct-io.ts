@@ -2,7 +2,8 @@
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 
-const pageBytes = 4096;
+/** The unit of direct reads and writes, and that in which a disk fails to read. */
+export const pageBytes = 4096;
 const wasmPageBytes = 65536;
 /** Smaller reads gain more from the kernel's read-ahead. The largest is a response with blocks. */
 const readBytes = { min: 256 << 10, max: 2 << 20 } as const;
@@ -16,6 +17,8 @@ declare const WebAssembly: {
     readonly maximum: number;
   }) => { readonly buffer: ArrayBuffer };
 };
+
+export const wholePages = (bytes: number): number => Math.ceil(bytes / pageBytes) * pageBytes;
 
 export function allocateAligned(bytes: number): Uint8Array {
   const pages = Math.ceil(bytes / wasmPageBytes);
@@ -39,7 +42,7 @@ export async function readUncached(
   isReading = true;
   try {
     readBuffer ??= allocateAligned(readBytes.max + pageBytes);
-    const pages = readBuffer.subarray(0, Math.ceil(end / pageBytes) * pageBytes);
+    const pages = readBuffer.subarray(0, wholePages(end));
     const file = await open(`/proc/self/fd/${descriptor}`, constants.O_RDONLY | constants.O_DIRECT);
     const { bytesRead } = await file
       .read(pages, 0, pages.length, at - skipped)

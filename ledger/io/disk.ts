@@ -3,19 +3,10 @@
  * `Folder` gives access to nothing outside itself. `diskFolder` opens one on this machine; the
  * simulation passes folders that lose, tear and corrupt writes.
  */
-import {
-  type BigIntStats,
-  close,
-  constants,
-  fchmod,
-  fdatasync,
-  fstat,
-  open,
-  promises,
-  read,
-  writev,
-} from 'node:fs';
-import { allocateAligned, readUncached } from './direct-io.ts';
+import fs, { constants, promises } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { allocateAligned, pageBytes, readUncached } from './direct-io.ts';
 import { sharedUrgentWrites, type UrgentWrites } from './urgent-writes.ts';
 
 /**
@@ -89,9 +80,25 @@ export function isDamageError(error: unknown): boolean {
   return damageErrnos.includes(-((error as NodeJS.ErrnoException).errno ?? 0));
 }
 
+/** Turns errors of damaged sectors into undefined; rethrows all others. */
+function ignoreDamage(error: unknown): undefined {
+  if (!isDamageError(error)) throw error;
+}
+
 /** Turns errors of missing files and damaged sectors into undefined; rethrows all others. */
 export function ignoreUnreadable(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== 'ENOENT' && !isDamageError(error)) throw error;
+  if (error.code !== 'ENOENT') ignoreDamage(error);
+}
+
+/** Runs `action`, and then closes the file. */
+export function withFile<T>(file: DiskFile, action: (file: DiskFile) => Promise<T>): Promise<T> {
+  return action(file).finally(() => file.close());
+}
+
+/** Undefined if the file is missing, or the disk cannot open it. */
+export async function readFileSize(folder: Folder, name: string): Promise<number | undefined> {
+  const file = await folder.open(name, 'r').catch(ignoreUnreadable);
+  return file && withFile(file, () => file.size());
 }
 
 /**
@@ -106,29 +113,20 @@ export async function readUnlessDamaged<T>(
   try {
     return await read();
   } catch (error) {
-    if (!isDamageError(error)) throw error;
+    ignoreDamage(error);
   }
   await checkDisk(folder);
-  return read().catch((error) => {
-    if (!isDamageError(error)) throw error;
-    return undefined;
-  });
+  return read().catch(ignoreDamage);
 }
 
 /** Rejects unless the disk can write. If it can, a failed read concerns only the bytes read. */
 export async function checkDisk(folder: Folder): Promise<void> {
-  const probe = await folder.open('probe', 'w+');
-  try {
-    await probe.write(0, new Uint8Array(4096));
+  await withFile(await folder.open('probe', 'w+'), async (probe) => {
+    await probe.write(0, new Uint8Array(pageBytes));
     await probe.sync();
-  } finally {
-    await probe.close();
-  }
+  });
   await folder.remove('probe');
 }
-
-/** The unit in which a disk fails to read. */
-const pageBytes = 4096;
 
 /** Reads like `DiskFile.read`. Pages that the disk cannot read are zeros. */
 export async function readIntactPages(
@@ -136,28 +134,16 @@ export async function readIntactPages(
   at: number,
   into: Uint8Array,
 ): Promise<Uint8Array> {
-  const whole = await readIfIntact(file, at, into);
+  const whole = await file.read(at, into).catch(ignoreDamage);
   if (whole !== undefined) return whole;
   let end = 0;
   while (end < into.length) {
     const page = into.subarray(end, end + pageBytes - ((at + end) % pageBytes));
-    const found = (await readIfIntact(file, at + end, page)) ?? page.fill(0);
+    const found = (await file.read(at + end, page).catch(ignoreDamage)) ?? page.fill(0);
     end += found.length;
     if (found.length < page.length) break;
   }
   return into.subarray(0, end);
-}
-
-/** Undefined if the disk cannot read these bytes. */
-export async function readIfIntact(
-  file: DiskFile,
-  at: number,
-  into: Uint8Array,
-): Promise<Uint8Array | undefined> {
-  return file.read(at, into).catch((error) => {
-    if (!isDamageError(error)) throw error;
-    return undefined;
-  });
 }
 
 /** Longer than the resolution of a file system's time stamps. */
@@ -227,19 +213,17 @@ class NodeFolder implements Folder {
 
   async sync(): Promise<void> {
     const folder = await promises.open(this.path, 'r');
-    try {
-      await folder.sync();
-    } finally {
-      await folder.close();
-    }
+    await folder.sync().finally(() => folder.close());
   }
 }
 
-function openFile(path: string, flags: string | number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    open(path, flags, (error, fd) => (error ? reject(error) : resolve(fd)));
-  });
-}
+const openFile = promisify(fs.open);
+const fstat = promisify(fs.fstat);
+const fchmod = promisify(fs.fchmod);
+const read = promisify(fs.read);
+const writev = promisify(fs.writev);
+const fdatasync = promisify(fs.fdatasync);
+const close = promisify(fs.close);
 
 class NodeFile implements DiskFile {
   readonly #fd: number;
@@ -252,10 +236,8 @@ class NodeFile implements DiskFile {
     this.#urgentWrites = urgentWrites;
   }
 
-  size(): Promise<number> {
-    return new Promise((resolve, reject) => {
-      fstat(this.#fd, (error, stats) => (error ? reject(error) : resolve(stats.size)));
-    });
+  async size(): Promise<number> {
+    return (await fstat(this.#fd)).size;
   }
 
   /**
@@ -263,48 +245,32 @@ class NodeFile implements DiskFile {
    * equal, a change of the file shows which one it is.
    */
   async birthTime(): Promise<bigint> {
-    const { birthtimeNs, ctimeNs, mode } = await this.#stats();
+    const readStats = () => fstat(this.#fd, { bigint: true });
+    const { birthtimeNs, ctimeNs, mode } = await readStats();
     if (birthtimeNs !== ctimeNs) return birthtimeNs;
-    await new Promise((resolve) => setTimeout(resolve, timeStampMs));
-    const isChanged = await new Promise<boolean>((resolve) => {
-      fchmod(this.#fd, Number(mode) & 0o7777, (error) => resolve(error === null));
-    });
-    const isStable = isChanged && (await this.#stats()).birthtimeNs === birthtimeNs;
+    await sleep(timeStampMs);
+    const error = await fchmod(this.#fd, Number(mode) & 0o7777).catch((error: Error) => error);
+    const isStable = error === undefined && (await readStats()).birthtimeNs === birthtimeNs;
     return isStable ? birthtimeNs : 0n;
   }
 
-  #stats(): Promise<BigIntStats> {
-    return new Promise((resolve, reject) => {
-      fstat(this.#fd, { bigint: true }, (error, stats) => (error ? reject(error) : resolve(stats)));
-    });
-  }
-
   async read(at: number, into: Uint8Array): Promise<Uint8Array> {
-    let bytesRead = 0;
-    while (bytesRead < into.length) {
-      const count = await this.#readSome(into, bytesRead, at + bytesRead);
-      if (count === 0) break;
-      bytesRead += count;
+    let filled = 0;
+    while (filled < into.length) {
+      const { bytesRead } = await read(this.#fd, into, filled, into.length - filled, at + filled);
+      if (bytesRead === 0) break;
+      filled += bytesRead;
     }
-    return into.subarray(0, bytesRead);
+    return into.subarray(0, filled);
   }
 
   readUncached(at: number, into: Uint8Array): Promise<Uint8Array | undefined> {
     return readUncached(this.#fd, at, into);
   }
 
-  #readSome(into: Uint8Array, from: number, at: number): Promise<number> {
-    return new Promise((resolve, reject) => {
-      read(this.#fd, into, from, into.length - from, at, (error, count) => {
-        if (error) reject(error);
-        else resolve(count);
-      });
-    });
-  }
-
   async write(at: number, ...pieces: readonly Uint8Array[]): Promise<void> {
     const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
-    const writeInPool = (): Promise<number> => this.#writeInPool(at, pieces);
+    const writeInPool = async () => (await writev(this.#fd, pieces, at)).bytesWritten;
     const written = await (this.#urgentWrites !== undefined && pieces.length === 1
       ? this.#urgentWrites.write(this.#fd, at, pieces[0]!, writeInPool)
       : writeInPool());
@@ -312,21 +278,11 @@ class NodeFile implements DiskFile {
     if (this.#syncsAfterWrite) await this.sync();
   }
 
-  #writeInPool(at: number, pieces: readonly Uint8Array[]): Promise<number> {
-    return new Promise((resolve, reject) => {
-      writev(this.#fd, pieces, at, (error, written) => (error ? reject(error) : resolve(written)));
-    });
-  }
-
   sync(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      fdatasync(this.#fd, (error) => (error ? reject(error) : resolve()));
-    });
+    return fdatasync(this.#fd);
   }
 
   close(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      close(this.#fd, (error) => (error ? reject(error) : resolve()));
-    });
+    return close(this.#fd);
   }
 }

@@ -6,7 +6,7 @@
  *     slot: magic u32 · 0 u32 · generation u64 · height u64 · hash 32 · CRC-32, little-endian
  */
 import { crc32 } from './crc32.ts';
-import { type DiskFile, type Folder, isDamageError, readUnlessDamaged } from './disk.ts';
+import { type DiskFile, type Folder, ignoreUnreadable, readUnlessDamaged } from './disk.ts';
 
 const slotBytes = 60;
 const slotDistance = 4096;
@@ -47,10 +47,7 @@ export class DualSlotFile {
 
   /** Opens the file and reads the newest valid slot. Undefined if there is none. */
   static async open(folder: Folder, name: string): Promise<DualSlotFile | undefined> {
-    const file = await folder.open(name, 'r+').catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ENOENT' && !isDamageError(error)) throw error;
-      return undefined;
-    });
+    const file = await folder.open(name, 'r+').catch(ignoreUnreadable);
     if (file === undefined) return undefined;
     const slots = [await readSlot(folder, file, 0), await readSlot(folder, file, slotDistance)];
     const validSlots = slots

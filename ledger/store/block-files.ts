@@ -6,7 +6,7 @@
  * begins a segment of its own, and so never writes behind an interrupted write. One more file has
  * copies: the replacements of damaged blocks, and the blocks that pruning keeps.
  */
-import { type Folder, ignoreUnreadable } from '../io/disk.ts';
+import { type Folder, ignoreUnreadable, readFileSize, withFile } from '../io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import {
   copiesName,
@@ -93,8 +93,7 @@ export class BlockFiles {
 
   /** 0 if the file is missing. */
   async sizeOf(name: string): Promise<number> {
-    const file = await this.#folder.open(name, 'r').catch(ignoreUnreadable);
-    return (await file?.size().finally(() => file.close())) ?? 0;
+    return (await readFileSize(this.#folder, name)) ?? 0;
   }
 
   /** The segment that should contain this block. */
@@ -142,7 +141,7 @@ export class BlockFiles {
     const name = this.#copies ?? copiesName(this.#options.randomBytes(markerBytes));
     const file = await this.#folder.open(name, this.#copies === undefined ? 'wx+' : 'r+');
     this.#copies = name;
-    try {
+    return withFile(file, async () => {
       const start = await file.size();
       await file.write(start, Buffer.concat(encodeEntries(markerOf(name), entries)));
       await file.sync();
@@ -151,9 +150,7 @@ export class BlockFiles {
       const placed = placeEntries(name, start, entries);
       this.#copiesBytes = endOf(placed);
       return placed;
-    } finally {
-      await file.close();
-    }
+    });
   }
 
   /**

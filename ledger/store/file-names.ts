@@ -1,4 +1,5 @@
 /** The names of the files and folders of a ledger. `README.md` shows the tree. */
+import { toHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 
 export const fileNames = {
@@ -16,8 +17,6 @@ export const fileNames = {
 
 /** In `ledger`: the lock of this version, and that of earlier ones (`ledger-lock.ts`). */
 export const lockFiles = [`${fileNames.database}/LOCK`, `${fileNames.repaired}/LOCK`] as const;
-
-const toHex = (marker: Uint8Array): string => Buffer.from(marker).toString('hex');
 
 /** A file with consecutive blocks, from `first` on. Such names sort like their numbers. */
 export const segmentName = (first: BlockNumber, marker: Uint8Array): string =>

@@ -10,7 +10,7 @@
  *     footer        offset and length of the metaindex, then of the index · zeros · magic
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type Folder, readIntactPages } from '../io/disk.ts';
+import { type Folder, readIntactPages, withFile } from '../io/disk.ts';
 import { uncompressBlock } from '../io/snappy-block.ts';
 import { readVarint } from '../protobuf.ts';
 import { maskedCrc32c } from './crc32c.ts';
@@ -34,11 +34,7 @@ export async function readTable(folder: Folder, name: string): Promise<Uint8Arra
     if (error.code !== 'ENOENT') throw error;
   });
   if (!file) return new Uint8Array(0);
-  try {
-    return await readIntactPages(file, 0, new Uint8Array(await file.size()));
-  } finally {
-    await file.close();
-  }
+  return withFile(file, async () => readIntactPages(file, 0, new Uint8Array(await file.size())));
 }
 
 /** The parts with a wrong checksum. If the index has one, the result is the footer that leads to it. */

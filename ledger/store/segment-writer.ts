@@ -3,9 +3,9 @@
  * that are rarely read took an eighth of an orderer's CPU. Such writes cover whole pages: each one
  * repeats the last, incomplete page with the same bytes, as the kernel would, and ends with zeros.
  */
+import { pageBytes, wholePages } from '../io/direct-io.ts';
 import type { DiskFile } from '../io/disk.ts';
 
-const pageBytes = 4096;
 /** Enough for most writes; a larger one is made in parts. */
 export const writeBufferBytes = 4 << 20;
 
@@ -20,11 +20,6 @@ export class SegmentWriter {
   constructor(file: DiskFile, buffer: Uint8Array) {
     this.#file = file;
     this.#buffer = buffer;
-  }
-
-  /** Size of the file, with the zeros at its end. */
-  get fileBytes(): number {
-    return this.#pageStart + wholePages(this.#buffered);
   }
 
   /** The pieces are durable when the promise resolves. After a failure, nothing may be appended. */
@@ -54,5 +49,3 @@ export class SegmentWriter {
     return this.#file.close();
   }
 }
-
-const wholePages = (bytes: number): number => Math.ceil(bytes / pageBytes) * pageBytes;
