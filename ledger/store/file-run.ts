@@ -13,22 +13,19 @@ import { crc32 } from '../io/crc32.ts';
 import { type DiskFile, type Folder, isDamageError } from '../io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { BloomFilter } from './bloom-filter.ts';
-import { type EntryKey, findBlockOffsets } from './index-entry.ts';
+import { countBefore, type EntryKey, findBlockOffsets } from './index-entry.ts';
 import { DamagedRunError, entriesPerPage, type Run } from './run.ts';
 
 export const pageBytes = 8 * entriesPerPage;
-export const magic = 0x314e5556; // "VUN1"
-export const footerWords = 8;
+const magic = 0x314e5556; // "VUN1"
+const footerWords = 8;
 
-/** The part of the file after the pages. */
-export type RunSummary = {
-  readonly from: BlockNumber;
-  readonly to: BlockNumber;
-  readonly entries: number;
-  readonly checksums: Uint32Array;
-  readonly fences: Uint32Array;
-  readonly filter: BloomFilter;
-};
+export type RunSize = Pick<Run, 'from' | 'to' | 'entries'>;
+
+export const runName = ({ from, to }: Pick<Run, 'from' | 'to'>): string => `run-${from}-${to}`;
+
+/** The part of the file after the pages, and views of its parts. */
+export type RunSummary = ReturnType<typeof parseSummary>;
 
 export class FileRun implements Run {
   readonly from: BlockNumber;
@@ -38,8 +35,7 @@ export class FileRun implements Run {
   readonly #folder: Folder;
   readonly #name: string;
   readonly #file: DiskFile;
-  readonly #checksums: Uint32Array;
-  readonly #fences: Uint32Array;
+  readonly #summary: RunSummary;
   #pendingReads = 0;
   #isClosing = false;
   #isDamaged = false;
@@ -52,8 +48,7 @@ export class FileRun implements Run {
     this.to = summary.to;
     this.entries = summary.entries;
     this.filter = summary.filter;
-    this.#checksums = summary.checksums;
-    this.#fences = summary.fences;
+    this.#summary = summary;
   }
 
   /** Opens a run. Undefined if the file is incomplete or damaged. */
@@ -66,8 +61,9 @@ export class FileRun implements Run {
   }
 
   async find(key: EntryKey): Promise<BlockNumber[]> {
-    const first = Math.max(0, lowerBound(this.#fences, key.high) - 1);
-    const end = lowerBound(this.#fences, key.high + 1);
+    const { fences } = this.#summary;
+    const first = Math.max(0, countBefore(fences.length, (i) => fences[i]! < key.high) - 1);
+    const end = countBefore(fences.length, (i) => fences[i]! <= key.high);
     if (end <= first) return [];
     return findBlockOffsets(await this.read(first, end - first), key, true).map(
       (i) => this.from + i,
@@ -76,12 +72,13 @@ export class FileRun implements Run {
 
   async read(page: number, pages: number): Promise<Uint32Array> {
     const count = Math.min(this.entries - page * entriesPerPage, pages * entriesPerPage);
+    const { checksums } = this.#summary;
     this.#pendingReads += 1;
     try {
       const bytes = await this.#file.read(page * pageBytes, new Uint8Array(8 * count));
       if (bytes.length < 8 * count) return await this.#rejectDamaged('a page is missing');
       for (let at = 0; at < 8 * count; at += pageBytes) {
-        if (crc32(bytes.subarray(at, at + pageBytes)) !== this.#checksums[page + at / pageBytes])
+        if (crc32(bytes.subarray(at, at + pageBytes)) !== checksums[page + at / pageBytes])
           return await this.#rejectDamaged('the checksum of a page is wrong');
       }
       return new Uint32Array(bytes.buffer, 0, 2 * count);
@@ -118,30 +115,27 @@ export class FileRun implements Run {
   }
 }
 
-/** The first index with a value of at least `value`. */
-function lowerBound(sorted: Uint32Array, value: number): number {
-  let from = 0;
-  let to = sorted.length;
-  while (from < to) {
-    const middle = (from + to) >>> 1;
-    if (sorted[middle]! < value) from = middle + 1;
-    else to = middle;
-  }
-  return from;
+const pageCount = (entries: number): number => Math.ceil(entries / entriesPerPage);
+
+const summaryBytes = (entries: number, filterWords: number): number =>
+  4 * (2 * pageCount(entries) + filterWords + footerWords);
+
+/** A summary that has only its footer, without the checksum. */
+export function createSummary({ from, to, entries }: RunSize): RunSummary {
+  const filterWords = BloomFilter.wordsFor(entries);
+  const words = new Uint32Array(summaryBytes(entries, filterWords) / 4);
+  words.set(
+    [magic, from, Math.floor(from / 2 ** 32), to, Math.floor(to / 2 ** 32), entries, filterWords],
+    words.length - footerWords,
+  );
+  return parseSummary(words);
 }
 
-async function readSummary(file: DiskFile): Promise<RunSummary | undefined> {
-  const size = await file.size();
-  if (size < 4 * footerWords || size % 4 !== 0) return undefined;
-  const footer = await file.read(size - 4 * footerWords, new Uint8Array(4 * footerWords));
-  const [kind, from, fromHigh, to, toHigh, entries, filterWords] = new Uint32Array(footer.buffer);
-  const pages = Math.ceil(entries! / entriesPerPage);
-  const length = 4 * (2 * pages + filterWords! + footerWords);
-  if (kind !== magic || 8 * entries! + length !== size) return undefined;
-  const bytes = await file.read(8 * entries!, new Uint8Array(length));
-  const words = new Uint32Array(bytes.buffer);
-  if (words.at(-1) !== crc32(bytes.subarray(0, -4))) return undefined;
+function parseSummary(words: Uint32Array) {
+  const [, from, fromHigh, to, toHigh, entries] = words.subarray(-footerWords);
+  const pages = pageCount(entries!);
   return {
+    words,
     from: from! + 2 ** 32 * fromHigh!,
     to: to! + 2 ** 32 * toHigh!,
     entries: entries!,
@@ -149,4 +143,16 @@ async function readSummary(file: DiskFile): Promise<RunSummary | undefined> {
     fences: words.subarray(pages, 2 * pages),
     filter: new BloomFilter(words.subarray(2 * pages, -footerWords)),
   };
+}
+
+async function readSummary(file: DiskFile): Promise<RunSummary | undefined> {
+  const size = await file.size();
+  if (size < 4 * footerWords || size % 4 !== 0) return undefined;
+  const footer = await file.read(size - 4 * footerWords, new Uint8Array(4 * footerWords));
+  const [kind, , , , , entries, filterWords] = new Uint32Array(footer.buffer);
+  const length = summaryBytes(entries!, filterWords!);
+  if (kind !== magic || 8 * entries! + length !== size) return undefined;
+  const bytes = await file.read(8 * entries!, new Uint8Array(length));
+  const words = new Uint32Array(bytes.buffer);
+  return words.at(-1) === crc32(bytes.subarray(0, -4)) ? parseSummary(words) : undefined;
 }

@@ -5,17 +5,13 @@
  * the background, runs are merged into fewer, larger files. After a start, the blocks that no file covers are added again.
  */
 import { type Folder, readUnlessDamaged } from '../io/disk.ts';
+import { empty } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
-import { FileRun } from './file-run.ts';
+import { FileRun, runName } from './file-run.ts';
 import { entryKey } from './index-entry.ts';
 import { indexOperations } from './index-operations.ts';
 import { mergeRuns, selectRunsToMerge } from './merge-runs.ts';
-import {
-  memoryRunBlocksMax,
-  memoryRunEntriesMax,
-  type ReadShortIds,
-  rebuildRun,
-} from './rebuild-run.ts';
+import { memoryRunBlocksMax, type ReadShortIds, rebuildRun } from './rebuild-run.ts';
 import { DamagedRunError, MemoryRun, type Run } from './run.ts';
 import { shortIdBytes } from './segment-entry.ts';
 
@@ -55,7 +51,7 @@ export class HashIndex {
     this.#readShortIds = readShortIds;
     this.#onFatal = onFatal;
     this.#durableHeight = runs.at(-1)?.to ?? oldest;
-    this.#memoryRun = new MemoryRun(this.#durableHeight, memoryRunEntriesMax);
+    this.#memoryRun = new MemoryRun(this.#durableHeight);
     this.#runs = [...runs, this.#memoryRun];
   }
 
@@ -93,8 +89,9 @@ export class HashIndex {
     while (this.height < height) {
       const to = Math.min(height, this.height + memoryRunBlocksMax);
       for (const shortIds of await this.#readShortIds(this.height, to)) {
-        if (shortIds === undefined) this.#skip();
-        else this.add(shortIds, shortIdBytes);
+        // No file will cover a block whose IDs are unknown, so the next start tries again.
+        if (shortIds === undefined) this.#firstSkipped ??= this.height;
+        this.add(shortIds ?? empty, shortIdBytes);
       }
       this.markDurable(to);
     }
@@ -116,16 +113,10 @@ export class HashIndex {
       this.#memoryRun.to - this.#memoryRun.from >= memoryRunBlocksMax
     ) {
       this.#memoryRun.sort();
-      this.#memoryRun = new MemoryRun(this.#memoryRun.to, Math.max(entries, memoryRunEntriesMax));
+      this.#memoryRun = new MemoryRun(this.#memoryRun.to, entries);
       this.#runs.push(this.#memoryRun);
     }
     this.#memoryRun.addBlock(envelopeIds, stride);
-  }
-
-  /** Skips a block whose IDs are unknown. No file will cover it, so the next start tries again. */
-  #skip(): void {
-    this.#firstSkipped ??= this.height;
-    this.#memoryRun.to += 1;
   }
 
   /** Adds a repaired block, if it may have been skipped. */
@@ -134,7 +125,7 @@ export class HashIndex {
     const entries = envelopeIds.length / 32;
     let run = this.#repairedRuns.at(-1);
     if (run === undefined || run.freeEntries < entries || run.from > number) {
-      run = new MemoryRun(this.#firstSkipped, Math.max(entries, memoryRunEntriesMax));
+      run = new MemoryRun(this.#firstSkipped, entries);
       this.#repairedRuns.push(run);
     }
     run.to = number;
@@ -154,7 +145,7 @@ export class HashIndex {
   async prune(oldest: BlockNumber): Promise<void> {
     this.#oldest = oldest;
     if (oldest > this.height) {
-      this.#memoryRun = new MemoryRun(oldest, memoryRunEntriesMax);
+      this.#memoryRun = new MemoryRun(oldest);
       this.#runs.push(this.#memoryRun);
       this.#firstSkipped = undefined;
       this.#repairedRuns.length = 0;
@@ -265,7 +256,7 @@ export class HashIndex {
     if (firstMissing !== undefined) {
       this.#firstSkipped = Math.min(firstMissing, this.#firstSkipped ?? firstMissing);
       // The next start must build it again. Until then the open file is enough.
-      await this.#folder.remove(`run-${run.from}-${run.to}`);
+      await this.#folder.remove(runName(run));
     }
     this.#runs.splice(this.#runs.indexOf(run), 1, rebuilt);
     await run.closeWhenIdle();

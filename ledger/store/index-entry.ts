@@ -37,9 +37,9 @@ export function lowerWord(low: number, offset: number): number {
 /** The offsets, within the run, of the blocks whose entries match the key. */
 export function findBlockOffsets(words: Uint32Array, key: EntryKey, isSorted: boolean): number[] {
   const offsets: number[] = [];
-  const [from, to] = isSorted
-    ? [firstEntryFrom(words, key.high), firstEntryFrom(words, key.high + 1)]
-    : [0, words.length / 2];
+  const count = words.length / 2;
+  const firstFrom = (high: number) => countBefore(count, (i) => words[2 * i + 1]! < high);
+  const [from, to] = isSorted ? [firstFrom(key.high), firstFrom(key.high + 1)] : [0, count];
   for (let at = 2 * from + 1; at < 2 * to; at += 2) {
     if (words[at] === key.high && words[at - 1]! >>> 23 === key.low) {
       offsets.push(words[at - 1]! & (runBlocksMax - 1));
@@ -48,13 +48,13 @@ export function findBlockOffsets(words: Uint32Array, key: EntryKey, isSorted: bo
   return offsets;
 }
 
-/** Binary search: the index of the first entry with an upper word of at least `high`. */
-function firstEntryFrom(words: Uint32Array, high: number): number {
+/** Binary search: the number of items for which `isBefore` holds. They must be the first ones. */
+export function countBefore(length: number, isBefore: (index: number) => boolean): number {
   let from = 0;
-  let to = words.length / 2;
+  let to = length;
   while (from < to) {
     const middle = (from + to) >>> 1;
-    if (words[2 * middle + 1]! < high) from = middle + 1;
+    if (isBefore(middle)) from = middle + 1;
     else to = middle;
   }
   return from;

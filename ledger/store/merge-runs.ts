@@ -5,10 +5,10 @@
  */
 import type { Folder } from '../io/disk.ts';
 import type { FileRun } from './file-run.ts';
-import { runBlocksMax } from './index-entry.ts';
+import { countBefore, runBlocksMax } from './index-entry.ts';
 import { indexOperations } from './index-operations.ts';
 import { entriesPerPage, type Run } from './run.ts';
-import { RunWriter } from './run-writer.ts';
+import { writeRun } from './run-writer.ts';
 
 /** Minimum number of runs in a merge. */
 const mergeRunsMin = 8;
@@ -16,6 +16,7 @@ const mergeRunsMin = 8;
 const runEntriesMax = 2 ** 27;
 /** Number of pages of each run that are in memory during a merge. */
 const windowPages = 8;
+const entryMax = 2n ** 64n - 1n;
 
 /**
  * Selects the runs to merge next: the newest ones, and each older one that has at most half as many
@@ -35,55 +36,37 @@ export function selectRunsToMerge(runs: readonly Run[]): readonly Run[] {
 }
 
 /** Merges consecutive runs into a file in `folder`. Undefined if `signal` was aborted. */
-export async function mergeRuns(
+export function mergeRuns(
   folder: Folder,
   runs: readonly Run[],
   signal: AbortSignal,
 ): Promise<FileRun | undefined> {
-  const from = runs[0]!.from;
   const entries = runs.reduce((sum, run) => sum + run.entries, 0);
-  const writer = await RunWriter.create(folder, from, runs.at(-1)!.to, entries);
-  try {
-    if (await appendMerged(writer, runs, signal)) return await writer.finish();
-  } catch (error) {
-    await writer.abandon();
-    throw error;
-  }
-  await writer.abandon();
-  return undefined;
+  const size = { from: runs[0]!.from, to: runs.at(-1)!.to, entries };
+  return writeRun(folder, size, readMerged(runs, signal), signal);
 }
 
-/** Appends the entries of all runs, sorted. Returns false if `signal` was aborted. */
-async function appendMerged(
-  writer: RunWriter,
-  runs: readonly Run[],
-  signal: AbortSignal,
-): Promise<boolean> {
+/** The entries of all runs, sorted, until `signal` is aborted. Each part is valid until the next. */
+async function* readMerged(runs: readonly Run[], signal: AbortSignal): AsyncGenerator<Uint32Array> {
   const { from } = runs[0]!;
   const windows = runs.map((run) => new Window(run, from));
-  const words = new Uint32Array(2 * runs.length * windowPages * entriesPerPage);
+  const entries = new BigUint64Array(runs.length * windowPages * entriesPerPage);
   while (!signal.aborted) {
     await Promise.all(windows.map((window) => window.fill()));
     // Entries that are not in memory yet are greater than the last entry of their window. Up to the
     // lowest of these, all entries are in memory.
-    const limits = windows.filter((window) => window.hasMore).map((window) => window.lastEntry);
-    const limit = limits.reduce((least, last) => (isBefore(last, least) ? last : least), entryMax);
+    let limit = entryMax;
+    for (const window of windows)
+      if (window.hasMore && window.lastEntry < limit) limit = window.lastEntry;
     let length = 0;
-    for (const window of windows) length += window.takeUpTo(limit, words.subarray(length));
-    if (length === 0) return true;
+    for (const window of windows) length += window.takeUpTo(limit, entries.subarray(length));
+    if (length === 0) return;
+    const words = new Uint32Array(entries.buffer, 0, 2 * length);
     // A native sort is faster than an eight-way merge in JavaScript.
-    indexOperations.sortEntries(words.subarray(0, length));
-    await writer.append(words.subarray(0, length));
+    indexOperations.sortEntries(words);
+    yield words;
     await new Promise((resolve) => setImmediate(resolve));
   }
-  return false;
-}
-
-type Entry = { readonly high: number; readonly low: number };
-const entryMax: Entry = { high: 2 ** 32 - 1, low: 2 ** 32 - 1 };
-
-function isBefore(a: Entry, b: Entry): boolean {
-  return a.high < b.high || (a.high === b.high && a.low < b.low);
 }
 
 /**
@@ -94,8 +77,8 @@ class Window {
   readonly #run: Run;
   readonly #shift: number;
   #page = 0;
-  #words = new Uint32Array(0);
-  #at = 0;
+  /** The entries that were read and not taken yet. */
+  #entries = new BigUint64Array(0);
 
   constructor(run: Run, from: number) {
     this.#run = run;
@@ -107,39 +90,26 @@ class Window {
     return this.#page * entriesPerPage < this.#run.entries;
   }
 
-  get lastEntry(): Entry {
-    return this.#entry(this.#words.length - 2);
+  get lastEntry(): bigint {
+    return this.#entries.at(-1)!;
   }
 
   /** Reads the next pages, if all entries of the window were taken. */
   async fill(): Promise<void> {
-    if (this.#at < this.#words.length || !this.hasMore) return;
+    if (this.#entries.length > 0 || !this.hasMore) return;
     // Copied, because a run in memory returns a view of its own entries.
-    this.#words = (await this.#run.read(this.#page, windowPages)).slice();
-    for (let at = 0; at < this.#words.length; at += 2) this.#words[at]! += this.#shift;
+    const words = (await this.#run.read(this.#page, windowPages)).slice();
+    for (let at = 0; at < words.length; at += 2) words[at]! += this.#shift;
+    this.#entries = new BigUint64Array(words.buffer);
     this.#page += windowPages;
-    this.#at = 0;
   }
 
-  /**
-   * Copies all entries up to `limit` to `into` and removes them from the window. Returns the number
-   * of words.
-   */
-  takeUpTo(limit: Entry, into: Uint32Array): number {
-    let from = this.#at / 2;
-    let to = this.#words.length / 2;
-    while (from < to) {
-      const middle = (from + to) >>> 1;
-      if (isBefore(limit, this.#entry(2 * middle))) to = middle;
-      else from = middle + 1;
-    }
-    const taken = this.#words.subarray(this.#at, 2 * from);
-    into.set(taken);
-    this.#at = 2 * from;
-    return taken.length;
-  }
-
-  #entry(at: number): Entry {
-    return { high: this.#words[at + 1]!, low: this.#words[at]! };
+  /** Moves all entries up to `limit` from the window to `into`. Returns their number. */
+  takeUpTo(limit: bigint, into: BigUint64Array): number {
+    const entries = this.#entries;
+    const count = countBefore(entries.length, (i) => entries[i]! <= limit);
+    into.set(entries.subarray(0, count));
+    this.#entries = entries.subarray(count);
+    return count;
   }
 }

@@ -3,13 +3,12 @@
  * parts, so that the memory does not grow with their size.
  */
 import type { Folder } from '../io/disk.ts';
+import { empty } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import { mergeRuns } from './merge-runs.ts';
 import { MemoryRun, type Run } from './run.ts';
 import { shortIdBytes } from './segment-entry.ts';
 
-/** Maximum size of a run in memory. Sorting one blocks the event loop for about a millisecond. */
-export const memoryRunEntriesMax = 32_768;
 /** Bounds the number of blocks that a start has to read if they are small. */
 export const memoryRunBlocksMax = 1_024;
 /** Number of runs in memory that are merged into a file. Together they have at most 16 MiB. */
@@ -57,17 +56,13 @@ function createMemoryRuns(
   const runs: MemoryRun[] = [];
   let run: MemoryRun | undefined;
   for (const [i, shortIds] of blocks.entries()) {
+    if (shortIds === undefined) onMissing(from + i);
     const entries = (shortIds?.length ?? 0) / shortIdBytes;
     if (run === undefined || run.freeEntries < entries) {
-      run = new MemoryRun(from + i, Math.max(entries, memoryRunEntriesMax));
+      run = new MemoryRun(from + i, entries);
       runs.push(run);
     }
-    if (shortIds !== undefined) {
-      run.addBlock(shortIds, shortIdBytes);
-    } else {
-      onMissing(from + i);
-      run.to += 1;
-    }
+    run.addBlock(shortIds ?? empty, shortIdBytes);
   }
   for (const each of runs) each.sort();
   return runs;

@@ -8,6 +8,8 @@ import { type EntryKey, findBlockOffsets } from './index-entry.ts';
 import { indexOperations } from './index-operations.ts';
 
 export const entriesPerPage = 512;
+/** A run in memory has room for this many. Sorting it blocks the event loop for about a millisecond. */
+const memoryRunEntries = 32_768;
 
 /** A run has a page with a wrong checksum, or one that the disk cannot read. */
 export class DamagedRunError extends Error {
@@ -46,7 +48,9 @@ export class MemoryRun implements Run {
   entries = 0;
   #isSorted = false;
 
-  constructor(from: BlockNumber, entriesMax: number) {
+  /** `firstEntries`: those of its first block, which may need a larger run. */
+  constructor(from: BlockNumber, firstEntries = 0) {
+    const entriesMax = Math.max(firstEntries, memoryRunEntries);
     this.from = from;
     this.to = from;
     this.filter = new BloomFilter(new Uint32Array(BloomFilter.wordsFor(entriesMax)));
