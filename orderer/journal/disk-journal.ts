@@ -2,10 +2,17 @@
  * Creates and opens a journal on disk. `README.md` describes its files, and what happens when they
  * are damaged. `openJournal` returns a `JournalWriter` (journal-writer.ts).
  */
-import type { Folder } from '../../ledger/io/disk.ts';
+import { wholePages } from '../../ledger/io/direct-io.ts';
+import { type Folder, withFile } from '../../ledger/io/disk.ts';
 import { Arena } from './arena.ts';
-import { groupSize, type Marker, markers, type Owner, pageBytes } from './group.ts';
+import { groupSize, type Marker, markers } from './group.ts';
 import type { Journal, JournalRecord, JournalState } from './journal.ts';
+import {
+  type JournalLocation,
+  type JournalOptions,
+  type JournalSettings,
+  withDefaults,
+} from './journal-options.ts';
 import { JournalWriter } from './journal-writer.ts';
 import { replayGroup } from './scan.ts';
 import {
@@ -14,6 +21,7 @@ import {
   prepareSegment,
   quarantineSegments,
   readSegment,
+  writeZeros,
 } from './segment-files.ts';
 import { createSegment, type FullSegment, SegmentLog } from './segment-log.ts';
 import {
@@ -24,45 +32,13 @@ import {
   verifyJournal,
 } from './verify-journal.ts';
 
-export type JournalLocation = {
-  /** Must hold nothing else. Created if it is missing. */
-  readonly folder: Folder;
-  /** Consenter ID of the orderer that owns the journal. */
-  readonly orderer: number;
-  /** Header hash of block 0. */
-  readonly genesis: Uint8Array;
-  /** Size of a file, which also limits a record; a multiple of 4096. Default: 64 MiB. */
-  readonly segmentBytes?: number;
-  /** Size of a file while little is written: `segmentBytes`, the default, divided by a power of 4. */
-  readonly segmentBytesMin?: number | undefined;
-};
-
-export type JournalOptions = JournalLocation & {
-  /** `memory`: nothing is written before `close`, so a crash loses everything. */
-  readonly mode: 'sync' | 'memory';
-  /** Set if the journal may lack records although it is intact: it is treated as lost. */
-  readonly lossCause?: string | undefined;
-  /**
-   * Called when a write or a callback has failed. The channel must end: the journal writes nothing more and calls
-   * no more `whenDurable` callbacks. Default: throws an uncaught exception.
-   */
-  readonly onFatal?: (error: Error) => void;
-  /** Monotonic, in ms. Default: `performance.now`. */
-  readonly clock?: () => number;
-  /** Called after each durable write. */
-  readonly onWritten?: (durationMs: number) => void;
-};
-
-const segmentBytesDefault = 64 << 20;
-const defaultClock = (): number => performance.now();
-
 /** Creates the empty journal of a new orderer or channel. One that is missing later was lost. */
 export async function createJournal(location: JournalLocation): Promise<void> {
   const { allocate, free } = createAllocator();
-  const result = await verifyJournal(location.folder, getOwner(location), allocate);
+  const result = await verifyJournal(location.folder, location, allocate);
   free();
   if (result.kind === 'intact') throw new Error(`${location.folder.path} already holds a journal`);
-  await startFreshJournal(location, markers.created);
+  await startFreshJournal(withDefaults({ ...location, mode: 'sync' }), markers.created);
 }
 
 /**
@@ -81,57 +57,38 @@ export async function openJournal(
   visit: (record: JournalRecord) => void,
 ): Promise<{ journal: Journal; state: JournalState; isCut: boolean }> {
   const { folder, mode, lossCause } = options;
+  const settings = withDefaults(options);
   const { allocate, free } = createAllocator();
-  let result = await verifyJournal(folder, getOwner(options), allocate);
+  let result = await verifyJournal(folder, options, allocate);
   if (lossCause !== undefined) result = { kind: 'amnesia', why: lossCause };
   let state: JournalState = { kind: 'intact' };
   if (result.kind === 'amnesia') {
     state = result;
-    await startFreshJournal(options, markers.amnesia);
-    result = await verifyJournal(folder, getOwner(options), allocate);
+    await startFreshJournal(settings, markers.amnesia);
+    result = await verifyJournal(folder, options, allocate);
     if (result.kind === 'amnesia') throw new Error(`cannot read a new journal: ${result.why}`);
   } else if (result.isLossUnrecorded) {
     state = { kind: 'amnesia', why: 'an earlier journal was lost, and this was not yet recorded' };
   }
   const sequencesMax = await replayAll(folder, result.segments, allocate, visit);
   const arena = new Arena(folder);
-  const segmentLog = await openSegmentLog(options, result, sequencesMax, allocate, arena);
+  const segmentLog = await openSegmentLog(settings, result, sequencesMax, allocate, arena);
   if (mode === 'memory') await segmentLog.writeMarker(markers.memory, arena);
-  const journal = new JournalWriter(segmentLog, arena, {
-    mode,
-    segmentBytes: options.segmentBytes ?? segmentBytesDefault,
-    onFatal: options.onFatal ?? throwLater,
-    clock: options.clock ?? defaultClock,
-    onWritten: options.onWritten,
-  });
+  const journal = new JournalWriter(segmentLog, arena, settings);
   free();
   const isCut = result.segments.some(({ scan }) => scan.tail.kind === 'torn');
   return { journal, state, isCut };
 }
 
-function throwLater(error: Error): void {
-  setImmediate(() => {
-    throw error;
-  });
-}
-
-function getOwner({ orderer, genesis }: JournalLocation): Owner {
-  return { orderer, genesis };
-}
-
 /** Begins a new journal, after moving the segments of an old one to `aside/`. */
-async function startFreshJournal(location: JournalLocation, marker: Marker): Promise<void> {
-  const { folder } = location;
-  const segmentBytes = location.segmentBytesMin ?? location.segmentBytes ?? segmentBytesDefault;
+async function startFreshJournal(settings: JournalSettings, marker: Marker): Promise<void> {
+  const { folder, segmentBytesMin } = settings;
   await folder.make();
   await quarantineSegments(folder);
-  await prepareSegment(folder, 1, segmentBytes);
+  await prepareSegment(folder, 1, segmentBytesMin);
   await createSentinel(folder, 2);
-  const segment = createSegment(1, await openSegment(folder, 1), segmentBytes, 0);
-  const segmentLog = new SegmentLog(
-    { folder, owner: getOwner(location), segmentBytes, clock: defaultClock },
-    segment,
-  );
+  const segment = createSegment(1, await openSegment(folder, 1), segmentBytesMin, 0);
+  const segmentLog = new SegmentLog(settings, segment);
   await segmentLog.writeMarker(marker, new Arena(folder));
   await segmentLog.close();
 }
@@ -164,19 +121,14 @@ async function replayAll(
 
 /** Opens the log for writing after the last complete group. */
 async function openSegmentLog(
-  options: JournalOptions,
+  settings: JournalSettings,
   result: Extract<JournalVerification, { kind: 'intact' }>,
   sequencesMax: readonly number[],
   allocate: Allocate,
   arena: Arena,
 ): Promise<SegmentLog> {
-  const {
-    folder,
-    segmentBytes = segmentBytesDefault,
-    segmentBytesMin,
-    clock = defaultClock,
-  } = options;
-  for (const segment of result.segments) await eraseTornGroup(folder, segment, arena);
+  const { folder } = settings;
+  for (const segment of result.segments) await eraseTornGroup(folder, segment);
   const newest = result.segments.findLastIndex(({ scan }) => scan.groups.length > 0);
   const full: FullSegment[] = result.segments
     .slice(0, newest)
@@ -193,21 +145,13 @@ async function openSegmentLog(
     end: scan.end,
     sequenceMax: sequencesMax[newest]!,
   };
-  const owner = getOwner(options);
-  return new SegmentLog({ folder, owner, segmentBytes, segmentBytesMin, clock }, current, full, [
-    ...result.spares,
-  ]);
+  return new SegmentLog(settings, current, full, [...result.spares]);
 }
 
 /** Overwrites a torn group with zeros, so that its sectors cannot be taken for the next group. */
-async function eraseTornGroup(
-  folder: Folder,
-  { serial, scan }: ScannedSegment,
-  arena: Arena,
-): Promise<void> {
-  if (scan.tail.kind !== 'torn') return;
-  const to = Math.ceil(scan.tail.to / pageBytes) * pageBytes;
-  await overwrite(folder, serial, scan.end, to, arena, (piece) => piece.fill(0));
+async function eraseTornGroup(folder: Folder, { serial, scan }: ScannedSegment): Promise<void> {
+  if (scan.tail.kind === 'torn')
+    await writeZeros(folder, serial, scan.end, wholePages(scan.tail.to));
 }
 
 /**
@@ -221,28 +165,13 @@ async function rewriteLastGroup(
   arena: Arena,
 ): Promise<void> {
   const bytes = await readSegment(folder, serial, allocate, scan.end);
-  const { offset } = scan.groups.at(-1)!;
-  await overwrite(folder, serial, offset, scan.end, arena, (piece, at) => {
-    piece.set(bytes.subarray(at, at + piece.length));
-  });
-}
-
-/** Durably writes the bytes [from, to) of a segment. `fill` provides them piece by piece. */
-async function overwrite(
-  folder: Folder,
-  serial: number,
-  from: number,
-  to: number,
-  arena: Arena,
-  fill: (piece: Uint8Array, at: number) => void,
-): Promise<void> {
-  const file = await openSegment(folder, serial);
   const chunk = arena.acquire();
-  for (let at = from; at < to; at += chunk.length) {
-    const piece = chunk.subarray(0, to - at);
-    fill(piece, at);
-    await file.write(at, piece);
-  }
-  await file.close();
+  await withFile(await openSegment(folder, serial), async (file) => {
+    for (let at = scan.groups.at(-1)!.offset; at < scan.end; at += chunk.length) {
+      const piece = bytes.subarray(at, at + chunk.length);
+      chunk.set(piece);
+      await file.write(at, chunk.subarray(0, piece.length));
+    }
+  });
   arena.release([chunk]);
 }

@@ -14,9 +14,9 @@
  */
 import { type NativeStorage, nativeStorage } from '../../ledger/bulk/native.ts';
 import { crc32 } from '../../ledger/io/crc32.ts';
+import { wholePages } from '../../ledger/io/direct-io.ts';
 import { type Arena, chunkBytes } from './arena.ts';
 
-export const pageBytes = 4096;
 export const sectorBytes = 512;
 export const stampBytes = 8;
 export const recordHeaderBytes = 17;
@@ -67,7 +67,7 @@ const sectorCapacity = sectorBytes - stampBytes;
 /** Size on disk of a group whose records have `bytes` bytes. */
 export function groupSize(bytes: number): number {
   const sectors = 1 + Math.ceil(Math.max(0, bytes - firstSectorCapacity) / sectorCapacity);
-  return Math.ceil((sectors * sectorBytes) / pageBytes) * pageBytes;
+  return wholePages(sectors * sectorBytes);
 }
 
 function encodeHeader(header: GroupHeader, target: Uint8Array): void {

@@ -3,15 +3,12 @@
  * most one durable write runs at a time. Records that arrive during a write share the next one. In
  * `memory` mode, groups are written by `close` only.
  *
- * The event loop waits for a write for up to 2 ms (`ledger/io/urgent-writes.ts`), which saves a
- * single transaction a tenth of its time; a request that arrives meanwhile waits too. A write on the
- * main thread would save a fifth, but a disk that hangs would then stop `/readyz` and the primary's
- * proposals. Linux AIO would delay failover: the sockets of a crashed process stay open 30 ms
- * longer.
+ * The event loop waits for a write for up to 2 ms; `ledger/io/urgent-writes.ts` gives the reasons.
  */
 import type { Arena } from './arena.ts';
 import { Group, groupSize, markers, recordHeaderBytes } from './group.ts';
 import type { Journal } from './journal.ts';
+import type { JournalSettings } from './journal-options.ts';
 import type { SegmentLog } from './segment-log.ts';
 
 /** A group is closed before it exceeds this. A larger record gets a group of its own. */
@@ -21,21 +18,11 @@ const writeBehindBytes = 256 * 1024;
 /** Number of writes over which the median duration is computed. */
 const durationSamples = 63;
 
-export type JournalWriterOptions = {
-  readonly mode: 'sync' | 'memory';
-  /** Size of a segment, which also limits a record. */
-  readonly segmentBytes: number;
-  readonly onFatal: (error: Error) => void;
-  /** Monotonic, in ms. */
-  readonly clock: () => number;
-  readonly onWritten?: ((durationMs: number) => void) | undefined;
-};
-
 export class JournalWriter implements Journal {
   readonly mode: 'sync' | 'memory';
   readonly #segmentLog: SegmentLog;
   readonly #arena: Arena;
-  readonly #options: JournalWriterOptions;
+  readonly #options: JournalSettings;
   #state: 'open' | 'closing' | 'failed' = 'open';
   #openGroup: Group;
   /** Full groups, in order. */
@@ -50,7 +37,7 @@ export class JournalWriter implements Journal {
   #writeStartedAt = 0;
   #lastWrite = { endedAt: 0, durationMs: 0 };
 
-  constructor(segmentLog: SegmentLog, arena: Arena, options: JournalWriterOptions) {
+  constructor(segmentLog: SegmentLog, arena: Arena, options: JournalSettings) {
     this.#segmentLog = segmentLog;
     this.#arena = arena;
     this.#options = options;

@@ -5,7 +5,7 @@
  * Files that are no longer needed are reused, and a new file is filled with zeros before its first
  * use: a write into blocks that the file system must still allocate takes twice as long.
  */
-import type { DiskFile, Folder } from '../../ledger/io/disk.ts';
+import { type DiskFile, type Folder, readFileSize, withFile } from '../../ledger/io/disk.ts';
 
 /** Padded to the length of the largest serial number (below 2³²), so that names sort by number. */
 export const segmentName = (serial: number): string =>
@@ -27,16 +27,13 @@ export async function readSegment(
   allocate: (bytes: number) => Uint8Array,
   bytesMax = Number.POSITIVE_INFINITY,
 ): Promise<Uint8Array> {
-  const file = await folder.open(segmentName(serial), 'r');
-  try {
+  return withFile(await folder.open(segmentName(serial), 'r'), async (file) => {
     const size = Math.min(await file.size(), bytesMax);
     const bytes = await file.read(0, allocate(size).subarray(0, size));
     if (bytes.length < size)
       throw new Error(`${segmentName(serial)} was truncated while it was read`);
     return bytes;
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /** Creates the file of segment `serial`: renames a spare one if there is any, else writes zeros. */
@@ -47,39 +44,31 @@ export async function prepareSegment(
   spares: number[] = [],
 ): Promise<void> {
   const name = segmentName(serial);
-  if ((await sizeOf(folder, name)) === bytes) return;
+  if ((await readFileSize(folder, name)) === bytes) return;
   const spare = spares.shift();
   if (spare !== undefined) await folder.rename(segmentName(spare), name);
-  if ((await sizeOf(folder, name)) !== bytes) await fillWithZeros(folder, name, bytes);
-}
-
-async function sizeOf(folder: Folder, name: string): Promise<number | undefined> {
-  const file = await folder.open(name, 'r').catch(() => undefined);
-  const size = await file?.size();
-  await file?.close();
-  return size;
+  if ((await readFileSize(folder, name)) === bytes) return;
+  await (await folder.open(name, 'w+')).close();
+  await writeZeros(folder, serial, 0, bytes);
 }
 
 const zeroBytes = 1 << 16;
 /** Votes wait for the same disk meanwhile. */
 const zeroBytesPerWrite = 2 << 20;
 
-async function fillWithZeros(folder: Folder, name: string, bytes: number): Promise<void> {
+/** Durably overwrites the bytes [from, to) of a segment. */
+export async function writeZeros(folder: Folder, serial: number, from: number, to: number) {
   const zeros = folder.allocateAligned(zeroBytes).fill(0);
-  await (await folder.open(name, 'w+')).close();
   // Direct writes: filling the page cache would take more CPU than all later writes of the file.
-  const file = await folder.openDurable(name);
-  try {
-    for (let at = 0; at < bytes; at += zeroBytesPerWrite) {
-      const length = Math.min(zeroBytesPerWrite, bytes - at);
+  await withFile(await folder.openDurable(segmentName(serial)), async (file) => {
+    for (let at = from; at < to; at += zeroBytesPerWrite) {
+      const length = Math.min(zeroBytesPerWrite, to - at);
       const pieces = Array.from({ length: Math.ceil(length / zeroBytes) }, (_, i) =>
         zeros.subarray(0, length - i * zeroBytes),
       );
       await file.write(at, ...pieces);
     }
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /**
@@ -88,7 +77,7 @@ async function fillWithZeros(folder: Folder, name: string, bytes: number): Promi
  * would not be detected.
  */
 export async function createSentinel(folder: Folder, serial: number): Promise<void> {
-  if ((await sizeOf(folder, segmentName(serial))) === undefined) {
+  if ((await readFileSize(folder, segmentName(serial))) === undefined) {
     await (await folder.open(segmentName(serial), 'wx+')).close();
   }
   await folder.sync();

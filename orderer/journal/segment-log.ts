@@ -5,9 +5,10 @@
  * Each start reads the needed files to their ends. So that an orderer with many channels starts in
  * seconds, the files of a quiet channel can be small; they grow when they fill quickly.
  */
-import type { DiskFile, Folder } from '../../ledger/io/disk.ts';
+import type { DiskFile } from '../../ledger/io/disk.ts';
 import type { Arena } from './arena.ts';
-import { Group, groupSize, type Marker, type Owner } from './group.ts';
+import { Group, groupSize, type Marker } from './group.ts';
+import type { JournalSettings } from './journal-options.ts';
 import { createSentinel, openSegment, prepareSegment, segmentName } from './segment-files.ts';
 
 /** Unneeded files that are kept for reuse, besides the prepared one. */
@@ -47,18 +48,8 @@ export function createSegment(
   return { serial, file, bytes, previousGroups, groupCount: 0, end: 0, sequenceMax: 0 };
 }
 
-export type SegmentLogOptions = {
-  readonly folder: Folder;
-  readonly owner: Owner;
-  readonly segmentBytes: number;
-  /** Default: `segmentBytes`. */
-  readonly segmentBytesMin?: number | undefined;
-  /** Monotonic, in ms. */
-  readonly clock: () => number;
-};
-
 export class SegmentLog {
-  readonly #options: SegmentLogOptions;
+  readonly #options: JournalSettings;
   readonly #full: FullSegment[];
   readonly #spares: number[];
   /**
@@ -72,7 +63,7 @@ export class SegmentLog {
   #next: { readonly bytes: number; readonly file: Promise<DiskFile> } | undefined;
 
   constructor(
-    options: SegmentLogOptions,
+    options: JournalSettings,
     active: ActiveSegment,
     full: FullSegment[] = [],
     spares: number[] = [],
@@ -101,7 +92,7 @@ export class SegmentLog {
       group: active.groupCount + 1,
       oldestSegment: this.#full[0]?.serial ?? active.serial,
       previousGroups: active.previousGroups,
-      owner: this.#options.owner,
+      owner: this.#options,
     });
     await active.file.write(active.end, ...pieces);
     active.groupCount += 1;
@@ -161,7 +152,7 @@ export class SegmentLog {
   }
 
   #selectNextBytes(): number {
-    const { segmentBytes, segmentBytesMin = segmentBytes, clock } = this.#options;
+    const { segmentBytes, segmentBytesMin, clock } = this.#options;
     const fillMs = clock() - this.#activeSinceMs;
     let { bytes } = this.#active;
     if (fillMs < resizing.growBelowMs) bytes *= resizing.factor;

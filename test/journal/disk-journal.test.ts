@@ -3,12 +3,9 @@ import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { diskFolder } from '../../ledger/io/disk.ts';
-import {
-  createJournal,
-  type JournalOptions,
-  openJournal,
-} from '../../orderer/journal/disk-journal.ts';
+import { createJournal, openJournal } from '../../orderer/journal/disk-journal.ts';
 import type { Journal, JournalState } from '../../orderer/journal/journal.ts';
+import type { JournalOptions } from '../../orderer/journal/journal-options.ts';
 import { type JournalUnderTest, journalSuite } from '../conformance/journal.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { VirtualDisk } from '../simulation/virtual-disk.ts';

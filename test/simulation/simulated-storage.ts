@@ -8,12 +8,9 @@ import type { SetTimer } from '../../ledger/store/chain-store.ts';
 import { fileNames } from '../../ledger/store/file-names.ts';
 import { emptyTip, openChain } from '../../ledger/store/open-chain.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
-import {
-  createJournal,
-  type JournalLocation,
-  openJournal,
-} from '../../orderer/journal/disk-journal.ts';
+import { createJournal, openJournal } from '../../orderer/journal/disk-journal.ts';
 import type { Journal, JournalState } from '../../orderer/journal/journal.ts';
+import type { JournalLocation } from '../../orderer/journal/journal-options.ts';
 import {
   createIncarnation,
   isCopiedFolder,

@@ -10,7 +10,8 @@ import { channelNameError } from '../../../ledger/fabric/config-map.ts';
 import { diskFolder } from '../../../ledger/io/disk.ts';
 import { makeDurable } from '../../../ledger/io/durable-folder.ts';
 import { createStore } from '../../../ledger/store/disk-store.ts';
-import { createJournal, type JournalLocation } from '../../journal/disk-journal.ts';
+import { createJournal } from '../../journal/disk-journal.ts';
+import type { JournalLocation } from '../../journal/journal-options.ts';
 import { createIncarnation } from '../../recovery/incarnation.ts';
 import { oneOfMany } from './open-storage.ts';
 
