@@ -5,11 +5,11 @@
  */
 
 import { availableParallelism } from 'node:os';
-import { Worker } from 'node:worker_threads';
 import type { ChannelConfig, ChannelRules } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
+import { VerifierThread } from './verifier-thread.ts';
 
 /** Interface for the stages. Tests and simulations have other implementations. */
 export interface BlockVerifier {
@@ -46,14 +46,11 @@ const threadsMax = 4;
  * second of CPU to start and to compile its code.
  */
 const lastCoreBlocksMin = 256;
-/** Idle threads are stopped after this time: each uses about 30 MiB. */
 const idleTimeoutMs = 10_000;
 
 type Thread = {
-  readonly worker: Worker;
+  readonly worker: VerifierThread<BlockVerificationRequest, VerifiedBlocks>;
   pendingBlocks: number;
-  /** For each request without a result, oldest first. */
-  readonly pending: { resolve(verified: VerifiedBlocks): void; reject(error: Error): void }[];
 };
 
 export class BlockVerifierPool implements BlockVerifier {
@@ -61,14 +58,9 @@ export class BlockVerifierPool implements BlockVerifier {
   #threads: Thread[] = [];
   readonly #configIds = new WeakMap<ChannelConfig, number>();
   #configCount = 0;
-  #idleTimer: NodeJS.Timeout | undefined;
 
   constructor(cores = availableParallelism()) {
     this.#cores = cores;
-  }
-
-  get threadCount(): number {
-    return this.#threads.length;
   }
 
   /** Rejects if the worker fails. */
@@ -77,7 +69,6 @@ export class BlockVerifierPool implements BlockVerifier {
     from: BlockNumber,
     run: readonly Uint8Array[],
   ): Promise<VerifiedBlocks> {
-    clearTimeout(this.#idleTimer);
     const thread = this.#leastBusyThread();
     const configId = this.#configIds.get(config) ?? this.#configCount++;
     this.#configIds.set(config, configId);
@@ -88,10 +79,9 @@ export class BlockVerifierPool implements BlockVerifier {
       from,
       run,
     };
-    thread.worker.postMessage(request, transferableBuffers(run));
     thread.pendingBlocks += run.length;
     const verified = await new Promise<VerifiedBlocks>((resolve, reject) =>
-      thread.pending.push({ resolve, reject }),
+      thread.worker.request(request, transferableBuffers(run), { resolve, reject }),
     );
     thread.pendingBlocks -= run.length;
     return verified;
@@ -99,6 +89,7 @@ export class BlockVerifierPool implements BlockVerifier {
 
   /** Starts another thread only if all are busy. */
   #leastBusyThread(): Thread {
+    this.#threads = this.#threads.filter(({ worker }) => !worker.isStopped);
     const [first] = this.#threads.toSorted((a, b) => a.pendingBlocks - b.pendingBlocks);
     if (first === undefined) return this.#startThread();
     const { length } = this.#threads;
@@ -108,25 +99,14 @@ export class BlockVerifierPool implements BlockVerifier {
   }
 
   #startThread(): Thread {
-    const worker = new Worker(new URL('./block-verifier-worker.js', import.meta.url));
-    const thread: Thread = { worker, pendingBlocks: 0, pending: [] };
-    worker.on('message', (verified: VerifiedBlocks) => {
-      thread.pending.shift()?.resolve(verified);
-      if (this.#threads.every(({ pending }) => pending.length === 0))
-        this.#idleTimer = setTimeout(() => void this.close(), idleTimeoutMs).unref();
-    });
-    worker.on('error', (error) => {
-      this.#threads = this.#threads.filter((other) => other !== thread);
-      for (const { reject } of thread.pending.splice(0)) reject(error);
-    });
-    worker.unref();
+    const module = new URL('./block-verifier-worker.js', import.meta.url);
+    const thread: Thread = { worker: new VerifierThread(module, idleTimeoutMs), pendingBlocks: 0 };
     this.#threads.push(thread);
     return thread;
   }
 
   async close(): Promise<void> {
-    clearTimeout(this.#idleTimer);
-    await Promise.all(this.#threads.splice(0).map(({ worker }) => worker.terminate()));
+    await Promise.all(this.#threads.splice(0).map(({ worker }) => worker.stop()));
   }
 }
 

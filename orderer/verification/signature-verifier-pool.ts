@@ -1,25 +1,28 @@
 /**
- * Verifies the client signatures of a channel on a worker thread (`signature-thread.ts`). Requests are
- * queued by source and served by start-time fair queueing (Goyal et al., SIGCOMM 1996), weighted by
- * bytes, so that a source with many requests delays only its own.
+ * Verifies the client signatures of a channel on a worker thread (`signature-verifier-worker.ts`).
+ * Requests are queued by source and served by start-time fair queueing (Goyal et al., SIGCOMM 1996),
+ * weighted by bytes, so that a source with many requests delays only its own.
  *
  * Under light load, small requests are verified in the calling thread: the way to a worker and back
  * takes longer than a signature. A quiet channel starts no worker.
  */
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import { SignatureCheck, type VerifierSetup } from './signature-check.ts';
-import {
-  freeSlot,
-  sendToThread,
-  type ThreadUser,
-  type VerificationRequest,
-} from './signature-thread.ts';
+import { VerifierThread, type Waiter } from './verifier-thread.ts';
 
 /** Interface for the stages. Simulations have another implementation. */
 export type SignatureVerifier = Pick<SignatureVerifierPool, 'verify'>;
 
 /** The origin of a batch, or this orderer's own clients. */
 export type RequestSource = number | 'clients';
+
+/** Either a client's list, or the lengths and envelopes of a batch. `bytes` is moved to the worker. */
+type VerificationRequest = { readonly lengths: Uint8Array | undefined; readonly bytes: Uint8Array };
+
+/** `slot` stands for a channel. Its `setup` holds for the later requests; undefined frees the slot. */
+export type WorkerMessage =
+  | { readonly slot: number; readonly setup: VerifierSetup | undefined }
+  | { readonly slot: number; readonly request: VerificationRequest };
 
 type SourceQueue = {
   /** Requests that were not sent to the worker yet. */
@@ -46,12 +49,18 @@ const local = { bytesMax: 32_768, rowsMax: 32, msPerSecondMax: 100 } as const;
  * origin could have the time of a whole second spent at once, which is near the view timeout.
  */
 const localMsPerBurstMax = 5;
+const idleTimeoutMs = 30_000;
 
+/** Serves all channels of the calling thread. Each sends only a little in advance, so they take turns. */
+let thread: VerifierThread<WorkerMessage, Uint8Array> | undefined;
 let slotCount = 0;
 
 export class SignatureVerifierPool {
   #setup: VerifierSetup;
-  readonly #user: ThreadUser;
+  readonly #slot = slotCount++;
+  /** The thread that has `#setup`. */
+  #informedThread: typeof thread;
+  readonly #waiter: Waiter<Uint8Array>;
   readonly #clock: () => number;
   #localCheck: SignatureCheck | undefined;
   /** Time that the calling thread has spent in this second of the clock. */
@@ -74,7 +83,7 @@ export class SignatureVerifierPool {
   ) {
     this.#setup = setup;
     this.#queueBytesMax = queueBytesMax;
-    this.#user = { slot: slotCount++, onResult: (validity) => this.#onResult(validity), onFatal };
+    this.#waiter = { resolve: (validity) => this.#onResult(validity), reject: onFatal };
     this.#clock = clock;
   }
 
@@ -82,6 +91,7 @@ export class SignatureVerifierPool {
   setRule(rule: EnvelopeRule): void {
     this.#setup = { ...this.#setup, rule };
     this.#localCheck = undefined;
+    this.#informedThread = undefined;
   }
 
   /** The result, if the load is light and the request small. */
@@ -140,8 +150,19 @@ export class SignatureVerifierPool {
       queue.servedBytes += pending.bytes;
       this.#dispatchedBytes += pending.bytes;
       this.#dispatched.push(pending);
-      sendToThread(this.#user, this.#setup, pending.request);
+      this.#send(pending.request);
     }
+  }
+
+  #send(request: VerificationRequest): void {
+    if (thread === undefined || thread.isStopped) {
+      const module = new URL('./signature-verifier-worker.js', import.meta.url);
+      thread = new VerifierThread(module, idleTimeoutMs);
+    }
+    const slot = this.#slot;
+    if (this.#informedThread !== thread) thread.post({ slot, setup: this.#setup });
+    this.#informedThread = thread;
+    thread.request({ slot, request }, [request.bytes.buffer as ArrayBuffer], this.#waiter);
   }
 
   #onResult(validity: Uint8Array): void {
@@ -157,6 +178,7 @@ export class SignatureVerifierPool {
   close(): void {
     this.#queues.clear();
     this.#dispatched.length = 0;
-    freeSlot(this.#user.slot);
+    this.#informedThread = undefined;
+    thread?.post({ slot: this.#slot, setup: undefined });
   }
 }

@@ -1,8 +1,8 @@
-/** The worker thread of `signature-thread.ts`. Its only state is the envelope rule of each channel. */
+/** The worker of `signature-verifier-pool.ts`. Its only state is the envelope rule of each channel. */
 import { strict as assert } from 'node:assert';
 import { parentPort } from 'node:worker_threads';
 import { SignatureCheck } from './signature-check.ts';
-import type { WorkerMessage } from './signature-thread.ts';
+import type { WorkerMessage } from './signature-verifier-pool.ts';
 
 assert(parentPort !== null, 'started as a worker thread');
 const port = parentPort;

@@ -45,8 +45,11 @@ t.test('block verifier: the last core gets a thread only if many blocks wait', a
   const countThreads = async (cores: number, blocksPerRequest: number): Promise<number> => {
     const pool = new BlockVerifierPool(cores);
     const run = () => Array.from({ length: blocksPerRequest }, () => new Uint8Array(1));
+    let threadCount = 0;
+    const onWorker = (): void => void threadCount++;
+    process.on('worker', onWorker);
     await Promise.all(Array.from({ length: 8 }, () => pool.verify(config, 1, run())));
-    const { threadCount } = pool;
+    process.off('worker', onWorker);
     await pool.close();
     return threadCount;
   };
