@@ -20,7 +20,7 @@ export function clusterStatus(dependencies: ApiDependencies): ClusterStatus {
     view: consensus.view,
     primary: config.consenters[consensus.primary]?.id ?? 0,
     role: self < 0 ? 'following' : roleOf(consensus, self),
-    transactionsPerSecond: Math.round(metrics.perSecond('envelopes') * 10) / 10,
+    transactionsPerSecond: Math.round(metrics.statistics.transactionsPerSecond * 10) / 10,
     provider: transport.name,
     durability,
     members: members(dependencies, checks),

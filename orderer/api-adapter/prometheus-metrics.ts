@@ -1,17 +1,6 @@
-/** Collects the metrics of one channel, in its thread. Their names are a public interface. */
-import type { Store } from '../../ledger/store/store.ts';
-import type { Journal } from '../journal/journal.ts';
 import { counter, gauge, histogram, type Metric } from '../observability/metric.ts';
-import type { Metrics } from '../observability/metrics.ts';
-import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
-
-export type MetricsSources = {
-  readonly epochs: EpochManager;
-  readonly store: Pick<Store, 'height' | 'oldest'>;
-  readonly metrics: Metrics;
-  readonly journal: Pick<Journal, 'waitMs' | 'statistics'>;
-  readonly evidence: { readonly list: readonly unknown[] };
-};
+import { latencyBoundsSeconds } from '../observability/statistics.ts';
+import type { ApiDependencies } from './dependencies.ts';
 
 /** Reasons for disconnects without a violation. */
 const benignReasons = ['hangUp', 'silence'];
@@ -20,7 +9,7 @@ const violationReasons = ['packetRule', 'ringRule', 'macFailure', 'creditRule', 
 /** Counters of an RDMA NIC that can cause an alarm. */
 const nicAlarms = ['refusedAccesses', 'disorderedPackets'];
 
-export function collectMetrics(sources: MetricsSources): Metric[] {
+export function collectMetrics(sources: ApiDependencies): Metric[] {
   return [
     ...consensusMetrics(sources),
     ...peerMetrics(sources),
@@ -29,18 +18,22 @@ export function collectMetrics(sources: MetricsSources): Metric[] {
   ];
 }
 
-function latencyMetric({ metrics }: MetricsSources): Metric {
-  const { buckets, sumSeconds: sum } = metrics.statistics.histogram;
-  const counts = buckets.map(({ count }, index) => count - (buckets[index - 1]?.count ?? 0));
+function latencyMetric({ metrics }: ApiDependencies): Metric {
   return histogram(
     'verbatim_certify_seconds',
     'Time from the admission of a transaction at this orderer to its certificate.',
-    buckets.map(({ boundSeconds }) => boundSeconds).filter(Number.isFinite),
-    [{ counts, sum }],
+    latencyBoundsSeconds,
+    [metrics.statistics.histogram],
   );
 }
 
-function consensusMetrics({ epochs, store, metrics, journal, evidence }: MetricsSources): Metric[] {
+function consensusMetrics({
+  epochs,
+  store,
+  metrics,
+  journal,
+  evidence,
+}: ApiDependencies): Metric[] {
   const { channel, self } = epochs;
   const { consensus, pool } = channel;
   const { view, accepted, decided } = consensus;
@@ -101,7 +94,7 @@ function consensusMetrics({ epochs, store, metrics, journal, evidence }: Metrics
   ];
 }
 
-function peerMetrics({ epochs, store, metrics }: MetricsSources): Metric[] {
+function peerMetrics({ epochs, store, metrics }: ApiDependencies): Metric[] {
   const { channel, self, transport } = epochs;
   const peers = channel.config.consenters
     .map(({ id }, peer) => ({ id, peer, status: channel.consensus.peers[peer]?.status }))
@@ -131,7 +124,7 @@ function peerMetrics({ epochs, store, metrics }: MetricsSources): Metric[] {
 }
 
 /** Counted since the current config came into force. */
-function transportMetrics({ epochs }: MetricsSources): Metric[] {
+function transportMetrics({ epochs }: ApiDependencies): Metric[] {
   const { transport, channel } = epochs;
   const counts = transport.counters();
   const perKind = (names: readonly string[]): Metric['values'] =>

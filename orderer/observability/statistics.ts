@@ -2,6 +2,7 @@
  * The last ten minutes of a channel, one sample for each second, and the histogram of its latency.
  * It has no timer: the ticks and the certificates of the channel end a second.
  */
+import type { Distribution } from './metric.ts';
 
 export type Gauges = {
   readonly height: number;
@@ -24,22 +25,10 @@ export type BatchLatency = { readonly ms: number; readonly count: number; readon
 const samplesMax = 600;
 /** Batches of one second that count for its percentiles. */
 const latenciesMax = 10_000;
-const bucketBoundsSeconds = [
-  0.001,
-  0.0025,
-  0.005,
-  0.01,
-  0.025,
-  0.05,
-  0.1,
-  0.25,
-  0.5,
-  1,
-  2.5,
-  5,
-  10,
-  30,
-  Number.POSITIVE_INFINITY,
+/** Time window of the rate. */
+const rateSeconds = 10;
+export const latencyBoundsSeconds = [
+  0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30,
 ];
 
 export class Statistics {
@@ -50,8 +39,7 @@ export class Statistics {
   #transactions = 0;
   #latencies: BatchLatency[] = [];
   readonly #gauges = { height: 0, view: 0, poolTransactions: 0 };
-  readonly #buckets = bucketBoundsSeconds.map((boundSeconds) => ({ boundSeconds, count: 0 }));
-  #sumSeconds = 0;
+  readonly #histogram = { counts: new Float64Array(latencyBoundsSeconds.length + 1), sum: 0 };
 
   constructor(wallClockMs: () => number = Date.now) {
     this.#wallClockMs = wallClockMs;
@@ -64,13 +52,20 @@ export class Statistics {
 
   /**
    * Latency of the transactions that this orderer admitted, so that a sum over all orderers counts
-   * each once. A bucket counts all transactions up to its bound.
+   * each once.
    */
-  get histogram(): {
-    readonly buckets: readonly { readonly boundSeconds: number; readonly count: number }[];
-    readonly sumSeconds: number;
-  } {
-    return { buckets: this.#buckets, sumSeconds: this.#sumSeconds };
+  get histogram(): Distribution {
+    return this.#histogram;
+  }
+
+  /** Mean rate over the current second, as far as it has passed, and the nine before it. */
+  get transactionsPerSecond(): number {
+    const now = this.#wallClockMs() / 1000;
+    const first = Math.floor(now) - rateSeconds + 1;
+    let count = (this.#second ?? first) >= first ? this.#transactions : 0;
+    for (const { timeMs, transactions } of this.#samples.slice(-rateSeconds))
+      if (timeMs >= first * 1000) count += transactions;
+    return count / (now - first);
   }
 
   /** Completes the seconds that have passed, then takes the values for the current one. */
@@ -96,10 +91,9 @@ export class Statistics {
     if (this.#latencies.length < latenciesMax) this.#latencies.push(latency);
     if (!latency.isOwn) return;
     const seconds = latency.ms / 1000;
-    this.#sumSeconds += seconds * latency.count;
-    for (const bucket of this.#buckets) {
-      if (seconds <= bucket.boundSeconds) bucket.count += latency.count;
-    }
+    const bucket = latencyBoundsSeconds.findLastIndex((bound) => seconds > bound) + 1;
+    this.#histogram.counts[bucket]! += latency.count;
+    this.#histogram.sum += seconds * latency.count;
   }
 
   #complete(second: number): void {

@@ -23,8 +23,26 @@ t.test('statistics: percentiles count transactions, and prefer own batches', asy
     { timeMs: 6_000, height: 8, latencyP50Ms: 4 },
     { timeMs: 7_000, height: 8, transactions: 0, latencyP50Ms: undefined },
   ]);
-  const counts = statistics.histogram.buckets.map(({ count }) => count);
-  t.strictSame(counts.slice(2, 7), [0, 98, 98, 98, 100]);
+  t.strictSame(Array.from(statistics.histogram.counts).slice(2, 7), [0, 98, 0, 0, 2]);
+});
+
+t.test('statistics: the rate is the mean over ten seconds', async (t) => {
+  let nowMs = 5_000;
+  const statistics = new Statistics(() => nowMs);
+  const certify = (count: number): void => {
+    statistics.advance(1, 0, 0);
+    statistics.countTransactions(count);
+  };
+  t.equal(statistics.transactionsPerSecond, 0);
+  for (; nowMs < 35_000; nowMs += 500) certify(45);
+  t.equal(statistics.transactionsPerSecond, 90);
+  nowMs += 5_000;
+  t.equal(statistics.transactionsPerSecond, 40, 'no events in five of nine seconds');
+  nowMs += 5_000;
+  t.equal(statistics.transactionsPerSecond, 0);
+  certify(95);
+  nowMs += 500;
+  t.equal(statistics.transactionsPerSecond, 10);
 });
 
 t.test('statistics: samples are bounded and ascend, also if the clock jumps', async (t) => {
@@ -48,5 +66,5 @@ t.test('batch timer: an own batch is timed from its first envelope', async (t) =
   timer.onReady(batch);
   nowMs = 600;
   timer.onCertified([batch]);
-  t.equal(metrics.statistics.histogram.sumSeconds, 2);
+  t.equal(metrics.statistics.histogram.sum, 2);
 });
