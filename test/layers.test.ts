@@ -30,6 +30,7 @@ const services = [
   'orderer/journal/',
   'orderer/observability/',
   'orderer/runtime/',
+  'orderer/services/',
   'orderer/transport/',
   'orderer/verification/',
 ];
@@ -117,6 +118,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/deliver/': stage,
   'orderer/payload/': stage,
   'orderer/catch-up/': { imports: [...base, 'orderer/verification/'], types: services },
+  'orderer/services/': { imports: [], types: [...base, ...services] },
   'orderer/transport/': { imports: ofHost },
   'orderer/verification/': { imports: [...base, 'ledger/', 'node:'], types: services },
   'orderer/recovery/': { imports: [...base, 'ledger/io/', 'node:'], types: services },

@@ -172,7 +172,7 @@ export class ChannelApi implements ChannelPort {
   }
 
   writersAt(number: number): 'listed' | 'anyone' {
-    return this.#dependencies.epochs.configAt(number).settings.writers;
+    return this.#dependencies.epochs.configs.at(number).settings.writers;
   }
 
   findBlockNumber(hash: string): Promise<number | undefined> {

@@ -1,33 +1,27 @@
 /** The parts of a running orderer that the API reads and calls. */
 import type { Administration, CancelSignal } from '../../api/port.ts';
-import type { Crypto } from '../../ledger/crypto-interface.ts';
-import type { Store } from '../../ledger/store/store.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { Journal } from '../journal/journal.ts';
-import type { Log } from '../observability/log.ts';
-import type { Metrics } from '../observability/metrics.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
+import type { Services } from '../services/services.ts';
 import type { ClientRules } from './client-check.ts';
 import type { LocalStatus } from './local-status.ts';
 import type { ReadinessMonitor } from './readiness-monitor.ts';
 
-export type ApiDependencies = {
+export type ApiDependencies = Pick<
+  Services,
+  'crypto' | 'store' | 'metrics' | 'log' | 'random' | 'clock'
+> & {
   readonly version: string;
   /** Aborts when the channel stops. */
   readonly stopped: CancelSignal;
   readonly epochs: EpochManager;
-  readonly crypto: Crypto;
-  readonly store: Store;
-  readonly metrics: Metrics;
-  readonly log: Log;
   readonly evidence: { readonly list: readonly Evidence[] };
   readonly readinessMonitor: Pick<ReadinessMonitor, 'lagOf'>;
   readonly journal: Pick<Journal, 'waitMs' | 'statistics'>;
   readonly durability: 'sync' | 'memory';
   /** Signs data for clients without a key. */
   readonly signForClients: boolean;
-  readonly random: (bytes: number) => Uint8Array;
-  readonly clock: () => number;
   /** Further rules for the envelopes of clients. */
   readonly clientRules?: ClientRules;
   /** The state of the orderer's own files, settings and disk. */

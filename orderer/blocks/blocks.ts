@@ -6,12 +6,9 @@
  */
 import { strict as assert } from 'node:assert';
 import { encodeBlockSuffix } from '../../ledger/block.ts';
-import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { certificateMetadata } from '../../ledger/certificate.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
-import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { Trace } from '../consensus/trace.ts';
 import type {
   CheckpointCertificate,
   Decision,
@@ -23,7 +20,7 @@ import type {
 import { toHex } from '../encoding/bytes.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Batch } from '../payload/batch.ts';
-import type { BufferPool } from '../runtime/buffer-pool.ts';
+import type { Services } from '../services/services.ts';
 import { Assembler, type AssemblyResult, type ValidateConfig } from './assembler.ts';
 import { Certifier, readSignatures, type Signatory } from './certifier.ts';
 import { ChannelState } from './channel-state.ts';
@@ -39,16 +36,13 @@ export type BlocksOptions = {
   readonly blockEnvelopesMax: number;
 };
 
-export type BlocksDependencies = {
-  readonly bulk: BulkOperations;
-  readonly bufferPool: BufferPool;
-  readonly store: Store;
-  readonly signer: Signer;
+export type BlocksDependencies = Pick<
+  Services,
+  'bulk' | 'bufferPool' | 'store' | 'signer' | 'random' | 'trace'
+> & {
   readonly signatories: readonly Signatory[];
   readonly equivocationDetector: EquivocationDetector;
-  readonly random: (bytes: number) => Uint8Array;
   readonly validateConfig: ValidateConfig;
-  readonly trace?: Trace | undefined;
   readonly port: BlocksPort;
 };
 

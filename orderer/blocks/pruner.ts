@@ -11,23 +11,13 @@
  */
 import { parseRawDataBlock, type RawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
-import type { Crypto } from '../../ledger/crypto-interface.ts';
-import type { Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { ConfigHistory } from '../epoch/config-history.ts';
-import type { Log } from '../observability/log.ts';
+import type { Services } from '../services/services.ts';
 
 /** Blocks beyond either limit are deleted. Infinity is no limit. */
 export type Retention = { readonly ageMs: number; readonly bytes: number };
 
-export type PrunerDependencies = {
-  readonly crypto: Crypto;
-  readonly store: Store;
-  readonly configs: ConfigHistory;
-  /** Wall clock, ms. */
-  readonly clock: () => number;
-  readonly log: Log;
-};
+export type PrunerDependencies = Pick<Services, 'crypto' | 'store' | 'configs' | 'clock' | 'log'>;
 
 const recordsPerRead = 256;
 const searchesPerRange = 8;

@@ -3,12 +3,11 @@
  * signed by a quorum, which signs only one block of each number. The store never returns a damaged
  * block; a reader can await its repair with `waitForRepair`.
  */
-import type { Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteWriter } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
-import type { Log } from '../observability/log.ts';
+import type { Services } from '../services/services.ts';
 import type { Transport } from '../transport/transport.ts';
 import {
   type VerificationContext,
@@ -17,15 +16,11 @@ import {
 } from '../verification/received-blocks.ts';
 import { blocksPerResponseMax, decodeBlocksResponse } from './peer-source.ts';
 
-export type BlockRepairDependencies = {
-  readonly context: VerificationContext;
-  readonly store: Store;
-  readonly transport: Pick<Transport, 'send'>;
-  readonly peers: readonly ReplicaId[];
-  readonly log: Log;
-  /** Reports an error of work that no caller waits for. */
-  readonly onFatal: (error: Error) => void;
-};
+export type BlockRepairDependencies = VerificationContext &
+  Pick<Services, 'store' | 'log' | 'onFatal'> & {
+    readonly transport: Pick<Transport, 'send'>;
+    readonly peers: readonly ReplicaId[];
+  };
 
 const responseTimeoutTicks = 50;
 /** Interval after which blocks that no peer could provide may be requested again. */
@@ -141,7 +136,7 @@ export class BlockRepair {
       if (!this.#damaged.has(response.from + i)) continue;
       // A copy, because the config in a block keeps views of it.
       const copy = new Uint8Array(bytes);
-      const block = verifyBlock(this.#dependencies.context, response.from + i, copy);
+      const block = verifyBlock(this.#dependencies, response.from + i, copy);
       if (typeof block === 'string') {
         const { log } = this.#dependencies;
         log({
@@ -163,11 +158,11 @@ export class BlockRepair {
   }
 
   async #restore({ block, config }: VerifiedBlock): Promise<void> {
-    const { context, store, log } = this.#dependencies;
+    const { configs, store, log } = this.#dependencies;
     const { number } = block;
     try {
       await store.repair(block);
-      context.configs.markRepaired(number, config);
+      configs.markRepaired(number, config);
       log({ level: 'info', message: 'damaged block repaired', number });
     } catch (error) {
       const why = (error as Error).message;

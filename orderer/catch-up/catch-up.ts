@@ -6,45 +6,28 @@
  * - send-blocks.ts answers other orderers' requests for blocks
  * - request-throttle.ts limits the answers to other orderers' requests
  */
-import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { Trace } from '../consensus/trace.ts';
 import type { CheckpointCertificate, ReplicaId, Sequence } from '../consensus/types.ts';
 import { ByteReader, toHex } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
-import type { Log } from '../observability/log.ts';
-import type { BufferPool } from '../runtime/buffer-pool.ts';
-import type { PeerId, Transport } from '../transport/transport.ts';
-import type { BlockVerifier } from '../verification/block-verifier-pool.ts';
-import { appendRun, type VerificationContext } from '../verification/received-blocks.ts';
-import { BlockRepair } from './block-repair.ts';
+import type { Services } from '../services/services.ts';
+import type { PeerId } from '../transport/transport.ts';
+import { BlockRepair, type BlockRepairDependencies } from './block-repair.ts';
+import { type BlockTarget, ledgerPort } from './ledger-port.ts';
 import { decodeBlocksRequest } from './peer-source.ts';
 import { RequestThrottle } from './request-throttle.ts';
 import { sendBlocks } from './send-blocks.ts';
 import { encodeStateResponse, StateTransfer } from './state-transfer.ts';
 
-export type CatchUpDependencies = {
-  readonly context: VerificationContext;
-  readonly blockVerifier: BlockVerifier;
-  readonly store: Store;
-  readonly bufferPool: BufferPool;
-  readonly transport: Transport;
-  readonly peers: readonly ReplicaId[];
-  readonly log: Log;
-  /** Reports an error of work that no caller waits for. */
-  readonly onFatal: (error: Error) => void;
-  readonly trace?: Trace | undefined;
-  readonly port: CatchUpPort;
-};
+export type CatchUpDependencies = BlockRepairDependencies &
+  Pick<Services, 'blockVerifier' | 'bufferPool' | 'transport' | 'trace'> & {
+    readonly port: CatchUpPort;
+  };
 
-export interface CatchUpPort {
+export interface CatchUpPort extends BlockTarget {
   /** Channel state after a sequence; undefined if it is not in memory. */
   stateAt(sequence: Sequence): Uint8Array | undefined;
-  /** Appends the next block, which is verified. */
-  append(block: NewBlock): void;
   onInvalidBlocks(peer: PeerId): void;
-  /** The ledger has another certified block with this number than the others. */
-  onConflict(block: BlockNumber): void;
   /** The ledger has all blocks up to the certificate, and `state` is the channel state there. */
   onCaughtUp(certificate: CheckpointCertificate, state: Uint8Array): void;
 }
@@ -58,22 +41,11 @@ export class CatchUp {
   readonly #stateRequests: RequestThrottle;
 
   constructor(dependencies: CatchUpDependencies) {
-    const { context, store, transport, log, trace, port } = dependencies;
+    const { crypto, transport, log, trace, port } = dependencies;
     this.#dependencies = dependencies;
     this.#transfer = new StateTransfer({
-      store,
-      blockBytesMax: () => context.configs.at(store.height).settings.blockBytesMax,
+      ...ledgerPort(dependencies, port),
       send: (to, kind, bytes) => transport.send(to, kind, bytes),
-      verify: (from, blocks) =>
-        dependencies.blockVerifier.verify(context.configs.at(from), from, blocks),
-      append: (run) =>
-        appendRun(
-          run,
-          context,
-          store,
-          (block) => port.append(block),
-          (block) => port.onConflict(block),
-        ),
       onInvalidBlocks: ({ peer }, why) => {
         log({ level: 'warn', message: 'catch-up: a peer returned invalid blocks', why });
         port.onInvalidBlocks(peer);
@@ -81,12 +53,12 @@ export class CatchUp {
       trace,
       onUnusedResponse: ({ peer: replica }, reason, block) =>
         trace?.('blocks not used', { reason, replica, block }),
-      stateDigest: (bytes) => toHex(context.crypto.sha256(bytes)),
+      stateDigest: (bytes) => toHex(crypto.sha256(bytes)),
       onComplete: (certificate, state) => port.onCaughtUp(certificate, state),
     });
     this.#repair = new BlockRepair(dependencies);
-    this.#blockRequests = new RequestThrottle(transport, log, trace);
-    this.#stateRequests = new RequestThrottle(transport, log, trace);
+    this.#blockRequests = new RequestThrottle(dependencies);
+    this.#stateRequests = new RequestThrottle(dependencies);
   }
 
   /** True during a state transfer. */

@@ -16,23 +16,18 @@ import type { ResponseBuffers } from './response-buffers.ts';
 export const blocksPerResponseMax = 256;
 export const responseBytes = 2 << 20;
 
+export type PeerPort = { readonly send: Transport['send']; readonly trace?: Trace | undefined };
+
 export class PeerSource implements BlockSource {
   readonly peer: ReplicaId;
-  readonly #send: Transport['send'];
+  readonly #port: PeerPort;
   readonly #buffers: ResponseBuffers;
-  readonly #trace: Trace | undefined;
   #request: { readonly from: number; onBlocks(blocks: readonly Uint8Array[]): void } | undefined;
 
-  constructor(
-    peer: ReplicaId,
-    send: Transport['send'],
-    buffers: ResponseBuffers,
-    trace: Trace | undefined,
-  ) {
+  constructor(peer: ReplicaId, port: PeerPort, buffers: ResponseBuffers) {
     this.peer = peer;
-    this.#send = send;
+    this.#port = port;
     this.#buffers = buffers;
-    this.#trace = trace;
   }
 
   /**
@@ -43,7 +38,7 @@ export class PeerSource implements BlockSource {
     return new Promise((resolve, reject) => {
       this.#request = { from, onBlocks: resolve };
       const request = new ByteWriter(16).u64(from).u64(from + countMax);
-      if (!this.#send(this.peer, frameKinds.blocksRequest, request.finish())) {
+      if (!this.#port.send(this.peer, frameKinds.blocksRequest, request.finish())) {
         reject(new Error('not connected'));
       }
     });
@@ -56,7 +51,7 @@ export class PeerSource implements BlockSource {
     const { from } = response;
     if (from !== this.#request?.from) {
       const reason = 'they were not requested, or too long ago';
-      this.#trace?.('blocks not used', { reason, replica: this.peer, block: from });
+      this.#port.trace?.('blocks not used', { reason, replica: this.peer, block: from });
       return true;
     }
     this.#request.onBlocks(this.#buffers.copy(response.blocks));

@@ -3,28 +3,24 @@
  * large or read from disk. Each peer gets at most one response per tick. One further request waits
  * for the next tick; others are dropped, and the peer must repeat them.
  */
-import type { Trace } from '../consensus/trace.ts';
-import type { Log } from '../observability/log.ts';
-import type { PeerId, Transport } from '../transport/transport.ts';
+import type { Services } from '../services/services.ts';
+import type { PeerId } from '../transport/transport.ts';
 
 /** Reads the response and passes each of its frames to `send`, which copies it. */
 export type Respond = (send: (frame: Uint8Array) => void) => Promise<void>;
 
+type ThrottleServices = Pick<Services, 'transport' | 'log' | 'trace'>;
 type Request = { readonly kind: number; readonly respond: Respond };
 
 export class RequestThrottle {
-  readonly #transport: Transport;
-  readonly #log: Log;
-  readonly #trace: Trace | undefined;
+  readonly #services: ThrottleServices;
   readonly #requests = new Map<PeerId, Request>();
   readonly #inProgress = new Set<PeerId>();
   /** Peers that were answered since the last tick. */
   readonly #served = new Set<PeerId>();
 
-  constructor(transport: Transport, log: Log, trace: Trace | undefined) {
-    this.#transport = transport;
-    this.#log = log;
-    this.#trace = trace;
+  constructor(services: ThrottleServices) {
+    this.#services = services;
   }
 
   /** True while a request waits for the next tick. */
@@ -36,7 +32,7 @@ export class RequestThrottle {
   serve(peer: PeerId, kind: number, respond: Respond): void {
     if (this.#inProgress.has(peer) || this.#requests.has(peer)) {
       const reason = 'an earlier request of this peer is not answered yet';
-      this.#trace?.('request ignored', { reason, replica: peer, kind });
+      this.#services.trace?.('request ignored', { reason, replica: peer, kind });
       return;
     }
     if (this.#served.has(peer)) this.#requests.set(peer, { kind, respond });
@@ -50,14 +46,15 @@ export class RequestThrottle {
   }
 
   async #respond(peer: PeerId, { kind, respond }: Request): Promise<void> {
+    const { transport, log } = this.#services;
     this.#inProgress.add(peer);
     this.#served.add(peer);
     try {
-      await respond((frame) => this.#transport.send(peer, kind, frame));
-      this.#transport.flush();
+      await respond((frame) => transport.send(peer, kind, frame));
+      transport.flush();
     } catch (error) {
       const why = (error as Error).message;
-      this.#log({
+      log({
         level: 'warn',
         message: 'request of a peer failed: cannot read the ledger',
         why,

@@ -5,18 +5,14 @@
  * that were already fetched are kept.
  */
 
-import type { Trace } from '../consensus/trace.ts';
 import type { CheckpointCertificate, ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
-import type { Transport } from '../transport/transport.ts';
 import { Download, type DownloadPort } from './download.ts';
-import { PeerSource, responseBytes } from './peer-source.ts';
+import { type PeerPort, PeerSource, responseBytes } from './peer-source.ts';
 import { ResponseBuffers } from './response-buffers.ts';
 
-export interface StateTransferPort extends DownloadPort<PeerSource> {
-  readonly send: Transport['send'];
-  readonly trace?: Trace | undefined;
+export interface StateTransferPort extends DownloadPort<PeerSource>, PeerPort {
   stateDigest(state: Uint8Array): string;
   /** Ledger and state have reached the certificate. */
   onComplete(certificate: CheckpointCertificate, state: Uint8Array): void;
@@ -56,9 +52,7 @@ export class StateTransfer {
     const transfer = this.#transfer ?? this.#begin(certificate, state);
     for (const peer of from) {
       if (transfer.sources.some((source) => source.peer === peer)) continue;
-      transfer.sources.push(
-        new PeerSource(peer, this.#port.send, transfer.buffers, this.#port.trace),
-      );
+      transfer.sources.push(new PeerSource(peer, this.#port, transfer.buffers));
     }
     if (certificate.sequence > transfer.certificate.sequence) {
       transfer.certificate = certificate;

@@ -16,7 +16,6 @@ import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import type { PayloadRecord, PeerId, Receiver } from '../transport/transport.ts';
-import { appendFetched } from './catching-up.ts';
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
 import { Stages } from './stages.ts';
 
@@ -280,7 +279,7 @@ export class Channel implements Receiver {
 
   /** Appends a certified block from another orderer, which the caller has verified. */
   append(block: NewBlock): void {
-    appendFetched(this.#stages, block);
+    this.#stages.append(block);
   }
 
   /** The number of a certified block that differs from that of the other orderers. */

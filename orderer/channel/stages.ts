@@ -29,15 +29,16 @@ import {
   type ProposalRejection,
 } from '../../ledger/config/proposed-update.ts';
 import { validateUpdate } from '../../ledger/config/update.ts';
+import type { NewBlock } from '../../ledger/store/store.ts';
 import { Admission } from '../admission/admission.ts';
 import type { AdmissionDependencies } from '../admission/dependencies.ts';
 import { EnvelopePool } from '../admission/envelope-pool.ts';
 import { OwnBatches } from '../admission/own-batches.ts';
 import { type AssembledSequence, BlocksStage } from '../blocks/blocks.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
-import type { CatchUp } from '../catch-up/catch-up.ts';
+import { CatchUp } from '../catch-up/catch-up.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
-import type { Trace } from '../consensus/trace.ts';
+import type { CheckpointCertificate } from '../consensus/types.ts';
 import { DeliverService } from '../deliver/deliver.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import { codecContext } from '../epoch/epoch.ts';
@@ -50,7 +51,6 @@ import type { RecoveredState } from '../recovery/journal-replay.ts';
 import { JournalCompactor } from '../replica/journal-compactor.ts';
 import { ReplicaRunner } from '../replica/replica-runner.ts';
 import { LedgerClock } from '../runtime/ledger-clock.ts';
-import { createCatchUp } from './catching-up.ts';
 import { ChainConflict } from './chain-conflict.ts';
 import type { ChannelDependencies, NodeOptions, TurnPort } from './dependencies.ts';
 import { Peers } from './peers.ts';
@@ -77,7 +77,6 @@ export class Stages {
   readonly #options: NodeOptions;
   readonly #dependencies: ChannelDependencies;
   readonly #port: TurnPort;
-  readonly #trace: Trace | undefined;
   readonly #clock: LedgerClock;
   readonly #batchTimer: BatchTimer;
   readonly #heightAtStart: number;
@@ -95,9 +94,8 @@ export class Stages {
     const trace = createTrace(consenters, dependencies.log);
     const restored = restoreReplica(options, dependencies, recovered, trace);
     this.#options = options;
-    this.#dependencies = dependencies;
+    this.#dependencies = { ...dependencies, trace, onFatal: port.onFatal };
     this.#port = port;
-    this.#trace = trace;
     this.#clock = new LedgerClock(dependencies.clock);
     this.#batchTimer = new BatchTimer(options.self, dependencies.metrics);
     this.#heightAtStart = store.height;
@@ -128,14 +126,14 @@ export class Stages {
     this.blocks = this.#makeBlocks(restored.channelState);
     this.deliver = previous?.deliver ?? new DeliverService(store);
     this.conflict = new ChainConflict(this, dependencies.log, port);
-    this.catchUp = createCatchUp(this, dependencies, port, trace);
+    this.catchUp = this.#makeCatchUp();
     this.admission = previous?.admission ?? new Admission(this.admissionDependencies());
   }
 
   // What each stage gets, and which calls its results lead to.
 
   admissionDependencies(): AdmissionDependencies {
-    const { bulk, scanner, rows, signatureVerifiers, store } = this.#dependencies;
+    const { bulk, scanner, rows, signatureVerifiers, store, trace, onFatal } = this.#dependencies;
     return {
       sha256: (...parts) => bulk.sha256(...parts),
       scanner,
@@ -153,8 +151,8 @@ export class Stages {
         if (this.pool.openBatch.count > 0) this.#batchTimer.onAdmitted();
         this.#port.turn();
       },
-      trace: this.#trace,
-      onFatal: this.#port.onFatal,
+      trace,
+      onFatal,
       validateConfig: (envelope) => this.#checkProposedConfig(envelope, 0),
       chain: {
         recentEnvelopeIds: this.blocks.duplicates.table,
@@ -181,8 +179,7 @@ export class Stages {
   }
 
   #makePayload(): PayloadStage {
-    const { epoch, bulk, scanner, rows, bufferPool, journal, transport, signatureVerifiers } =
-      this.#dependencies;
+    const { epoch } = this.#dependencies;
     const { self, poolBytesMax } = this.#options;
     const { settings, consenters, sequence } = epoch.config;
     return new PayloadStage(
@@ -199,17 +196,9 @@ export class Stages {
         settledBytesMax: poolBytesMax / 2,
       },
       {
-        bulk,
-        scanner,
-        rows,
-        bufferPool,
-        journal,
-        transport,
-        signatureVerifiers,
+        ...this.#dependencies,
         keys: consenters.map(({ key }) => key),
         equivocationDetector: this.peers.equivocationDetector,
-        trace: this.#trace,
-        onFatal: this.#port.onFatal,
         port: {
           onReady: (reference, isConfig) => {
             this.#batchTimer.onReady(reference);
@@ -242,15 +231,14 @@ export class Stages {
   }
 
   #makeReplica({ state, initialCheckpoint }: RestoredReplica): ReplicaRunner {
-    const { epoch, bulk, transport, journal, signer } = this.#dependencies;
+    const { epoch, bulk, transport, signer } = this.#dependencies;
     const { protocol, board, config } = epoch;
     const context = codecContext(epoch, bulk);
     return new ReplicaRunner(state, this.#options.self, {
+      ...this.#dependencies,
       protocol,
       context,
       board,
-      transport,
-      journal,
       authenticator: protocol.createAuthenticator({
         context,
         quorum: config.faultModel.quorum,
@@ -259,7 +247,6 @@ export class Stages {
         epochStart: initialCheckpoint,
         equivocationDetector: this.peers.equivocationDetector,
       }),
-      trace: this.#trace,
       port: {
         decide: (decision) => {
           // Peers may wait for the votes of this turn, which must not wait for the assembly.
@@ -277,21 +264,15 @@ export class Stages {
   }
 
   #makeBlocks(state: ChannelState): BlocksStage {
-    const { bulk, bufferPool, store, signer, random, transport } = this.#dependencies;
-    const { settings, consenters, faultModel } = this.#dependencies.epoch.config;
+    const { crypto, epoch, transport } = this.#dependencies;
+    const { settings, consenters, faultModel } = epoch.config;
     return new BlocksStage(
       { self: this.#options.self, ...faultModel, ...settings },
       {
-        bulk,
-        bufferPool,
-        store,
-        signer,
+        ...this.#dependencies,
         signatories: consenters,
         equivocationDetector: this.peers.equivocationDetector,
-        random,
-        trace: this.#trace,
         validateConfig: (envelope, timeMs) => {
-          const { crypto, epoch } = this.#dependencies;
           const verdict = validateUpdate(crypto, epoch.configBlock, envelope, timeMs);
           return verdict.kind === 'rejected' ? verdict.code : undefined;
         },
@@ -312,6 +293,49 @@ export class Stages {
       },
       state,
     );
+  }
+
+  #makeCatchUp(): CatchUp {
+    return new CatchUp({
+      ...this.#dependencies,
+      peers: this.peers.others,
+      port: {
+        stateAt: (sequence) => this.blocks.stateAt(sequence),
+        append: (block) => this.append(block),
+        onInvalidBlocks: (peer) => {
+          if (this.conflict.number === undefined) this.peers.ban(peer, 'wrong-blocks');
+        },
+        onConflict: (number) => this.conflict.report(number),
+        onCaughtUp: (certificate, state) => {
+          this.#installState(certificate, state).catch(this.#port.onFatal);
+        },
+      },
+    });
+  }
+
+  // Results of catching up
+
+  /** Appends a certified block from another orderer, which the caller has verified. */
+  append(block: NewBlock): void {
+    this.blocks.append(block);
+    this.deliver.notifySubscribers();
+  }
+
+  async #installState(certificate: CheckpointCertificate, state: Uint8Array): Promise<void> {
+    const { epoch, log } = this.#dependencies;
+    log({ level: 'info', message: 'caught up', height: certificate.height });
+    const isValid = await this.blocks.installState(certificate, state);
+    if (!isValid || this.#port.isClosed()) return;
+    const dropped = this.payload.findObsolete();
+    this.ownBatches.onStateTransfer(({ origin, incarnation, number }) =>
+      this.blocks.state.canTakeEffect(origin, incarnation, number),
+    );
+    this.payload.settle(dropped, certificate.sequence);
+    const { lastConfigBlock } = this.blocks.state.chain;
+    const isEpochEnd = lastConfigBlock > epoch.config.block;
+    if (isEpochEnd) this.epochHandover.schedule(lastConfigBlock);
+    this.replica.input({ kind: 'caught-up', certificate, obsolete: dropped, isEpochEnd });
+    this.#port.scheduleTurn();
   }
 
   // Results of a decided sequence

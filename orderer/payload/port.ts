@@ -1,14 +1,9 @@
 /** Options, dependencies and callbacks of the payload stage. */
-import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { PublicKey } from '../../ledger/crypto-interface.ts';
-import type { Trace } from '../consensus/trace.ts';
 import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
-import type { Journal } from '../journal/journal.ts';
-import type { BufferPool } from '../runtime/buffer-pool.ts';
-import type { Transport } from '../transport/transport.ts';
-import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
+import type { Services } from '../services/services.ts';
 
 export type PayloadOptions = {
   readonly epoch: Uint8Array;
@@ -30,21 +25,21 @@ export type PayloadOptions = {
   readonly settledBytesMax: number;
 };
 
-export type PayloadDependencies = {
-  readonly bulk: BulkOperations;
-  readonly scanner: Scanner;
-  readonly rows: Columns;
-  readonly bufferPool: BufferPool;
-  readonly journal: Journal;
-  readonly transport: Transport;
-  /** Undefined if signatures are not verified. */
-  readonly signatureVerifiers: SignatureVerifier | undefined;
+export type PayloadDependencies = Pick<
+  Services,
+  | 'bulk'
+  | 'scanner'
+  | 'rows'
+  | 'bufferPool'
+  | 'journal'
+  | 'transport'
+  | 'signatureVerifiers'
+  | 'onFatal'
+  | 'trace'
+> & {
   readonly keys: readonly PublicKey[];
   readonly equivocationDetector: EquivocationDetector;
   readonly port: PayloadPort;
-  /** Reports an error of work that no caller waits for. */
-  readonly onFatal: (error: Error) => void;
-  readonly trace?: Trace | undefined;
 };
 
 export interface PayloadPort {

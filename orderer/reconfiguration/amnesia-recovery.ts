@@ -8,28 +8,24 @@
  * are sealed again. So each orderer may restart only once in ten seconds.
  */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { restartRequest } from '../../ledger/config/update.ts';
-import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Channel } from '../channel/channel.ts';
+import type { Services } from '../services/services.ts';
 
 /** Retry interval: a request can be lost, outdated by another config, or too early. */
 const requestIntervalMs = 1_000;
 const nonceBytes = 24;
 
-export type AmnesiaRecoveryDependencies = {
+export type AmnesiaRecoveryDependencies = Pick<
+  Services,
+  'crypto' | 'random' | 'clock' | 'writer' | 'onFatal'
+> & {
   /** True for the entry of this orderer in a config. */
   isSelf(consenter: Consenter): boolean;
-  readonly crypto: Crypto;
-  readonly random: (bytes: number) => Uint8Array;
-  readonly clock: () => number;
-  /** Reports an error of work that no caller waits for. */
-  readonly onFatal: (error: Error) => void;
-  /** Signs configs in channels that list the TLS certificates of the consenters only. */
-  readonly writer?: (() => ConfigWriter) | undefined;
 };
 
 export class AmnesiaRecovery {

@@ -5,17 +5,12 @@
  * can bring new addresses.
  */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
 import { empty } from '../../ledger/protobuf.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
-import type { BlockNumber } from '../../ledger/types.ts';
-import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { Download } from '../catch-up/download.ts';
-import type { BlockVerifier } from '../verification/block-verifier-pool.ts';
-import {
-  appendRun,
-  type VerificationContext,
-  verifyBlock,
-} from '../verification/received-blocks.ts';
+import { type BlockTarget, ledgerPort } from '../catch-up/ledger-port.ts';
+import type { Services } from '../services/services.ts';
+import { verifyBlock } from '../verification/received-blocks.ts';
 import { PrunedGap, type PrunedGapDependencies, type PrunedSource } from './pruned-gap.ts';
 
 /** The chain as another orderer serves it. */
@@ -26,21 +21,17 @@ export interface RemoteChain extends PrunedSource {
   close(): void;
 }
 
-export type ChainFollowerDependencies = VerificationContext &
-  PrunedGapDependencies & {
-    readonly blockVerifier: BlockVerifier;
-    readonly port: ChainFollowerPort;
-  };
-
-export interface ChainFollowerPort {
+/** Access to the APIs of other orderers. */
+export type RemoteChains = {
   /** API addresses from this config and from the settings. */
   addresses(config: ChannelConfig): readonly string[];
+  /** API addresses of one orderer. */
+  addressesOf(consenter: Consenter): readonly string[];
   open(address: string): RemoteChain;
-  /** Appends the next block, which is verified. */
-  append(block: NewBlock): void;
-  /** The ledger has another certified block with this number than the others. */
-  onConflict(block: BlockNumber): void;
-}
+};
+
+export type ChainFollowerDependencies = PrunedGapDependencies &
+  Pick<Services, 'genesis' | 'blockVerifier'> & { readonly port: RemoteChains & BlockTarget };
 
 /** Ticks between two polls of one orderer, at the long tick interval. Doubled by each failure. */
 const pollTicks = 4;
@@ -73,12 +64,16 @@ export class ChainFollower {
   }
 
   #createDownload(): Download<RemoteChain> {
-    const { configs, store, blockVerifier, log } = this.#dependencies;
+    const { port, log } = this.#dependencies;
+    const ledger = ledgerPort(this.#dependencies, port);
     return new Download({
-      store,
-      blockBytesMax: () => this.config.settings.blockBytesMax,
-      verify: (from, blocks) => blockVerifier.verify(configs.at(from), from, blocks),
-      append: (run) => this.#append(run),
+      ...ledger,
+      append: (run) => {
+        const { config } = this;
+        const fault = ledger.append(run);
+        if (this.config !== config) this.#addChains();
+        return fault;
+      },
       onInvalidBlocks: ({ name }, why) =>
         log({ level: 'warn', message: 'chain follower: invalid blocks', from: name, why }),
       onUnusedResponse: ({ name }, reason, block) =>
@@ -184,19 +179,5 @@ export class ChainFollower {
       await store.repair(verified.block);
       configs.markRepaired(number, verified.config);
     }
-  }
-
-  #append(run: VerifiedBlocks): string | undefined {
-    const { store, port } = this.#dependencies;
-    const { config } = this;
-    const fault = appendRun(
-      run,
-      this.#dependencies,
-      store,
-      (block) => port.append(block),
-      (block) => port.onConflict(block),
-    );
-    if (this.config !== config) this.#addChains();
-    return fault;
   }
 }

@@ -6,7 +6,6 @@
 
 import { strict as assert } from 'node:assert';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
@@ -27,7 +26,7 @@ import type { Transport } from '../transport/transport.ts';
 import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
 import { AmnesiaRecovery } from './amnesia-recovery.ts';
 import { Backlog } from './backlog.ts';
-import type { ChainFollowerPort } from './chain-follower.ts';
+import type { RemoteChains } from './chain-follower.ts';
 import { HistoryCheck } from './history-check.ts';
 import { ObserverMode } from './observer-mode.ts';
 import { OperatorRestart } from './operator-restart.ts';
@@ -56,19 +55,13 @@ export type Environment = Omit<
   readonly mayPrune?: boolean;
   /** The private key for this orderer's entry in a config; undefined if there is none. */
   signer(own: Consenter): Signer | undefined;
-  /** Signs configs in channels that list the TLS certificates of the consenters only. */
-  readonly writer?: (() => ConfigWriter) | undefined;
   /** Lets a simulation run another protocol than the config selects. */
   readonly selectProtocol?: SelectProtocol;
   /** Creates the transport between the consenters of an epoch. */
   transport(epoch: Epoch, self: ReplicaId, signer: Signer): Transport;
   /** Returns the verifier of client signatures, set to this rule. */
   signatureVerifiers(rule: EnvelopeRule): SignatureVerifier;
-  /** Access to the APIs of other orderers, to follow the chain. */
-  readonly remoteChains: Pick<ChainFollowerPort, 'addresses' | 'open'> & {
-    /** API addresses of one orderer. */
-    addressesOf(consenter: Consenter): readonly string[];
-  };
+  readonly remoteChains: RemoteChains;
   /** Why this orderer must not take part in an epoch, although its config lists it. */
   readonly findStandbyCause?: (epoch: Epoch, store: Store) => Promise<string | undefined>;
   /**
@@ -78,8 +71,6 @@ export type Environment = Omit<
   readonly onEpoch?:
     | ((epoch: Epoch, self: ReplicaId, configs: readonly ChannelConfig[]) => void)
     | undefined;
-  /** Reports an error after which the channel must be closed. */
-  readonly onFatal: (error: Error) => void;
 };
 
 /** The components of the running epoch. */
@@ -103,7 +94,7 @@ const noSigner: Signer = {
 export class EpochManager {
   readonly #environment: Environment;
   readonly #genesisEpoch: Epoch;
-  readonly #configs: ConfigHistory;
+  readonly configs: ConfigHistory;
   readonly #observerMode: ObserverMode;
   /** Continues the channel when too many orderers have lost their votes. */
   readonly restart: OperatorRestart;
@@ -121,18 +112,18 @@ export class EpochManager {
     this.#amnesiaRecovery = new AmnesiaRecovery(environment);
     this.#genesisEpoch = this.#epochOf(genesisBlock);
     const { config } = this.#genesisEpoch;
-    this.#configs = new ConfigHistory(config);
+    this.configs = new ConfigHistory(config);
     const port = {
       ...environment.remoteChains,
       append: (block: NewBlock) => this.channel.append(block),
       onConflict: (block: BlockNumber) => this.channel.onConflict(block),
     };
-    const verificationContext = { configs: this.#configs, genesis: this.#genesisEpoch.id };
+    const verificationContext = { configs: this.configs, genesis: this.#genesisEpoch.id };
     this.#observerMode = new ObserverMode({ ...environment, ...verificationContext, port });
     this.backlog = new Backlog({ ...environment, channel: () => this.channel });
     this.restart = new OperatorRestart({
       ...environment,
-      configs: this.#configs,
+      configs: this.configs,
       current: () => this.#current,
       abstain: () => {
         // It could take this orderer's signature in the restart block for a forgotten one.
@@ -153,7 +144,7 @@ export class EpochManager {
     restartBlock?: Uint8Array,
   ): Promise<void> {
     const { crypto, store, bulk } = this.#environment;
-    const ledgerConfigBlock = await this.#configs.load(crypto, store);
+    const ledgerConfigBlock = await this.configs.load(crypto, store);
     const isRestarted =
       restartBlock !== undefined && (await this.restart.applyAtStart(restartBlock));
     const configBlock = isRestarted ? restartBlock : ledgerConfigBlock;
@@ -173,7 +164,7 @@ export class EpochManager {
       amnesiaCause ?? (hadAmnesia ? 'votes were lost before an earlier start' : undefined);
     const epoch = isJournalOutdated ? ledgerEpoch : journalEpoch;
     // The config block may be damaged in the ledger.
-    this.#configs.markRepaired(epoch.config.block, epoch.config);
+    this.configs.markRepaired(epoch.config.block, epoch.config);
     if (isJournalOutdated) this.#journalEpochStart(epoch, journalEpoch);
     await this.#startEpoch(epoch, {
       ...replayed,
@@ -197,13 +188,12 @@ export class EpochManager {
     const { remoteChains, store, log, mayBeSnapshot = true } = this.#environment;
     const { n, f, quorum } = channel.config.faultModel;
     this.#historyCheck = new HistoryCheck({
+      ...remoteChains,
       self: ownConsenter,
       // If this orderer has forgotten votes, at most f − 1 others are faulty. So among
       // `responsesMin` orderers, a correct one has co-signed each block that this orderer signed.
       responsesMin: mayBeSnapshot ? n : n + f - quorum,
       others: consenters.filter((consenter) => consenter !== ownConsenter),
-      addressesOf: (consenter) => remoteChains.addressesOf(consenter),
-      open: (address) => remoteChains.open(address),
       height: store.height,
       lastSequence: channel.consensus.lastJournalled,
       signedHeight: () => this.channel.signedHeight,
@@ -234,7 +224,7 @@ export class EpochManager {
     if (this.#isClosed) return;
     const active = this.#createEpoch(epoch, recovered, previous, standbyCause);
     this.#active = active;
-    this.#environment.onEpoch?.(epoch, active.self, this.#configs.upTo(epoch.config.block));
+    this.#environment.onEpoch?.(epoch, active.self, this.configs.upTo(epoch.config.block));
     const { channel, transport } = active;
     await channel.start(recovered);
     if (previous !== undefined) channel.takeOver(previous);
@@ -253,7 +243,7 @@ export class EpochManager {
     await transport.close();
     if (this.#isClosed) return;
     log({ level: 'info', message: 'another config is in force', block: configBlock });
-    this.#configs.add(epoch.config);
+    this.configs.add(epoch.config);
     this.#journalEpochStart(epoch, channel.epoch);
     if (this.restart.onEpoch(epoch) || this.#amnesiaRecovery.isGranted(epoch.config))
       this.#amnesiaCause = undefined;
@@ -288,7 +278,7 @@ export class EpochManager {
         ...environment,
         genesis: this.#genesisEpoch.id,
         epoch,
-        configs: this.#configs,
+        configs: this.configs,
         onEpochEnd: (by) => {
           this.#handOver(by).catch((error) => {
             if (!this.#isClosed) environment.onFatal(error);
@@ -332,15 +322,6 @@ export class EpochManager {
 
   get transport(): Transport {
     return this.#current.transport;
-  }
-
-  get configs(): ConfigHistory {
-    return this.#configs;
-  }
-
-  /** The config in force at this block. */
-  configAt(number: BlockNumber): ChannelConfig {
-    return this.#configs.at(number);
   }
 
   /** True while other orderers have blocks that this one is still fetching. */

@@ -14,7 +14,7 @@ import {
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Sequence } from '../consensus/types.ts';
 import type { Log } from '../observability/log.ts';
-import type { RemoteChain } from './chain-follower.ts';
+import type { RemoteChain, RemoteChains } from './chain-follower.ts';
 
 /** Interval between two requests to an orderer that does not respond. */
 const retryTicks = 20;
@@ -27,15 +27,12 @@ const blocksMax = 64;
 /** A response ends with the block that reaches 4 MiB, under a config that may not be known yet. */
 const bytesMax = 64 << 20;
 
-export type HistoryCheckDependencies = {
+export type HistoryCheckDependencies = Pick<RemoteChains, 'addressesOf' | 'open'> & {
   /** This orderer. */
   readonly self: Consenter;
   readonly others: readonly Consenter[];
   /** After this number of responses, the orderer waits for the others only briefly. */
   readonly responsesMin: number;
-  /** API addresses of another orderer. */
-  readonly addressesOf: (consenter: Consenter) => readonly string[];
-  readonly open: (address: string) => RemoteChain;
   /** Number of blocks in the own ledger at the start. */
   readonly height: number;
   /** The highest sequence in the own journal. */

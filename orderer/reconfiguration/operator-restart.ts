@@ -14,32 +14,25 @@ import {
   signRestartBlock,
   unsignedRestartBlock,
 } from '../../ledger/config/fabric-restart-block.ts';
-import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { isOperatorRestart, isRestartApproved } from '../../ledger/config/operator-restart.ts';
 import { restartRequest } from '../../ledger/config/update.ts';
-import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { ReplicaId } from '../consensus/types.ts';
-import type { ConfigHistory } from '../epoch/config-history.ts';
 import type { Epoch } from '../epoch/epoch.ts';
-import type { Log } from '../observability/log.ts';
+import type { Services } from '../services/services.ts';
 import { appendRun } from '../verification/received-blocks.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
 
-export type OperatorRestartDependencies = {
-  readonly crypto: Crypto;
-  readonly configs: ConfigHistory;
-  readonly store: Store;
-  readonly log: Log;
-  readonly random: (bytes: number) => Uint8Array;
-  readonly clock: () => number;
-  /** Signs configs in channels that list the TLS certificates of the consenters only. */
-  readonly writer?: (() => ConfigWriter) | undefined;
+export type OperatorRestartDependencies = Pick<
+  Services,
+  'crypto' | 'configs' | 'store' | 'log' | 'random' | 'clock' | 'writer'
+> & {
   /** The running epoch. */
   current(): { readonly self: ReplicaId; readonly signer: Signer; readonly channel: Channel };
   /** Ends the votes of this orderer in the running epoch. */

@@ -4,13 +4,10 @@
  */
 
 import type { Consenter } from '../../ledger/config/membership.ts';
-import type { Crypto } from '../../ledger/crypto-interface.ts';
-import type { Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { verifyChainStart } from '../../ledger/verify/chain-start.ts';
 import type { BlockSource } from '../catch-up/download.ts';
-import type { ConfigHistory } from '../epoch/config-history.ts';
-import type { Log } from '../observability/log.ts';
+import type { Services } from '../services/services.ts';
 
 export interface PrunedSource extends BlockSource {
   readonly name: string;
@@ -18,11 +15,7 @@ export interface PrunedSource extends BlockSource {
   readonly oldest?: BlockNumber;
 }
 
-export type PrunedGapDependencies = {
-  readonly crypto: Crypto;
-  readonly configs: ConfigHistory;
-  readonly store: Store;
-  readonly log: Log;
+export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store' | 'log'> & {
   readonly port: { addressesOf(consenter: Consenter): readonly string[] };
   /** False for an orderer that keeps the whole chain: it waits for a source that has it. */
   readonly mayPrune?: boolean | undefined;

@@ -13,7 +13,6 @@ import type {
   Tagged,
   Vote,
 } from '../consensus/interface.ts';
-import type { Trace } from '../consensus/trace.ts';
 import type {
   Attestation,
   CheckpointCertificate,
@@ -23,8 +22,7 @@ import type {
   ReplicaId,
 } from '../consensus/types.ts';
 import { RegisterVersions, type VoteBoard } from '../consensus/vote-board.ts';
-import type { Journal } from '../journal/journal.ts';
-import type { Transport } from '../transport/transport.ts';
+import type { Services } from '../services/services.ts';
 import { DurableActions } from './durable-actions.ts';
 
 /** Callbacks to the other stages, for effects of the protocol and for received attestations. */
@@ -47,15 +45,12 @@ export interface RunnerPort {
  */
 const signatureChecksMax = 16;
 
-export type RunnerDependencies = {
+export type RunnerDependencies = Pick<Services, 'transport' | 'journal' | 'trace'> & {
   readonly protocol: Protocol;
   readonly context: CodecContext;
   readonly board: VoteBoard;
-  readonly transport: Transport;
-  readonly journal: Journal;
   readonly authenticator: Authenticator<Tagged>;
   readonly port: RunnerPort;
-  readonly trace?: Trace | undefined;
 };
 
 export class ReplicaRunner {

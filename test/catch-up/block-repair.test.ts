@@ -23,7 +23,9 @@ function createDamagedLedger() {
     onFatal: (error) => {
       throw error;
     },
-    context: { crypto, configs, genesis },
+    crypto,
+    configs,
+    genesis,
     store,
     transport: {
       send: (to, _kind, wanted) => {

@@ -76,7 +76,7 @@ t.test('hazard: a chain with an RSA consenter opens, verifies, and is mended', a
   t.teardown(() => verifier.close());
   const { epochs, store } = network.orderer(0);
   const blocks = (await store.blocks(2, 9, 1 << 20)).map((block) => Uint8Array.from(block));
-  t.match(await verifier.verify(epochs.configAt(2), 2, blocks), {
+  t.match(await verifier.verify(epochs.configs.at(2), 2, blocks), {
     error: undefined,
     configBlocks: { length: 1 },
   });

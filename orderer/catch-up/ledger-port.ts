@@ -1,0 +1,26 @@
+/** How a download verifies blocks and appends them to the ledger of a running channel. */
+import type { NewBlock } from '../../ledger/store/store.ts';
+import type { BlockNumber } from '../../ledger/types.ts';
+import type { Services } from '../services/services.ts';
+import { appendRun } from '../verification/received-blocks.ts';
+import type { BlockSource, DownloadPort } from './download.ts';
+
+export type BlockTarget = {
+  /** Appends the next block, which is verified. */
+  readonly append: (block: NewBlock) => void;
+  /** The ledger has another certified block with this number than the others. */
+  readonly onConflict: (block: BlockNumber) => void;
+};
+
+export function ledgerPort(
+  services: Pick<Services, 'crypto' | 'configs' | 'store' | 'blockVerifier'>,
+  { append, onConflict }: BlockTarget,
+): Omit<DownloadPort<BlockSource>, 'onInvalidBlocks' | 'onUnusedResponse'> {
+  const { configs, store, blockVerifier } = services;
+  return {
+    store,
+    blockBytesMax: () => configs.at(store.height).settings.blockBytesMax,
+    verify: (from, blocks) => blockVerifier.verify(configs.at(from), from, blocks),
+    append: (run) => appendRun(run, services, store, append, onConflict),
+  };
+}

@@ -1,0 +1,51 @@
+/**
+ * What the parts of a channel are given, and cannot create themselves. Each part picks the members
+ * that it uses. The host and the simulation each provide their own.
+ */
+import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
+import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
+import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import type { Trace } from '../consensus/trace.ts';
+import type { ConfigHistory } from '../epoch/config-history.ts';
+import type { Journal } from '../journal/journal.ts';
+import type { Log } from '../observability/log.ts';
+import type { Metrics } from '../observability/metrics.ts';
+import type { BufferPool } from '../runtime/buffer-pool.ts';
+import type { Transport } from '../transport/transport.ts';
+import type { BlockVerifier } from '../verification/block-verifier-pool.ts';
+import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
+
+export type Services = {
+  /** Header hash of block 0: identifies the chain. */
+  readonly genesis: Uint8Array;
+  /** All configs in the ledger. */
+  readonly configs: ConfigHistory;
+  readonly store: Store;
+  readonly journal: Journal;
+  readonly transport: Transport;
+  readonly crypto: Crypto;
+  readonly signer: Signer;
+  /** Signs configs in channels that list the TLS certificates of the consenters only. */
+  readonly writer?: (() => ConfigWriter) | undefined;
+  /** Undefined if writers are `anyone`: signatures are not checked then. */
+  readonly signatureVerifiers: SignatureVerifier | undefined;
+  readonly blockVerifier: BlockVerifier;
+  readonly bulk: BulkOperations;
+  readonly scanner: Scanner;
+  /** Scan results of the current list or batch. Others overwrite them during every `await`. */
+  readonly rows: Columns;
+  readonly bufferPool: BufferPool;
+  /** Random bytes, for nonces. */
+  readonly random: (bytes: number) => Uint8Array;
+  /** Wall clock, ms. */
+  readonly clock: () => number;
+  readonly log: Log;
+  readonly trace?: Trace | undefined;
+  readonly metrics: Metrics;
+  /**
+   * Reports an error after which the channel cannot go on, also of work that no caller waits for.
+   * Channels share a thread, so no error may reach the event loop: it would end all of them.
+   */
+  readonly onFatal: (error: Error) => void;
+};
