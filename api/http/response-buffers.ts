@@ -4,6 +4,7 @@
  */
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { ByteBudget } from '../limits/byte-budget.ts';
 
 /** Runs at most `countMax` tasks at a time, the others in the order of their arrival. */
 export class ConcurrencyLimit {
@@ -33,13 +34,11 @@ type Output = ServerResponse | Socket;
 
 /** Above the limit, closes the connections whose responses have waited longest. */
 export class ResponseBufferLimit {
-  readonly #bytesMax: number;
-  readonly #responses = new Map<Output, number>();
+  readonly #budget: ByteBudget<Output>;
   readonly #onClose: (this: Output) => void;
-  #bytes = 0;
 
   constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+    this.#budget = new ByteBudget(bytesMax, (response) => response.destroy());
     const remove = (response: Output): void => this.remove(response);
     this.#onClose = function () {
       remove(this);
@@ -49,20 +48,13 @@ export class ResponseBufferLimit {
   /** Call after the response, or a part of it, was written. `bytes`: what is kept for it. */
   add(response: Output, bytes = response.writableLength): void {
     if (bytes === 0) return;
-    this.#responses.set(response, bytes);
-    this.#bytes += bytes;
     response.once('close', this.#onClose);
-    for (const oldest of this.#responses.keys()) {
-      if (this.#bytes <= this.#bytesMax) return;
-      this.remove(oldest);
-      oldest.destroy();
-    }
+    this.#budget.set(response, bytes);
   }
 
   /** Call when the client has read what was written. */
   remove(response: Output): void {
     response.off('close', this.#onClose);
-    this.#bytes -= this.#responses.get(response) ?? 0;
-    this.#responses.delete(response);
+    this.#budget.delete(response);
   }
 }

@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Problem, problem } from '../http/errors.ts';
+import { ByteBudget } from '../limits/byte-budget.ts';
 
 /**
  * The first buffer of a body has room for this multiple of its first chunk, so that most bodies never
@@ -14,14 +15,12 @@ const emptyBody: Buffer = Buffer.alloc(0);
 
 export class BodyReader {
   readonly #bodyBytesMax: number;
-  readonly #unfinishedBodyBytesMax: number;
-  #unfinishedBodyBytes = 0;
-  /** For each unfinished body, oldest first, the function that ends it with a problem. */
-  readonly #settlers = new Set<(problem: Problem) => void>();
+  /** For each unfinished body, the function that ends it. The oldest are rejected: they may never end. */
+  readonly #unfinished: ByteBudget<(problem: Problem) => void>;
 
   constructor(limits: { readonly bodyBytesMax: number; readonly unfinishedBodyBytesMax: number }) {
     this.#bodyBytesMax = limits.bodyBytesMax;
-    this.#unfinishedBodyBytesMax = limits.unfinishedBodyBytesMax;
+    this.#unfinished = new ByteBudget(limits.unfinishedBodyBytesMax, (end) => end(noRoomProblem));
   }
 
   /**
@@ -48,21 +47,19 @@ export class BodyReader {
           return;
         }
         const needed = length + chunk.length;
-        this.#unfinishedBodyBytes += chunk.length;
-        this.#settlers.add(settle);
-        if (needed <= this.#bodyBytesMax) {
-          if (needed > body.length) body = growBuffer(body, length, needed, contentLength);
-          body.set(chunk, length);
+        if (needed > this.#bodyBytesMax) {
+          settle(this.#tooLarge(needed));
+          return;
         }
+        if (needed > body.length) body = growBuffer(body, length, needed, contentLength);
+        body.set(chunk, length);
         length = needed;
-        if (length > this.#bodyBytesMax) settle(this.#tooLarge(length));
-        else this.#rejectOldest();
+        this.#unfinished.set(settle, length);
       };
       const settle = (result: Buffer | Problem | undefined): void => {
         if (isSettled) return;
         isSettled = true;
-        this.#unfinishedBodyBytes -= length;
-        this.#settlers.delete(settle);
+        this.#unfinished.delete(settle);
         // The listeners stay until the request closes, which its client can put off.
         body = emptyBody;
         resolve(result);
@@ -73,14 +70,6 @@ export class BodyReader {
       request.on('end', () => settle(request.aborted ? undefined : body.subarray(0, length)));
       request.on('close', () => settle(undefined));
     });
-  }
-
-  /** Above the limit, the oldest unfinished bodies are rejected: they may never end. */
-  #rejectOldest(): void {
-    for (const settle of this.#settlers) {
-      if (this.#unfinishedBodyBytes <= this.#unfinishedBodyBytesMax) return;
-      settle(noRoomProblem);
-    }
   }
 
   #tooLarge(size: number): Problem {

@@ -4,7 +4,7 @@ import type { ClientSignal } from '../http/client-signal.ts';
 import type { ChannelPort, Port } from '../port.ts';
 import { BlockCache } from './block-cache.ts';
 import { HeightWaiters } from './height-waiters.ts';
-import { CacheLimit } from './read-cache.ts';
+import { type CacheLimit, createCacheLimit } from './read-cache.ts';
 
 export type ChannelContext = {
   readonly port: ChannelPort;
@@ -24,7 +24,7 @@ export class ChannelContexts {
   constructor(port: Port, sha256: Crypto['sha256'], cachedBytesMax: number) {
     this.#port = port;
     this.#sha256 = sha256;
-    this.#cacheLimit = new CacheLimit(cachedBytesMax);
+    this.#cacheLimit = createCacheLimit(cachedBytesMax);
   }
 
   get isStopping(): boolean {

@@ -1,32 +1,14 @@
 /** Caches for values by block number, which share one limit of memory among all channels. */
 import { isProblem, type Problem } from '../http/errors.ts';
+import { ByteBudget } from '../limits/byte-budget.ts';
 
 type Entry = { readonly bytes: number; readonly forget: () => void };
 
+export type CacheLimit = ByteBudget<Entry>;
+
 /** Above the limit, the entries that were used least recently are forgotten. */
-export class CacheLimit {
-  readonly #bytesMax: number;
-  readonly #entries = new Set<Entry>();
-  #bytes = 0;
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
-
-  use(entry: Entry): void {
-    if (!this.#entries.delete(entry)) this.#bytes += entry.bytes;
-    this.#entries.add(entry);
-    for (const oldest of this.#entries) {
-      if (this.#bytes <= this.#bytesMax) break;
-      this.remove(oldest);
-    }
-  }
-
-  remove(entry: Entry): void {
-    if (this.#entries.delete(entry)) this.#bytes -= entry.bytes;
-    entry.forget();
-  }
-}
+export const createCacheLimit = (bytesMax: number): CacheLimit =>
+  new ByteBudget(bytesMax, (entry) => entry.forget());
 
 /** Reads of the same number at the same time share one `load`. Problems are not kept. */
 export class ReadCache<T extends object> {
@@ -49,7 +31,8 @@ export class ReadCache<T extends object> {
   read(number: number): Promise<T | Problem> {
     const entry = this.#entries.get(number);
     if (entry !== undefined) {
-      this.#limit.use(entry);
+      this.#limit.delete(entry);
+      this.#limit.set(entry, entry.bytes);
       return Promise.resolve(entry.value);
     }
     let reading = this.#pendingReads.get(number);
@@ -61,7 +44,8 @@ export class ReadCache<T extends object> {
   }
 
   clear(): void {
-    for (const entry of this.#entries.values()) this.#limit.remove(entry);
+    for (const entry of this.#entries.values()) this.#limit.delete(entry);
+    this.#entries.clear();
   }
 
   async #insert(number: number): Promise<T | Problem> {
@@ -73,7 +57,7 @@ export class ReadCache<T extends object> {
       forget: () => this.#entries.delete(number),
     };
     this.#entries.set(number, entry);
-    this.#limit.use(entry);
+    this.#limit.set(entry, entry.bytes);
     return value;
   }
 }
