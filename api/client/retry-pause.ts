@@ -1,4 +1,6 @@
 /** Pauses between attempts at orderers that do not respond. */
+
+import { sleep } from '../waits.ts';
 import { ProblemError } from './request.ts';
 
 const pauseMsMin = 100;
@@ -17,16 +19,7 @@ export function retryPauseMs(failedAttempts: number, error?: unknown): number {
 }
 
 /** Rejects with the reason of the signal if that aborts. */
-export function pause(ms: number, signal?: AbortSignal): Promise<void> {
+export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
+  await sleep(ms, signal);
   signal?.throwIfAborted();
-  return new Promise((resolve, reject) => {
-    const settle = (): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', settle);
-      if (signal?.aborted) reject(signal.reason);
-      else resolve();
-    };
-    const timer = setTimeout(settle, ms);
-    signal?.addEventListener('abort', settle);
-  });
 }

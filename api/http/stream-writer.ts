@@ -1,5 +1,6 @@
 /** Writes the bodies of streams and of long responses, at the speed of their clients. */
 import type { ServerResponse } from 'node:http';
+import { waitFor } from '../waits.ts';
 import type { ResponseBufferLimit } from './response-buffers.ts';
 import type { PartsResponse, StreamResponse } from './responses.ts';
 
@@ -79,14 +80,8 @@ function waitForEvent(
   ms: number,
 ): Promise<boolean> {
   if (response.destroyed) return Promise.resolve(true);
-  return new Promise((resolve) => {
-    const settle = (inTime: boolean): void => {
-      clearTimeout(timer);
-      response.off(event, onEvent).off('close', onEvent);
-      resolve(inTime);
-    };
-    const onEvent = (): void => settle(true);
-    const timer = setTimeout(() => settle(false), ms);
+  return waitFor((onEvent) => {
     response.on(event, onEvent).on('close', onEvent);
-  });
+    return () => response.off(event, onEvent).off('close', onEvent);
+  }, ms);
 }

@@ -11,10 +11,10 @@ import { formatEvent, formatPosition, parseCursor, retryText } from '../http/eve
 import type { Limits } from '../http/limits.ts';
 import { type HandlerResult, noContent } from '../http/responses.ts';
 import type { CancelSignal, ChannelPort } from '../port.ts';
+import { pollUntil } from '../waits.ts';
 import type { BlockCache } from './block-cache.ts';
 import { isTime, resolveStart } from './block-names.ts';
 import type { ChannelContext } from './channel-contexts.ts';
-import { pollUntil } from './height-waiters.ts';
 
 /** `index`: of the first transaction in block `from`. `until`: the last block. */
 export type StreamRange = {

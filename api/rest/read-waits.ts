@@ -2,8 +2,8 @@
 import type { FastifyRequest } from 'fastify';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { HandlerResult } from '../http/responses.ts';
+import { pollUntil } from '../waits.ts';
 import type { App } from './context.ts';
-import { pollUntil } from './height-waiters.ts';
 import {
   parameter,
   query,
