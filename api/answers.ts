@@ -2,34 +2,19 @@
  * Names under which released versions exported the types of `json-types.ts`. For applications that
  * import them; the project itself uses the new names.
  */
-import type {
-  BlockJson,
-  CertificateJson,
-  ChainJson,
-  CheckJson,
-  ClusterJson,
-  FullTransactionJson,
-  HeaderJson,
-  HealthJson,
-  ItemJson,
-  MemberJson,
-  PlaceJson,
-  ProblemJson,
-  SignatureJson,
-  TransactionJson,
+export type {
+  BlockJson as BlockAnswer,
+  CertificateJson as CertificateAnswer,
+  ChainJson as ChainAnswer,
+  CheckJson as CheckAnswer,
+  ClusterJson as ClusterAnswer,
+  FullTransactionJson as FullTransactionAnswer,
+  HeaderJson as HeaderAnswer,
+  HealthJson as HealthAnswer,
+  ItemJson as ItemAnswer,
+  MemberJson as MemberAnswer,
+  PlaceJson as PlaceAnswer,
+  ProblemJson as ProblemAnswer,
+  SignatureJson as SignatureAnswer,
+  TransactionJson as TransactionAnswer,
 } from './json-types.ts';
-
-export type PlaceAnswer = PlaceJson;
-export type TransactionAnswer = TransactionJson;
-export type ItemAnswer = ItemJson;
-export type SignatureAnswer = SignatureJson;
-export type CertificateAnswer = CertificateJson;
-export type HeaderAnswer = HeaderJson;
-export type FullTransactionAnswer = FullTransactionJson;
-export type BlockAnswer = BlockJson;
-export type ChainAnswer = ChainJson;
-export type MemberAnswer = MemberJson;
-export type ClusterAnswer = ClusterJson;
-export type CheckAnswer = CheckJson;
-export type HealthAnswer = HealthJson;
-export type ProblemAnswer = ProblemJson;
