@@ -1,5 +1,5 @@
 /** The parts that the dashboard and the reference page share: frame, cards, tables and commands. */
-import { type Child, element, h, link, type Markup } from './markup.ts';
+import { type Attributes, type Child, element, h, link, type Markup } from './markup.ts';
 
 export type Section = 'overview' | 'orderers' | 'reference';
 
@@ -76,6 +76,38 @@ export type Tone = 'good' | 'warning' | 'bad' | 'accent' | 'plain';
 
 export function badge(tone: Tone, text: Child): Markup {
   return h(`span.badge.${tone}`, text);
+}
+
+export function notice(tone: Tone, title: string, ...text: readonly Child[]): Markup {
+  return h(`p.notice.${tone}`, h('strong', title), ' ', text);
+}
+
+export function button(text: string, onclick: () => unknown, others: Attributes = {}): Markup {
+  return element('button', { type: 'button', ...others, onclick }, text);
+}
+
+/** Buttons of which one is pressed. */
+export function choice<T>(
+  label: string,
+  values: readonly T[],
+  chosen: T,
+  onChoose: (value: T) => void,
+  nameOf: (value: T) => string = String,
+): Markup {
+  const buttons = values.map((value) =>
+    button(nameOf(value), () => onChoose(value), { 'aria-pressed': `${value === chosen}` }),
+  );
+  return element('div.segments', { role: 'group', 'aria-label': label }, buttons);
+}
+
+/** The attributes of a field for hashes and names, which a browser must not correct. */
+export const literalInput = { autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false' };
+/** The key `/` gives it the focus (`browser/boot.ts`). */
+export const searchInput = { type: 'search', 'aria-keyshortcuts': '/', ...literalInput };
+
+export function list<T>(items: readonly T[], draw: (item: T) => Child): Markup {
+  const rows = items.map((item) => h('li', draw(item)));
+  return h('ul', rows);
 }
 
 /** `classes`: `.number` aligns a column to the right, and `.wide` hides it on a phone. */

@@ -53,6 +53,14 @@ addEventListener('click', (event) => {
   }
 });
 
+addEventListener('keydown', (event) => {
+  const isTyping = event.target instanceof HTMLInputElement;
+  if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
+  const field = document.querySelector<HTMLElement>('[aria-keyshortcuts="/"]');
+  if (field !== null) event.preventDefault();
+  field?.focus();
+});
+
 // The examples of the reference page get the address at which the browser reaches the orderer.
 addEventListener('DOMContentLoaded', () => {
   const base = new URL('.', location.origin + location.pathname).href.replaceAll("'", '%27');

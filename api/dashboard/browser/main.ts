@@ -136,13 +136,6 @@ addEventListener('hashchange', async () => {
   redraw();
 });
 
-addEventListener('keydown', (event) => {
-  const isTyping = event.target instanceof HTMLInputElement;
-  if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
-  event.preventDefault();
-  document.getElementById('search')?.focus();
-});
-
 document.addEventListener('visibilitychange', pollNow);
 rateLimit.onChange = redraw;
 redraw();

@@ -2,7 +2,7 @@
  * The notices above every page. They are in a live region: a screen reader announces each one when it
  * appears or changes.
  */
-import type { Tone } from '../layout.ts';
+import { notice } from '../layout.ts';
 import { type Child, h, link, prose } from '../markup.ts';
 import { baseUrl, hasCode, ordererUrl, RequestError, rateLimit, unreachable } from './api.ts';
 import { formatClock } from './format.ts';
@@ -69,8 +69,4 @@ function drawOrdering({ status, changes, updatedAtMs }: Monitor, details: Child)
   const newView = changes.find(({ isNewView }) => isNewView);
   const isRecent = newView !== undefined && updatedAtMs - newView.timeMs < newViewNoticeMs;
   return isRecent && notice('accent', 'View change.', newView.text, details);
-}
-
-function notice(tone: Tone, title: string, ...text: readonly Child[]): Child {
-  return h(`p.notice.${tone}`, h('strong', title), ' ', text);
 }

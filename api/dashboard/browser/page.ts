@@ -35,7 +35,7 @@ export const signInCodes = ['no-credentials', 'not-a-reader'] as const;
 export const noChannelCodes = ['no-such-channel', 'catching-up'] as const;
 
 /** True if the error concerns all requests. The frame shows it, and not the page. */
-export function isGeneralError(error: unknown): error is RequestError {
+function isGeneralError(error: unknown): error is RequestError {
   return hasCode(
     error,
     ...signInCodes,
@@ -81,7 +81,10 @@ export class Loaded<T> {
   }
 
   draw(status: Status, drawValue: (value: T) => Child): Child {
-    if (this.value !== undefined) return drawValue(this.value);
+    return this.value === undefined ? this.drawMissing(status) : drawValue(this.value);
+  }
+
+  drawMissing(status: Status): Child {
     return this.error === undefined
       ? h('p.placeholder', 'Loading …')
       : drawError(this.error, status);

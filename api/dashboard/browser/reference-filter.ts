@@ -44,10 +44,5 @@ export function startReferenceFilter(): void {
   if (field === null) return;
   field.addEventListener('input', () => filter(field.value));
   addEventListener('hashchange', () => openTarget(field));
-  addEventListener('keydown', (event) => {
-    if (event.key !== '/' || event.target === field || event.ctrlKey || event.metaKey) return;
-    event.preventDefault();
-    field.focus();
-  });
   openTarget(field);
 }

@@ -1,5 +1,5 @@
 /** Everything around a page: search, the state of the connection, notices, and the curl lines. */
-import { card, command, frame, icon, type Tone } from '../layout.ts';
+import { card, command, frame, icon, searchInput, type Tone } from '../layout.ts';
 import { type Child, element, h, makeVisible } from '../markup.ts';
 import { getToken, hasCode } from './api.ts';
 import { onSubmitted } from './dom.ts';
@@ -84,13 +84,9 @@ function drawTools(shell: Shell): Child {
       icon('M7 2.5a4.5 4.5 0 1 0 0 9 4.5 4.5 0 0 0 0-9M10.5 10.5L14 14'),
       element('input', {
         id: 'search',
-        type: 'search',
         placeholder: 'Number, time, hash or id',
         'aria-label': 'Search for a block by number, time or hash, a transaction id, or a creator',
-        'aria-keyshortcuts': '/',
-        autocomplete: 'off',
-        autocapitalize: 'off',
-        spellcheck: 'false',
+        ...searchInput,
       }),
       element('kbd', { 'aria-hidden': 'true' }, '/'),
     ),

@@ -1,7 +1,7 @@
 /** The reference page, and the page of a problem. Both are complete without JavaScript. */
 import type { Assets } from '../assets.ts';
 import { writePage } from '../html.ts';
-import { badge, card, facts, frame } from '../layout.ts';
+import { badge, card, facts, frame, searchInput } from '../layout.ts';
 import { type Child, element, h, link, prose } from '../markup.ts';
 import type { OpenApiDocument } from './document.ts';
 import { drawEndpoint, listEndpoints } from './operations.ts';
@@ -55,13 +55,9 @@ function drawContents(): Child {
     'div.contents',
     element('input.scripted', {
       id: 'filter',
-      type: 'search',
       placeholder: 'Filter by route, member or problem',
       'aria-label': 'Filter the reference',
-      'aria-keyshortcuts': '/',
-      autocomplete: 'off',
-      autocapitalize: 'off',
-      spellcheck: 'false',
+      ...searchInput,
     }),
     element('span.note', { id: 'matches', role: 'status' }),
     element(

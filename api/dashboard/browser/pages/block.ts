@@ -102,12 +102,7 @@ export function createBlockPage(name: string, context: PageContext): Page {
       );
     },
     draw: (status) =>
-      block.value
-        ? drawBlock(block.value, status)
-        : h(
-            'div.card',
-            block.draw(status, () => undefined),
-          ),
+      block.value ? drawBlock(block.value, status) : h('div.card', block.drawMissing(status)),
     getCommands() {
       const number = block.value?.number;
       return (number === undefined ? [blockPath(name)] : [blockPath(number), rowsPath(number)]).map(

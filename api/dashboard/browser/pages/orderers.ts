@@ -1,8 +1,8 @@
 /** The orderers of the channel, the readiness of this one, evidence, and changes as they happen. */
 import type { Evidence } from '../../../../ledger/verify/evidence.ts';
 import type { CheckJson, HealthJson } from '../../../json-types.ts';
-import { badge, type Column, card, table } from '../../layout.ts';
-import { type Child, element, h, prose } from '../../markup.ts';
+import { badge, button, type Column, card, table } from '../../layout.ts';
+import { type Child, h, prose } from '../../markup.ts';
 import { curlLine, getJson } from '../api.ts';
 import { saveFile } from '../dom.ts';
 import { formatClock } from '../format.ts';
@@ -113,6 +113,6 @@ function drawEvidence(items: readonly Evidence[]): Child {
       ),
     ),
     h('p.note', prose('`verbatim verify evidence evidence.json` checks the proof offline.')),
-    element('button', { type: 'button', onclick }, 'Download evidence'),
+    button('Download evidence', onclick),
   ];
 }

@@ -60,7 +60,7 @@ export function createSearchPage(text: string, { signal }: PageContext): Page {
   return {
     getTitle: () => 'Search',
     refresh: (status) => result.update(text, status, find),
-    draw: (status) => h('div.card', isInvalid() ? invalid : result.draw(status, () => undefined)),
+    draw: (status) => h('div.card', isInvalid() ? invalid : result.drawMissing(status)),
     getCommands: () => places.map(({ path }) => curlLine(path)),
   };
 }

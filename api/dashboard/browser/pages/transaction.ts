@@ -1,6 +1,6 @@
 /** One transaction: its status and place, and what its envelope contains. */
 import type { BlockJson, TransactionJson } from '../../../json-types.ts';
-import { badge, card, copyable, facts } from '../../layout.ts';
+import { badge, button, card, copyable, facts } from '../../layout.ts';
 import { type Child, element, h, link, prose } from '../../markup.ts';
 import { curlLine, getBytes, getJson } from '../api.ts';
 import { saveFile } from '../dom.ts';
@@ -63,6 +63,7 @@ export function createTransactionPage(id: string, context: PageContext): Page {
       details?.config && drawConfig(details.config),
       drawChaincodeActions(decoded.actions),
     ];
+    const saveEnvelope = () => saveFile(`envelope-${stem}.pb`, envelope);
     const rawBytes = card(
       'Raw bytes',
       undefined,
@@ -71,14 +72,7 @@ export function createTransactionPage(id: string, context: PageContext): Page {
         h('summary', `The envelope, ${formatSize(envelope.length)}`),
         drawBytes('Envelope', envelope, 'Hex'),
       ),
-      h(
-        'div.actions',
-        element(
-          'button',
-          { type: 'button', onclick: () => saveFile(`envelope-${stem}.pb`, envelope) },
-          'Download envelope',
-        ),
-      ),
+      h('div.actions', button('Download envelope', saveEnvelope)),
     );
     const shown = { block, name: place.number, details, transaction: { id, place, envelope } };
     return { shown, decoded, draw: () => [meaning, drawData(), rawBytes] };
@@ -100,7 +94,7 @@ export function createTransactionPage(id: string, context: PageContext): Page {
   const drawReceipt = () =>
     card(
       'Receipt',
-      element('button', { type: 'button', onclick: downloadReceipt }, 'Download receipt'),
+      button('Download receipt', downloadReceipt),
       h(
         'p.note',
         prose(
@@ -113,11 +107,7 @@ export function createTransactionPage(id: string, context: PageContext): Page {
 
   function draw(status: Status): Child {
     const json = transaction.value;
-    if (json === undefined)
-      return h(
-        'div.card',
-        transaction.draw(status, () => undefined),
-      );
+    if (json === undefined) return h('div.card', transaction.drawMissing(status));
     const summary = drawSummary(id, json, contents.value);
     if (json.status !== 'certified') return summary;
     return h(

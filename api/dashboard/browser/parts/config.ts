@@ -1,7 +1,7 @@
 /** Shows the config in a config block. */
 
 import type { CreatorJson } from '../../../json-types.ts';
-import { card, facts, table } from '../../layout.ts';
+import { card, facts, list, table } from '../../layout.ts';
 import { type Child, h } from '../../markup.ts';
 import { formatCount } from '../format.ts';
 import type { ConfigDetails } from '../ledger/block-details.ts';
@@ -9,15 +9,12 @@ import { drawIdentity } from './values.ts';
 
 export function drawConfig(config: ConfigDetails): Child {
   const { channel, sequence, settings, fabric, consenters } = config;
-  const list = (identities: readonly CreatorJson[], otherwise: string) =>
+  const drawAll = (identities: readonly CreatorJson[], otherwise: string) =>
     fabric
       ? 'as the policies of the channel say'
       : identities.length === 0
         ? otherwise
-        : h(
-            'ul',
-            identities.map((identity) => h('li', drawIdentity(identity))),
-          );
+        : list(identities, drawIdentity);
   const settingRows = Object.entries(settings).map(
     ([name, value]) => [name, typeof value === 'number' ? formatCount(value) : value] as const,
   );
@@ -30,8 +27,8 @@ export function drawConfig(config: ConfigDetails): Child {
       ['Rules', fabric ? 'Hyperledger Fabric' : 'Verbatim'],
       fabric !== undefined && ['Consensus', fabric.consensus],
       fabric !== undefined && ['Organisations', fabric.mspIds.join(', ')],
-      ['Writers', list(config.writers, settings.writers === 'anyone' ? 'anyone' : 'none')],
-      ['Administrators', list(config.administrators, 'none')],
+      ['Writers', drawAll(config.writers, settings.writers === 'anyone' ? 'anyone' : 'none')],
+      ['Administrators', drawAll(config.administrators, 'none')],
     ),
     table(
       'Consenters',

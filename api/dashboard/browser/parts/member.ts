@@ -1,6 +1,6 @@
 /** Shows one orderer as the orderer that serves the page sees it. */
-import type { ClusterJson, MemberJson } from '../../../json-types.ts';
-import { badge, facts, type Tone } from '../../layout.ts';
+import type { ClusterJson, MemberJson, SuspicionJson } from '../../../json-types.ts';
+import { badge, facts, list, notice, type Tone } from '../../layout.ts';
 import { type Child, h, prose } from '../../markup.ts';
 import { formatCount, plural } from '../format.ts';
 import type { Status } from '../monitor.ts';
@@ -41,6 +41,9 @@ export function drawTolerance({ cluster, ordering }: Status): Child {
   return h('p.state', h(`span.dot.${tone}`), `${voting} of ${n} orderers take part. ${margin}`);
 }
 
+const describeSuspicion = ({ reason, count }: SuspicionJson): string =>
+  `${formatCount(count)} × ${reason}`;
+
 export function drawMember(
   member: MemberJson,
   { self }: ClusterJson,
@@ -63,33 +66,15 @@ export function drawMember(
       ['Provider', member.provider || '–'],
       ['Version', member.version || 'unknown'],
       ['MSP', member.mspId || '–'],
-
-      [
-        'Suspicions',
-        suspicions.length === 0
-          ? 'none'
-          : h(
-              'ul',
-              suspicions.map(({ reason, count }) => h('li', `${formatCount(count)} × ${reason}`)),
-            ),
-      ],
+      ['Suspicions', suspicions.length === 0 ? 'none' : list(suspicions, describeSuspicion)],
     ),
-    isSuspected &&
-      h(
-        'p.notice.warning',
-        h('strong', 'Suspected.'),
-        ` Orderer ${self} asks for another primary.`,
-      ),
-    evidenceCount > 0 &&
-      h('p.notice.bad', h('strong', 'Proven faulty.'), ' It signed contradictory messages.'),
+    isSuspected && notice('warning', 'Suspected.', `Orderer ${self} asks for another primary.`),
+    evidenceCount > 0 && notice('bad', 'Proven faulty.', 'It signed contradictory messages.'),
     notReady.length > 0 &&
       h(
         'div.notice.bad',
         h('strong', id === self ? 'Not ready' : `Not ready, says orderer ${self}`),
-        h(
-          'ul',
-          notReady.map((reason) => h('li', prose(`${reason}`))),
-        ),
+        list(notReady, (reason) => prose(`${reason}`)),
       ),
   );
 }

@@ -1,5 +1,5 @@
 /** Shows the data of a transaction: as JSON, text or hex, and as a call of a chaincode. */
-import { card, facts, table } from '../../layout.ts';
+import { button, card, choice, facts, list, table } from '../../layout.ts';
 import { type Child, element, h, type Markup } from '../../markup.ts';
 import { saveFile } from '../dom.ts';
 import { formatSize } from '../format.ts';
@@ -19,34 +19,20 @@ export function createPayloadView(
   const forms = findForms(bytes);
   let chosen = forms[0] ?? 'Hex';
   let content = drawBytes('Data', bytes, chosen);
-  const button = (form: PayloadForm) => {
-    const onclick = () => {
-      chosen = form;
-      content = drawBytes('Data', bytes, form);
-      redraw();
-    };
-    return element(
-      'button',
-      { type: 'button', 'aria-pressed': `${form === chosen}`, onclick },
-      form,
-    );
+  const onChoose = (form: PayloadForm) => {
+    chosen = form;
+    content = drawBytes('Data', bytes, form);
+    redraw();
   };
-  const save = element(
-    'button',
-    { type: 'button', onclick: () => saveFile(fileName, bytes) },
-    `Download data (${formatSize(bytes.length)})`,
+  const save = button(`Download data (${formatSize(bytes.length)})`, () =>
+    saveFile(fileName, bytes),
   );
   return () =>
     bytes.length === 0
       ? card('Data', undefined, h('p.note', 'The transaction has no data.'))
       : card(
           'Data',
-          forms.length > 1 &&
-            element(
-              'div.segments',
-              { role: 'group', 'aria-label': 'Form of the data' },
-              forms.map(button),
-            ),
+          forms.length > 1 && choice('Form of the data', forms, chosen, onChoose),
           content,
           h('div.actions', save),
         );
@@ -81,11 +67,6 @@ function drawAction({
 }: ChaincodeAction): Child {
   const [name, ...values] = inputs;
   const code = (bytes: Uint8Array) => h('code', formatBriefly(bytes));
-  const list = <T>(items: readonly T[], draw: (item: T) => Child) =>
-    h(
-      'ul',
-      items.slice(0, itemsMax).map((item) => h('li', draw(item))),
-    );
   const isCut = [values, endorsers, keys].some(({ length }) => length > itemsMax);
   return card(
     'Chaincode call',
@@ -93,10 +74,10 @@ function drawAction({
     facts(
       ['Chaincode', chaincode],
       name !== undefined && ['Function', code(name)],
-      values.length > 0 && ['Arguments', list(values, code)],
+      values.length > 0 && ['Arguments', list(values.slice(0, itemsMax), code)],
       ['Response', [status, ' ', result.length > 0 && code(result)]],
       event !== '' && ['Event', event],
-      ['Endorsers', list(endorsers, drawIdentity)],
+      ['Endorsers', list(endorsers.slice(0, itemsMax), drawIdentity)],
     ),
     keys.length > 0 &&
       table(

@@ -1,6 +1,7 @@
 /** The charts of the overview, and the samples behind them. */
 import type { SampleJson, StatisticsJson } from '../../../json-types.ts';
-import { type Child, element, h } from '../../markup.ts';
+import { choice } from '../../layout.ts';
+import { type Child, h } from '../../markup.ts';
 import { getJson } from '../api.ts';
 import { formatClock, formatCount, formatMs, formatRate } from '../format.ts';
 import type { Status } from '../monitor.ts';
@@ -38,23 +39,12 @@ export function createStatistics({ signal, redraw }: PageContext) {
   }
 
   function drawPeriods(): Child {
-    const button = (value: number) => {
-      const onclick = () => {
-        seconds = value;
-        redraw();
-      };
-      return element(
-        'button',
-        { type: 'button', 'aria-pressed': `${value === seconds}`, onclick },
-        `${value / 60} min`,
-      );
+    const onChoose = (value: number) => {
+      seconds = value;
+      redraw();
     };
-    return element(
-      'div.segments',
-      { role: 'group', 'aria-label': 'Period of the charts' },
-      button(60),
-      button(secondsMax),
-    );
+    const nameOf = (value: number) => `${value / 60} min`;
+    return choice('Period of the charts', [60, secondsMax], seconds, onChoose, nameOf);
   }
 
   function draw(status: Status): Child {

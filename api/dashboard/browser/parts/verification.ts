@@ -1,5 +1,5 @@
 /** The card that verifies a block or a transaction in the browser, and shows each step. */
-import { badge, card, icon, type Tone } from '../../layout.ts';
+import { badge, card, icon, literalInput, notice, type Tone } from '../../layout.ts';
 import { type Child, element, h, prose } from '../../markup.ts';
 import { baseUrl } from '../api.ts';
 import { onSubmitted } from '../dom.ts';
@@ -70,9 +70,7 @@ export function createVerification({ signal, redraw }: PageContext) {
       id: 'genesis',
       value: readStored('localStorage', storedName),
       placeholder: '64 hexadecimal digits',
-      autocomplete: 'off',
-      autocapitalize: 'off',
-      spellcheck: 'false',
+      ...literalInput,
       'aria-invalid': `${isInvalid}`,
       'aria-describedby': 'verdict',
       oninput,
@@ -114,8 +112,6 @@ export function createVerification({ signal, redraw }: PageContext) {
 }
 
 function drawVerdict(results: Run['results']): Child {
-  const notice = (tone: Tone, title: string, text: string) =>
-    h(`p.notice.${tone}`, h('strong', title), ' ', text);
   const [name = 'genesis', { state, text } = { state: 'failed', text: '' }] =
     [...results].at(-1) ?? [];
   if (state === 'failed')
