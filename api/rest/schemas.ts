@@ -2,6 +2,23 @@
  * JSON Schemas of the types in `api/json-types.ts`, for `/openapi.json`. The compiler checks that
  * both have the same members, and tests validate real responses against the schemas.
  */
+
+import {
+  arrayOf,
+  base64,
+  bool,
+  described,
+  digest,
+  digestOrEmpty,
+  enumOf,
+  nullable,
+  object,
+  type Schema,
+  text,
+  time,
+  uint,
+  uint64,
+} from '../json-schema.ts';
 import type {
   BlockJson,
   CertificateJson,
@@ -29,22 +46,6 @@ import type {
 import { channel, installation, restart } from './schemas/administration.ts';
 import { place, problem } from './schemas/problem.ts';
 import { evidence, metadataValue, receipt, signatures } from './schemas/proofs.ts';
-import {
-  arrayOf,
-  base64,
-  bool,
-  described,
-  digest,
-  digestOrEmpty,
-  enumOf,
-  nullable,
-  object,
-  type Schema,
-  text,
-  time,
-  uint,
-  uint64,
-} from './schemas/values.ts';
 
 export type { Schema };
 

@@ -5,7 +5,7 @@
 import { Ajv, type ErrorObject, type ValidateFunction } from 'ajv';
 import type { FastifySchemaCompiler } from 'fastify';
 import { type Problem, schemaProblem } from '../http/errors.ts';
-import type { Schema } from './schemas/values.ts';
+import type { Schema } from '../json-schema.ts';
 
 let ajv: Ajv | undefined;
 

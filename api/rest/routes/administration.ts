@@ -3,11 +3,11 @@ import { toBase64 } from '../../../ledger/text.ts';
 import { problem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noStore } from '../../http/responses.ts';
+import { binary } from '../../json-schema.ts';
 import type { InstallationJson, RestartJson } from '../../json-types.ts';
 import type { App } from '../context.ts';
 import { bodyOf, responses } from '../schemas/operations.ts';
 import { matching, parameter, query } from '../schemas/parameters.ts';
-import { binary } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 
 const notAdministered = problem(

@@ -10,6 +10,7 @@ import {
   noCache,
   type ResponseHeaders,
 } from '../../http/responses.ts';
+import { arrayOf, binary } from '../../json-schema.ts';
 import type { TransactionDetail } from '../block-cache.ts';
 import type { BlockHead } from '../block-head.ts';
 import { isHash, resolveBlock } from '../block-names.ts';
@@ -24,7 +25,6 @@ import {
   parameter,
   query,
 } from '../schemas/parameters.ts';
-import { arrayOf, binary } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 import { hex } from '../text.ts';
 

@@ -3,13 +3,13 @@
 import { type Problem, problem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noCache, noContent, noStore } from '../../http/responses.ts';
+import { binary } from '../../json-schema.ts';
 import type { ChannelJson, ChannelsJson } from '../../json-types.ts';
 import { type ChannelSummary, ParticipationError } from '../../port.ts';
 import type { ChannelLocation } from '../channel-urls.ts';
 import type { App } from '../context.ts';
 import { bodyOf, responses } from '../schemas/operations.ts';
 import { channelParams } from '../schemas/parameters.ts';
-import { binary } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 
 const notAdministered = problem(

@@ -7,10 +7,10 @@ import type { Evidence } from '../../../ledger/verify/evidence.ts';
 import { isProblem } from '../../http/errors.ts';
 import { jsonType } from '../../http/media-types.ts';
 import { jsonResponse, noCache } from '../../http/responses.ts';
+import { arrayOf } from '../../json-schema.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';
-import { arrayOf } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 
 export async function evidenceRoutes(app: App): Promise<void> {

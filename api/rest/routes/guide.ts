@@ -7,12 +7,12 @@ import { writeProblem } from '../../dashboard/reference/page.ts';
 import { problem, problems } from '../../http/errors.ts';
 import { htmlType, jsonType, textType } from '../../http/media-types.ts';
 import { httpResponse, jsonResponse, noCache } from '../../http/responses.ts';
+import { plainText } from '../../json-schema.ts';
 import type { IndexJson } from '../../json-types.ts';
 import { checkJoined } from '../channel-urls.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';
 import { anyText, named } from '../schemas/parameters.ts';
-import { plainText } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 import { pageResponse } from './pages.ts';
 

@@ -16,10 +16,10 @@ import {
   noCache,
   type ResponseHeaders,
 } from '../../http/responses.ts';
+import { plainText } from '../../json-schema.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';
 import { anyText, named } from '../schemas/parameters.ts';
-import { plainText } from '../schemas/values.ts';
 
 const pageType = `${htmlType}; charset=utf-8`;
 

@@ -4,13 +4,13 @@ import type { BlockNumber } from '../../../ledger/types.ts';
 import { isProblem } from '../../http/errors.ts';
 import { blocksType } from '../../http/media-types.ts';
 import { type HandlerResult, httpResponse, noStore } from '../../http/responses.ts';
+import { binary } from '../../json-schema.ts';
 import type { CancelSignal, ChannelPort } from '../../port.ts';
 import { resolveBlock } from '../block-names.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';
 import { blockStart, integerParameter, parameter, query } from '../schemas/parameters.ts';
-import { binary } from '../schemas/values.ts';
 
 /** A response ends with the block that reaches this size. */
 const responseBytesMax = 4 << 20;

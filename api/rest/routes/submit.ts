@@ -10,6 +10,7 @@ import {
   textType,
 } from '../../http/media-types.ts';
 import { type HttpResponse, httpResponse, noStore } from '../../http/responses.ts';
+import { arrayOf, binary, plainText } from '../../json-schema.ts';
 import type { ItemJson, TransactionJson, TransactionStage } from '../../json-types.ts';
 import { keepConnection } from '../../limits/connection-limit.ts';
 import type { ItemResult, ListResult } from '../../port.ts';
@@ -18,7 +19,6 @@ import type { Api, App } from '../context.ts';
 import { parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import { bodyOf, idempotencyKeyHeader, responses } from '../schemas/operations.ts';
 import { enumParameter, query, timeoutParameter, type ValueOf } from '../schemas/parameters.ts';
-import { arrayOf, binary, plainText } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 import { readSubmission } from '../submission.ts';
 import { placeJson, readPlaceJson } from './transactions.ts';

@@ -3,6 +3,7 @@
 import { isProblem } from '../../http/errors.ts';
 import { jsonType } from '../../http/media-types.ts';
 import { httpResponse, noStore } from '../../http/responses.ts';
+import { arrayOf } from '../../json-schema.ts';
 import { isHash, resolveBlock, resolveStart } from '../block-names.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';
@@ -13,7 +14,6 @@ import {
   parameter,
   query,
 } from '../schemas/parameters.ts';
-import { arrayOf } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 import { decodeParameter } from '../transaction-content.ts';
 import { filterParameters, TransactionScan } from '../transaction-scan.ts';

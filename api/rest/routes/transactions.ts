@@ -12,6 +12,7 @@ import {
   noCache,
   noStore,
 } from '../../http/responses.ts';
+import { binary, digest } from '../../json-schema.ts';
 import type { PlaceJson, TransactionJson, TransactionStage } from '../../json-types.ts';
 import type { ParsedBlock } from '../block-cache.ts';
 import { placeIn } from '../block-head.ts';
@@ -20,7 +21,6 @@ import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';
 import { matching, named, query } from '../schemas/parameters.ts';
-import { binary, digest } from '../schemas/values.ts';
 import { schemaRef } from '../schemas.ts';
 import {
   contentAt,

@@ -1,6 +1,17 @@
 /** Schemas of the responses to the administrator's commands. */
+
+import {
+  arrayOf,
+  base64,
+  bool,
+  described,
+  enumOf,
+  object,
+  text,
+  uint,
+  uint64,
+} from '../../json-schema.ts';
 import type { ChannelJson, InstallationJson, KeyProofJson, RestartJson } from '../../json-types.ts';
-import { arrayOf, base64, bool, described, enumOf, object, text, uint, uint64 } from './values.ts';
 
 const addressById = { type: 'object', additionalProperties: text };
 

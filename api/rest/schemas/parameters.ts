@@ -2,7 +2,7 @@
  * Builds the schemas of parameters. `validation.ts` checks requests against them, and the OpenAPI
  * document is made from them. Each schema has the type of its value, so that handlers are typed.
  */
-import { type Schema, text, uint64 } from './values.ts';
+import { type Schema, text, uint64 } from '../../json-schema.ts';
 
 /** A schema whose valid values have the type `T`. The member `valueType` exists only as a type. */
 export type Typed<T> = Schema & { readonly valueType?: [T] };

@@ -1,8 +1,18 @@
 /** The schema of problem documents, with the extension members that problems have. */
 
 import { problems } from '../../http/errors.ts';
+import {
+  arrayOf,
+  described,
+  digest,
+  enumOf,
+  object,
+  text,
+  time,
+  uint,
+  uint64,
+} from '../../json-schema.ts';
 import type { PlaceJson } from '../../json-types.ts';
-import { arrayOf, described, digest, enumOf, object, text, time, uint, uint64 } from './values.ts';
 
 export const place = object<PlaceJson>({ number: uint64, index: uint, hash: digest, time }, [
   'hash',

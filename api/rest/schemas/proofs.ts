@@ -1,7 +1,6 @@
 /** Schemas of what can be verified offline: signatures of blocks, receipts and evidence. */
 import type { Evidence } from '../../../ledger/verify/evidence.ts';
 import type { Receipt } from '../../../ledger/verify/receipt.ts';
-import type { SignatureJson } from '../../json-types.ts';
 import {
   arrayOf,
   base64,
@@ -13,7 +12,8 @@ import {
   text,
   uint,
   uint64,
-} from './values.ts';
+} from '../../json-schema.ts';
+import type { SignatureJson } from '../../json-types.ts';
 
 export const metadataValue = described(
   base64,
