@@ -1,42 +1,53 @@
-/** The schemas of simple values, and the functions that combine them. */
+/** The schemas of simple values, and the functions that combine them. Each has the type of its values. */
 
 /** JSON Schema 2020-12, as OpenAPI 3.1 uses it. */
 export type Schema = { readonly [keyword: string]: unknown };
 
-type OptionalKeys<T> = { [K in keyof T]-?: undefined extends T[K] ? K : never }[keyof T];
+/** A schema whose valid values have the type `T`. The member `valueType` exists only as a type. */
+export type Typed<T> = Schema & { readonly valueType?: [T] };
+export type ValueOf<S> = S extends { readonly valueType?: [infer T] } ? T : unknown;
+
+export type Members = Readonly<Record<string, Schema>>;
+export type ValuesOf<M> = { readonly [Name in keyof M]: ValueOf<M[Name]> };
 
 /** Schema of an object with exactly these members. Those in `optional` may be absent. */
-export function object<T>(
-  members: { readonly [K in keyof T]-?: Schema },
-  optional: readonly OptionalKeys<T>[] = [],
-): Schema {
-  const required = Object.keys(members).filter(
-    (name) => !optional.includes(name as OptionalKeys<T>),
-  );
-  return { type: 'object', properties: members, required, additionalProperties: false };
+export function object<M extends Members, Optional extends keyof M = never>(
+  properties: M,
+  optional: readonly Optional[] = [],
+): Typed<ValuesOf<Omit<M, NoInfer<Optional>>> & Partial<ValuesOf<Pick<M, NoInfer<Optional>>>>> {
+  const required = Object.keys(properties).filter((name) => !optional.includes(name as Optional));
+  return { type: 'object', properties, required, additionalProperties: false };
 }
 
-export const arrayOf = (items: Schema): Schema => ({ type: 'array', items });
-export const enumOf = (...values: readonly string[]): Schema => ({ type: 'string', enum: values });
-export const described = (schema: Schema, description: string): Schema => ({
+export const recordOf = <T>(values: Typed<T>): Typed<Readonly<Record<string, T>>> => ({
+  type: 'object',
+  additionalProperties: values,
+});
+export const arrayOf = <T>(items: Typed<T>): Typed<readonly T[]> => ({ type: 'array', items });
+export const enumOf = <T extends string>(...values: readonly T[]): Typed<T> => ({
+  type: 'string',
+  enum: values,
+});
+export const described = <T>(schema: Typed<T>, description: string): Typed<T> => ({
   ...schema,
   description,
 });
-export const nullable = (schema: { readonly type: string }): Schema => ({
+export const nullable = <T>(schema: Typed<T>): Typed<T | null> => ({
   ...schema,
-  type: [schema.type, 'null'],
+  type: [schema['type'], 'null'],
 });
+export const matching = (pattern: string): Typed<string> => ({ type: 'string', pattern });
 
-export const text = { type: 'string' };
-export const bool = { type: 'boolean' };
-export const uint = { type: 'integer', minimum: 0 };
-export const uint64 = { type: 'string', pattern: '^(0|[1-9][0-9]{0,19})$' };
-export const digest = { type: 'string', pattern: '^[0-9a-f]{64}$' };
+export const text: Typed<string> = { type: 'string' };
+export const bool: Typed<boolean> = { type: 'boolean' };
+export const real: Typed<number> = { type: 'number' };
+export const uint: Typed<number> = { type: 'integer', minimum: 0 };
+export const uint64 = matching('^(0|[1-9][0-9]{0,19})$');
+export const digest = matching('^[0-9a-f]{64}$');
 /** Block 0 has no previous hash. */
-export const digestOrEmpty = { type: 'string', pattern: '^([0-9a-f]{64})?$' };
-export const base64 = { type: 'string', contentEncoding: 'base64' };
-export const time = { type: 'string', format: 'date-time' };
+export const digestOrEmpty = matching('^([0-9a-f]{64})?$');
+export const base64 = { ...text, contentEncoding: 'base64' };
+export const time = { ...text, format: 'date-time' };
 
-/** Schemas of content that is not JSON. */
-export const binary = { type: 'string', contentMediaType: 'application/octet-stream' };
-export const plainText = text;
+/** Content that is neither JSON nor text. */
+export const binary = { ...text, contentMediaType: 'application/octet-stream' };

@@ -1,15 +1,30 @@
 /**
- * The JSON types of the REST interface. The server builds them, the client library reads them, and
- * `rest/schemas.ts` describes them in OpenAPI. Unbounded numbers are decimal strings, digests
- * lowercase hex, bytes base64, times RFC 3339.
+ * The JSON of the REST interface. Each schema gives a type to the server and its clients, and an entry to
+ * `/openapi.json`. Unbounded numbers are decimal strings, digests lowercase hex, bytes base64, times
+ * RFC 3339.
  */
+import {
+  arrayOf,
+  base64,
+  bool,
+  described,
+  digest,
+  digestOrEmpty,
+  enumOf,
+  nullable,
+  object,
+  real,
+  recordOf,
+  text,
+  time,
+  uint,
+  uint64,
+  type ValueOf,
+} from './json-schema.ts';
 
-/**
- * Position of a transaction in the chain. `hash` and `time` are present once the block is
- * certified.
- */
 /** Stages of a transaction, in this order. A client chooses for which one to wait. */
-export type TransactionStage = 'admitted' | 'decided' | 'certified';
+export type TransactionStage = ValueOf<typeof transactionStage>;
+export const transactionStage = enumOf('admitted', 'decided', 'certified');
 
 /** Reasons to reject an envelope. `api/http/errors.ts` has status, title and remedy for each. */
 export type RejectionCode =
@@ -31,107 +46,115 @@ export type RejectionCode =
   | 'restart-too-soon'
   | 'too-many-waiters';
 
-export type MemberRole = 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
+/** Position of a transaction in the chain. `hash` and `time` are present once the block is certified. */
+export type PlaceJson = ValueOf<typeof place>;
+export const place = object({ number: uint64, index: uint, hash: digest, time }, ['hash', 'time']);
 
-export type PlaceJson = {
-  readonly number: string;
-  readonly index: number;
-  readonly hash?: string;
-  readonly time?: string;
-};
-
-/** `fingerprint`: SHA-256 of the public key in DER. */
-export type CreatorJson = { readonly mspId: string; readonly fingerprint: string };
+export type CreatorJson = ValueOf<typeof creator>;
+export const creator = object({
+  mspId: text,
+  fingerprint: described(digest, 'SHA-256 of the public key in DER.'),
+});
 
 /** What the envelope of a transaction says. */
-export type ContentJson = {
-  /** Name of common.HeaderType, such as `MESSAGE`. */
-  readonly type: string;
-  readonly creator: CreatorJson;
-  /** As the creator wrote it; orderers do not verify it. */
-  readonly time: string | null;
-  /** Bytes of the envelope. */
-  readonly size: number;
-  /** Present with `?decode=`: base64, text, or any JSON value. */
-  readonly data?: unknown;
+export type ContentJson = Pick<ListedTransactionJson, keyof typeof content>;
+const content = {
+  type: described(text, 'Name of common.HeaderType, such as `MESSAGE`.'),
+  creator,
+  time: described(nullable(time), 'As the creator wrote it; orderers do not verify it.'),
+  size: described(uint, 'Bytes of the envelope.'),
+  data: described({}, 'Present with `decode`: base64, text, or any JSON value.'),
 };
 
-/** A transaction in a list. `dataError` replaces `data` that does not have the requested form. */
-export type ListedTransactionJson = ContentJson & {
-  readonly id: string;
-  readonly index: number;
-  readonly dataError?: string;
-  /** Absent in the list of one block. */
-  readonly block?: PlaceJson;
-};
+/** A transaction in a list. `block` is absent in the list of one block. */
+export type ListedTransactionJson = ValueOf<typeof listedTransaction>;
+export const listedTransaction = object(
+  {
+    id: digest,
+    index: uint,
+    ...content,
+    block: place,
+    dataError: described(text, 'Replaces `data` that does not have the requested form.'),
+  },
+  ['data', 'dataError', 'block'],
+);
 
 /**
  * Status of one transaction. `duplicate` is present only in responses to a submission, the content
  * only with `?decode=`, once the transaction is certified.
  */
-export type TransactionJson = Partial<ContentJson> & {
-  readonly id: string;
-  readonly status: TransactionStage;
-  readonly duplicate?: boolean;
-  readonly block?: PlaceJson;
-};
+export type TransactionJson = ValueOf<typeof transaction>;
+export const transaction = object(
+  { id: digest, status: transactionStage, duplicate: bool, block: place, ...content },
+  ['duplicate', 'block', 'type', 'creator', 'time', 'size', 'data'],
+);
 
-/**
- * Result of one item of a list. `status` is the HTTP status that a single submission would have
- * had.
- */
-export type ItemJson = {
-  readonly index: number;
-  readonly status: number;
-  readonly id?: string;
-  readonly duplicate?: boolean;
-  readonly block?: PlaceJson;
-  readonly problem?: {
-    readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
-    readonly detail: string;
-  };
+/** Result of one item of a list. `status` is the HTTP status that a single submission would have had. */
+export type ItemJson = ValueOf<typeof item> & {
+  readonly problem?: { readonly code: RejectionCode | 'schema' | 'idempotency-conflict' };
 };
+export const item = object(
+  {
+    index: uint,
+    status: uint,
+    id: digest,
+    duplicate: bool,
+    block: place,
+    problem: object({ code: text, detail: text }),
+  },
+  ['id', 'duplicate', 'block', 'problem'],
+);
 
-export type SignatureJson = {
-  readonly consenter: number;
-  readonly identifierHeader: string;
-  readonly signature: string;
-};
+export type SignatureJson = ValueOf<typeof signature>;
+export const signature = object({
+  consenter: described(
+    uint,
+    'A copy of the id in `identifierHeader`; 0 if that names the signer by its identity.',
+  ),
+  identifierHeader: described(base64, 'The id of the signer and a nonce, in protobuf.'),
+  signature: described(base64, 'Over `metadataValue` ‖ `identifierHeader` ‖ the header in DER.'),
+});
 
-export type CertificateJson = {
-  readonly lastConfig: string;
-  readonly metadataValue: string;
-  readonly signatures: readonly SignatureJson[];
+export const metadataValue = described(
+  base64,
+  'The last config block and the time of the block, in protobuf. All signers sign the same value.',
+);
+
+export type CertificateJson = ValueOf<typeof certificate>;
+export const certificate = object({
+  lastConfig: uint64,
+  metadataValue,
+  signatures: arrayOf(signature),
+});
+
+const headerMembers = {
+  number: uint64,
+  hash: digest,
+  previousHash: digestOrEmpty,
+  dataHash: digest,
+  time: nullable(time),
+  sequence: nullable(uint64),
+  kind: enumOf('config', 'transactions'),
+  writers: described(
+    enumOf('listed', 'anyone'),
+    '`listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged. Absent in version 0.1.',
+  ),
+  certificate,
 };
 
 /** All a light client needs of a block. The genesis block has no time, sequence or signatures. */
-export type HeaderJson = {
-  readonly number: string;
-  readonly hash: string;
-  readonly previousHash: string;
-  readonly dataHash: string;
-  readonly time: string | null;
-  readonly sequence: string | null;
-  readonly kind: 'config' | 'transactions';
-  /**
-   * `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its
-   * creator may be forged. Absent in version 0.1.
-   */
-  readonly writers?: 'listed' | 'anyone';
-  readonly certificate: CertificateJson;
-};
+export type HeaderJson = ValueOf<typeof header>;
+export const header = object(headerMembers, ['writers']);
 
-/** An event of the stream of headers. `configBlock`: common.Block, if it is of the kind `config`. */
-export type HeaderEventJson = HeaderJson & { readonly configBlock?: string };
+/** An event of the stream of headers. */
+export type HeaderEventJson = ValueOf<typeof headerEvent>;
+export const headerEvent = object(
+  { ...headerMembers, configBlock: described(base64, 'common.Block, if the kind is `config`.') },
+  ['writers', 'configBlock'],
+);
 
-/** The data of the event `resume`. `index` is present if the client has a part of block `from`. */
-export type ResumeEventJson = {
-  readonly from: string;
-  readonly index?: number;
-  readonly reason: string;
-};
-
-export type FullTransactionJson = { readonly id: string; readonly envelope: string };
+export type FullTransactionJson = ValueOf<typeof fullTransaction>;
+export const fullTransaction = object({ id: digest, envelope: base64 });
 
 /** `transactions`: ids, ids with envelopes, or absent, depending on `?transactions=`. */
 export type BlockJson = HeaderJson & {
@@ -139,150 +162,163 @@ export type BlockJson = HeaderJson & {
   readonly count: number;
   readonly transactions?: readonly string[] | readonly FullTransactionJson[];
 };
+const transactions = arrayOf({ oneOf: [digest, fullTransaction] });
+export const block = object({ ...headerMembers, bytes: uint64, count: uint, transactions }, [
+  'transactions',
+  'writers',
+]);
 
-export type ChainJson = {
-  readonly channel: string;
-  readonly height: string;
-  readonly tip: string;
-  readonly genesis: string;
-  readonly lastConfigBlock: string;
-  readonly oldest: string;
-  readonly time: string | null;
-  /** True while the orderer fetches newer blocks from others. Absent in version 0.1. */
-  readonly catchingUp?: boolean;
-};
+export type ChainJson = ValueOf<typeof chain>;
+export const chain = object(
+  {
+    channel: text,
+    height: uint64,
+    tip: digest,
+    genesis: digest,
+    lastConfigBlock: uint64,
+    oldest: uint64,
+    time: nullable(time),
+    catchingUp: described(
+      bool,
+      'True while other orderers have newer blocks that this one is still fetching. Absent in version 0.1.',
+    ),
+  },
+  ['catchingUp'],
+);
 
-export type MemberJson = {
-  readonly id: number;
-  readonly mspId: string;
-  readonly endpoint: string;
-  readonly publicKey: string;
-  readonly connected: boolean;
-  /** Version of its program; empty if it is unknown. */
-  readonly version: string;
-  /**
-   * Version of the protocol between it and this orderer; of this orderer: the newest one it supports.
-   */
-  readonly protocol: number;
-  readonly height: string;
-  readonly lag: string;
-  readonly view: string;
-  readonly role: MemberRole;
-  /** What carries the connection to it. */
-  readonly provider: string;
-  /** Its faults that this orderer has counted since its start. */
-  readonly suspicions: readonly SuspicionJson[];
-  /** True if it is the primary, and this orderer suspects it. */
-  readonly isSuspected: boolean;
-  /** Sentences: why it is not ready, as far as this orderer can see. */
-  readonly notReady: readonly string[];
-};
-
-export type SuspicionJson = { readonly reason: string; readonly count: number };
-
-/** One second, which begins at `time`. Height, view and pool are those at its end. */
-export type SampleJson = {
-  readonly time: string;
-  readonly height: string;
-  readonly view: string;
-  /** Transactions certified in this second. */
-  readonly transactions: number;
-  readonly poolTransactions: number;
-  /** From admission to the certificate; null in a second without transactions. */
-  readonly latencyP50Ms: number | null;
-  readonly latencyP99Ms: number | null;
-};
-
-export type StatisticsJson = { readonly samples: readonly SampleJson[] };
-
-export type ClusterJson = {
-  readonly self: number;
-  readonly n: number;
-  readonly f: number;
-  readonly quorum: number;
-  readonly view: string;
-  readonly primary: number;
-  readonly role: 'primary' | 'backup' | 'changing' | 'recovering' | 'following';
-  /** Transactions certified at this orderer, averaged over the last ten seconds. */
-  readonly transactionsPerSecond: number;
-  readonly provider: string;
-  readonly durability: 'sync' | 'memory';
-  readonly members: readonly MemberJson[];
-  /** Of the ledger. Absent if it cannot be read, and in earlier versions. */
-  readonly disk?: DiskJson;
-  /** The earliest expiry in the certificate chain of the API. Absent without TLS. */
-  readonly certificateExpires?: string;
-  /** Equal at orderers that have the same clients. Present if `api.access` is `clients`. */
-  readonly clientsDigest?: string;
-  /** Absent in earlier versions. */
-  readonly warnings?: readonly WarningJson[];
-};
-
-export type DiskJson = { readonly freeBytes: string; readonly totalBytes: string };
+export type MemberJson = ValueOf<typeof member>;
+export const member = object({
+  id: uint,
+  mspId: text,
+  endpoint: text,
+  publicKey: text,
+  connected: bool,
+  version: described(text, 'Version of its program; empty if it is unknown.'),
+  protocol: described(
+    uint,
+    'Version of the protocol between it and this orderer; of this orderer: the newest one it supports.',
+  ),
+  height: uint64,
+  lag: uint64,
+  view: uint64,
+  role: enumOf('primary', 'backup', 'changing', 'recovering', 'unreachable'),
+  provider: described(text, 'What carries the connection to it.'),
+  suspicions: described(
+    arrayOf(object({ reason: text, count: uint })),
+    'Its faults that this orderer has counted since its start.',
+  ),
+  isSuspected: described(bool, 'True if it is the primary, and this orderer suspects it.'),
+  notReady: described(arrayOf(text), 'Why it is not ready, as far as this orderer can see.'),
+});
 
 /** A fault of this orderer's files or settings. It does not affect readiness. */
-export type WarningJson = {
-  readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored';
-  /** The path of the file, or the name of the setting. */
-  readonly subject: string;
-  /** Sentences with the cause and the remedy. */
-  readonly detail: string;
-};
+export type WarningJson = ValueOf<typeof warning>;
+export const warning = object({
+  code: enumOf('file-rejected', 'certificate-invalid', 'setting-ignored'),
+  subject: described(text, 'The path of the file, or the name of the setting.'),
+  detail: described(text, 'Sentences with the cause and the remedy.'),
+});
+
+/** Earlier versions have neither `disk` nor `warnings`. */
+export type ClusterJson = ValueOf<typeof cluster>;
+export const cluster = object(
+  {
+    self: uint,
+    n: uint,
+    f: uint,
+    quorum: uint,
+    view: uint64,
+    primary: uint,
+    role: enumOf('primary', 'backup', 'changing', 'recovering', 'following'),
+    transactionsPerSecond: described(
+      { ...real, minimum: 0 },
+      'Transactions certified at this orderer, averaged over the last ten seconds.',
+    ),
+    provider: text,
+    durability: enumOf('sync', 'memory'),
+    members: arrayOf(member),
+    disk: described(
+      object({ freeBytes: uint64, totalBytes: uint64 }),
+      'The disk of the ledger. Absent if it cannot be read.',
+    ),
+    certificateExpires: described(time, 'The earliest expiry in the TLS certificate chain.'),
+    clientsDigest: described(
+      digest,
+      'Equal at orderers that have the same clients. Present if `api.access` is `clients`.',
+    ),
+    warnings: arrayOf(warning),
+  },
+  ['disk', 'certificateExpires', 'clientsDigest', 'warnings'],
+);
+
+const latency = described(
+  nullable(real),
+  'From admission to the certificate; null in a second without transactions.',
+);
+
+/** One second, which begins at `time`. Height, view and pool are those at its end. */
+export type SampleJson = ValueOf<typeof sample>;
+const sample = object({
+  time,
+  height: uint64,
+  view: uint64,
+  transactions: described(uint, 'Transactions certified in this second.'),
+  poolTransactions: uint,
+  latencyP50Ms: latency,
+  latencyP99Ms: latency,
+});
+
+export type StatisticsJson = ValueOf<typeof statistics>;
+export const statistics = object({ samples: arrayOf(sample) });
+
+const keyProof = object({
+  publicKey: text,
+  proof: described(
+    base64,
+    'Signature of `verbatim/key-proof/1 <hash of block 0> <id> <challenge>`.',
+  ),
+});
 
 /** What an orderer has on its machine. */
-export type InstallationJson = {
-  readonly id: number;
-  readonly folder: string;
-  readonly access: 'owner' | 'clients' | 'anyone';
-  /** The settings `transport.addresses` and `transport.fallback` that it uses now. */
-  readonly addresses: Readonly<Record<string, string>>;
-  readonly fallback: Readonly<Record<string, string>>;
-  readonly keys: readonly KeyProofJson[];
-  /** Why its other key files cannot be used. */
-  readonly keyErrors: readonly string[];
-  /** The approval of a restart is signed for it, and so for this process only. */
-  readonly restartChallenge: string;
-};
+export type InstallationJson = ValueOf<typeof installation>;
+export const installation = object({
+  id: uint,
+  folder: text,
+  access: enumOf('owner', 'clients', 'anyone'),
+  addresses: described(recordOf(text), 'The setting `transport.addresses` that it uses now.'),
+  fallback: described(recordOf(text), 'The setting `transport.fallback` that it uses now.'),
+  keys: described(arrayOf(keyProof), 'The keys that it can read.'),
+  keyErrors: described(arrayOf(text), 'Why its other key files cannot be used.'),
+  restartChallenge: described(
+    text,
+    'The approval of a restart is signed for it, and so for this process only.',
+  ),
+});
 
-export type KeyProofJson = { readonly publicKey: string; readonly proof: string };
+export type CheckJson = ValueOf<typeof check>;
+const verdict = enumOf('pass', 'fail');
+const check = object({ status: verdict, observed: text, limit: text, hint: text }, [
+  'limit',
+  'hint',
+]);
 
-export type RestartJson = { readonly height: string };
-
-export type CheckJson = {
-  readonly status: 'pass' | 'fail';
-  readonly observed: string;
-  readonly limit?: string;
-  readonly hint?: string;
-};
-
-export type HealthJson = {
-  readonly status: 'pass' | 'fail';
-  readonly checks: Readonly<Record<string, CheckJson>>;
-};
+export type HealthJson = ValueOf<typeof health>;
+export const health = object({ status: verdict, checks: recordOf(check) });
 
 /** A channel that the orderer has joined. */
-export type ChannelJson = {
-  readonly name: string;
-  /** True if the paths that name no channel serve this one. */
-  readonly default: boolean;
-  readonly status: 'inactive' | 'onboarding' | 'active' | 'failed';
-  readonly height: string;
-  readonly ready: boolean;
-  /** The readiness checks that fail, each with its cause. */
-  readonly notReady: readonly string[];
-  /** The path of its base URL. */
-  readonly url: string;
-};
+export type ChannelJson = ValueOf<typeof channel>;
+export const channel = object({
+  name: text,
+  default: described(bool, 'True if the paths that name no channel serve this one.'),
+  status: enumOf('inactive', 'onboarding', 'active', 'failed'),
+  height: uint64,
+  ready: bool,
+  notReady: described(arrayOf(text), 'The readiness checks that fail, each with its cause.'),
+  url: described(text, 'The path below which the whole interface serves this channel.'),
+});
 
-export type ChannelsJson = { readonly channels: readonly ChannelJson[] };
-
-/** The response at `/`. */
-export type IndexJson = {
-  readonly name: 'verbatim';
-  readonly version: string;
-  readonly channel: string;
-  readonly links: Readonly<Record<string, string>>;
-};
+export type ChannelsJson = ValueOf<typeof channels>;
+export const channels = object({ channels: arrayOf(channel) });
 
 /** RFC 9457. Extension members hold the details: `limit`, `size`, `id`, `block`, `errors` … */
 export type ProblemJson = {

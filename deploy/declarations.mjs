@@ -4,6 +4,7 @@
  * has no compiler.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
 const header = '// Generated from node.ts by `npm run build`. Do not edit.';
@@ -12,7 +13,7 @@ const header = '// Generated from node.ts by `npm run build`. Do not edit.';
 export function joinDeclarations(folder, entry, target) {
   const files = new Map();
   const open = (file) => {
-    if (!files.has(file)) files.set(file, parse(file, readFileSync(join(folder, file), 'utf8')));
+    if (!files.has(file)) files.set(file, parse(file, readDeclarations(folder, file)));
     return files.get(file);
   };
   /** Declarations by name, in the order of their first use. */
@@ -42,6 +43,31 @@ export function joinDeclarations(folder, entry, target) {
     // It does not exist yet.
   }
   writeFileSync(target, content);
+}
+
+/** Types that are derived from JSON Schemas are written out, with the descriptions as comments. */
+function readDeclarations(folder, file) {
+  const source = readFileSync(join(folder, file), 'utf8');
+  const derived = [...source.matchAll(/(\w+) = ValueOf<typeof (\w+)>/g)];
+  if (derived.length === 0) return source;
+  const schemas = createRequire(import.meta.url)(join(folder, '..', file.replace('.d.ts', '.js')));
+  const names = new Map(derived.map(([, name, constant]) => [schemas[constant], name]));
+  return source.replace(/ValueOf<typeof (\w+)>/g, (type, constant) =>
+    constant in schemas ? typeOf(schemas[constant], names) : type,
+  );
+}
+
+/** `names`: of the types that are declared, by their schemas. */
+function typeOf({ type = 'unknown', enum: values, items, properties, required }, names) {
+  const inner = (schema) => names.get(schema) ?? typeOf(schema, names);
+  if (values) return values.map((value) => `'${value}'`).join(' | ');
+  if (items) return `readonly ${inner(items)}[]`;
+  if (!properties) return [type].flat().join(' | ').replace('integer', 'number');
+  const members = Object.entries(properties).map(([name, member]) => {
+    const comment = member.description ? `/** ${member.description} */\n` : '';
+    return `\n${comment}readonly ${name}${required.includes(name) ? '' : '?'}: ${inner(member)};`;
+  });
+  return `{${members.join('').replaceAll('\n', '\n    ')}\n}`;
 }
 
 function parse(file, source) {

@@ -1,4 +1,5 @@
 /** What handlers and hooks find on the fastify instance, on a route and on a request. */
+
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { FastifyBaseLogger, FastifyInstance, FastifyTypeProvider } from 'fastify';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
@@ -8,11 +9,11 @@ import type { BrowserAccess } from '../http/browser-access.ts';
 import type { Limits } from '../http/limits.ts';
 import type { ConcurrencyLimit, ResponseBufferLimit } from '../http/response-buffers.ts';
 import type { HandlerResult, StreamResponse } from '../http/responses.ts';
+import type { ValueOf } from '../json-schema.ts';
 import type { CancelSignal, Port } from '../port.ts';
 import type { ChannelContext, ChannelContexts } from './channel-contexts.ts';
 import type { ChannelLocation } from './channel-urls.ts';
 import type { RetryAfterScheduler } from './retry-after.ts';
-import type { ValueOf } from './schemas/parameters.ts';
 
 export type Logger = { error(fields: object, message: string): void };
 

@@ -1,16 +1,12 @@
 /** What a read waits for: a height, the newest block of the channel, or blocks that it would deny. */
+
 import type { FastifyRequest } from 'fastify';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { HandlerResult } from '../http/responses.ts';
+import type { ValueOf } from '../json-schema.ts';
 import { pollUntil } from '../waits.ts';
 import type { App } from './context.ts';
-import {
-  parameter,
-  query,
-  timeoutParameter,
-  uint64Text,
-  type ValueOf,
-} from './schemas/parameters.ts';
+import { parameter, query, timeoutParameter, uint64Text } from './schemas/parameters.ts';
 import { formatNumber } from './text.ts';
 
 const waitParameters = query({

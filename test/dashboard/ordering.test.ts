@@ -1,16 +1,16 @@
 /** Tests that no page is green while nothing can be ordered, and the warnings about the machine. */
 import t from 'tap';
-import type { MemberRole } from '../../api/json-types.ts';
+import type { MemberJson } from '../../api/json-types.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { createTabOpener, findBarriers, see, skipReason } from './browser.ts';
 
 const openTab = createTabOpener(t);
 const { url, port } = await startTestApi(t);
 const { members } = await port.main.cluster();
-const working: readonly MemberRole[] = ['primary', 'backup', 'backup', 'backup'];
+const working: readonly MemberJson['role'][] = ['primary', 'backup', 'backup', 'backup'];
 
 /** The orderer that serves the page is the first one. */
-function setState(roles: readonly MemberRole[], failingCheck?: string): void {
+function setState(roles: readonly MemberJson['role'][], failingCheck?: string): void {
   const check = { name: failingCheck ?? '', pass: false, observed: '1', hint: '4 is silent' };
   port.failingChecks = failingCheck === undefined ? [] : [check];
   port.main.clusterOverrides = {
@@ -33,31 +33,35 @@ t.test(
     const { page, errors } = await openTab(t, { viewport: { width: 360, height: 740 } });
     await page.goto(url);
     await page.getByRole('button', { name: 'Live' }).waitFor();
-    const cases: readonly (readonly [string, readonly MemberRole[], string | undefined, RegExp])[] =
+    const cases: readonly (readonly [
+      string,
+      readonly MemberJson['role'][],
+      string | undefined,
+      RegExp,
+    ])[] = [
       [
-        [
-          '',
-          ['changing', 'backup', 'unreachable', 'unreachable'],
-          'quorum',
-          /cannot reach orderers 3 and 4.*Start the unreachable/,
-        ],
-        [
-          'orderers',
-          ['primary', 'backup', 'recovering', 'recovering'],
-          'quorum',
-          /after a restore.*verbatim network restart/,
-        ],
-        ['blocks/0', working, 'history', /another chain.*Two chains/],
-        ['nothing', working, 'disk', /at this orderer.*The disk of orderer 1/],
-        ['orderers', working, 'quorum', /no quorum: 4 is silent/],
-        ['', working, 'progress', /Transactions are waiting/],
-        [
-          'orderers',
-          ['primary', 'changing', 'changing', 'changing'],
-          undefined,
-          /view change does not end/,
-        ],
-      ];
+        '',
+        ['changing', 'backup', 'unreachable', 'unreachable'],
+        'quorum',
+        /cannot reach orderers 3 and 4.*Start the unreachable/,
+      ],
+      [
+        'orderers',
+        ['primary', 'backup', 'recovering', 'recovering'],
+        'quorum',
+        /after a restore.*verbatim network restart/,
+      ],
+      ['blocks/0', working, 'history', /another chain.*Two chains/],
+      ['nothing', working, 'disk', /at this orderer.*The disk of orderer 1/],
+      ['orderers', working, 'quorum', /no quorum: 4 is silent/],
+      ['', working, 'progress', /Transactions are waiting/],
+      [
+        'orderers',
+        ['primary', 'changing', 'changing', 'changing'],
+        undefined,
+        /view change does not end/,
+      ],
+    ];
     for (const [path, roles, check, text] of cases) {
       setState(roles, check);
       await page.goto(`${url}/#/${path}`);

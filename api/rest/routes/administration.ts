@@ -3,12 +3,12 @@ import { toBase64 } from '../../../ledger/text.ts';
 import { problem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noStore } from '../../http/responses.ts';
-import { binary } from '../../json-schema.ts';
-import type { InstallationJson, RestartJson } from '../../json-types.ts';
+import { binary, matching } from '../../json-schema.ts';
+import type { InstallationJson } from '../../json-types.ts';
 import type { App } from '../context.ts';
 import { bodyOf, responses } from '../schemas/operations.ts';
-import { matching, parameter, query } from '../schemas/parameters.ts';
-import { schemaRef } from '../schemas.ts';
+import { parameter, query } from '../schemas/parameters.ts';
+import { type JsonOf, schemaRef } from '../schemas.ts';
 
 const notAdministered = problem(
   'not-found',
@@ -63,8 +63,7 @@ export async function administrationRoutes(app: App): Promise<void> {
         query.approval === undefined ? undefined : Buffer.from(query.approval, 'hex');
       const why = await port.administration.restart(Uint8Array.from(body), signature);
       if (why !== undefined) return problem('config-invalid', `Restart block rejected: ${why}.`);
-      const result: RestartJson = { height: String(port.height) };
-      return jsonResponse(result, noStore);
+      return jsonResponse({ height: String(port.height) } satisfies JsonOf<'Restart'>, noStore);
     },
   });
 }

@@ -7,13 +7,12 @@ import { writeProblem } from '../../dashboard/reference/page.ts';
 import { problem, problems } from '../../http/errors.ts';
 import { htmlType, jsonType, textType } from '../../http/media-types.ts';
 import { httpResponse, jsonResponse, noCache } from '../../http/responses.ts';
-import { plainText } from '../../json-schema.ts';
-import type { IndexJson } from '../../json-types.ts';
+import { text } from '../../json-schema.ts';
 import { checkJoined } from '../channel-urls.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';
-import { anyText, named } from '../schemas/parameters.ts';
-import { schemaRef } from '../schemas.ts';
+import { named } from '../schemas/parameters.ts';
+import { type JsonOf, schemaRef } from '../schemas.ts';
 import { pageResponse } from './pages.ts';
 
 export async function guideRoutes(app: App): Promise<void> {
@@ -21,7 +20,7 @@ export async function guideRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getIndex',
       summary: 'Links to the main resources; for browsers, the dashboard',
-      response: responses({ [jsonType]: schemaRef('Index'), [htmlType]: plainText }),
+      response: responses({ [jsonType]: schemaRef('Index'), [htmlType]: text }),
     },
     config: { role: 'none' },
     handler({ client, location: { name, prefix }, accept }) {
@@ -41,7 +40,7 @@ export async function guideRoutes(app: App): Promise<void> {
         reference: `${prefix}/openapi.json`,
         docs: `${prefix}/docs`,
       };
-      const body: IndexJson = {
+      const body: JsonOf<'Index'> = {
         name: 'verbatim',
         version: port.version,
         channel: name ?? port.defaultChannel ?? '',
@@ -56,8 +55,8 @@ export async function guideRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getProblemType',
       summary: 'Meaning and remedy of a problem code',
-      params: named({ code: anyText }),
-      response: responses({ [textType]: plainText, [htmlType]: plainText }),
+      params: named({ code: text }),
+      response: responses({ [textType]: text, [htmlType]: text }),
     },
     config: { role: 'none' },
     handler({ params: { code }, accept }) {

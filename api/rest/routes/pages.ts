@@ -16,10 +16,10 @@ import {
   noCache,
   type ResponseHeaders,
 } from '../../http/responses.ts';
-import { plainText } from '../../json-schema.ts';
+import { text } from '../../json-schema.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';
-import { anyText, named } from '../schemas/parameters.ts';
+import { named } from '../schemas/parameters.ts';
 
 const pageType = `${htmlType}; charset=utf-8`;
 
@@ -51,8 +51,8 @@ export async function pageRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getAsset',
       summary: 'Scripts and styles of the dashboard',
-      params: named({ name: anyText }),
-      response: responses({ 'text/javascript': plainText, 'text/css': plainText }),
+      params: named({ name: text }),
+      response: responses({ 'text/javascript': text, 'text/css': text }),
     },
     config: { role: 'none' },
     handler(request) {
@@ -70,7 +70,7 @@ export async function pageRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getReference',
       summary: 'Reference of this interface, for browsers',
-      response: responses({ [htmlType]: plainText }),
+      response: responses({ [htmlType]: text }),
     },
     config: { role: 'none' },
     async handler(request) {
@@ -99,7 +99,7 @@ export async function pageRoutes(app: App): Promise<void> {
 const openApiSchema = {
   description: 'An OpenAPI 3.1 document.',
   type: 'object',
-  properties: { openapi: plainText },
+  properties: { openapi: text },
   required: ['openapi', 'info', 'paths', 'components'],
 };
 

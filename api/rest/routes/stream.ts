@@ -4,7 +4,7 @@ import { isProblem } from '../../http/errors.ts';
 import { formatPosition } from '../../http/event-stream.ts';
 import { eventsType } from '../../http/media-types.ts';
 import { compactText } from '../../http/responses.ts';
-import { plainText } from '../../json-schema.ts';
+import { text } from '../../json-schema.ts';
 import type { HeaderEventJson } from '../../json-types.ts';
 import type { ChannelPort } from '../../port.ts';
 import type { BlockView, ParsedBlock, TransactionDetail } from '../block-cache.ts';
@@ -12,7 +12,7 @@ import { type EventFormat, openStream } from '../chain-stream.ts';
 import type { App } from '../context.ts';
 import { lastEventIdHeader, responses } from '../schemas/operations.ts';
 import { blockStart, parameter, query, uint64Text } from '../schemas/parameters.ts';
-import type { schemas } from '../schemas.ts';
+import type { SchemaName } from '../schemas.ts';
 import { base64 } from '../text.ts';
 import { decodeParameter } from '../transaction-content.ts';
 import { filterParameters, TransactionScan } from '../transaction-scan.ts';
@@ -33,9 +33,9 @@ const statuses = {
   204: 'The client already has the block `until`. An EventSource stops reconnecting',
 };
 
-const producesEvents = (name: string, schema: keyof typeof schemas) => ({
+const producesEvents = (name: string, schema: SchemaName) => ({
   [eventsType]: {
-    ...plainText,
+    ...text,
     description: `Events \`${name}\`, whose data is a ${schema}. The last event is \`end\`, or \`resume\` with a ResumeEvent.`,
   },
 });

@@ -10,7 +10,7 @@ import {
   textType,
 } from '../../http/media-types.ts';
 import { type HttpResponse, httpResponse, noStore } from '../../http/responses.ts';
-import { arrayOf, binary, plainText } from '../../json-schema.ts';
+import { arrayOf, binary, text, type ValueOf } from '../../json-schema.ts';
 import type { ItemJson, TransactionJson, TransactionStage } from '../../json-types.ts';
 import { keepConnection } from '../../limits/connection-limit.ts';
 import type { ItemResult, ListResult } from '../../port.ts';
@@ -18,7 +18,7 @@ import type { ChannelContext } from '../channel-contexts.ts';
 import type { Api, App } from '../context.ts';
 import { parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import { bodyOf, idempotencyKeyHeader, responses } from '../schemas/operations.ts';
-import { enumParameter, query, timeoutParameter, type ValueOf } from '../schemas/parameters.ts';
+import { enumParameter, query, timeoutParameter } from '../schemas/parameters.ts';
 import { schemaRef } from '../schemas.ts';
 import { readSubmission } from '../submission.ts';
 import { placeJson, readPlaceJson } from './transactions.ts';
@@ -44,7 +44,7 @@ export const submitSchema = {
     [jsonType]: { oneOf: [schemaRef('Submission'), arrayOf(schemaRef('Submission'))] },
     [octetStreamType]: binary,
     [envelopesType]: binary,
-    [textType]: plainText,
+    [textType]: text,
   }),
   response: responses(
     { [jsonType]: { oneOf: [schemaRef('Transaction'), arrayOf(schemaRef('Item'))] } },

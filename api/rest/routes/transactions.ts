@@ -20,7 +20,7 @@ import type { ChannelContext } from '../channel-contexts.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
 import { responses } from '../schemas/operations.ts';
-import { matching, named, query } from '../schemas/parameters.ts';
+import { named, query } from '../schemas/parameters.ts';
 import { schemaRef } from '../schemas.ts';
 import {
   contentAt,
@@ -50,7 +50,7 @@ const idParams = named({
   id: {
     description: 'The id of the transaction',
     title: '64 lowercase hex digits',
-    ...matching(digest.pattern),
+    ...digest,
   },
 });
 

@@ -1,7 +1,7 @@
 /** Builds the schemas of bodies, responses and headers, which describe a route in `/openapi.json`. */
 import { problemType } from '../../http/media-types.ts';
-import { described, type Schema, text, uint, uint64 } from '../../json-schema.ts';
-import { named, type Typed } from './parameters.ts';
+import { described, type Schema, type Typed, text, uint, uint64 } from '../../json-schema.ts';
+import { named } from './parameters.ts';
 
 /** Schemas by media type. The first is the default. */
 type Content = Readonly<Record<string, Schema>>;

@@ -1,17 +1,18 @@
 /**
  * Builds the schemas of parameters. `validation.ts` checks requests against them, and the OpenAPI
- * document is made from them. Each schema has the type of its value, so that handlers are typed.
+ * document is made from them.
  */
-import { type Schema, text, uint64 } from '../../json-schema.ts';
+import {
+  type Members,
+  matching,
+  type Schema,
+  type Typed,
+  text,
+  uint64,
+  type ValuesOf,
+} from '../../json-schema.ts';
 
-/** A schema whose valid values have the type `T`. The member `valueType` exists only as a type. */
-export type Typed<T> = Schema & { readonly valueType?: [T] };
-export type ValueOf<S> = S extends { readonly valueType?: [infer T] } ? T : unknown;
-
-type Members = Readonly<Record<string, Schema>>;
-export type Parameters<M extends Members> = Typed<{ readonly [K in keyof M]: ValueOf<M[K]> }> & {
-  readonly properties: M;
-};
+export type Parameters<M extends Members> = Typed<ValuesOf<M>> & { readonly properties: M };
 
 /** The parameters of a query. Others are rejected, so that a typo is never ignored. */
 export function query<M extends Members>(properties: M): Parameters<M> {
@@ -50,15 +51,11 @@ export const integerParameter = (
   defaultValue: number,
 ): Typed<number> => parameter(description, { type: 'integer', minimum, maximum }, defaultValue);
 
-export const matching = (pattern: string): Typed<string> => ({ type: 'string', pattern });
-
 /** JSON's numbers cannot hold 64 bits, so such values are strings, and `x-maximum` limits them. */
 const uint64Limit = { 'x-maximum': '18446744073709551615' };
 
 /** A block number or a height. `Number` rounds it above 2^53, far above every possible height. */
-export const uint64Text: Typed<string> = { ...uint64, ...uint64Limit };
-
-export const anyText: Typed<string> = text;
+export const uint64Text = { ...uint64, ...uint64Limit };
 
 /** RFC 3339. It names the first block whose time is this one or later. */
 const time =
@@ -66,14 +63,14 @@ const time =
 const starts = `oldest|latest|0|[1-9][0-9]{0,19}|${time}`;
 
 /** The first block of a range or stream. */
-export const blockStart: Typed<string> = {
+export const blockStart = {
   title: 'block number, time in RFC 3339, `oldest` or `latest`',
   ...matching(`^(${starts})$`),
   ...uint64Limit,
 };
 
 export const channelParams = named({
-  channel: { description: 'The name of the channel', ...anyText },
+  channel: { description: 'The name of the channel', ...text },
 });
 
 export const blockParams = named({

@@ -8,16 +8,10 @@ import {
   enumOf,
   object,
   text,
-  time,
   uint,
   uint64,
 } from '../../json-schema.ts';
-import type { PlaceJson } from '../../json-types.ts';
-
-export const place = object<PlaceJson>({ number: uint64, index: uint, hash: digest, time }, [
-  'hash',
-  'time',
-]);
+import { place } from '../../json-types.ts';
 
 const standardMembers = {
   type: described(text, 'The path of the page with meaning and remedy.'),
@@ -32,7 +26,7 @@ const extensionMembers = {
   id: described(digest, 'The transaction, or the earlier one that it conflicts with.'),
   block: described(place, 'The position of the earlier transaction.'),
   errors: described(
-    arrayOf(object<{ pointer: string; detail: string }>({ pointer: text, detail: text })),
+    arrayOf(object({ pointer: text, detail: text })),
     '`pointer` is a JSON pointer into the body, or the name of a parameter or header.',
   ),
   limit: described(uint, 'The limit that the request exceeds.'),

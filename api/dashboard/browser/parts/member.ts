@@ -1,5 +1,5 @@
 /** Shows one orderer as the orderer that serves the page sees it. */
-import type { ClusterJson, MemberJson, SuspicionJson } from '../../../json-types.ts';
+import type { ClusterJson, MemberJson } from '../../../json-types.ts';
 import { badge, facts, list, notice, type Tone } from '../../layout.ts';
 import { type Child, h, prose } from '../../markup.ts';
 import { formatCount, plural } from '../format.ts';
@@ -41,7 +41,7 @@ export function drawTolerance({ cluster, ordering }: Status): Child {
   return h('p.state', h(`span.dot.${tone}`), `${voting} of ${n} orderers take part. ${margin}`);
 }
 
-const describeSuspicion = ({ reason, count }: SuspicionJson): string =>
+const describeSuspicion = ({ reason, count }: MemberJson['suspicions'][number]): string =>
   `${formatCount(count)} × ${reason}`;
 
 export function drawMember(
