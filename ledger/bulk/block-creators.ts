@@ -2,7 +2,7 @@
 
 import { splitBlockData } from '../block.ts';
 import { creatorOf } from '../envelope.ts';
-import { empty, equalBytes, getBytes } from '../protobuf.ts';
+import { equalBytes, getBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { nativeStorage } from './native.ts';
 
@@ -17,7 +17,7 @@ const native = nativeStorage();
 /** Offset and length of each creator, after two words for the counts. Allocated at its first use. */
 let words = new Uint32Array(0);
 
-/** `data`: common.BlockData. The creator of an envelope that cannot be parsed is empty. */
+/** `data`: common.BlockData. An envelope with malformed headers has no creator. */
 export function findCreators(data: Uint8Array, creatorsMax: number): BlockCreators {
   if (words.length !== 2 + 2 * creatorsMax) words = new Uint32Array(2 + 2 * creatorsMax);
   // The addon reads canonical envelopes only. Block 0 and Fabric's own orderers have others.
@@ -32,8 +32,9 @@ export function referenceFindCreators(data: Uint8Array, creatorsMax: number): Bl
   const envelopes = splitBlockData(data) ?? [];
   const creators: Uint8Array[] = [];
   for (const envelope of envelopes) {
-    const creator = creatorOf(getBytes(envelope, proto.Envelope.payload)) ?? empty;
-    if (!creators.some((other) => equalBytes(other, creator))) creators.push(creator);
+    const creator = creatorOf(getBytes(envelope, proto.Envelope.payload));
+    if (creator === undefined || creators.some((other) => equalBytes(other, creator))) continue;
+    creators.push(creator);
     if (creators.length > creatorsMax) return { count: envelopes.length, creators: undefined };
   }
   return { count: envelopes.length, creators };

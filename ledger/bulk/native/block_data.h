@@ -17,7 +17,7 @@ bool readEnvelopeIds(Bytes data, uint8_t* envelopeIds);
 
 /// Writes the number of envelopes, the number of different creators, and then offset and length of
 /// each creator in `data`. If `words` has no room for all, their number is one more than fit. False if
-/// an envelope is not canonical, or its headers are malformed.
+/// an envelope is not canonical. An envelope with malformed headers has no creator.
 bool findCreators(Bytes data, std::span<uint32_t> words);
 
 }  // namespace bulk

@@ -47,7 +47,7 @@ bool readMessage(Bytes message, Take take) {
 }
 
 /// Reads `tag`, a length above 0, and that many bytes.
-bool readPart(uint8_t tag, const uint8_t*& at, const uint8_t* end, Bytes& part) {
+inline bool readPart(uint8_t tag, const uint8_t*& at, const uint8_t* end, Bytes& part) {
   uint64_t length;
   if (at == end || *at++ != tag || !readVarint(at, end, length)) return false;
   if (length == 0 || length > static_cast<size_t>(end - at)) return false;
@@ -73,6 +73,17 @@ bool readEnvelope(Bytes bytes, Envelope& envelope) {
   const uint8_t* const end = at + bytes.size();
   return readPart(0x0a, at, end, envelope.payload) &&
          readPart(0x12, at, end, envelope.signature) && at == end;
+}
+
+bool peekCreator(Bytes payload, Bytes& creator) {
+  Bytes header, channelHeader, signatureHeader;
+  const uint8_t* at = payload.data();
+  if (!readPart(0x0a, at, at + payload.size(), header)) return false;
+  at = header.data();
+  const uint8_t* const end = at + header.size();
+  if (!readPart(0x0a, at, end, channelHeader) || !readPart(0x12, at, end, signatureHeader)) return false;
+  at = signatureHeader.data();
+  return readPart(0x0a, at, at + signatureHeader.size(), creator);
 }
 
 bool readHeaders(Bytes payload, Headers& headers) {

@@ -35,13 +35,23 @@ struct Headers {
 
 /// Reads the varint at `at` and advances past it; false if there is none or it is not minimal.
 [[nodiscard]] inline bool readVarint(const uint8_t*& at, const uint8_t* end, uint64_t& value) {
-  if (at == end || *at >= 0x80) return readLongVarint(at, end, value);
-  value = *at++;
+  if (at != end && at[0] < 0x80) {
+    value = *at++;
+    return true;
+  }
+  // Most other lengths in an envelope take two bytes.
+  if (end - at < 2 || at[1] == 0 || at[1] >= 0x80) return readLongVarint(at, end, value);
+  value = (at[0] & 0x7fu) | uint64_t{at[1]} << 7;
+  at += 2;
   return true;
 }
 
 [[nodiscard]] bool readEnvelope(Bytes bytes, Envelope& envelope);
 
 [[nodiscard]] bool readHeaders(Bytes payload, Headers& headers);
+
+/// Finds the creator where encoders put it, and checks nothing else; false if it is not there. If
+/// `readHeaders` accepts the payload, it finds the same creator.
+[[nodiscard]] bool peekCreator(Bytes payload, Bytes& creator);
 
 }  // namespace bulk
