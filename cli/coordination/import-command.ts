@@ -1,8 +1,8 @@
 /** `verbatim coordination import`: copies the nodes of a ZooKeeper into the service. */
 import { OperatorError } from '../../coordination/chain/operator-link.ts';
 import { importZooKeeper } from '../../coordination/import/import.ts';
-import { formatZxid, ImportError } from '../../coordination/import/import-error.ts';
 import { readZooKeeper, type ZooKeeperState } from '../../coordination/import/read-folder.ts';
+import { formatId } from '../../coordination/wire/protocol.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { type ChainFlags, chainCommand, followerOptions } from './chain-options.ts';
@@ -15,7 +15,7 @@ type ImportFlags = ChainFlags & {
 
 function describeSource({ file, transactionCount, zxid }: ZooKeeperState): string {
   const logs = `${transactionCount} logged transactions`;
-  return `${file === undefined ? logs : `${file} and ${logs}`}, up to zxid ${formatZxid(zxid)}`;
+  return `${file === undefined ? logs : `${file} and ${logs}`}, up to zxid ${formatId(zxid)}`;
 }
 
 function showProgress(written: number, total: number): void {
@@ -57,7 +57,7 @@ export const importCommand = chainCommand('import')
   )
   .action((path: string, flags: ImportFlags) =>
     runImport(path, flags).catch((error) => {
-      if (!(error instanceof ImportError || error instanceof OperatorError)) throw error;
+      if (!(error instanceof OperatorError)) throw error;
       throw new Failure('failed', `The import has failed: ${error.message}.`);
     }),
   );

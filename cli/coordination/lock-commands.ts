@@ -5,6 +5,7 @@ import type { CoordinationClient } from '../../coordination/client/client.ts';
 import { contendersAmong } from '../../coordination/client/recipes.ts';
 import { ignoring, type Lock } from '../../coordination/client/types.ts';
 import { childPath, parentOf, sequenceOf } from '../../coordination/wire/paths.ts';
+import { formatId } from '../../coordination/wire/protocol.ts';
 import { Failure } from '../terminal/failure.ts';
 import { integerParser, printJson, printTable } from '../terminal/output.ts';
 import { runUnderLock } from './guarded-command.ts';
@@ -113,8 +114,6 @@ async function printLeader(client: CoordinationClient, path: string): Promise<vo
   console.log(`${printable(leader.data)} ${leader.token}`);
 }
 
-const hex = (number: number): string => `0x${number.toString(16)}`;
-
 function printRows(rows: readonly object[], none: string): void {
   if (rows.length > 0) printTable(rows);
   else console.log(none);
@@ -127,8 +126,8 @@ const sessions = clientCommand('sessions', 'list the sessions of all gateways', 
       const others = (await client.sessions()).filter(({ id }) => id !== client.sessionId);
       if (flags.json) return printJson(others);
       const rows = others.map(({ id, gateway, timeoutMs, ephemeralCount }) => ({
-        session: hex(id),
-        gateway: hex(gateway),
+        session: formatId(id),
+        gateway: formatId(gateway),
         timeout: `${timeoutMs} ms`,
         ephemerals: ephemeralCount,
       }));
@@ -169,7 +168,7 @@ const locks = clientCommand('locks', 'list locks and elections with their holder
       if (flags.json) printJson(found);
       else
         printRows(
-          found.map((each) => ({ ...each, session: hex(each.session) })),
+          found.map((each) => ({ ...each, session: formatId(each.session) })),
           'No locks are held.',
         );
     }),

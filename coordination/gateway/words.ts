@@ -4,6 +4,7 @@
  */
 import { hostname } from 'node:os';
 import { countOpenDescriptors, descriptorsMax } from '../../api/limits/descriptors.ts';
+import { formatId } from '../wire/protocol.ts';
 import type { Connection } from './connection.ts';
 import { type GatewayView, outstandingOf } from './view.ts';
 
@@ -15,8 +16,6 @@ const notServing = 'This ZooKeeper instance is not currently serving requests';
 /** Of the words that list sessions and paths. */
 const answerMax = { lines: 100_000, characters: 16 << 20 } as const;
 const cutShort = 'The answer is too long, and the rest is left out.';
-
-const hex = (number: number): string => `0x${number.toString(16)}`;
 
 function ephemeralCount({ follower }: GatewayView): number {
   const { sessions, tree } = follower.appliedChain.state;
@@ -34,7 +33,7 @@ function serverLines(view: GatewayView): string[] {
     `Sent: ${statistics.sent}`,
     `Connections: ${connections.size}`,
     `Outstanding: ${outstandingOf(view)}`,
-    `Zxid: ${hex(follower.appliedChain.state.zxid)}`,
+    `Zxid: ${formatId(follower.appliedChain.state.zxid)}`,
     'Mode: standalone',
     `Node count: ${follower.appliedChain.state.tree.size}`,
   ];
@@ -44,7 +43,7 @@ function connectionLine(connection: Connection, isDetailed: boolean): string {
   const { address, clientPort, outstanding, statistics, session, timeoutMs } = connection;
   const { min, mean, max } = statistics.latency;
   const counts = `queued=${outstanding},recved=${statistics.received},sent=${statistics.sent}`;
-  const details = `,sid=${hex(session)},to=${timeoutMs},minlat=${min},avglat=${Math.floor(Number(mean))},maxlat=${max}`;
+  const details = `,sid=${formatId(session)},to=${timeoutMs},minlat=${min},avglat=${Math.floor(Number(mean))},maxlat=${max}`;
   return ` /${address}:${clientPort}[1](${counts}${isDetailed && session !== 0 ? details : ''})`;
 }
 
@@ -105,17 +104,17 @@ function* groupLines(pairs: Iterable<readonly [heading: string, item: string]>):
 
 function* watchPairs({ watches }: GatewayView, isByPath: boolean): Generator<[string, string]> {
   for (const [{ session }, path] of watches.entries())
-    yield isByPath ? [path, hex(session)] : [hex(session), path];
+    yield isByPath ? [path, formatId(session)] : [formatId(session), path];
 }
 
 function* dumpLines({ follower }: GatewayView): Generator<string> {
   const { sessions, tree } = follower.appliedChain.state;
   const owners = [...sessions.keys()].filter((id) => tree.ephemeralsOf(id).size > 0);
   yield* ['SessionTracker dump:', `Global Sessions(${sessions.size}):`];
-  for (const { id, timeoutMs } of sessions.values()) yield `${hex(id)}\t${timeoutMs}ms`;
+  for (const { id, timeoutMs } of sessions.values()) yield `${formatId(id)}\t${timeoutMs}ms`;
   yield* ['ephemeral nodes dump:', `Sessions with Ephemerals (${owners.length}):`];
   for (const id of owners) {
-    yield `${hex(id)}:`;
+    yield `${formatId(id)}:`;
     for (const path of tree.ephemeralsOf(id)) yield `\t${path}`;
   }
 }
@@ -150,7 +149,7 @@ const publicWords: Readonly<Record<string, Word>> = {
   ],
   hash: ({ follower: { snapshots } }) => {
     const { newest } = snapshots;
-    return newest === undefined ? [] : [`${hex(newest.zxid)}: ${newest.digest}`];
+    return newest === undefined ? [] : [`${formatId(newest.zxid)}: ${newest.digest}`];
   },
   wchs: ({ watches }) => [
     `${watches.watcherCount} connections watching ${watches.pathCount} paths`,

@@ -3,7 +3,7 @@
  * first write to the last, the tree has a mark (`state/import-mark.ts`), and gateways do not serve it.
  */
 import type { FollowerOptions } from '../chain/follower.ts';
-import { OperatorLink } from '../chain/operator-link.ts';
+import { OperatorError, OperatorLink } from '../chain/operator-link.ts';
 import { isSuper, superIdentity } from '../state/acl.ts';
 import { createImportMark, importMarkPath, unfinishedImportZxid } from '../state/import-mark.ts';
 import type { Operation } from '../state/operations.ts';
@@ -13,7 +13,6 @@ import { JuteWriter } from '../wire/jute.ts';
 import { configPath, isInSubtree, parentOf, quotaRoot, systemPaths } from '../wire/paths.ts';
 import { anyVersion, codes, opcodes } from '../wire/protocol.ts';
 import { checkSource, type Finding } from './check.ts';
-import { ImportError } from './import-error.ts';
 import type { ZooKeeperState } from './read-folder.ts';
 
 export type ImportOptions = {
@@ -62,7 +61,8 @@ function judge(findings: readonly Finding[], { isForced, onWarning }: ImportOpti
       ({ severity, text }) =>
         `\n- ${text}${severity === 'risk' ? '; or accept this with --force' : ''}`,
     );
-  if (lines.length > 0) throw new ImportError(`nothing was written, because of:${lines.join('.')}`);
+  if (lines.length > 0)
+    throw new OperatorError(`nothing was written, because of:${lines.join('.')}`);
 }
 
 const comparedFields = Object.keys(newNode('', null, 0, 0)) as (keyof Node)[];
@@ -103,7 +103,7 @@ function findForeignNode(
 
 function refuseUsedService(foreign: Node | undefined): void {
   if (foreign === undefined) return;
-  throw new ImportError(
+  throw new OperatorError(
     `the service is in use: ${foreign.path} was written by a client, or by an import of other files. Import into a new network`,
   );
 }
@@ -139,7 +139,7 @@ async function writeNodes(
     new Map(nodes).set(importMarkPath, tree.get(importMarkPath)!),
   );
   if (changed !== undefined)
-    throw new ImportError(
+    throw new OperatorError(
       `${changed} was changed during the import. Stop all gateways of version 0.2, and repeat it`,
     );
   await submitAll(link, [nodes.get(importMarkPath) ?? Tree.initial().get(importMarkPath)!], store);
@@ -170,7 +170,7 @@ async function endOtherImports(link: OperatorLink, own: number): Promise<void> {
     if (id >= own || identities.length !== 1 || !isSuper(identities)) continue;
     const { lastBundle } = gateways.get(gateway)!;
     const { code } = await link.submit({ kind: 'expire', session: id, connections, lastBundle });
-    if (code === codes.badVersion) throw new ImportError('another import is running');
+    if (code === codes.badVersion) throw new OperatorError('another import is running');
   }
 }
 
@@ -186,9 +186,9 @@ async function submitAll(
     const failed = results.findIndex(({ code }) => code !== codes.ok);
     const code = results[failed]?.code;
     if (code === codes.sessionExpired)
-      throw new ImportError('another import has taken over, or this one has paused for a minute');
+      throw new OperatorError('another import has taken over, or this one has paused for a minute');
     if (code !== undefined)
-      throw new ImportError(`${round[failed]!.path} was not imported: code ${code}`);
+      throw new OperatorError(`${round[failed]!.path} was not imported: code ${code}`);
     onProgress?.(at + round.length, nodes.length);
   }
 }

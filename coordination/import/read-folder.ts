@@ -5,8 +5,8 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { OperatorError } from '../chain/operator-link.ts';
 import type { Node } from '../state/tree.ts';
-import { ImportError } from './import-error.ts';
 import { Replay, type ReplayStart } from './replay.ts';
 import { SourceTree } from './source-tree.ts';
 import { parseSnapshot, snapshotBytesMax } from './zookeeper-snapshot.ts';
@@ -50,7 +50,7 @@ async function listFiles(folder: string, kind: 'snapshot' | 'log'): Promise<stri
 
 /**
  * `path`: a data folder, or one snapshot. `logFolder`: by default that of the snapshots. Throws an
- * ImportError if there is nothing to begin with.
+ * OperatorError if there is nothing to begin with.
  */
 export async function readZooKeeper(path: string, logFolder?: string): Promise<ZooKeeperState> {
   const isFolder = (await stat(path)).isDirectory();
@@ -58,7 +58,7 @@ export async function readZooKeeper(path: string, logFolder?: string): Promise<Z
   const logs = await listFiles(logFolder ?? (isFolder ? path : dirname(path)), 'log');
   const { file, start, failures } = await readNewestSnapshot(snapshots);
   if (file === undefined && (!isFolder || logs.length === 0))
-    throw new ImportError(failures[0] ?? `${path} has no snapshot and no log of ZooKeeper`);
+    throw new OperatorError(failures[0] ?? `${path} has no snapshot and no log of ZooKeeper`);
   const replay = new Replay(start);
   const first = logs.findLastIndex((log) => zxidOf(log, 'log')! <= start.zxid + 1);
   for (const log of logs.slice(Math.max(0, first))) applyLogFile(replay, log);
@@ -108,7 +108,7 @@ function applyLogFile(replay: Replay, file: string): void {
     const read = (at: number, count: number): Buffer => {
       const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(count, length - at)));
       if (readSync(descriptor, bytes, 0, bytes.length, at) === bytes.length) return bytes;
-      throw new ImportError(`${file} has become shorter while it was read. Stop that server`);
+      throw new OperatorError(`${file} has become shorter while it was read. Stop that server`);
     };
     replay.applyLog(file, { length, read });
   } finally {

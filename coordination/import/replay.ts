@@ -2,8 +2,9 @@
  * Replays transaction logs over a snapshot, and finds out whether transactions are missing. The upper
  * half of a zxid is the epoch of a leader, and the lower half counts its transactions from 1 on.
  */
+
+import { formatId } from '../wire/protocol.ts';
 import { hasDigest } from './checksums.ts';
-import { formatZxid } from './import-error.ts';
 import type { SourceTree } from './source-tree.ts';
 import { type LogFile, readLog } from './zookeeper-log.ts';
 import type { ZooKeeperSnapshot } from './zookeeper-snapshot.ts';
@@ -60,11 +61,11 @@ export class Replay {
     this.tornAt = undefined;
     if (zxid <= this.zxid) return;
     if (zxid !== this.zxid + 1 && (damage !== undefined || counterOf(zxid) !== 1)) {
-      const range = `between ${formatZxid(this.zxid)} and ${formatZxid(zxid)}`;
+      const range = `between ${formatId(this.zxid)} and ${formatId(zxid)}`;
       this.#gap ??= `${damage ?? `a log before ${name}, or a part of it, is missing`}: the transactions ${range} are lost`;
     }
     if (writes === undefined)
-      this.#gap ??= `${name} has a transaction of type ${type} at ${formatZxid(zxid)} that this version cannot read`;
+      this.#gap ??= `${name} has a transaction of type ${type} at ${formatId(zxid)} that this version cannot read`;
     for (const write of writes ?? []) {
       if (!this.tree.apply(write, zxid, timeMs) && this.#start.isInitial)
         this.#gap ??= `there is no snapshot, and ${name} changes nodes that no log creates`;
@@ -85,7 +86,7 @@ export class Replay {
   }
 
   #findMissingEnd(): string | undefined {
-    const last = formatZxid(this.zxid);
+    const last = formatId(this.zxid);
     if (this.#damage !== undefined)
       return `${this.#damage}: transactions after ${last} may be lost`;
     const { newestZxid, requiredZxids } = this.#start;
@@ -94,7 +95,7 @@ export class Replay {
       ...requiredZxids.filter((zxid) => this.#required.has(zxid)),
     );
     if (reached <= this.zxid) return undefined;
-    return `the server had reached ${formatZxid(reached)}, but no log has the transactions after ${last}`;
+    return `the server had reached ${formatId(reached)}, but no log has the transactions after ${last}`;
   }
 
   /** A matching digest proves that whatever is missing has left no trace in the tree. */
@@ -103,8 +104,8 @@ export class Replay {
     if (this.#gap !== undefined) return this.#gap;
     const [required] = this.#required;
     if (required !== undefined)
-      return `the snapshot at ${formatZxid(required)} cannot be read, and no log has its transactions`;
+      return `the snapshot at ${formatId(required)} cannot be read, and no log has its transactions`;
     if (this.#digest === undefined) return undefined;
-    return `the tree does not have the digest that ZooKeeper has recorded for ${formatZxid(this.zxid)}`;
+    return `the tree does not have the digest that ZooKeeper has recorded for ${formatId(this.zxid)}`;
   }
 }

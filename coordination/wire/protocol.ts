@@ -99,6 +99,9 @@ export const permissions = { read: 1, write: 2, create: 4, delete: 8, admin: 16,
 /** Matches every version of a node. */
 export const anyVersion = -1;
 
+/** A zxid or the ID of a session, as ZooKeeper prints it. */
+export const formatId = (id: number): string => `0x${id.toString(16)}`;
+
 /** The metadata of a node. A zxid is the number of a write; times are in ms since 1970. */
 export type Stat = {
   /** The write that created the node. */
