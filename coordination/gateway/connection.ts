@@ -20,7 +20,6 @@ export type ConnectionPort = OpeningPort &
     readonly state: State;
     readonly turns: Turns;
     readonly buffers: BufferBudget<Connection>;
-    readonly statistics: Statistics;
     readonly totals: Totals;
     readonly timeoutMs: { readonly min: number; readonly max: number };
     /** The answer to a four-letter word; undefined if it is none. */
@@ -43,7 +42,7 @@ export class Connection implements OpeningConnection, QueueOwner {
   readonly address: string;
   readonly network: string;
   readonly clientPort: number;
-  readonly statistics = new Statistics();
+  statistics = new Statistics();
   /** 0 until the handshake is complete. */
   session = 0;
   /** 0 until the client has sent its first frame. */
@@ -125,7 +124,7 @@ export class Connection implements OpeningConnection, QueueOwner {
       else {
         this.heardAtMs = now;
         this.statistics.received++;
-        this.#port.statistics.received++;
+        this.#port.totals.statistics.received++;
         this.#port.totals.requests++;
         queue.push(frame, now);
       }
@@ -179,7 +178,6 @@ export class Connection implements OpeningConnection, QueueOwner {
     if (this.#socket.isPaused) this.heardAtMs = now;
     if (this.#turn !== undefined) this.#turn.nowMs = now;
     this.statistics.addReply(now - receivedAtMs);
-    this.#port.statistics.addReply(now - receivedAtMs);
     this.#port.totals.addReply(now - receivedAtMs);
     // Within a turn, congestion ends the replies, and `serve` counts them.
     if (this.#turn === undefined) this.#afterOutput();
@@ -189,7 +187,7 @@ export class Connection implements OpeningConnection, QueueOwner {
     if (this.isClosed) return;
     this.#socket.output.raw(frame);
     this.statistics.sent++;
-    this.#port.statistics.sent++;
+    this.#port.totals.statistics.sent++;
     this.#afterOutput();
   }
 

@@ -21,7 +21,7 @@ import { LimitLog } from './limit-log.ts';
 import { type GatewayTls, Listener } from './listener.ts';
 import { type OrdererProbe, Readiness } from './readiness.ts';
 import { SessionKeeper, sweepIntervalMs } from './session-keeper.ts';
-import { Statistics, Totals } from './statistics.ts';
+import { Totals } from './statistics.ts';
 import { Turns } from './turns.ts';
 import type { GatewayView } from './view.ts';
 import { Watches } from './watches.ts';
@@ -116,7 +116,6 @@ export class Gateway {
         connection.closeAtLimit('buffered_bytes'),
       ),
       limitLog,
-      statistics: new Statistics(),
       totals: new Totals(),
       hasSeenOthers: false,
     };

@@ -3,11 +3,13 @@
 /** The upper bounds of the buckets of `Totals`. */
 export const latencyBoundsMs = [0.25, 1, 2.5, 5, 10, 25, 50, 100, 250, 1_000, 5_000] as const;
 
-/** For metrics. No client can reset them. */
+/** Of all clients. The counts are for metrics, and no client can reset them. */
 export class Totals {
   requests = 0;
   authenticationFailures = 0;
   latencyMs = 0;
+  /** Since the last word `srst`. */
+  statistics = new Statistics();
   /** Replies by the first bound that their latency does not exceed; the last entry is for the rest. */
   readonly replies = new Float64Array(latencyBoundsMs.length + 1);
 
@@ -16,6 +18,7 @@ export class Totals {
     while (bucket < latencyBoundsMs.length && latencyMs > latencyBoundsMs[bucket]!) bucket++;
     this.replies[bucket]!++;
     this.latencyMs += latencyMs;
+    this.statistics.addReply(latencyMs);
   }
 }
 
@@ -41,14 +44,5 @@ export class Statistics {
     const min = this.#replies === 0 ? 0 : Math.floor(this.#minMs);
     const mean = (this.#totalMs / Math.max(1, this.#replies)).toFixed(4);
     return { min, mean, max: Math.floor(this.#maxMs) };
-  }
-
-  reset(): void {
-    this.received = 0;
-    this.sent = 0;
-    this.#replies = 0;
-    this.#totalMs = 0;
-    this.#minMs = Number.POSITIVE_INFINITY;
-    this.#maxMs = 0;
   }
 }

@@ -6,7 +6,7 @@ import type { Connection } from './connection.ts';
 import type { LimitLog } from './limit-log.ts';
 import type { Listener } from './listener.ts';
 import type { Readiness } from './readiness.ts';
-import type { Statistics, Totals } from './statistics.ts';
+import type { Totals } from './statistics.ts';
 import type { Watches } from './watches.ts';
 
 export type GatewayView = {
@@ -22,7 +22,6 @@ export type GatewayView = {
   readonly watches: Watches;
   readonly buffers: BufferBudget<Connection>;
   readonly limitLog: LimitLog;
-  readonly statistics: Statistics;
   readonly totals: Totals;
   /**
    * True if another gateway has written since the first bundle of this one. Each gateway writes at its

@@ -6,6 +6,7 @@ import { hostname } from 'node:os';
 import { countOpenDescriptors, descriptorsMax } from '../../api/limits/descriptors.ts';
 import { formatId } from '../wire/protocol.ts';
 import type { Connection } from './connection.ts';
+import { Statistics } from './statistics.ts';
 import { type GatewayView, outstandingOf } from './view.ts';
 
 /** Clients choose their requests by this number. */
@@ -25,7 +26,8 @@ function ephemeralCount({ follower }: GatewayView): number {
 }
 
 function serverLines(view: GatewayView): string[] {
-  const { statistics, connections, follower } = view;
+  const { connections, follower } = view;
+  const { statistics } = view.totals;
   const { min, mean, max } = statistics.latency;
   return [
     `Latency min/avg/max: ${min}/${mean}/${max}`,
@@ -48,7 +50,8 @@ function connectionLine(connection: Connection, isDetailed: boolean): string {
 }
 
 function monitorLines(view: GatewayView): string[] {
-  const { follower, statistics, connections, watches } = view;
+  const { follower, connections, watches } = view;
+  const { statistics, authenticationFailures } = view.totals;
   const { appliedChain, selector, snapshots, sequencer } = follower;
   const { tree, sessions, zxid, limits } = appliedChain.state;
   const { min, mean, max } = statistics.latency;
@@ -69,7 +72,7 @@ function monitorLines(view: GatewayView): string[] {
     zk_approximate_data_size: tree.bytes,
     zk_global_sessions: sessions.size,
     zk_uptime: Math.round(1000 * process.uptime()),
-    zk_auth_failed_count: view.totals.authenticationFailures,
+    zk_auth_failed_count: authenticationFailures,
     ...(Number.isFinite(descriptorsMax) && {
       zk_open_file_descriptor_count: countOpenDescriptors(),
       zk_max_file_descriptor_count: descriptorsMax,
@@ -170,12 +173,12 @@ const localWords: Readonly<Record<string, Word>> = {
   wchc: (view) => groupLines(watchPairs(view, false)),
   wchp: (view) => groupLines(watchPairs(view, true)),
   dump: dumpLines,
-  srst: ({ statistics }) => {
-    statistics.reset();
+  srst: ({ totals }) => {
+    totals.statistics = new Statistics();
     return ['Server stats reset.'];
   },
   crst: ({ connections }) => {
-    for (const { statistics } of connections) statistics.reset();
+    for (const connection of connections) connection.statistics = new Statistics();
     return ['Connection stats reset.'];
   },
 };
