@@ -3,17 +3,12 @@
  * must not be able to lock out the others: at a full gateway, the address with the most connections
  * loses one to an address that has fewer.
  */
-import type { Socket } from 'node:net';
 import { keepConnection } from '../../api/limits/connection-limit.ts';
 import { EvictionOrder } from '../../api/limits/eviction-order.ts';
 import type { LimitName } from './limit-log.ts';
+import type { ServedClient } from './served-client.ts';
 
-export type Applicant = {
-  /** The address to which limits apply. */
-  readonly network: string;
-  readonly socket: Socket;
-  closeAtLimit(limit: LimitName): void;
-};
+type Applicant = Pick<ServedClient, 'network' | 'socket' | 'closeAtLimit'>;
 
 export type AdmissionLimits = { readonly all: number; readonly perAddress: number };
 

@@ -11,7 +11,8 @@ import type { JuteReader } from '../wire/jute.ts';
 import { type Code, codes, type Identity, opcodes } from '../wire/protocol.ts';
 import { createNonce, encodeChallenge, parseDirectives, verifyResponse } from './digest-md5.ts';
 import { readProof } from './identities.ts';
-import type { LimitLog, LoggedClient } from './limit-log.ts';
+import type { LimitLog } from './limit-log.ts';
+import type { ServedClient } from './served-client.ts';
 
 export type SaslOptions = {
   /** Undefined for an unknown user. */
@@ -32,7 +33,6 @@ export type AuthenticationPort = {
   readonly totals: { authenticationFailures: number };
 };
 
-type Client = LoggedClient & { readonly identities: readonly Identity[] };
 type AddIdentity = (identity: Identity, onResult: (code: Code) => void) => void;
 /** `token`: of a reply to `sasl`. */
 type Finish = (code: Code, token?: Uint8Array) => void;
@@ -44,12 +44,12 @@ export class Authentication {
   /** True while the client must still authenticate before it is served. */
   isPending: boolean;
   readonly #port: AuthenticationPort;
-  readonly #client: Client;
+  readonly #client: ServedClient;
   readonly #addIdentity: AddIdentity;
   /** Of the challenge that the client has not answered yet. */
   #nonce: string | undefined;
 
-  constructor(port: AuthenticationPort, client: Client, addIdentity: AddIdentity) {
+  constructor(port: AuthenticationPort, client: ServedClient, addIdentity: AddIdentity) {
     this.isPending = port.sasl?.isRequired === true;
     this.#port = port;
     this.#client = client;

@@ -2,12 +2,7 @@
  * Bounds the memory of the requests and replies of all clients together. It is counted as it grows: one
  * block can produce replies and events for every connection.
  */
-
-export type BufferHolder = {
-  /** The address to which limits apply. */
-  readonly network: string;
-  readonly bufferedBytes: number;
-};
+import type { ServedClient } from './served-client.ts';
 
 /** A full budget is freed down to this share, so that the holders are seldom sorted. */
 const shareAfterEviction = 7 / 8;
@@ -16,9 +11,7 @@ const shareAfterEviction = 7 / 8;
  * The order in which clients lose their connection when memory is full: the address that takes the
  * most comes first, and its largest client first. Many small connections thus give no advantage.
  */
-export function largestFirst<T extends { readonly network: string }>(
-  bytesByClient: ReadonlyMap<T, number>,
-): T[] {
+export function largestFirst(bytesByClient: ReadonlyMap<ServedClient, number>): ServedClient[] {
   const totals = new Map<string, number>();
   for (const [{ network }, bytes] of bytesByClient)
     totals.set(network, (totals.get(network) ?? 0) + bytes);
@@ -28,36 +21,33 @@ export function largestFirst<T extends { readonly network: string }>(
     .map(([client]) => client);
 }
 
-export class BufferBudget<Holder extends BufferHolder> {
+export class BufferBudget {
   bytes = 0;
   readonly bytesMax: number;
-  readonly #counted = new Map<Holder, number>();
-  readonly #evict: (holder: Holder) => void;
+  readonly #counted = new Map<ServedClient, number>();
 
-  /** `evict` must free the buffers of the holder. */
-  constructor(bytesMax: number, evict: (holder: Holder) => void) {
+  constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
-    this.#evict = evict;
   }
 
-  add(holder: Holder): void {
+  add(holder: ServedClient): void {
     this.#counted.set(holder, 0);
   }
 
-  remove(holder: Holder): void {
+  remove(holder: ServedClient): void {
     this.bytes -= this.#counted.get(holder) ?? 0;
     this.#counted.delete(holder);
   }
 
   /** Call when the buffers of a holder have grown. It may evict any holder. */
-  update(holder: Holder): void {
+  update(holder: ServedClient): void {
     this.#count(holder);
     if (this.bytes <= this.bytesMax) return;
     this.recount();
     for (const largest of largestFirst(this.#counted)) {
       if (this.bytes <= shareAfterEviction * this.bytesMax) return;
       this.remove(largest);
-      this.#evict(largest);
+      largest.closeAtLimit('buffered_bytes');
     }
   }
 
@@ -66,7 +56,7 @@ export class BufferBudget<Holder extends BufferHolder> {
     for (const holder of this.#counted.keys()) this.#count(holder);
   }
 
-  #count(holder: Holder): void {
+  #count(holder: ServedClient): void {
     const [before, bytes] = [this.#counted.get(holder), holder.bufferedBytes];
     if (before === undefined || before === bytes) return;
     this.bytes += bytes - before;

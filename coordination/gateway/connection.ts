@@ -8,7 +8,7 @@ import type { BufferBudget } from './buffer-budget.ts';
 import { ClientSocket } from './client-socket.ts';
 import { addressOf } from './identities.ts';
 import type { LimitName } from './limit-log.ts';
-import { type OpeningConnection, type OpeningPort, openSession } from './opening.ts';
+import { type OpeningPort, openSession } from './opening.ts';
 import { isCostly, type Request, requestHeaderBytes } from './request-kinds.ts';
 import { type QueueOwner, type QueuePort, RequestQueue } from './request-queue.ts';
 import { renewLease, timeoutShares } from './session-keeper.ts';
@@ -19,7 +19,7 @@ export type ConnectionPort = OpeningPort &
   QueuePort & {
     readonly state: State;
     readonly turns: Turns;
-    readonly buffers: BufferBudget<Connection>;
+    readonly buffers: BufferBudget;
     readonly totals: Totals;
     readonly timeoutMs: { readonly min: number; readonly max: number };
     /** The answer to a four-letter word; undefined if it is none. */
@@ -37,7 +37,7 @@ export type ConnectionPort = OpeningPort &
 const connectBytesMax = 1_024;
 const handshakeTimeoutMs = 10_000;
 
-export class Connection implements OpeningConnection, QueueOwner {
+export class Connection implements QueueOwner {
   readonly socket: Socket;
   readonly address: string;
   readonly network: string;

@@ -112,9 +112,7 @@ export class Gateway {
       admission: new Admission({ all: connectionsMax, perAddress }),
       connections: this.#connections,
       watches: new Watches(options.watchBytesMax ?? defaultWatchBytes()),
-      buffers: new BufferBudget<Connection>(options.bufferedBytesMax ?? 256 << 20, (connection) =>
-        connection.closeAtLimit('buffered_bytes'),
-      ),
+      buffers: new BufferBudget(options.bufferedBytesMax ?? 256 << 20),
       limitLog,
       totals: new Totals(),
       hasSeenOthers: false,

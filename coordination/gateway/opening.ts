@@ -10,25 +10,16 @@ import {
   passwordBytes,
 } from '../wire/handshake.ts';
 import { codes } from '../wire/protocol.ts';
-import type { Admission, Applicant } from './admission.ts';
+import type { Admission } from './admission.ts';
 import { connectionIdentities } from './identities.ts';
+import type { ServedClient } from './served-client.ts';
 
 export type OpeningPort = { readonly follower: Follower; readonly admission: Admission };
-
-export type OpeningConnection = Applicant & {
-  readonly isClosed: boolean;
-  /** The timeout that the session gets. */
-  readonly timeoutMs: number;
-  onOpened(session: number, response: Uint8Array): void;
-  /** Closes the connection after these bytes. */
-  end(last: Uint8Array): void;
-  close(reason: string): void;
-};
 
 /** Ends with `onOpened`, or closes the connection. */
 export function openSession(
   { follower, admission }: OpeningPort,
-  connection: OpeningConnection,
+  connection: ServedClient,
   lane: Lane,
   request: ConnectRequest,
 ): void {

@@ -15,14 +15,15 @@ import {
   writeEndOfParts,
   writePartHeader,
 } from '../wire/protocol.ts';
-import type { LimitLog, LoggedClient } from './limit-log.ts';
-import type { Watcher, Watches, WatchKind } from './watches.ts';
+import type { LimitLog } from './limit-log.ts';
+import type { ServedClient } from './served-client.ts';
+import type { Watches, WatchKind } from './watches.ts';
 
 export type ReadContext = {
   readonly state: State;
   readonly watches: Watches;
   readonly limitLog: LimitLog;
-  readonly client: Watcher & LoggedClient;
+  readonly client: ServedClient;
 };
 
 /** Writes the body of the reply. That of a failed request is discarded. */

@@ -22,6 +22,7 @@ import {
   orderedOpcodes,
   type Request,
 } from './request-kinds.ts';
+import type { ServedClient } from './served-client.ts';
 import { watchRequests } from './watch-requests.ts';
 
 /** What the connections of a gateway share. */
@@ -32,13 +33,11 @@ export type QueuePort = AuthenticationPort &
     readonly enclosedTotal: EnclosedTotal;
   };
 
-export type QueueOwner = ReadContext['client'] & {
+export type QueueOwner = ServedClient & {
   /** True if the request may not be served now. `advance` is called again later. */
   mustWait(request: Request): boolean;
   /** A request that arrived at this time was answered. `advance` is called soon. */
   onAnswered(receivedAtMs: number): void;
-  /** No request may follow the one that was just answered. */
-  end(): void;
 };
 
 const reads = new Map<number, Read>([...treeReads, ...watchRequests]);

@@ -19,6 +19,7 @@ import type { Lane, Sequencer } from '../chain/sequencer.ts';
 import { isDue } from '../state/execute.ts';
 import { unfinishedImportZxid } from '../state/import-mark.ts';
 import type { Session, State } from '../state/state.ts';
+import type { ServedClient } from './served-client.ts';
 
 export const timeoutShares = {
   renewal: 1 / 5,
@@ -41,12 +42,6 @@ export function renewLease(sequencer: Sequencer, timeoutMs: number): boolean {
   return ageMs < timeoutShares.lease * timeoutMs;
 }
 
-export type KeptConnection = {
-  /** When the client last sent a request, or got a result that it had to wait for. */
-  readonly heardAtMs: number;
-  close(reason: string): void;
-};
-
 export const sweepIntervalMs = 100;
 /** Deletions of containers and nodes with a TTL that may wait for their result. */
 const reapsMax = 10_000;
@@ -54,7 +49,7 @@ const reapsMax = 10_000;
 export class SessionKeeper {
   readonly #state: State;
   readonly #sequencer: Sequencer;
-  readonly #connections: ReadonlyMap<number, KeptConnection>;
+  readonly #connections: ReadonlyMap<number, ServedClient>;
   readonly #lane: Lane = [];
   /** A lane of its own, so that sessions end in time. */
   readonly #reapLane: Lane = [];
@@ -66,11 +61,7 @@ export class SessionKeeper {
   #sweptAtMs = performance.now();
 
   /** `connections`: by session. */
-  constructor(
-    state: State,
-    sequencer: Sequencer,
-    connections: ReadonlyMap<number, KeptConnection>,
-  ) {
+  constructor(state: State, sequencer: Sequencer, connections: ReadonlyMap<number, ServedClient>) {
     this.#state = state;
     this.#sequencer = sequencer;
     this.#connections = connections;

@@ -20,7 +20,7 @@ export type GatewayView = {
   readonly admission: Admission;
   readonly connections: ReadonlySet<Connection>;
   readonly watches: Watches;
-  readonly buffers: BufferBudget<Connection>;
+  readonly buffers: BufferBudget;
   readonly limitLog: LimitLog;
   readonly totals: Totals;
   /**

@@ -4,25 +4,14 @@ import type { Change } from '../state/transaction.ts';
 import { addToIndex, removeFromIndex } from '../state/tree.ts';
 import { JuteWriter } from '../wire/jute.ts';
 import { isValidPath, parentOf, pathLengthMax } from '../wire/paths.ts';
-import { type EventType, eventTypes, type Identity, permissions, xids } from '../wire/protocol.ts';
+import { type EventType, eventTypes, permissions, xids } from '../wire/protocol.ts';
 import { largestFirst } from './buffer-budget.ts';
 import { PathTrie } from './path-trie.ts';
+import type { ServedClient } from './served-client.ts';
 
 /** `data` and `children` end with their first event. */
 export const watchKinds = ['data', 'children', 'persistent', 'recursive'] as const;
 export type WatchKind = (typeof watchKinds)[number];
-
-export interface Watcher {
-  readonly identities: readonly Identity[];
-  /** `frame` has its length. */
-  sendEvent(frame: Uint8Array): void;
-  readonly session: number;
-  /** The address to which limits apply. */
-  readonly network: string;
-  readonly isClosed: boolean;
-  /** Must call `removeAll`. */
-  closeAtLimit(limit: 'watch_bytes'): void;
-}
 
 /** The watches of one client. */
 type WatchSet = Record<WatchKind, Set<string>> & { bytes: number };
@@ -51,8 +40,8 @@ export class Watches {
   bytes = 0;
   readonly bytesMax: number;
   readonly #recursiveRoots = new PathTrie();
-  readonly #byWatcher = new Map<Watcher, WatchSet>();
-  readonly #byPath: Record<WatchKind, Map<string, Set<Watcher>>> = {
+  readonly #byWatcher = new Map<ServedClient, WatchSet>();
+  readonly #byPath: Record<WatchKind, Map<string, Set<ServedClient>>> = {
     data: new Map(),
     children: new Map(),
     persistent: new Map(),
@@ -73,7 +62,7 @@ export class Watches {
    * An error code would not do: clients ignore it when they set their watches again after a lost
    * connection, and caches take it for a node that does not exist.
    */
-  add(watcher: Watcher, kind: WatchKind, path: string): void {
+  add(watcher: ServedClient, kind: WatchKind, path: string): void {
     // No node has such a path. V8 would hash it by its length alone, and compare it with all others.
     if (path.length > pathLengthMax || watcher.isClosed || this.has(watcher, kind, path)) return;
     let watches = this.#byWatcher.get(watcher);
@@ -101,11 +90,11 @@ export class Watches {
     return data.has(path) || children.has(path) || persistent.has(path) || recursive.has(path);
   }
 
-  has(watcher: Watcher, kind: WatchKind, path: string): boolean {
+  has(watcher: ServedClient, kind: WatchKind, path: string): boolean {
     return this.#byPath[kind].get(path)?.has(watcher) === true;
   }
 
-  remove(watcher: Watcher, kind: WatchKind, path: string): void {
+  remove(watcher: ServedClient, kind: WatchKind, path: string): void {
     const watches = this.#byWatcher.get(watcher);
     if (!watches?.[kind].delete(path)) return;
     removeFromIndex(this.#byPath[kind], path, watcher);
@@ -122,7 +111,7 @@ export class Watches {
     this.count += sign;
   }
 
-  removeAll(watcher: Watcher): void {
+  removeAll(watcher: ServedClient): void {
     const watches = this.#byWatcher.get(watcher);
     if (watches === undefined) return;
     for (const kind of watchKinds)
@@ -130,7 +119,7 @@ export class Watches {
   }
 
   /** Each client, and each path that it watches, once. */
-  *entries(): Generator<readonly [watcher: Watcher, path: string]> {
+  *entries(): Generator<readonly [watcher: ServedClient, path: string]> {
     for (const [watcher, watches] of this.#byWatcher)
       for (const kind of watchKinds)
         for (const path of watches[kind])
@@ -141,7 +130,7 @@ export class Watches {
   trigger({ type, path, before, after, parentAcl }: Change): void {
     if (this.count === 0) return;
     const { acl } = (after ?? before)!;
-    const watchers = new Set<Watcher>();
+    const watchers = new Set<ServedClient>();
     this.#take('data', path, watchers);
     if (type === eventTypes.deleted) this.#take('children', path, watchers);
     this.#collect('persistent', path, acl, watchers);
@@ -158,7 +147,7 @@ export class Watches {
     notify(watchers, eventTypes.children, parent);
   }
 
-  #take(kind: WatchKind, path: string, into: Set<Watcher>): void {
+  #take(kind: WatchKind, path: string, into: Set<ServedClient>): void {
     for (const watcher of this.#byPath[kind].get(path) ?? []) {
       into.add(watcher);
       this.remove(watcher, kind, path);
@@ -166,14 +155,14 @@ export class Watches {
   }
 
   /** Lasting watches need no permission when they are set, so that each event of a node needs it. */
-  #collect(kind: WatchKind, path: string, acl: string, into: Set<Watcher>): void {
+  #collect(kind: WatchKind, path: string, acl: string, into: Set<ServedClient>): void {
     for (const watcher of this.#byPath[kind].get(path) ?? [])
       if (!into.has(watcher) && permits(acl, permissions.read, watcher.identities))
         into.add(watcher);
   }
 }
 
-function notify(watchers: ReadonlySet<Watcher>, type: EventType, path: string): void {
+function notify(watchers: ReadonlySet<ServedClient>, type: EventType, path: string): void {
   if (watchers.size === 0) return;
   const frame = encodeEvent(type, path);
   for (const watcher of watchers) watcher.sendEvent(frame);
