@@ -33,7 +33,7 @@ function gatewayOptions(flags: StartFlags, { tls, users }: GatewayFiles, log: Lo
     probes: options.orderers.map((orderer) => (signal) => orderer.state(signal)),
     listen: flags.listen ?? defaultListen,
     version,
-    tls: tls?.live.get(),
+    getTls: tls && (() => tls.live.get()),
     sasl: users && {
       passwordOf: (user) => users.live.get().get(user),
       superUsers: flags.saslSuperUsers,
@@ -78,7 +78,7 @@ async function start(flags: StartFlags): Promise<void> {
   process.stderr.on('error', () => {});
   const log = jsonLog('info', (line) => process.stderr.write(line));
   let gateway: Gateway | undefined;
-  const files = openGatewayFiles(flags, log, (tls) => gateway?.view.listener.renewTls(tls));
+  const files = openGatewayFiles(flags, log);
   optimiseEarly();
   const options = gatewayOptions(flags, files, log);
   const stopped = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)));
@@ -89,7 +89,6 @@ async function start(flags: StartFlags): Promise<void> {
   if (flags.operationsListen)
     await openOperations(flags.operationsListen, { metrics, whyNotServing }, log);
   gateway = await Gateway.start(options).catch(explainListen(options.listen, '--listen'));
-  if (files.tls) gateway.view.listener.renewTls(files.tls.live.get());
   setInterval(() => {
     for (const file of [files.tls, files.users]) file?.live.get();
   }, fileCheckIntervalMs);

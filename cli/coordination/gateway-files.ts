@@ -18,21 +18,14 @@ export type GatewayFiles = {
 };
 
 /** Throws a Failure if a file is invalid now. After a later fault, the previous content stays. */
-export function openGatewayFiles(
-  flags: StartFlags,
-  log: Log,
-  onTls: (tls: GatewayTls) => void,
-): GatewayFiles {
+export function openGatewayFiles(flags: StartFlags, log: Log): GatewayFiles {
   const { tlsCert, tlsKey, tlsCa, saslUsers } = flags;
-  const open = <T>(files: string[], read: (previous?: T) => T, onChange?: (value: T) => void) => {
+  const open = <T>(files: string[], read: (previous?: T) => T) => {
     const file = files[0]!;
     const live = new LiveFiles<T>({
       files,
       read,
-      onChange(value) {
-        onChange?.(value);
-        log({ level: 'info', message: 'changed file in use', file });
-      },
+      onChange: () => log({ level: 'info', message: 'changed file in use', file }),
       onError: (why) => log({ level: 'error', message: 'changed file rejected', file, why }),
     });
     return { file, live };
@@ -42,15 +35,16 @@ export function openGatewayFiles(
   if (tlsCert === undefined || tlsKey === undefined)
     throw new Failure('usage', 'TLS needs both --tls-cert and --tls-key.');
   const read = (previous?: GatewayTls): GatewayTls => {
-    const tls = readTls(tlsCert, tlsKey, tlsCa);
-    const use = { purposes: ['server'], previous: previous?.cert.toString() } as const;
-    const why = findCertificateFault(tls.cert.toString(), use);
+    const { certificate: cert, key } = readKeyPair(tlsCert, tlsKey);
+    const tls = { cert, key, ...(tlsCa && { ca: readCertificates(tlsCa) }) };
+    const use = { purposes: ['server'], previous: previous?.cert } as const;
+    const why = findCertificateFault(cert, use);
     if (why !== undefined && previous !== undefined) throw new Error(why);
     if (why !== undefined)
       log({ level: 'error', message: 'clients may reject the certificate', file: tlsCert, why });
     return tls;
   };
-  return { tls: open([tlsCert, tlsKey, ...(tlsCa ? [tlsCa] : [])], read, onTls), users };
+  return { tls: open([tlsCert, tlsKey, ...(tlsCa ? [tlsCa] : [])], read), users };
 }
 
 function readUsers(file: string): JaasUsers {
@@ -60,13 +54,4 @@ function readUsers(file: string): JaasUsers {
   } catch (error) {
     throw new Failure('configuration', `${file}: ${describeError(error)}.`);
   }
-}
-
-function readTls(certFile: string, keyFile: string, caFile: string | undefined): GatewayTls {
-  const { certificate, key } = readKeyPair(certFile, keyFile);
-  return {
-    cert: Buffer.from(certificate),
-    key: Buffer.from(key),
-    ...(caFile && { ca: Buffer.from(readCertificates(caFile)) }),
-  };
 }

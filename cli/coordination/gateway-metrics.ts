@@ -36,7 +36,7 @@ function fileMetrics({ tls, users }: GatewayFiles): Metric[] {
     gauge(
       'verbatim_gateway_certificate_expiry_timestamp_seconds',
       'The earliest expiry in the chain of --tls-cert.',
-      tls && earliestExpiryMs(tls.live.get().cert.toString()) / 1000,
+      tls && earliestExpiryMs(tls.live.get().cert) / 1000,
     ),
     fileReloadMetric(files.map(({ file, live }) => [file, live.rejection !== undefined])),
   ];

@@ -31,7 +31,8 @@ export type GatewayOptions = FollowerOptions & {
   readonly listen: { readonly host: string; readonly port: number };
   /** Of Verbatim. */
   readonly version: string;
-  readonly tls?: GatewayTls | undefined;
+  /** Returns the same object until the certificate changes. */
+  readonly getTls?: (() => GatewayTls) | undefined;
   /** The range of session timeouts. Default: 4 to 40 s, as in ZooKeeper. */
   readonly timeoutMs?: { readonly min: number; readonly max: number } | undefined;
   /** The ID of the scheme `digest` that has all permissions. */
@@ -84,7 +85,7 @@ export class Gateway {
   #isServingScheduled = false;
 
   private constructor(options: GatewayOptions, follower: Follower) {
-    const { log, tls, connectionsMax = 10_000, probes = [], probeIntervalMs = 2_000 } = options;
+    const { log, getTls, connectionsMax = 10_000, probes = [], probeIntervalMs = 2_000 } = options;
     const { creator } = options.credentials;
     this.follower = follower;
     this.ready = new Promise((resolve) => {
@@ -105,7 +106,7 @@ export class Gateway {
       remoteWords: options.remoteWords ?? [],
       follower,
       listener: new Listener({
-        ...{ tls, connectionsMax, log, limitLog },
+        ...{ getTls, connectionsMax, log, limitLog },
         onConnection: (socket) => this.#connections.add(new Connection(socket, port)),
       }),
       readiness: new Readiness(follower, { probes, probeIntervalMs, creator, log }),

@@ -1,17 +1,21 @@
 /** The port for clients, with or without TLS. It bounds the connections that have no session yet. */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer, type TLSSocket, Server as TlsServer } from 'node:tls';
+import {
+  createServer as createTlsServer,
+  type TLSSocket,
+  type Server as TlsServer,
+} from 'node:tls';
 import { ConnectionLimit } from '../../api/limits/connection-limit.ts';
 import type { Log } from '../chain/log.ts';
 import { addressOf } from './identities.ts';
 import type { LimitLog } from './limit-log.ts';
 
 /** In PEM. With `ca`, clients need a certificate that it has signed. */
-export type GatewayTls = { readonly cert: Buffer; readonly key: Buffer; readonly ca?: Buffer };
+export type GatewayTls = { readonly cert: string; readonly key: string; readonly ca?: string };
 
 export type ListenerOptions = {
-  readonly tls: GatewayTls | undefined;
+  readonly getTls: (() => GatewayTls) | undefined;
   readonly connectionsMax: number;
   readonly log: Log;
   readonly limitLog: LimitLog;
@@ -25,12 +29,13 @@ export class Listener {
   readonly #log: Log;
   readonly #sockets = new Set<Socket>();
 
-  constructor({ tls, connectionsMax, log, limitLog, onConnection }: ListenerOptions) {
+  constructor({ getTls, connectionsMax, log, limitLog, onConnection }: ListenerOptions) {
     const onSecureConnection = (socket: TLSSocket): void => {
       // Each one would cost a signature, and could replace the certificate after it was read.
       socket.disableRenegotiation();
       onConnection(socket);
     };
+    let tls = getTls?.();
     const requestCert = tls?.ca !== undefined;
     const tlsOptions = { ...tls, requestCert, handshakeTimeout: tlsHandshakeTimeoutMs };
     this.#server = tls
@@ -45,6 +50,9 @@ export class Listener {
     this.#server.prependListener('connection', (socket: Socket) => {
       this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
       limit.add(socket);
+      const current = getTls?.();
+      if (current && current !== tls) (this.#server as TlsServer).setSecureContext(current);
+      tls = current;
     });
     this.#server.on('tlsClientError', ({ code }: NodeJS.ErrnoException, socket: Socket) => {
       log({ level: 'warn', message: 'TLS handshake failed', why: code, client: addressOf(socket) });
@@ -63,11 +71,6 @@ export class Listener {
   /** 0 after `close`. */
   get port(): number {
     return (this.#server.address() as AddressInfo | null)?.port ?? 0;
-  }
-
-  /** Applies to later connections. */
-  renewTls(tls: GatewayTls): void {
-    if (this.#server instanceof TlsServer) this.#server.setSecureContext(tls);
   }
 
   close(): void {

@@ -18,9 +18,8 @@ async function issue(name: string, issuer = authority) {
 t.test(
   'gateway: with TLS, a certificate of its authority is required, and is an identity',
   async (t) => {
-    const { cert, key } = await issue('gateway');
-    const tls = { cert: Buffer.from(cert), key: Buffer.from(key), ca: Buffer.from(ca) };
-    const gateway = await startGateway(t, undefined, { tls });
+    const tls = await issue('gateway');
+    const gateway = await startGateway(t, undefined, { getTls: () => tls });
     const ann = await connectClient(t, [gateway], { tls: await issue('ann') });
     const bob = await connectClient(t, [gateway], { tls: await issue('bob') });
     await ann.create('/ann', '', { acl: [{ scheme: 'auth', id: '', permissions: 31 }] });
