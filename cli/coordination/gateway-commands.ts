@@ -1,6 +1,5 @@
 /** `verbatim coordination start`: runs a gateway. */
 import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
 import type { Address } from '../../coordination/client/link.ts';
 import { Gateway, type GatewayOptions } from '../../coordination/gateway/gateway.ts';
 import { jsonLog, type Log } from '../../orderer/observability/log.ts';
@@ -11,8 +10,7 @@ import { exampleHelp } from '../terminal/output.ts';
 import { chainCommand, followerOptions, withVariables } from './chain-options.ts';
 import { type GatewayFiles, openGatewayFiles } from './gateway-files.ts';
 import { addStartFlags, type StartFlags } from './gateway-flags.ts';
-import { gatewayMetrics } from './gateway-metrics.ts';
-import { createGatewayOperations, type OperationsPort } from './gateway-operations.ts';
+import { openOperations } from './gateway-operations.ts';
 
 const defaultListen: Address = { host: '127.0.0.1', port: 2181 };
 const fileCheckIntervalMs = 1_000;
@@ -53,24 +51,15 @@ function gatewayOptions(flags: StartFlags, { tls, users }: GatewayFiles, log: Lo
 /** Returns a handler for the failure of opening a port. */
 const explainListen =
   ({ host, port }: Address, flag: string) =>
-  (error: unknown): never => {
+  (error: Error): never => {
+    const code = errorCode(error.cause ?? error);
     const advice = `Choose another one with ${flag}.`;
-    if (errorCode(error) === 'EADDRINUSE')
+    if (code === 'EADDRINUSE')
       throw new Failure('configuration', `Port ${port} is in use. ${advice}`);
-    if (errorCode(error) === 'EADDRNOTAVAIL')
+    if (code === 'EADDRNOTAVAIL')
       throw new Failure('configuration', `${host} is no address of this machine. ${advice}`);
     throw error;
   };
-
-async function openOperations(address: Address, port: OperationsPort, log: Log): Promise<void> {
-  const server = createGatewayOperations(port, log).listen(address);
-  await once(server, 'listening').catch(explainListen(address, '--operations-listen'));
-  server.on('error', ({ message }) =>
-    log({ level: 'warn', message: 'connection not accepted', why: message }),
-  );
-  const { port: number } = server.address() as AddressInfo;
-  log({ level: 'info', message: 'operations port open', port: number });
-}
 
 async function start(flags: StartFlags): Promise<void> {
   checkFlags(flags);
@@ -82,12 +71,11 @@ async function start(flags: StartFlags): Promise<void> {
   optimiseEarly();
   const options = gatewayOptions(flags, files, log);
   const stopped = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)));
-  const whyNotServing = () =>
-    gateway ? gateway.view.readiness.whyNotServing : 'the gateway reads its snapshot';
-  const metrics = () => gatewayMetrics(gateway?.view, files);
   // First: a large snapshot takes longer than a liveness probe waits.
   if (flags.operationsListen)
-    await openOperations(flags.operationsListen, { metrics, whyNotServing }, log);
+    await openOperations(flags.operationsListen, () => gateway?.view, files, log).catch(
+      explainListen(flags.operationsListen, '--operations-listen'),
+    );
   gateway = await Gateway.start(options).catch(explainListen(options.listen, '--listen'));
   setInterval(() => {
     for (const file of [files.tls, files.users]) file?.live.get();

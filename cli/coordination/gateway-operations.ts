@@ -1,12 +1,11 @@
-import type { Server } from 'node:http';
+/** The operations port of a gateway, and `verbatim coordination probe`, which asks it. */
 import { Command } from 'commander';
 import { escapeControls } from '../../coordination/chain/log.ts';
 import type { Address } from '../../coordination/client/link.ts';
+import type { GatewayView } from '../../coordination/gateway/view.ts';
+import { listen } from '../../orderer/host/listen.ts';
 import { sendText } from '../../orderer/host/operations/management-server.ts';
-import {
-  MetricRegistry,
-  type MetricSource,
-} from '../../orderer/host/operations/metric-registry.ts';
+import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import {
   createOperationsServer,
   metricsRoute,
@@ -17,30 +16,34 @@ import { probe } from '../machine/probe.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { withVariables } from './chain-options.ts';
+import type { GatewayFiles } from './gateway-files.ts';
 import { parseOperationsListen } from './gateway-flags.ts';
+import { gatewayMetrics } from './gateway-metrics.ts';
 
-export type OperationsPort = {
-  readonly metrics: MetricSource;
-  /** Undefined if the gateway serves. */
-  whyNotServing(): string | undefined;
-};
-
-/** The caller calls `listen`. */
-export function createGatewayOperations(port: OperationsPort, log: Log): Server {
+/** `getView`: undefined while the gateway reads its snapshot. Rejects as `listen` does. */
+export async function openOperations(
+  address: Address,
+  getView: () => GatewayView | undefined,
+  files: GatewayFiles,
+  log: Log,
+): Promise<void> {
   const metrics = new MetricRegistry();
-  metrics.add(port.metrics);
+  metrics.add(() => gatewayMetrics(getView(), files));
   const routes: OperationsRoutes = {
     'GET /metrics': metricsRoute(metrics),
     'GET /livez': { serve: (_request, response) => sendText(response, 200, 'running') },
     'GET /readyz': {
       serve(_request, response) {
-        const why = port.whyNotServing();
+        const view = getView();
+        const why = view ? view.readiness.whyNotServing : 'the gateway reads its snapshot';
         sendText(response, why === undefined ? 200 : 503, why ?? 'ready');
       },
     },
   };
   const notFoundText = 'Not found. Use GET /metrics, /livez or /readyz.';
-  return createOperationsServer({ routes, notFoundText, log });
+  const server = createOperationsServer({ routes, notFoundText, log });
+  const { port } = await listen(server, address, '--operations-listen', log);
+  log({ level: 'info', message: 'operations port open', port });
 }
 
 type ProbeFlags = { readonly operationsListen: Address; readonly live?: boolean };
