@@ -66,30 +66,24 @@ export class Subscriptions {
     signal?: AbortSignal,
   ): AsyncGenerator<void, never, void> {
     const { session } = this;
-    const signals = signal === undefined ? [session.ended] : [signal, session.ended];
-    let isWoken = false;
     let resume = (): void => {};
-    const wake = (): void => {
-      isWoken = true;
-      resume();
-    };
+    const wake = (): void => resume();
     const wakers = this.#wakers[mode].get(path) ?? new Set();
     this.#wakers[mode].set(path, wakers.add(wake));
-    for (const each of signals) each.addEventListener('abort', wake);
     try {
       await abortable(session.request(addWatch(mode, path)), signal);
-      for (isWoken = true; ; ) {
-        if (!isWoken) {
-          await new Promise<void>((resolve) => {
-            resume = resolve;
-          });
-        }
-        for (const each of signals) each.throwIfAborted();
-        isWoken = false;
+      for (;;) {
+        signal?.throwIfAborted();
+        session.ended.throwIfAborted();
+        const woken = new Promise<void>((resolve) => {
+          resume = resolve;
+        });
         yield;
+        await abortable(abortable(woken, session.ended), signal);
       }
     } finally {
-      for (const each of signals) each.removeEventListener('abort', wake);
+      // Also ends the wait for the end of the session.
+      resume();
       wakers.delete(wake);
       if (wakers.size === 0) this.#removeWatch(mode, path);
     }
