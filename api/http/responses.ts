@@ -21,7 +21,7 @@ export type PartsResponse = {
   readonly kind: 'parts';
   readonly type: string;
   readonly headers: ResponseHeaders;
-  readonly parts: AsyncGenerator<Uint8Array, void, void>;
+  readonly parts: AsyncGenerator<Uint8Array, void, unknown>;
 };
 
 /**

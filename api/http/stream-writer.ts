@@ -2,45 +2,28 @@
 import type { ServerResponse } from 'node:http';
 import { waitFor } from '../waits.ts';
 import type { ResponseBufferLimit } from './response-buffers.ts';
-import type { PartsResponse, StreamResponse } from './responses.ts';
+import type { StreamResponse } from './responses.ts';
 
 /** The longest time of a timer. */
 const forever = 2 ** 31 - 1;
 
-/**
- * Throws if a part cannot be made; the caller then closes the connection, so that the client notices
- * that the body is incomplete.
- */
-export async function writeParts(
-  response: ServerResponse,
-  { parts }: PartsResponse,
-  buffers: ResponseBufferLimit,
-): Promise<void> {
-  if (response.req.method !== 'HEAD') {
-    for await (const part of parts) {
-      if (!response.write(part)) await waitForDrain(response, forever, buffers);
-      if (response.destroyed) break;
-    }
-  }
-  response.end();
-}
-
 type StreamOptions = {
-  readonly slowReaderTimeoutMs: number;
-  readonly buffers: ResponseBufferLimit;
+  readonly slowReaderTimeoutMs?: number;
   /** False ends the stream: its client has lost its role. */
-  readonly mayRead: () => boolean;
+  readonly mayRead?: () => boolean;
 };
 
 /**
  * Writes a stream at the speed of its client: the next chunk is generated only when the previous
  * one has left the send buffer. If that takes longer than `slowReaderTimeoutMs`, the generator
  * receives `false` and ends the stream; the client has the same time again to read the last chunk.
+ * Throws if a chunk cannot be made.
  */
 export async function writeStream(
   response: ServerResponse,
-  { chunks }: StreamResponse,
-  { slowReaderTimeoutMs, buffers, mayRead }: StreamOptions,
+  chunks: StreamResponse['chunks'],
+  buffers: ResponseBufferLimit,
+  { slowReaderTimeoutMs = forever, mayRead = () => true }: StreamOptions = {},
 ): Promise<void> {
   response.flushHeaders();
   if (response.req.method !== 'HEAD') {

@@ -17,7 +17,7 @@ import {
   type ResponseHeaders,
   type StreamResponse,
 } from '../http/responses.ts';
-import { writeParts, writeStream } from '../http/stream-writer.ts';
+import { writeStream } from '../http/stream-writer.ts';
 import { ChannelStoppedError } from '../port.ts';
 import type { Api } from './context.ts';
 import { addCurrentHeaders } from './hooks.ts';
@@ -74,7 +74,7 @@ function sendProblem(reply: FastifyReply, reason: Problem): void {
 function sendParts(reply: FastifyReply, result: PartsResponse): void {
   if (sendIfUnchanged(reply, result.headers)) return;
   hijack(reply, { ...result.headers, 'content-type': result.type });
-  const written = writeParts(reply.raw, result, reply.server.api.responseBuffers);
+  const written = writeStream(reply.raw, result.parts, reply.server.api.responseBuffers);
   written.catch((error) => abortResponse(reply, error));
 }
 
@@ -91,7 +91,7 @@ function sendStream(reply: FastifyReply, stream: StreamResponse): void {
   };
   hijack(reply, { ...eventStreamHeaders, ...(stream.type && { 'content-type': stream.type }) });
   streams.add(stream);
-  writeStream(reply.raw, stream, { slowReaderTimeoutMs, buffers, mayRead })
+  writeStream(reply.raw, stream.chunks, buffers, { slowReaderTimeoutMs, mayRead })
     .catch((error) => abortResponse(reply, error))
     .finally(() => streams.delete(stream));
 }

@@ -180,7 +180,7 @@ async function* jsonParts(
   from: BlockNumber,
   step: number,
   etags: readonly string[],
-): AsyncGenerator<Uint8Array, void, void> {
+): AsyncGenerator<Uint8Array, void, unknown> {
   let index = 0;
   const nextPart = async (): Promise<Uint8Array> => {
     let text = index === 0 ? '[' : '';

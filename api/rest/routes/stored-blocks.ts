@@ -85,7 +85,7 @@ async function* storedParts(
   port: ChannelPort,
   from: BlockNumber,
   countMax: number,
-): AsyncGenerator<Uint8Array, void, void> {
+): AsyncGenerator<Uint8Array, void, unknown> {
   let count = 0;
   let bytes = 0;
   const nextPart = async (): Promise<Uint8Array> => {
@@ -104,7 +104,7 @@ async function* storedParts(
 }
 
 /** `first` is emptied: the generator would keep a value until its end. */
-async function* prepend<T>(first: T[], rest: AsyncGenerator<T, void, void>) {
+async function* prepend<T>(first: T[], rest: AsyncGenerator<T, void, unknown>) {
   yield first.pop() as T;
   yield* rest;
 }
