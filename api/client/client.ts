@@ -28,6 +28,7 @@ import {
   fetchBody,
   isTemporaryProblem,
   parseJson,
+  type RequestOptions,
   type ResponseContent,
   ResponseError,
   withToken,
@@ -48,11 +49,7 @@ export type DataOptions = SubmitOptions & {
   readonly idempotencyKey?: string;
 };
 
-type RequestContent = {
-  readonly accept?: string;
-  readonly type?: string;
-  readonly body?: Uint8Array;
-};
+type RequestContent = Pick<RequestOptions, 'accept' | 'type' | 'body'>;
 type RequestLimits = {
   readonly signal?: AbortSignal | undefined;
   readonly retryMs?: number | undefined;

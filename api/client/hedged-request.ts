@@ -51,7 +51,11 @@ export async function hedgedRequest<T>(
 
   const start = (orderer: string): void => {
     const failedAttempts = failures.get(orderer)?.count ?? 0;
-    pending.set(orderer, startAttempt(attempt, orderer, signals, failedAttempts));
+    const settled = attempt(orderer, signals, failedAttempts).then(
+      (value) => ({ orderer, value }),
+      (error: unknown) => ({ orderer, error }),
+    );
+    pending.set(orderer, settled);
   };
 
   try {
@@ -124,18 +128,6 @@ function findNextRetry(
     if (retryAt < (next?.at ?? Infinity) && !pending.has(orderer)) next = { orderer, at: retryAt };
   }
   return next;
-}
-
-function startAttempt<T>(
-  attempt: Attempt<T>,
-  orderer: string,
-  signal: AbortSignal,
-  failedAttempts: number,
-): Promise<Settled<T>> {
-  return attempt(orderer, signal, failedAttempts).then(
-    (value) => ({ orderer, value }),
-    (error: unknown) => ({ orderer, error }),
-  );
 }
 
 /** Undefined if no attempt settles within the time. */

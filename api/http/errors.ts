@@ -276,35 +276,3 @@ export function schemaProblem(where: string, detail: string): Problem {
 export function isProblem(value: object | undefined): value is Problem {
   return value !== undefined && 'kind' in value && value.kind === 'problem';
 }
-
-/**
- * True if the same request may succeed later at this orderer. The response then has `Retry-After`.
- */
-export function isRetryable(code: ProblemCode): boolean {
-  return (
-    [429, 503].includes(problems[code].status) ||
-    code === 'no-such-block' ||
-    code === 'no-such-transaction'
-  );
-}
-
-/**
- * The body of `application/problem+json` (RFC 9457). `prefix`: the path under which a proxy serves
- * this orderer.
- */
-export function problemBody(
-  { code, detail, extensions }: Problem,
-  requestId: string,
-  prefix = '',
-): string {
-  const { status, title } = problems[code];
-  return JSON.stringify({
-    type: `${prefix}/problems/${code}`,
-    title,
-    status,
-    code,
-    detail,
-    instance: requestId,
-    ...extensions,
-  });
-}

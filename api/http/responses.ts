@@ -1,6 +1,6 @@
 /** What a handler returns: a response, a long response in parts, a stream, or a problem. */
 import type { IncomingHttpHeaders } from 'node:http';
-import { isRetryable, type Problem, problemBody, problems } from './errors.ts';
+import { type Problem, problems } from './errors.ts';
 import { eventStreamHeaders, formatEvent, parsePosition, retryText } from './event-stream.ts';
 import { eventsType, jsonType, problemType } from './media-types.ts';
 
@@ -60,15 +60,15 @@ export const noContent = httpResponse('', '', noStore, 204);
 
 const retryAfterSeconds = 1;
 
-/** The problem document. `prefix`: the path before all links. */
+/** The problem document (RFC 9457). `prefix`: the path before all links. */
 export function problemResponse(
   problem: Problem,
   requestId: string,
   requestHeaders: IncomingHttpHeaders = {},
   prefix = '',
 ): HttpResponse {
-  const { code, extensions } = problem;
-  const { status } = problems[code];
+  const { code, detail, extensions } = problem;
+  const { status, title } = problems[code];
   const position = parsePosition(String(requestHeaders['last-event-id']));
   if (position !== undefined && (status >= 500 || code === 'rate-limited')) {
     // An EventSource that reconnects gives up for good when it gets an error. So it gets a stream
@@ -76,15 +76,19 @@ export function problemResponse(
     const resume = formatEvent('resume', { from: String(position + 1), reason: code });
     return httpResponse(eventsType, retryText + resume, eventStreamHeaders);
   }
+  const maySucceedLater =
+    status === 429 || status === 503 || code === 'no-such-block' || code === 'no-such-transaction';
   const headers = {
     'cache-control': noStore['cache-control'],
-    ...(isRetryable(code) && {
+    ...(maySucceedLater && {
       'retry-after': String(extensions['retryAfter'] ?? retryAfterSeconds),
     }),
     ...(code === 'method-not-allowed' && { allow: String(extensions['allow']) }),
     ...(status === 401 && { 'www-authenticate': challenge(problem) }),
   };
-  return httpResponse(problemType, problemBody(problem, requestId, prefix), headers, status);
+  const type = `${prefix}/problems/${code}`;
+  const body = { type, title, status, code, detail, instance: requestId, ...extensions };
+  return httpResponse(problemType, JSON.stringify(body), headers, status);
 }
 
 /** RFC 6750 §3. */

@@ -38,10 +38,6 @@ export function addRouteHooks(app: App): void {
   app.addHook('onRequest', rejectIf(checkQuery));
 }
 
-export function addChannelHooks(app: App): void {
-  app.addHook('onRequest', rejectIf(findChannel));
-}
-
 function beginRequest(request: FastifyRequest, reply: FastifyReply): Problem | undefined {
   const { browsers } = request.server.api;
   const { channel } = request.params as { channel?: string };
@@ -95,7 +91,7 @@ function checkQuery(request: FastifyRequest): Problem | undefined {
   return result === true ? undefined : validationProblem(result.error);
 }
 
-function findChannel(request: FastifyRequest): Problem | undefined {
+export function findChannel(request: FastifyRequest): Problem | undefined {
   const { port, channels } = request.server.api;
   const { response, location } = request;
   const channel = channels.find(location.name);

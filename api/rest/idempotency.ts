@@ -42,7 +42,7 @@ type Request = {
 };
 type Options = Required<Omit<SubmitOptions, 'needsItems'>>;
 /** `index`: in the array of the request. */
-type Item = { readonly index: number; readonly data: Uint8Array; readonly nonce: Uint8Array };
+type Input = { readonly index: number; readonly data: Uint8Array };
 type Outcome = ItemResult | Problem;
 
 /** Bytes that are compared or signed in one turn of the event loop. An item costs `itemCost` more. */
@@ -87,8 +87,6 @@ export async function submitWithKey(
   return { result, refusedItems };
 }
 
-type Input = Omit<Item, 'nonce'>;
-
 class KeyedSubmission {
   /** By index in the request. */
   readonly outcomes = new Map<number, Outcome>();
@@ -117,7 +115,7 @@ class KeyedSubmission {
     const envelopes: Uint8Array[] = [];
     let cost = 0;
     for (const input of inputs) {
-      const prepared = await this.#prepare({ ...input, nonce: this.#nonceOf(input.index) });
+      const prepared = await this.#prepare(input.data, this.#nonceOf(input.index));
       if (prepared instanceof Uint8Array) {
         sent.push(input);
         envelopes.push(prepared);
@@ -150,7 +148,7 @@ class KeyedSubmission {
   }
 
   /** The envelope to submit, or the outcome if there is nothing to submit. */
-  async #prepare({ data, nonce }: Item): Promise<Uint8Array | Outcome> {
+  async #prepare(data: Uint8Array, nonce: Uint8Array): Promise<Uint8Array | Outcome> {
     const { port } = this.#request.channel;
     const first = await port.findSignedForClient(nonce);
     if (first === undefined) {

@@ -3,7 +3,7 @@ import type { FastifyRequest } from 'fastify';
 import type { HandlerResult } from '../http/responses.ts';
 import { addBodyParser } from './bodies.ts';
 import type { App } from './context.ts';
-import { addChannelHooks, addRouteHooks } from './hooks.ts';
+import { addRouteHooks, findChannel, rejectIf } from './hooks.ts';
 import { addReadWaits } from './read-waits.ts';
 import { sendResult } from './replies.ts';
 import { administrationRoutes } from './routes/administration.ts';
@@ -38,7 +38,7 @@ async function channelRoutes(app: App): Promise<void> {
   app.addHook('onRoute', (route) => {
     route.config = { ...route.config, isOfChannel: true };
   });
-  addChannelHooks(app);
+  app.addHook('onRequest', rejectIf(findChannel));
   addReadWaits(app);
   sendResults(app);
   app.register(submitRoutes);
