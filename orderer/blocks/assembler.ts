@@ -6,13 +6,12 @@
  */
 
 import { encodeBlockPrefix, headerDer } from '../../ledger/block.ts';
-import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { Decision, Digest, Reference, Sequence } from '../consensus/types.ts';
 import { fromHex, toHex } from '../encoding/bytes.ts';
 import type { Batch } from '../payload/batch.ts';
-import type { BufferPool } from '../runtime/buffer-pool.ts';
+import type { Services } from '../services/services.ts';
 import type { ChannelState } from './channel-state.ts';
 import type { DuplicateWindow } from './duplicate-window.ts';
 
@@ -48,35 +47,26 @@ export type AssemblyResult = {
   readonly rejection?: ConfigRejection['code'] | undefined;
 };
 
-/** Undefined if a block of this agreed time may contain the config envelope. */
-export type ValidateConfig = (
-  envelope: Uint8Array,
-  timeMs: number,
-) => ConfigRejection['code'] | undefined;
+export type AssemblerDependencies = Pick<Services, 'bulk' | 'bufferPool'> & {
+  /** Undefined if a block of this agreed time may contain the config envelope. */
+  validateConfig(envelope: Uint8Array, timeMs: number): ConfigRejection['code'] | undefined;
+  readonly port: { getBatch(digest: Digest): Batch | undefined };
+};
 
 export class Assembler {
-  readonly #bulk: BulkOperations;
-  readonly #bufferPool: BufferPool;
-  readonly #state: () => ChannelState;
+  readonly #dependencies: AssemblerDependencies;
   readonly #duplicates: DuplicateWindow;
-  readonly #getBatch: (digest: Digest) => Batch | undefined;
-  readonly #validateConfig: ValidateConfig;
+  readonly #state: () => ChannelState;
   readonly #waiting: Decision[] = [];
 
   constructor(
-    bulk: BulkOperations,
-    bufferPool: BufferPool,
+    dependencies: AssemblerDependencies,
     duplicates: DuplicateWindow,
     state: () => ChannelState,
-    getBatch: (digest: Digest) => Batch | undefined,
-    validateConfig: ValidateConfig,
   ) {
-    this.#bulk = bulk;
-    this.#bufferPool = bufferPool;
+    this.#dependencies = dependencies;
     this.#duplicates = duplicates;
     this.#state = state;
-    this.#getBatch = getBatch;
-    this.#validateConfig = validateConfig;
   }
 
   /** Number of decisions that are not assembled yet. */
@@ -104,10 +94,10 @@ export class Assembler {
    * no replica stores its payload any more.
    */
   missingBatches(): Reference[] {
+    const { port } = this.#dependencies;
     const state = this.#state();
     return (this.#waiting[0]?.proposal.references ?? []).filter(
-      ({ origin, incarnation, number, digest }) =>
-        this.#getBatch(digest) === undefined && state.canTakeEffect(origin, incarnation, number),
+      (batch) => port.getBatch(batch.digest) === undefined && state.canTakeEffect(batch),
     );
   }
 
@@ -116,33 +106,34 @@ export class Assembler {
     const decision = this.#waiting[0];
     if (decision === undefined || this.missingBatches().length > 0) return undefined;
     this.#waiting.shift();
+    const { bulk, bufferPool, validateConfig, port } = this.#dependencies;
     const state = this.#state();
     const { proposal } = decision;
     const effective = state.advance(proposal);
-    const batches = effective.map(({ digest }) => this.#getBatch(digest) as Batch);
+    const batches = effective.map(({ digest }) => port.getBatch(digest) as Batch);
     const [first] = batches;
     if (first === undefined) return { decision, effective, block: undefined, hasDuplicates: false };
     const isConfig = proposal.content === 'config';
-    const rejection = isConfig ? this.#validateConfig(first.envelopes, state.timeMs) : undefined;
+    const rejection = isConfig ? validateConfig(first.envelopes, state.timeMs) : undefined;
     if (rejection !== undefined) {
       return { decision, effective: [], block: undefined, hasDuplicates: false, rejection };
     }
     const number = state.chain.height;
     let buffer: Uint8Array | undefined;
-    const assembled = this.#bulk.assemble(batches, this.#duplicates.table, number, (bytes) => {
-      buffer = this.#bufferPool.acquire(bytes);
+    const assembled = bulk.assemble(batches, this.#duplicates.table, number, (bytes) => {
+      buffer = bufferPool.acquire(bytes);
       return buffer;
     });
     const envelopeCount = batches.reduce((sum, { reference }) => sum + reference.count, 0);
     const hasDuplicates = assembled.count < envelopeCount;
     if (assembled.count === 0) {
-      if (buffer !== undefined) this.#bufferPool.release(buffer);
+      if (buffer !== undefined) bufferPool.release(buffer);
       return { decision, effective, block: undefined, hasDuplicates };
     }
     this.#duplicates.addNewest(assembled.envelopeIds);
     const header = { number, previousHash: fromHex(state.chain.tip), dataHash: assembled.dataHash };
     const der = headerDer(header);
-    const headerHash = this.#bulk.sha256(der);
+    const headerHash = bulk.sha256(der);
     state.chain.height = number + 1;
     state.chain.tip = toHex(headerHash);
     if (isConfig) state.chain.lastConfigBlock = number;

@@ -18,33 +18,28 @@ import type {
   Sequence,
 } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
-import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
-import { Assembler, type AssemblyResult, type ValidateConfig } from './assembler.ts';
-import { Certifier, readSignatures, type Signatory } from './certifier.ts';
+import { Assembler, type AssemblerDependencies, type AssemblyResult } from './assembler.ts';
+import {
+  Certifier,
+  type CertifierDependencies,
+  type CertifierOptions,
+  readSignatures,
+} from './certifier.ts';
 import { ChannelState } from './channel-state.ts';
 import { DuplicateWindow, readNewestEnvelopeIds } from './duplicate-window.ts';
 
-export type BlocksOptions = {
-  readonly self: ReplicaId;
+export type BlocksOptions = CertifierOptions & {
   readonly n: number;
-  readonly quorum: number;
-  readonly window: number;
   readonly checkpointInterval: number;
   readonly duplicateWindow: number;
   readonly blockEnvelopesMax: number;
 };
 
-export type BlocksDependencies = Pick<
-  Services,
-  'bulk' | 'bufferPool' | 'store' | 'signer' | 'random' | 'trace'
-> & {
-  readonly signatories: readonly Signatory[];
-  readonly equivocationDetector: EquivocationDetector;
-  readonly validateConfig: ValidateConfig;
-  readonly port: BlocksPort;
-};
+export type BlocksDependencies = AssemblerDependencies &
+  CertifierDependencies &
+  Pick<Services, 'store'> & { readonly port: BlocksPort };
 
 /** The result of a sequence, as the core needs it. */
 export type AssembledSequence = {
@@ -120,29 +115,14 @@ export class BlocksStage {
     // After a restart, peers can request this state.
     this.#states.set(state.sequence, state.encode());
     this.#heights = new Float64Array(2 * options.window);
-    const { bulk, bufferPool, store, signer, signatories, random, port } = dependencies;
+    const { bulk, store } = dependencies;
     this.#duplicates = new DuplicateWindow(
       bulk,
       options.duplicateWindow,
       options.blockEnvelopesMax,
     );
-    this.#assembler = new Assembler(
-      bulk,
-      bufferPool,
-      this.#duplicates,
-      () => this.#state,
-      (digest) => port.getBatch(digest),
-      dependencies.validateConfig,
-    );
-    const { window } = options;
-    this.#certifier = new Certifier(options.self, signer, signatories, {
-      random,
-      quorum: options.quorum,
-      window,
-      height: store.height,
-      equivocationDetector: dependencies.equivocationDetector,
-      trace: dependencies.trace,
-    });
+    this.#assembler = new Assembler(dependencies, this.#duplicates, () => this.#state);
+    this.#certifier = new Certifier(options, dependencies, store.height);
     this.close = store.onDurable(() => this.#reportDurable());
   }
 
@@ -255,12 +235,7 @@ export class BlocksStage {
         effective,
         obsolete: proposal.references.filter(
           (reference) =>
-            !effective.includes(reference) &&
-            !this.#state.canTakeEffectNext(
-              reference.origin,
-              reference.incarnation,
-              reference.number,
-            ),
+            !effective.includes(reference) && !this.#state.canTakeEffectNext(reference),
         ),
         hasDuplicates,
         rejection,

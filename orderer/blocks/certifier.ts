@@ -17,18 +17,29 @@ import {
   signedBytes,
   signerHeader,
 } from '../../ledger/certificate.ts';
-import type { PublicKey, Signer } from '../../ledger/crypto-interface.ts';
+import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import { equalBytes, FieldReader } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockReadResult } from '../../ledger/store/store.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
-import type { Trace } from '../consensus/trace.ts';
 import type { ReplicaId } from '../consensus/types.ts';
-import { ByteReader, ByteWriter, concatPooled } from '../encoding/bytes.ts';
+import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
+import type { Services } from '../services/services.ts';
 import type { DecidedBlock } from './assembler.ts';
 
 export type Signatory = SignerName & { readonly key: PublicKey };
+
+export type CertifierDependencies = Pick<Services, 'signer' | 'random' | 'trace'> & {
+  readonly signatories: readonly Signatory[];
+  readonly equivocationDetector: EquivocationDetector;
+};
+
+export type CertifierOptions = {
+  readonly self: ReplicaId;
+  readonly quorum: number;
+  readonly window: number;
+};
 
 type ReceivedSignature = {
   readonly replica: ReplicaId;
@@ -87,17 +98,11 @@ export function signatureRequest(number: number): Uint8Array {
 }
 
 export class Certifier {
-  readonly #self: ReplicaId;
-  readonly #signer: Signer;
-  readonly #signatories: readonly Signatory[];
+  readonly #options: CertifierOptions;
+  readonly #dependencies: CertifierDependencies;
   /** By replica: the header that names it, without the nonce. */
   readonly #prefixes: readonly Uint8Array[];
   readonly #headerBytesMax: number;
-  readonly #random: (bytes: number) => Uint8Array;
-  readonly #quorum: number;
-  readonly #window: number;
-  readonly #equivocationDetector: EquivocationDetector;
-  readonly #trace: Trace | undefined;
   readonly #uncertified = new Map<number, UncertifiedBlock>();
   /**
    * Signatures that arrived before their block was decided here, and are not verified yet: at most
@@ -109,43 +114,21 @@ export class Certifier {
   /** In this epoch, this replica has signed no block from this number on. */
   signedHeight: number;
 
-  constructor(
-    self: ReplicaId,
-    signer: Signer,
-    signatories: readonly Signatory[],
-    options: {
-      readonly random: (bytes: number) => Uint8Array;
-      readonly quorum: number;
-      readonly window: number;
-      readonly height: number;
-      readonly equivocationDetector: EquivocationDetector;
-      readonly trace?: Trace | undefined;
-    },
-  ) {
-    this.#self = self;
-    this.#signer = signer;
-    this.#signatories = signatories;
-    this.#prefixes = signatories.map((signatory) =>
+  /** `height`: that of the ledger. */
+  constructor(options: CertifierOptions, dependencies: CertifierDependencies, height: number) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#prefixes = dependencies.signatories.map((signatory) =>
       signerHeader(signatory, new Uint8Array(nonceBytes)).slice(0, -nonceBytes),
     );
     this.#headerBytesMax = nonceBytes + Math.max(0, ...this.#prefixes.map(({ length }) => length));
-    this.#random = options.random;
-    this.#quorum = options.quorum;
-    this.#window = options.window;
-    this.#equivocationDetector = options.equivocationDetector;
-    this.#trace = options.trace;
-    this.#nextNumber = options.height;
-    this.signedHeight = options.height;
+    this.#nextNumber = height;
+    this.signedHeight = height;
   }
 
   /** Number of blocks that are decided and not certified. */
   get uncertifiedCount(): number {
     return this.#uncertified.size;
-  }
-
-  /** The first block without a certificate. */
-  get nextNumber(): number {
-    return this.#nextNumber;
   }
 
   /**
@@ -161,12 +144,12 @@ export class Certifier {
     };
     this.#uncertified.set(block.number, uncertified);
     if (!isRecovering) {
-      const { id, creator } = this.#signatories[this.#self] as Signatory;
-      const consenter = { id, creator, signer: this.#signer };
-      const nonce = this.#random(nonceBytes);
+      const { id, creator } = this.#dependencies.signatories[this.#options.self] as Signatory;
+      const consenter = { id, creator, signer: this.#dependencies.signer };
+      const nonce = this.#dependencies.random(nonceBytes);
       uncertified.ownSignature = signBlock(consenter, nonce, block.metadataValue, block.headerDer);
       uncertified.signatures.push(uncertified.ownSignature);
-      uncertified.signers.add(this.#self);
+      uncertified.signers.add(this.#options.self);
       this.signedHeight = block.number + 1;
     }
     return uncertified.ownSignature && signatureFrame(block, uncertified.ownSignature, false);
@@ -190,21 +173,22 @@ export class Certifier {
     const prefix = identifier.subarray(0, -nonceBytes);
     const signer = this.#prefixes.findIndex((expected) => equalBytes(expected, prefix));
     if (signer < 0 && !isRequestOnly) return 'malformed';
-    const signed = signedBytes(metadataValue, identifier, headerDer, concatPooled);
-    if (!isRequestOnly) this.#equivocationDetector.observe(signer, signed, signature);
+    // `Buffer.concat` uses Node's pool. An array with memory of its own costs a call of `malloc`.
+    const signed = signedBytes(metadataValue, identifier, headerDer, Buffer.concat);
+    if (!isRequestOnly) this.#dependencies.equivocationDetector.observe(signer, signed, signature);
     if (number < this.#nextNumber) {
       if (isRequest) return 'request';
       this.#explain('the block is certified', signer, number);
       return 'handled';
     }
-    if (isRequestOnly || number >= this.#nextNumber + 2 * this.#window) {
+    if (isRequestOnly || number >= this.#nextNumber + 2 * this.#options.window) {
       const reason = isRequestOnly
         ? 'the block is not certified here'
         : 'the block is too far ahead';
       this.#explain(reason, from, number);
       return 'handled';
     }
-    const { id, creator } = this.#signatories[signer] as Signatory;
+    const { id, creator } = this.#dependencies.signatories[signer] as Signatory;
     // Copied, because the transport reuses the frame's memory.
     const received = {
       replica: signer,
@@ -212,7 +196,7 @@ export class Certifier {
       signature: {
         consenter: creator === undefined ? id : 0,
         identifierHeader: identifier.slice(),
-        signature: concatPooled([signature]),
+        signature: Buffer.concat([signature]),
       },
     };
     const uncertified = this.#uncertified.get(number);
@@ -237,14 +221,14 @@ export class Certifier {
       this.#explain('duplicate, or a quorum has signed', replica, number);
       return true;
     }
-    const bytes = signedBytes(metadataValue, signature.identifierHeader, headerDer, concatPooled);
+    const bytes = signedBytes(metadataValue, signature.identifierHeader, headerDer, Buffer.concat);
     // Either the signer is faulty or this replica is. In that case state transfer brings the right
     // block.
     if (!equalBytes(bytes, signed)) {
       this.#explain('the signer has another block with this number', replica, number);
       return true;
     }
-    const { key } = this.#signatories[replica] as Signatory;
+    const { key } = this.#dependencies.signatories[replica] as Signatory;
     if (!key.verify(bytes, signature.signature)) {
       this.#explain('invalid signature', replica, number);
       return false;
@@ -255,11 +239,11 @@ export class Certifier {
   }
 
   #explain(reason: string, replica: ReplicaId, block: number): void {
-    this.#trace?.('block signature not counted', { reason, replica, block });
+    this.#dependencies.trace?.('block signature not counted', { reason, replica, block });
   }
 
   #isComplete(uncertified: UncertifiedBlock): boolean {
-    return uncertified.signatures.length >= this.#quorum;
+    return uncertified.signatures.length >= this.#options.quorum;
   }
 
   /**
@@ -308,7 +292,11 @@ export class Certifier {
       const isRequest = block.number === this.#nextNumber;
       const signatures = uncertified.signatures.length;
       const reason = 'too few signatures';
-      this.#trace?.('block not certified', { reason, block: block.number, signatures });
+      this.#dependencies.trace?.('block not certified', {
+        reason,
+        block: block.number,
+        signatures,
+      });
       if (isRequest || uncertified.ownSignature)
         due.push(signatureFrame(block, ownSignature, isRequest));
     }

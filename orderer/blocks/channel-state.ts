@@ -5,7 +5,7 @@
  * file decides which batches take effect; the core learns it from the input `assembled`.
  */
 import { strict as assert } from 'node:assert';
-import type { Digest, Proposal, Reference, ReplicaId } from '../consensus/types.ts';
+import type { BatchNumber, Digest, Proposal, Reference } from '../consensus/types.ts';
 import { ByteReader, ByteWriter, toHex } from '../encoding/bytes.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 
@@ -55,7 +55,7 @@ export class ChannelState {
   }
 
   /** True if a batch with this number may still take effect, now or after other batches. */
-  canTakeEffect(origin: ReplicaId, incarnation: number, number: number): boolean {
+  canTakeEffect({ origin, incarnation, number }: BatchNumber): boolean {
     const incarnations = this.#origins[origin] as OriginState;
     const state = incarnations.find((known) => known.incarnation === incarnation);
     if (state === undefined)
@@ -67,9 +67,8 @@ export class ChannelState {
   }
 
   /** True if a batch with this number would take effect if it were ordered next. */
-  canTakeEffectNext(origin: ReplicaId, incarnation: number, number: number): boolean {
-    const numberMax = this.highestNumber(origin, incarnation) + this.#window;
-    return number <= numberMax && this.canTakeEffect(origin, incarnation, number);
+  canTakeEffectNext(batch: BatchNumber): boolean {
+    return batch.number <= this.#highestNumber(batch) + this.#window && this.canTakeEffect(batch);
   }
 
   #hasTakenEffect({ effectiveBits }: IncarnationState, number: number): boolean {
@@ -88,8 +87,9 @@ export class ChannelState {
     return proposal.references.filter((reference) => this.#apply(reference));
   }
 
-  #apply({ origin, incarnation, number }: Reference): boolean {
-    if (!this.canTakeEffectNext(origin, incarnation, number)) return false;
+  #apply(reference: Reference): boolean {
+    if (!this.canTakeEffectNext(reference)) return false;
+    const { origin, incarnation, number } = reference;
     const incarnations = this.#origins[origin] as OriginState;
     let state = incarnations.find((known) => known.incarnation === incarnation);
     if (state === undefined) {
@@ -113,7 +113,7 @@ export class ChannelState {
   }
 
   /** The highest batch number of this incarnation that took effect; 0 if none did. */
-  highestNumber(origin: ReplicaId, incarnation: number): number {
+  #highestNumber({ origin, incarnation }: BatchNumber): number {
     return (
       (this.#origins[origin] as OriginState).find((state) => state.incarnation === incarnation)
         ?.highestNumber ?? 0

@@ -215,10 +215,8 @@ export class Stages {
             this.replica.attest(attestation);
             this.#port.scheduleTurn();
           },
-          canTakeEffect: (origin, incarnation, number) =>
-            this.blocks.state.canTakeEffect(origin, incarnation, number),
-          canTakeEffectNext: (origin, incarnation, number) =>
-            this.blocks.state.canTakeEffectNext(origin, incarnation, number),
+          canTakeEffect: (batch) => this.blocks.state.canTakeEffect(batch),
+          canTakeEffectNext: (batch) => this.blocks.state.canTakeEffectNext(batch),
           highWatermark: () => this.consensus.lowWatermark + settings.window,
           lowestPeerSequence: () => this.#sequenceCertifiedByAll(),
           isVotedFor: (digest) => this.consensus.isVotedFor(digest),
@@ -327,9 +325,7 @@ export class Stages {
     const isValid = await this.blocks.installState(certificate, state);
     if (!isValid || this.#port.isClosed()) return;
     const dropped = this.payload.findObsolete();
-    this.ownBatches.onStateTransfer(({ origin, incarnation, number }) =>
-      this.blocks.state.canTakeEffect(origin, incarnation, number),
-    );
+    this.ownBatches.onStateTransfer((batch) => this.blocks.state.canTakeEffect(batch));
     this.payload.settle(dropped, certificate.sequence);
     const { lastConfigBlock } = this.blocks.state.chain;
     const isEpochEnd = lastConfigBlock > epoch.config.block;

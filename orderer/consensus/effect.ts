@@ -11,12 +11,10 @@
 
 import type {
   CheckpointCertificate,
-  Digest,
+  Decision,
   FaultReport,
-  Proposal,
   Reference,
   ReplicaId,
-  Sequence,
 } from './types.ts';
 
 /** The records of every protocol. Recovery and the trimming of the journal depend on them. */
@@ -56,12 +54,7 @@ export type Effect<Message, Record, Signed = Message> =
       readonly areKnownValid: boolean;
     }
   /** The next sequence is decided: in order, without gaps, once each. Answered by `assembled`. */
-  | {
-      readonly kind: 'decide';
-      readonly sequence: Sequence;
-      readonly digest: Digest;
-      readonly proposal: Proposal;
-    }
+  | ({ readonly kind: 'decide' } & Decision)
   /** This replica lags: fetch blocks and state up to the certificate. Answered by `caught-up`. */
   | {
       readonly kind: 'catch-up';

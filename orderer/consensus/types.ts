@@ -10,15 +10,18 @@ export type View = number;
 export type Sequence = number;
 export type Digest = string;
 
-/**
- * Identifies a batch. Consensus orders references, never payload. A Byzantine origin can give
- * several batches the same (origin, incarnation, number); only the digest is unique.
- */
-export type Reference = {
+/** The place of a batch among those of its origin. A Byzantine origin can give several the same one. */
+export type BatchNumber = {
   readonly origin: ReplicaId;
   readonly incarnation: number;
   readonly number: number;
-  readonly digest: Digest;
+};
+
+/** Identifies a batch. Only the digest is unique. */
+export type BatchId = BatchNumber & { readonly digest: Digest };
+
+/** Consensus orders references, never payload. */
+export type Reference = BatchId & {
   /** Number of envelopes and their size, to keep proposals within the limits of a block. */
   readonly count: number;
   readonly bytes: number;
@@ -34,13 +37,7 @@ export type Proposal = {
 };
 
 /** The statement of a replica that it has verified and stored a batch. */
-export type Attestation = {
-  readonly kind: 'attest';
-  readonly origin: ReplicaId;
-  readonly incarnation: number;
-  readonly number: number;
-  readonly digest: Digest;
-};
+export type Attestation = BatchId & { readonly kind: 'attest' };
 
 /** The decision of the core for one sequence. */
 export type Decision = {

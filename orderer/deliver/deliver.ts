@@ -4,7 +4,7 @@
  * for a reader.
  */
 import { parseBlock } from '../../ledger/block.ts';
-import type { BlockReadResult, Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store/store.ts';
 
 export class DeliverService {
   readonly #store: Store;
@@ -19,10 +19,6 @@ export class DeliverService {
   /** Number of certified blocks: 0 … height−1. */
   get height(): number {
     return this.#store.height;
-  }
-
-  block(number: number): Promise<BlockReadResult> {
-    return this.#store.block(number);
   }
 
   /**

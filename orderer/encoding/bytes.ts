@@ -32,19 +32,6 @@ export function parseDigest(text: string): Uint8Array | undefined {
   return /^[0-9a-f]{64}$/.test(text) ? fromHex(text) : undefined;
 }
 
-/**
- * Concatenates the parts in Node's pool of buffers. An array with memory of its own costs a call of
- * `malloc` and work of the garbage collector. The result keeps 8 KiB of the pool alive, so it should
- * not be kept for long.
- */
-export function concatPooled(parts: readonly Uint8Array[]): Uint8Array {
-  let length = 0;
-  for (const part of parts) length += part.length;
-  const writer = new ByteWriter(length);
-  for (const part of parts) writer.raw(part);
-  return writer.finish();
-}
-
 export class ByteWriter {
   #bytes: Buffer;
   #offset = 0;

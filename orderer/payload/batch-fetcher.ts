@@ -4,9 +4,17 @@
  * number and time: a Byzantine replica may attest or propose batches that do not exist.
  */
 import type { Trace } from '../consensus/trace.ts';
-import type { Digest, Reference, ReplicaId } from '../consensus/types.ts';
+import type { BatchId, Digest, ReplicaId } from '../consensus/types.ts';
 
-export type BatchId = Omit<Reference, 'count' | 'bytes'>;
+export type FetcherPort = {
+  /** False if the holder is not connected. */
+  sendRequest(holder: ReplicaId, digest: Digest): boolean;
+  /** False if the batch is of no use any more. */
+  canTakeEffect(id: BatchId): boolean;
+  /** True if a batch of this size could be stored now. An attested one without room is requested later. */
+  hasRoom(id: BatchId, bytes: number): boolean;
+  readonly trace?: Trace | undefined;
+};
 
 type FetchRequest = {
   readonly id: BatchId;
@@ -52,29 +60,13 @@ const requestsPerBatchMax = 100;
 const attestationsPerReplicaMax = 1024;
 
 export class BatchFetcher {
-  readonly #sendRequest: (holder: ReplicaId, digest: Digest) => boolean;
-  readonly #canTakeEffect: (id: BatchId) => boolean;
-  readonly #hasRoom: (id: BatchId, bytes: number) => boolean;
-  readonly #trace: Trace | undefined;
+  readonly #port: FetcherPort;
   readonly #requests = new Map<Digest, FetchRequest>();
   /** By replica: requests for batches that it was the first to attest. */
   readonly #attestedCounts = new Map<ReplicaId, number>();
 
-  /**
-   * `sendRequest`: false if the holder is not connected. `canTakeEffect`: false if the batch is of
-   * no use any more. `hasRoom`: true if a batch of this size could be stored now; an attested batch
-   * without room is requested later.
-   */
-  constructor(
-    sendRequest: (holder: ReplicaId, digest: Digest) => boolean,
-    canTakeEffect: (id: BatchId) => boolean,
-    hasRoom: (id: BatchId, bytes: number) => boolean,
-    trace?: Trace,
-  ) {
-    this.#sendRequest = sendRequest;
-    this.#canTakeEffect = canTakeEffect;
-    this.#hasRoom = hasRoom;
-    this.#trace = trace;
+  constructor(port: FetcherPort) {
+    this.#port = port;
   }
 
   get size(): number {
@@ -86,7 +78,7 @@ export class BatchFetcher {
    */
   get isBusy(): boolean {
     for (const { id, bytes, neededTicks } of this.#requests.values())
-      if (neededTicks > 0 || this.#hasRoom(id, bytes)) return true;
+      if (neededTicks > 0 || this.#port.hasRoom(id, bytes)) return true;
     return false;
   }
 
@@ -114,7 +106,7 @@ export class BatchFetcher {
     const existing = this.#requests.get(id.digest);
     if (existing === undefined && attestedCount >= attestationsPerReplicaMax) {
       const reason = 'too many attested batches are missing';
-      this.#trace?.('batch not fetched', { reason, replica: holder, origin, number });
+      this.#port.trace?.('batch not fetched', { reason, replica: holder, origin, number });
       return;
     }
     const request = this.#getOrCreate(id, [holder], pushGraceTicks);
@@ -181,17 +173,17 @@ export class BatchFetcher {
       const isWorthFetching =
         request.attestedBy !== undefined &&
         request.attempts < requestsPerBatchMax &&
-        this.#canTakeEffect(request.id);
+        this.#port.canTakeEffect(request.id);
       const reason = request.neededTicks > 0 ? 'needed' : 'attested';
       if (reason === 'attested' && !isWorthFetching) {
         const { origin, number } = request.id;
         const isLost = request.attempts >= requestsPerBatchMax;
         const cause = isLost ? 'no holder returned it' : 'it can no longer take effect';
-        this.#trace?.('batch not fetched', { reason: cause, origin, number });
+        this.#port.trace?.('batch not fetched', { reason: cause, origin, number });
         this.cancel(digest);
       } else if (
         budget[reason] > 0 &&
-        (reason === 'needed' || this.#hasRoom(request.id, request.bytes))
+        (reason === 'needed' || this.#port.hasRoom(request.id, request.bytes))
       ) {
         budget[reason]--;
         this.#requestFromNext(digest, request);
@@ -206,9 +198,13 @@ export class BatchFetcher {
     this.#requests.set(digest, request);
     for (let triesLeft = request.holders.length; triesLeft > 0; triesLeft--) {
       const holder = request.holders[request.attempts++ % request.holders.length] as ReplicaId;
-      if (this.#sendRequest(holder, digest)) return;
+      if (this.#port.sendRequest(holder, digest)) return;
     }
     const { origin, number } = request.id;
-    this.#trace?.('batch not fetched yet', { reason: 'no holder is connected', origin, number });
+    this.#port.trace?.('batch not fetched yet', {
+      reason: 'no holder is connected',
+      origin,
+      number,
+    });
   }
 }

@@ -86,8 +86,7 @@ export class BatchReceiver {
   replay(bytes: Uint8Array, journalled: number): void {
     const received = this.#parse(bytes);
     if (received === undefined || !this.#isNew(received)) return;
-    const { origin, incarnation, number } = received.reference;
-    if (!this.#dependencies.port.canTakeEffect(origin, incarnation, number)) return;
+    if (!this.#dependencies.port.canTakeEffect(received.reference)) return;
     const batch = this.#scan(received, bytes);
     if (batch !== undefined) this.#store.add(batch, journalled);
   }
@@ -141,11 +140,10 @@ export class BatchReceiver {
    * its number has taken effect: a proposal may reference it again.
    */
   #hasRoom(received: ReceivedBatch, bytes: Uint8Array): boolean {
-    const { digest, origin, incarnation, number } = received.reference;
+    const { digest, origin } = received.reference;
     if (this.#fetcher.isNeeded(digest)) return true;
     const hasRoom = this.#store.hasRoom(origin, bytes.length);
-    if (hasRoom && this.#dependencies.port.canTakeEffectNext(origin, incarnation, number))
-      return true;
+    if (hasRoom && this.#dependencies.port.canTakeEffectNext(received.reference)) return true;
     const reason = hasRoom ? 'its number cannot take effect now' : 'its origin has no room';
     this.#explain('batch not stored yet', reason, received.reference);
     return false;

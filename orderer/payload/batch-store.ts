@@ -34,15 +34,19 @@ export type StoredBatch = {
   settledSequence: number;
 };
 
+export type BatchStoreLimits = {
+  readonly bytesPerOrigin: number;
+  readonly batchesPerOrigin: number;
+  readonly settledBytes: number;
+  readonly settledSequences: number;
+};
+
 /** Digests of rejected batches that are remembered, so that they are not fetched again. */
 const rejectedDigestsMax = 1024;
 
 export class BatchStore {
   readonly #bufferPool: BufferPool;
-  readonly #bytesMaxPerOrigin: number;
-  readonly #batchesMaxPerOrigin: number;
-  readonly #settledBytesMax: number;
-  readonly #settledSequencesMax: number;
+  readonly #limits: BatchStoreLimits;
   readonly #lowestPeerSequence: () => number;
   readonly #byDigest = new Map<Digest, StoredBatch>();
   readonly #waiting = new Set<StoredBatch>();
@@ -56,20 +60,12 @@ export class BatchStore {
   constructor(
     n: number,
     bufferPool: BufferPool,
-    limits: {
-      readonly bytesPerOrigin: number;
-      readonly batchesPerOrigin: number;
-      readonly settledBytes: number;
-      readonly settledSequences: number;
-    },
+    limits: BatchStoreLimits,
     /** The highest sequence that all peers have passed, or can pass without payload. */
     lowestPeerSequence: () => number,
   ) {
     this.#bufferPool = bufferPool;
-    this.#bytesMaxPerOrigin = limits.bytesPerOrigin;
-    this.#batchesMaxPerOrigin = limits.batchesPerOrigin;
-    this.#settledBytesMax = limits.settledBytes;
-    this.#settledSequencesMax = limits.settledSequences;
+    this.#limits = limits;
     this.#lowestPeerSequence = lowestPeerSequence;
     this.#waitingBytes = Array.from({ length: n }, () => 0);
     this.#waitingBatches = Array.from({ length: n }, () => 0);
@@ -95,8 +91,8 @@ export class BatchStore {
   hasRoom(origin: ReplicaId, bytes: number): boolean {
     const batches = this.#waitingBatches[origin] as number;
     return (
-      batches < this.#batchesMaxPerOrigin &&
-      this.waitingBytes(origin) + bytes <= this.#bytesMaxPerOrigin
+      batches < this.#limits.batchesPerOrigin &&
+      this.waitingBytes(origin) + bytes <= this.#limits.bytesPerOrigin
     );
   }
 
@@ -146,8 +142,8 @@ export class BatchStore {
     this.#settled.add(stored);
     this.#settledBytes += stored.batch.buffer.length;
     for (const oldest of this.#settled) {
-      const isRecent = oldest.settledSequence > sequence - this.#settledSequencesMax;
-      if (isRecent && this.#settledBytes <= this.#settledBytesMax) break;
+      const isRecent = oldest.settledSequence > sequence - this.#limits.settledSequences;
+      if (isRecent && this.#settledBytes <= this.#limits.settledBytes) break;
       if (oldest.settledSequence > this.#lowestPeerSequence()) break;
       this.#settled.delete(oldest);
       this.#settledBytes -= oldest.batch.buffer.length;

@@ -13,7 +13,7 @@
  */
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { isConfigEnvelope } from '../../ledger/envelope.ts';
-import type { Reference, ReplicaId } from '../consensus/types.ts';
+import type { BatchNumber, Reference } from '../consensus/types.ts';
 import { ByteWriter, toHex } from '../encoding/bytes.ts';
 
 /** The admitted envelopes of a batch that is not sealed yet, concatenated. */
@@ -71,12 +71,7 @@ export function encodeBatchId(epoch: Uint8Array, reference: Reference): Uint8Arr
     .finish();
 }
 
-export type BatchHeader = {
-  readonly origin: ReplicaId;
-  readonly incarnation: number;
-  readonly number: number;
-  readonly configSequence: number;
-};
+export type BatchHeader = BatchNumber & { readonly configSequence: number };
 
 /** Encodes envelopes as a batch in a new buffer, and signs its ID. */
 export function sealBatch(
@@ -118,16 +113,8 @@ export function sealBatch(
   bytes.fill(0, trailerOffset, split);
   view.setUint16(trailerOffset, signature.length, true);
   bytes.set(signature, trailerOffset + 2);
-  return {
-    reference,
-    bytes,
-    split,
-    lengths: bytes.subarray(headerBytes, trailerOffset),
-    envelopes: bytes.subarray(split),
-    envelopesHash,
-    envelopeIds: unsealed.envelopeIds.slice(0, 32 * count),
-    buffer,
-  };
+  const envelopeIds = unsealed.envelopeIds.slice(0, 32 * count);
+  return batchIn(buffer, { reference, split, envelopesHash }, envelopeIds);
 }
 
 /** True if the batch consists of one config envelope. */
@@ -201,17 +188,18 @@ export function copyBatch(
   buffer: Uint8Array,
   envelopeIds: Uint8Array,
 ): Batch {
-  const copy = buffer.subarray(0, bytes.length);
-  copy.set(bytes);
-  const { split, reference } = received;
-  return {
-    reference,
-    bytes: copy,
-    split,
-    lengths: copy.subarray(headerBytes, headerBytes + 4 * reference.count),
-    envelopes: copy.subarray(split),
-    envelopesHash: received.envelopesHash,
-    envelopeIds,
-    buffer,
-  };
+  buffer.set(bytes);
+  return batchIn(buffer, received, envelopeIds);
+}
+
+/** The views of the batch with which `buffer` begins. */
+function batchIn(
+  buffer: Uint8Array,
+  { reference, split, envelopesHash }: Omit<ReceivedBatch, 'configSequence'>,
+  envelopeIds: Uint8Array,
+): Batch {
+  const bytes = buffer.subarray(0, split + reference.bytes);
+  const lengths = bytes.subarray(headerBytes, split - trailerBytes);
+  const envelopes = bytes.subarray(split);
+  return { reference, bytes, split, lengths, envelopes, envelopesHash, envelopeIds, buffer };
 }

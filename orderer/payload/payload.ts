@@ -57,19 +57,17 @@ export class PayloadStage {
     const provenance = new Provenance(options, dependencies.keys);
     this.#validator = new BatchValidator(options, dependencies, this.#store, provenance);
     this.#servedBytes = Array.from({ length: options.n }, () => 0);
-    this.#fetcher = new BatchFetcher(
-      (holder, digest) => {
-        if (holder === options.self || !dependencies.transport.isConnected(holder)) return false;
+    const { transport, port, trace } = dependencies;
+    this.#fetcher = new BatchFetcher({
+      sendRequest: (holder, digest) => {
+        if (holder === options.self || !transport.isConnected(holder)) return false;
         const request = new ByteWriter(32).digest(digest).finish();
-        return dependencies.transport.send(holder, frameKinds.payloadRequest, request);
+        return transport.send(holder, frameKinds.payloadRequest, request);
       },
-      ({ origin, incarnation, number }) =>
-        dependencies.port.canTakeEffect(origin, incarnation, number),
-      ({ origin, incarnation, number }, bytes) =>
-        this.#store.hasRoom(origin, bytes) &&
-        dependencies.port.canTakeEffectNext(origin, incarnation, number),
-      dependencies.trace,
-    );
+      canTakeEffect: (id) => port.canTakeEffect(id),
+      hasRoom: (id, bytes) => this.#store.hasRoom(id.origin, bytes) && port.canTakeEffectNext(id),
+      trace,
+    });
     const parts = {
       store: this.#store,
       provenance,
@@ -92,8 +90,12 @@ export class PayloadStage {
 
   /** Journals an own batch, sends it to all orderers and reports it as ready. */
   publish(batch: Batch): void {
-    const stored = this.#receiver.storeBatch(batch);
-    this.#dependencies.transport.broadcastPayload([batch.bytes], batch.split, batch.envelopesHash);
+    this.#broadcast(this.#receiver.storeBatch(batch));
+  }
+
+  #broadcast(stored: StoredBatch): void {
+    const { bytes, split, envelopesHash } = stored.batch;
+    this.#dependencies.transport.broadcastPayload([bytes], split, envelopesHash);
     this.#validator.markValid(stored);
   }
 
@@ -114,11 +116,8 @@ export class PayloadStage {
 
   /** Receives an attestation, which is also an offer: `from` has the batch. */
   onAttestation(from: ReplicaId, attestation: Attestation): void {
-    const { origin, incarnation, number, digest } = attestation;
-    if (
-      origin >= this.#options.n ||
-      !this.#dependencies.port.canTakeEffect(origin, incarnation, number)
-    ) {
+    const { origin, number, digest } = attestation;
+    if (origin >= this.#options.n || !this.#dependencies.port.canTakeEffect(attestation)) {
       const reason = 'its batch can no longer take effect';
       this.#dependencies.trace?.('attestation ignored', { reason, replica: from, origin, number });
       return;
@@ -138,9 +137,9 @@ export class PayloadStage {
   ): void {
     const { port } = this.#dependencies;
     for (const reference of references) {
-      const { digest, origin, incarnation, number } = reference;
+      const { digest, origin, number } = reference;
       const stored = this.#store.get(digest);
-      if (!port.canTakeEffect(origin, incarnation, number)) {
+      if (!port.canTakeEffect(reference)) {
         // A batch with this number has taken effect, so the core can go on without the payload,
         // which perhaps no replica stores any more. That holds even if it is stored here: otherwise
         // this replica could wait forever where others went on. Without the payload it is unknown
@@ -214,8 +213,7 @@ export class PayloadStage {
     const obsolete: Reference[] = [];
     for (const stored of this.#store.waiting) {
       const { reference } = stored.batch;
-      const { origin, incarnation, number } = reference;
-      if (predicate(stored) && !this.#dependencies.port.canTakeEffect(origin, incarnation, number))
+      if (predicate(stored) && !this.#dependencies.port.canTakeEffect(reference))
         obsolete.push(reference);
     }
     return obsolete;
@@ -242,15 +240,8 @@ export class PayloadStage {
   /** Ends the replay: reports valid batches as ready, and sends own ones to all orderers again. */
   resume(): void {
     for (const stored of this.#store.waiting) {
-      const { batch } = stored;
-      if (batch.reference.origin === this.#options.self) {
-        this.#dependencies.transport.broadcastPayload(
-          [batch.bytes],
-          batch.split,
-          batch.envelopesHash,
-        );
-        this.#validator.markValid(stored);
-      } else this.#validator.updateValidity(stored);
+      if (stored.batch.reference.origin === this.#options.self) this.#broadcast(stored);
+      else this.#validator.updateValidity(stored);
     }
   }
 

@@ -1,7 +1,7 @@
 /** Options, dependencies and callbacks of the payload stage. */
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { PublicKey } from '../../ledger/crypto-interface.ts';
-import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
+import type { Attestation, BatchNumber, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Services } from '../services/services.ts';
 
@@ -55,12 +55,12 @@ export interface PayloadPort {
   /** Sends an attestation to all replicas, by the vote board. */
   attest(attestation: Attestation): void;
   /** True if a batch with this number may still take effect, now or after other batches. */
-  canTakeEffect(origin: ReplicaId, incarnation: number, number: number): boolean;
+  canTakeEffect(batch: BatchNumber): boolean;
   /**
    * True if it would take effect now. A batch with too high a number would be ordered again and
    * again, to no effect.
    */
-  canTakeEffectNext(origin: ReplicaId, incarnation: number, number: number): boolean;
+  canTakeEffectNext(batch: BatchNumber): boolean;
   /**
    * The highest sequence that may be open. A batch that is journalled under it is kept while the
    * core may need it.

@@ -11,14 +11,13 @@ const reference = { origin: 0, incarnation: 1, number: 1, digest, count: 1, byte
 
 /** An assembler without any payload. */
 function createAssembler(state: ChannelState): Assembler {
-  return new Assembler(
-    referenceBulk,
-    new BufferPool(0),
-    new DuplicateWindow(referenceBulk, 10, 10),
-    () => state,
-    () => undefined,
-    () => undefined,
-  );
+  const dependencies = {
+    bulk: referenceBulk,
+    bufferPool: new BufferPool(0),
+    validateConfig: () => undefined,
+    port: { getBatch: () => undefined },
+  };
+  return new Assembler(dependencies, new DuplicateWindow(referenceBulk, 10, 10), () => state);
 }
 
 const decision = (sequence: number) => ({

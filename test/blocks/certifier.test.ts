@@ -31,14 +31,13 @@ t.test(
     const frames = await readSignatures(request, async (number) =>
       number === 1 ? { kind: 'block', bytes } : { kind: 'missing' },
     );
-    const options = {
+    const dependencies = {
+      signer: signers[3]!,
+      signatories: config.consenters,
       random: randomBytes,
-      quorum: 3,
-      window: 8,
-      height: 1,
       equivocationDetector: noopEquivocationDetector(),
     };
-    const certifier = new Certifier(3, signers[3]!, config.consenters, options);
+    const certifier = new Certifier({ self: 3, quorum: 3, window: 8 }, dependencies, 1);
     const outcomes = frames.map((frame) => certifier.onSignature(1, frame));
     t.strictSame(outcomes, ['handled', 'handled']);
   },
@@ -48,14 +47,17 @@ t.test('certifier: the debug log says why a signature is not counted', async (t)
   const { config, signers, blocks } = new SignedChain(4);
   const block = parseBlock(blocks[0]!)!;
   const log: (string | number | undefined)[][] = [];
-  const certifier = new Certifier(3, signers[3]!, config.consenters, {
-    random: randomBytes,
-    quorum: 3,
-    window: 8,
-    height: 1,
-    equivocationDetector: noopEquivocationDetector(),
-    trace: (_message, { reason, replica, block }) => log.push([reason, replica, block]),
-  });
+  const certifier = new Certifier(
+    { self: 3, quorum: 3, window: 8 },
+    {
+      signer: signers[3]!,
+      signatories: config.consenters,
+      random: randomBytes,
+      equivocationDetector: noopEquivocationDetector(),
+      trace: (_message, { reason, replica, block }) => log.push([reason, replica, block]),
+    },
+    1,
+  );
   for (const number of [0, 1, 99]) {
     const signed = {
       number,

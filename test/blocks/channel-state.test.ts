@@ -23,19 +23,19 @@ t.test('channel state: a batch number takes effect once, whatever its digest', a
   const { state, order } = createState();
   t.strictSame(order(reference(1), reference(1, 1, 'other')), ['1']);
   t.strictSame(order(reference(1, 1, 'other')), []);
-  t.notOk(state.canTakeEffect(0, 1, 1));
+  t.notOk(state.canTakeEffect(reference(1)));
 });
 
 t.test('channel state: batch numbers take effect in any order within a window', async (t) => {
   const { state, order } = createState();
   t.strictSame(order(reference(5), reference(3)), ['5', '3']);
   t.strictSame(order(reference(22)), [], 'more than a window above the highest');
-  t.ok(state.canTakeEffect(0, 1, 22), 'but it may take effect later');
-  t.notOk(state.canTakeEffectNext(0, 1, 22));
-  t.ok(state.canTakeEffectNext(0, 1, 21));
+  t.ok(state.canTakeEffect(reference(22)), 'but it may take effect later');
+  t.notOk(state.canTakeEffectNext(reference(22)));
+  t.ok(state.canTakeEffectNext(reference(21)));
   t.strictSame(order(reference(21)), ['21']);
   t.strictSame(order(reference(4)), [], 'a window below the highest');
-  t.notOk(state.canTakeEffect(0, 1, 4));
+  t.notOk(state.canTakeEffect(reference(4)));
   t.strictSame(order(reference(6)), ['6']);
 });
 
@@ -46,8 +46,8 @@ t.test('channel state: only the two newest incarnations of an origin take effect
   t.strictSame(order(reference(2, 1)), ['2'], 'the previous incarnation');
   t.strictSame(order(reference(1, 4, 'b4')), ['b4']);
   t.strictSame(order(reference(3, 1)), [], 'the oldest incarnation');
-  t.notOk(state.canTakeEffect(0, 1, 3));
-  t.notOk(state.canTakeEffect(0, 1, 99));
+  t.notOk(state.canTakeEffect(reference(3)));
+  t.notOk(state.canTakeEffect(reference(99)));
 });
 
 t.test('channel state: encoding and decoding give the same state', async (t) => {
@@ -57,8 +57,8 @@ t.test('channel state: encoding and decoding give the same state', async (t) => 
   const decoded = ChannelState.decode(state.encode(), 4, window);
   t.strictSame(decoded?.encode(), state.encode());
   t.equal(decoded?.timeMs, 5);
-  t.notOk(decoded?.canTakeEffect(0, 1, 3));
-  t.ok(decoded?.canTakeEffect(0, 1, 2));
+  t.notOk(decoded?.canTakeEffect(reference(3)));
+  t.ok(decoded?.canTakeEffect(reference(2)));
   const bytes = state.encode();
   t.equal(ChannelState.decode(bytes.subarray(1), 4, window), undefined);
   t.equal(ChannelState.decode(bytes, 7, window), undefined);

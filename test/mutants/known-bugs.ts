@@ -30,8 +30,8 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M4',
     bug: 'certifies a block with q−1 signatures',
     file: 'orderer/blocks/certifier',
-    was: 'uncertified.signatures.length >= this.#quorum',
-    becomes: 'uncertified.signatures.length >= this.#quorum - 1',
+    was: 'uncertified.signatures.length >= this.#options.quorum',
+    becomes: 'uncertified.signatures.length >= this.#options.quorum - 1',
   },
   {
     id: 'M5',

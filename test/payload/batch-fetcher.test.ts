@@ -5,14 +5,14 @@ const batchId = (number: number, digest: string) => ({ origin: 1, incarnation: 1
 
 t.test('batch fetcher: holders are asked one after another (S7, X12)', async (t) => {
   const requests: number[] = [];
-  const fetcher = new BatchFetcher(
-    (holder) => {
+  const fetcher = new BatchFetcher({
+    sendRequest: (holder) => {
       requests.push(holder);
       return holder !== 1;
     },
-    () => true,
-    () => true,
-  );
+    canTakeEffect: () => true,
+    hasRoom: () => true,
+  });
   fetcher.markNeeded(batchId(1, 'a'), [1, 2], false);
   fetcher.tick();
   t.strictSame(requests, [1, 2], 'a holder that is not connected is skipped');
@@ -27,11 +27,11 @@ t.test('batch fetcher: holders are asked one after another (S7, X12)', async (t)
 
 t.test('batch fetcher: requests for a batch that no peer has end', async (t) => {
   let canTakeEffect = true;
-  const fetcher = new BatchFetcher(
-    () => true,
-    () => canTakeEffect,
-    () => true,
-  );
+  const fetcher = new BatchFetcher({
+    sendRequest: () => true,
+    canTakeEffect: () => canTakeEffect,
+    hasRoom: () => true,
+  });
   const runTicks = (ticks: number) => {
     for (let tick = 0; tick < ticks; tick++) fetcher.tick();
   };
@@ -53,11 +53,11 @@ t.test(
   'batch fetcher: requests per tick are limited, and every batch is requested in turn',
   async (t) => {
     const requests: string[] = [];
-    const fetcher = new BatchFetcher(
-      (_, digest) => requests.push(digest) > 0,
-      () => true,
-      () => true,
-    );
+    const fetcher = new BatchFetcher({
+      sendRequest: (_, digest) => requests.push(digest) > 0,
+      canTakeEffect: () => true,
+      hasRoom: () => true,
+    });
     for (let number = 1; number <= 1000; number++)
       fetcher.onAttested(batchId(number, `${number}`), 2);
     fetcher.tick();
@@ -73,11 +73,11 @@ t.test(
 t.test('batch fetcher: an attested batch is requested when there is room for it', async (t) => {
   const requests: number[] = [];
   let hasRoom = false;
-  const fetcher = new BatchFetcher(
-    (holder) => requests.push(holder) > 0,
-    () => true,
-    () => hasRoom,
-  );
+  const fetcher = new BatchFetcher({
+    sendRequest: (holder) => requests.push(holder) > 0,
+    canTakeEffect: () => true,
+    hasRoom: () => hasRoom,
+  });
   fetcher.onAttested(batchId(1, 'a'), 2);
   for (let tick = 0; tick < 20; tick++) fetcher.tick();
   t.strictSame(requests, []);
@@ -87,11 +87,11 @@ t.test('batch fetcher: an attested batch is requested when there is room for it'
 });
 
 t.test('batch fetcher: a peer that attests invented batches crowds out only its own', async (t) => {
-  const fetcher = new BatchFetcher(
-    () => true,
-    () => true,
-    () => true,
-  );
+  const fetcher = new BatchFetcher({
+    sendRequest: () => true,
+    canTakeEffect: () => true,
+    hasRoom: () => true,
+  });
   for (let number = 1; number <= 10_000; number++)
     fetcher.onAttested(batchId(number, `${number}`), 1);
   t.ok(fetcher.size < 2000);

@@ -35,7 +35,7 @@ function createReplica({
   const port: Partial<PayloadPort> = {
     onReady: ({ digest }) => ready.push(digest),
     attest: ({ digest }) => attested.push(digest),
-    canTakeEffect: (_origin, _incarnation, number) => !effective.has(number),
+    canTakeEffect: ({ number }) => !effective.has(number),
     canTakeEffectNext: () => true,
     highWatermark: () => 8,
     onFetched: () => undefined,

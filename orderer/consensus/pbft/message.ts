@@ -3,6 +3,8 @@
  * the input, not of the message: the transport has authenticated it. Messages that must convince
  * third parties carry a signature in `proof`, which `wire/message-authenticator.ts` adds and verifies.
  */
+
+import type { PeerStatus } from '../status.ts';
 import type {
   CheckpointCertificate,
   Digest,
@@ -84,26 +86,15 @@ export type NewView = {
 };
 
 /** The state of the sender. Sent every 100 ms, and at once after a change of view or suspicion. */
-export type Status = {
+export type Status = PeerStatus & {
   readonly kind: 'status';
-  readonly view: View;
-  /** The view that the sender asked for; equal to `view` unless it is changing views. */
-  readonly requestedView: View;
-  /** The view whose primary the sender suspects, or −1. */
-  readonly suspectedView: View;
-  readonly accepted: Sequence;
-  readonly decided: Sequence;
-  readonly certified: Sequence;
   readonly stable: Sequence;
-  /** True if the sender may have forgotten votes and does not vote. */
-  readonly recovering: boolean;
-  /**
-   * True if the sender has just started and asks for `lastReceived`. It does not vote until then.
-   */
-  readonly isAwaitingPeerHistory: boolean;
   /** Wall clock of the sender, ms. */
   readonly clock: number;
-  /** By replica. A replica whose journal was rolled back detects it from these. */
+  /**
+   * By replica. A replica whose journal was rolled back detects it from these. It asks for them by
+   * `isAwaitingPeerHistory`.
+   */
   readonly lastReceived: readonly LastReceived[];
 };
 
