@@ -49,7 +49,8 @@ export async function takeRestartStep(
     await whenDurable(store);
     if (why !== undefined) return { kind: 'refused', why };
   }
-  const { channel, self, configs, transport } = epochs;
+  const { channel, self, configs } = epochs;
+  const { transport } = channel;
   const { consenters, faultModel, block } = channel.config;
   const providers = consenters.flatMap(({ id }, peer) =>
     peer !== self && transport.isConnected(peer)

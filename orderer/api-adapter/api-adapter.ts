@@ -20,7 +20,7 @@ import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { Channel } from '../channel/channel.ts';
 import { parseDigest, toHex } from '../encoding/bytes.ts';
 import { submitChecked } from './client-check.ts';
-import { ClientSigner, type SigningConsenter } from './client-signer.ts';
+import { findSigned, type SigningConsenter, signAs } from './client-signer.ts';
 import { clusterStatus } from './cluster-status.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { createRejectionDescriber } from './rejection-details.ts';
@@ -37,7 +37,6 @@ export type ChannelState = Pick<ChannelPort, 'isCatchingUp' | 'isPoolFull' | 'en
 
 export class ChannelApi implements ChannelPort {
   readonly #dependencies: ApiDependencies;
-  readonly #clientSigner: ClientSigner;
   readonly channel: string;
   readonly stopped: CancelSignal;
   readonly administration: Administration | undefined;
@@ -46,7 +45,6 @@ export class ChannelApi implements ChannelPort {
     this.#dependencies = dependencies;
     this.stopped = dependencies.stopped;
     this.administration = dependencies.administration;
-    this.#clientSigner = new ClientSigner(dependencies);
     this.channel = dependencies.epochs.channel.config.channel;
   }
 
@@ -134,11 +132,13 @@ export class ChannelApi implements ChannelPort {
   }
 
   signForClient(data: Uint8Array, nonce?: Uint8Array): Uint8Array | undefined {
-    return this.#clientSigner.sign(data, nonce);
+    const { signForClients, epochs } = this.#dependencies;
+    const own = signForClients ? epochs.channel.config.consenters[epochs.self] : undefined;
+    return own && signAs(own, epochs.channel.signer, this.channel, data, nonce);
   }
 
   findSignedForClient(nonce: Uint8Array): Promise<SignedForClient | undefined> {
-    return this.#clientSigner.find(nonce);
+    return findSigned(this.#dependencies, nonce);
   }
 
   async transaction(id: string): Promise<TransactionStatus | undefined> {

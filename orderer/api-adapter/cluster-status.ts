@@ -10,8 +10,8 @@ const lagSeconds = 5;
 
 export function clusterStatus(dependencies: ApiDependencies): ClusterStatus {
   const { epochs, durability, metrics } = dependencies;
-  const { channel, self, transport } = epochs;
-  const { consensus, config } = channel;
+  const { channel, self } = epochs;
+  const { consensus, config, transport } = channel;
   const checks = readinessChecks(dependencies);
   const { liveFiles: _, ...local } = dependencies.localStatus?.() ?? {};
   return {
@@ -30,8 +30,8 @@ export function clusterStatus(dependencies: ApiDependencies): ClusterStatus {
 
 function members(dependencies: ApiDependencies, checks: readonly Check[]): Member[] {
   const { epochs, endpoints, store, metrics, version } = dependencies;
-  const { channel, self, transport } = epochs;
-  const { consensus, config } = channel;
+  const { channel, self } = epochs;
+  const { consensus, config, transport } = channel;
   const suspicions = metrics.withPrefix('suspicions.');
   const failed = checks.filter(({ pass }) => !pass);
   return config.consenters.map(({ id, mspId, identity }, peer) => {
@@ -73,7 +73,8 @@ function peerProblems(
   peer: number,
   failed: readonly Check[],
 ): string[] {
-  const { channel, self, transport } = epochs;
+  const { channel, self } = epochs;
+  const { transport } = channel;
   if (self < 0) return ['This orderer is not a consenter, and has no connection to it.'];
   if (!transport.isConnected(peer)) {
     const { problem } = transport.peerInfo(peer);

@@ -8,10 +8,7 @@ import type { ClientRules } from './client-check.ts';
 import type { LocalStatus } from './local-status.ts';
 import type { ReadinessMonitor } from './readiness-monitor.ts';
 
-export type ApiDependencies = Pick<
-  Services,
-  'crypto' | 'store' | 'metrics' | 'log' | 'random' | 'clock'
-> & {
+export type ApiDependencies = Pick<Services, 'crypto' | 'store' | 'metrics' | 'log'> & {
   readonly version: string;
   /** Aborts when the channel stops. */
   readonly stopped: CancelSignal;

@@ -96,7 +96,7 @@ function consensusMetrics({
 }
 
 function peerMetrics({ epochs, store, metrics }: ApiDependencies): Metric[] {
-  const { channel, self, transport } = epochs;
+  const { channel, self } = epochs;
   const peers = channel.config.consenters
     .map(({ id }, peer) => ({ id, peer, status: channel.consensus.peers[peer]?.status }))
     .filter(({ peer }) => peer !== self);
@@ -107,7 +107,7 @@ function peerMetrics({ epochs, store, metrics }: ApiDependencies): Metric[] {
     gauge(
       'verbatim_peer_connected',
       '1 if the peer is connected.',
-      perPeer(({ peer }) => Number(transport.isConnected(peer))),
+      perPeer(({ peer }) => Number(channel.transport.isConnected(peer))),
     ),
     gauge(
       'verbatim_peer_lag_blocks',
@@ -126,8 +126,8 @@ function peerMetrics({ epochs, store, metrics }: ApiDependencies): Metric[] {
 
 /** Counted since the current config came into force. */
 function transportMetrics({ epochs }: ApiDependencies): Metric[] {
-  const { transport, channel } = epochs;
-  const counts = transport.counters();
+  const { channel } = epochs;
+  const counts = channel.transport.counters();
   const perKind = (names: readonly string[]): Metric['values'] =>
     names.map((kind) => ({ labels: { kind }, value: counts[kind] ?? 0 }));
   const byPeer = (name: string): Metric['values'] =>

@@ -11,8 +11,8 @@ const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 /** The readiness checks, each with the observed value and, if there is one, the required one. */
 export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDependencies): Check[] {
-  const { channel, self, transport, backlog } = epochs;
-  const { consensus, config } = channel;
+  const { channel, self, backlog } = epochs;
+  const { consensus, config, transport } = channel;
   if (self < 0) {
     const hint =
       'the channel config does not list this orderer with its key: it copies blocks and does not vote';

@@ -5,6 +5,7 @@
  */
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { Admission } from '../admission/admission.ts';
@@ -15,17 +16,19 @@ import type { DeliverService } from '../deliver/deliver.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
-import type { PayloadRecord, PeerId, Receiver } from '../transport/transport.ts';
+import type { PayloadRecord, PeerId, Receiver, Transport } from '../transport/transport.ts';
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
 import { Stages } from './stages.ts';
-
-const tickMsDefault = 10;
 
 export class Channel implements Receiver {
   readonly epoch: Epoch;
   readonly config: ChannelConfig;
+  readonly genesis: Uint8Array;
+  readonly signer: Signer;
+  readonly transport: Transport;
   readonly consensus: ConsensusStatus;
   readonly admission: Admission;
+  readonly pool: EnvelopePool;
   readonly deliver: DeliverService;
   readonly #stages: Stages;
   readonly #dependencies: ChannelDependencies;
@@ -51,11 +54,15 @@ export class Channel implements Receiver {
     const previousStages = previous === undefined ? undefined : previous.#stages;
     this.#stages = new Stages(options, dependencies, port, recovered, previousStages);
     this.#dependencies = dependencies;
-    this.#tickMs = options.tickMs ?? tickMsDefault;
+    this.#tickMs = options.tickMs;
     this.epoch = dependencies.epoch;
     this.config = dependencies.epoch.config;
+    this.genesis = dependencies.genesis;
+    this.signer = dependencies.signer;
+    this.transport = dependencies.transport;
     this.consensus = this.#stages.consensus;
     this.admission = this.#stages.admission;
+    this.pool = this.#stages.pool;
     this.deliver = this.#stages.deliver;
   }
 
@@ -100,14 +107,6 @@ export class Channel implements Receiver {
 
   get state(): ChannelState {
     return this.#stages.blocks.state;
-  }
-
-  get pool(): EnvelopePool {
-    return this.#stages.pool;
-  }
-
-  get genesis(): Uint8Array {
-    return this.#dependencies.genesis;
   }
 
   /** Envelope IDs of the newest blocks, including decided ones → (block, index). */
@@ -226,7 +225,7 @@ export class Channel implements Receiver {
       journalCompactor.trim();
       replica.turn();
       peers.reporter.reportViewChanges();
-      this.#dependencies.transport.flush();
+      this.transport.flush();
       this.#dependencies.onTurnEnd();
     } catch (error) {
       this.#fail(error as Error);

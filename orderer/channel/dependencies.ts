@@ -18,8 +18,8 @@ export type NodeOptions = {
   readonly idleTimeoutTicks?: number | undefined;
   readonly paceTicks: number;
   readonly statusTicks: number;
-  /** Duration of a tick. Default: 10. */
-  readonly tickMs?: number;
+  /** Duration of a tick. */
+  readonly tickMs: number;
   readonly sealTicks: number;
   /** True while the open batch is to wait for more envelopes. By default it never does. */
   readonly isBatchHeld?: ((batch: OpenBatch) => boolean) | undefined;

@@ -10,7 +10,6 @@
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { restartRequest } from '../../ledger/config/update.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Channel } from '../channel/channel.ts';
@@ -49,7 +48,7 @@ export class AmnesiaRecovery {
   }
 
   /** Submits a request, unless one is pending. */
-  requestRestart({ admission, epoch, pool }: Channel, signer: Signer): void {
+  requestRestart({ admission, epoch, pool, signer }: Channel): void {
     const { isSelf, crypto, random, clock, writer, onFatal } = this.#dependencies;
     const now = clock();
     // `abs`, because the clock may have been set back.

@@ -73,15 +73,6 @@ export type Environment = Omit<
     | undefined;
 };
 
-/** The components of the running epoch. */
-type ActiveEpoch = {
-  /** −1 if this orderer is not a consenter. */
-  readonly self: ReplicaId;
-  readonly signer: Signer;
-  readonly channel: Channel;
-  readonly transport: Transport;
-};
-
 const emptyReplay: ReplayedState = { stableState: undefined, core: [], batches: [] };
 
 /** Signer of an orderer that is not a consenter. */
@@ -101,7 +92,7 @@ export class EpochManager {
   readonly backlog: Backlog;
   /** Runs after the start. */
   #historyCheck: HistoryCheck | undefined;
-  #active: ActiveEpoch | undefined;
+  #channel: Channel | undefined;
   readonly #amnesiaRecovery: AmnesiaRecovery;
   /** Why votes may have been lost; undefined if they are complete. */
   #amnesiaCause: string | undefined;
@@ -124,7 +115,7 @@ export class EpochManager {
     this.restart = new OperatorRestart({
       ...environment,
       configs: this.configs,
-      current: () => this.#current,
+      channel: () => this.channel,
       abstain: () => {
         // It could take this orderer's signature in the restart block for a forgotten one.
         this.#historyCheck?.close();
@@ -181,7 +172,7 @@ export class EpochManager {
 
   #startHistoryCheck(): void {
     if (this.#isClosed) return;
-    const { self, channel } = this.#current;
+    const { self, channel } = this;
     const { consenters } = channel.config;
     const ownConsenter = consenters[self];
     if (ownConsenter === undefined || !channel.consensus.isCheckingChains) return;
@@ -222,10 +213,10 @@ export class EpochManager {
     const { findStandbyCause, store } = this.#environment;
     const standbyCause = findStandbyCause && (await findStandbyCause(epoch, store));
     if (this.#isClosed) return;
-    const active = this.#createEpoch(epoch, recovered, previous, standbyCause);
-    this.#active = active;
-    this.#environment.onEpoch?.(epoch, active.self, this.configs.upTo(epoch.config.block));
-    const { channel, transport } = active;
+    const channel = this.#createChannel(epoch, recovered, previous, standbyCause);
+    this.#channel = channel;
+    this.#environment.onEpoch?.(epoch, this.self, this.configs.upTo(epoch.config.block));
+    const { transport } = channel;
     await channel.start(recovered);
     if (previous !== undefined) channel.takeOver(previous);
     if (!this.#isClosed) await transport.start(guardReceiver(channel, this.#environment.onFatal));
@@ -238,9 +229,9 @@ export class EpochManager {
     if (this.#isClosed) return;
     if (found.kind !== 'block') throw new Error(`config block ${configBlock} is damaged`);
     const epoch = this.#epochOf(found.bytes);
-    const { channel, transport } = this.#current;
+    const { channel } = this;
     channel.retire();
-    await transport.close();
+    await channel.transport.close();
     if (this.#isClosed) return;
     log({ level: 'info', message: 'another config is in force', block: configBlock });
     this.configs.add(epoch.config);
@@ -252,12 +243,12 @@ export class EpochManager {
     await this.#startEpoch(epoch, recovered, channel);
   }
 
-  #createEpoch(
+  #createChannel(
     epoch: Epoch,
     recovered: RecoveredState,
     previous: Channel | undefined,
     standbyCause: string | undefined,
-  ): ActiveEpoch {
+  ): Channel {
     const environment = this.#environment;
     const { config } = epoch;
     const position = config.consenters.findIndex((consenter) => environment.isSelf(consenter));
@@ -272,7 +263,7 @@ export class EpochManager {
     const [self, signer] = ownSigner === undefined ? [-1, noSigner] : [position, ownSigner];
     const envelopeRule = envelopeRuleOf(config);
     const transport = self < 0 ? nullTransport : environment.transport(epoch, self, signer);
-    const channel = new Channel(
+    return new Channel(
       { ...environment.options, self },
       {
         ...environment,
@@ -295,39 +286,26 @@ export class EpochManager {
       recovered,
       previous,
     );
-    return { self, signer, channel, transport };
   }
 
   /** The running epoch. Available once `start` has created it. */
-  get #current(): ActiveEpoch {
-    assert(this.#active !== undefined, 'the first epoch has been started');
-    return this.#active;
+  get channel(): Channel {
+    assert(this.#channel !== undefined, 'the first epoch has been started');
+    return this.#channel;
   }
 
   get isRunning(): boolean {
-    return this.#active !== undefined;
+    return this.#channel !== undefined;
   }
 
+  /** −1 if this orderer is not a consenter. */
   get self(): ReplicaId {
-    return this.#current.self;
-  }
-
-  get signer(): Signer {
-    return this.#current.signer;
-  }
-
-  get channel(): Channel {
-    return this.#current.channel;
-  }
-
-  get transport(): Transport {
-    return this.#current.transport;
+    return this.channel.consensus.self;
   }
 
   /** True while other orderers have blocks that this one is still fetching. */
   get isCatchingUp(): boolean {
-    const { channel, self } = this.#current;
-    return channel.isCatchingUp || this.#observerMode.isBehind(self >= 0);
+    return this.channel.isCatchingUp || this.#observerMode.isBehind(this.self >= 0);
   }
 
   /** As `Backlog.watch`. An orderer that is not a consenter knows only the heights of the others. */
@@ -337,19 +315,19 @@ export class EpochManager {
   }
 
   get isBusy(): boolean {
-    return this.#active?.channel.isBusy === true || this.#observerMode.isBusy;
+    return this.#channel?.isBusy === true || this.#observerMode.isBusy;
   }
 
   tick(missedTicks: number): void {
-    if (this.#active === undefined) return;
-    const { self, signer, channel } = this.#active;
+    if (!this.isRunning) return;
+    const { self, channel } = this;
     this.#historyCheck?.tick();
     channel.tick(missedTicks);
     if (channel.conflict === undefined) this.#observerMode.tick(channel);
     if (self >= 0) this.backlog.tick();
     if (self < 0 || !channel.consensus.recovering) return;
     this.#amnesiaCause ??= 'other orderers received votes that it has lost';
-    this.#amnesiaRecovery.requestRestart(channel, signer);
+    this.#amnesiaRecovery.requestRestart(channel);
   }
 
   /** Stops voting at once. Unlike `close`, it may be called while the transport delivers an event. */
@@ -358,12 +336,12 @@ export class EpochManager {
     this.#isClosed = true;
     this.#historyCheck?.close();
     this.#observerMode.close();
-    this.#active?.channel.close();
+    this.#channel?.close();
   }
 
   async close(): Promise<void> {
     this.halt();
-    await this.#active?.transport.close();
+    await this.#channel?.transport.close();
   }
 }
 

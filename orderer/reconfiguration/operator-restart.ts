@@ -17,13 +17,11 @@ import {
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { isOperatorRestart, isRestartApproved } from '../../ledger/config/operator-restart.ts';
 import { restartRequest } from '../../ledger/config/update.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { Channel } from '../channel/channel.ts';
-import type { ReplicaId } from '../consensus/types.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Services } from '../services/services.ts';
 import { appendRun } from '../verification/received-blocks.ts';
@@ -33,8 +31,8 @@ export type OperatorRestartDependencies = Pick<
   Services,
   'crypto' | 'configs' | 'store' | 'log' | 'random' | 'clock' | 'writer'
 > & {
-  /** The running epoch. */
-  current(): { readonly self: ReplicaId; readonly signer: Signer; readonly channel: Channel };
+  /** The channel in the running epoch. */
+  channel(): Channel;
   /** Ends the votes of this orderer in the running epoch. */
   abstain(): void;
 };
@@ -80,13 +78,13 @@ export class OperatorRestart {
    * restart block. Returns the block, or why it is refused. The caller has authenticated the operator.
    */
   async sign(proposed?: Uint8Array): Promise<Uint8Array | string> {
-    const { crypto, store, clock, random, current } = this.#dependencies;
+    const { crypto, store, clock, random } = this.#dependencies;
     const { height } = store;
     const found = await store.block(height - 1);
     if (found.kind !== 'block') return `block ${height - 1} is damaged`;
     if (store.height !== height) return 'this orderer is still copying blocks';
-    const { self, signer, channel } = current();
-    const own = channel.config.consenters[self];
+    const channel = this.#dependencies.channel();
+    const own = channel.config.consenters[channel.consensus.self];
     if (own === undefined) return 'this orderer is not a consenter';
     const obstacle = this.#findObstacle();
     if (obstacle !== undefined) return obstacle;
@@ -103,7 +101,7 @@ export class OperatorRestart {
     const error = restartBlockError(crypto, end, block, clock());
     if (error !== undefined) return error;
     this.#expect(block);
-    return signRestartBlock(block, { ...own, signer }, random(nonceBytes));
+    return signRestartBlock(block, { ...own, signer: channel.signer }, random(nonceBytes));
   }
 
   /**
@@ -111,8 +109,8 @@ export class OperatorRestart {
    * compared and skipped. Returns the first error.
    */
   append(blocks: readonly Uint8Array[]): string | undefined {
-    const { crypto, store, current } = this.#dependencies;
-    const { channel } = current();
+    const { crypto, store } = this.#dependencies;
+    const channel = this.#dependencies.channel();
     for (const bytes of blocks) {
       const header = parseRawDataBlock(bytes)?.header;
       if (header === undefined) return 'a block is not canonically encoded';
@@ -167,8 +165,8 @@ export class OperatorRestart {
   }
 
   #findObstacle(): string | undefined {
-    const { configs, current } = this.#dependencies;
-    const { channel } = current();
+    const { configs } = this.#dependencies;
+    const channel = this.#dependencies.channel();
     if (channel.conflict !== undefined)
       return `this orderer has another block ${channel.conflict} than the others`;
     if (configs.newest.block !== channel.config.block)
@@ -188,10 +186,10 @@ export class OperatorRestart {
 
   /** A config envelope that changes nothing, as in `amnesia-recovery.ts`. */
   #createEmptyUpdate({ id }: Consenter): Uint8Array {
-    const { crypto, clock, random, writer, current } = this.#dependencies;
-    const { signer, channel } = current();
+    const { crypto, clock, random, writer } = this.#dependencies;
+    const { signer, epoch } = this.#dependencies.channel();
     const restart = { id, nonce: random(nonceBytes), signer, writer: writer?.() };
     const options = { timestampMs: clock(), nonce: random(nonceBytes) };
-    return restartRequest(crypto, channel.epoch.configBlock, restart, options);
+    return restartRequest(crypto, epoch.configBlock, restart, options);
   }
 }

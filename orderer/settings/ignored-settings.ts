@@ -1,6 +1,7 @@
 /** Finds settings that are valid, and yet do not do what the operator expects. */
 import type { OrdererConfig } from './config.ts';
 import type { HostSettings } from './host-settings.ts';
+import { flatten } from './settings-reader.ts';
 
 /** `why` continues a sentence that begins with the name. */
 export type IgnoredSetting = { readonly name: string; readonly why: string };
@@ -20,7 +21,6 @@ const liveSettings = [
   'transport.addresses',
   'transport.fallback',
 ];
-const sections = ['api', 'ledger', 'operations', 'tls', 'transport'];
 
 export function findIgnoredSettings(
   { ledger, transport, tls }: OrdererConfig,
@@ -53,10 +53,5 @@ export function findChangedSettings(atStart: HostSettings, current: HostSettings
 
 /** The values are in JSON, for comparison. */
 function valuesByName(settings: HostSettings): Map<string, string | undefined> {
-  const entries = Object.entries(settings).flatMap(([name, value]): [string, unknown][] =>
-    sections.includes(name)
-      ? Object.entries(value).map(([key, inner]) => [`${name}.${key}`, inner])
-      : [[name, value]],
-  );
-  return new Map(entries.map(([name, value]) => [name, JSON.stringify(value)]));
+  return new Map(flatten(settings).map(([name, value]) => [name, JSON.stringify(value)]));
 }

@@ -96,8 +96,8 @@ function parseObject(json: string): object {
 }
 
 /** Settings by their dotted names. Sections have one level. */
-function flatten(file: object): [string, unknown][] {
-  return Object.entries(file).flatMap(([name, value]): [string, unknown][] =>
+export function flatten(settings: object): [string, unknown][] {
+  return Object.entries(settings).flatMap(([name, value]): [string, unknown][] =>
     isObject(value)
       ? Object.entries(value).map(([key, inner]) => [`${name}.${key}`, inner])
       : [[name, value]],

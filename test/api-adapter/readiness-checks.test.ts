@@ -11,12 +11,17 @@ t.test('readiness: after a start, an orderer is not ready until it votes', async
   const consenters = [1, 2, 3, 4].map((id) => ({ id }));
   const consensus = new StatusView(replica);
   const currentStatusOf = (peer: number) => consensus.peers[peer]?.status;
+  const transport = { isConnected: () => true };
   const dependencies = {
     epochs: {
-      channel: { consensus, currentStatusOf, config: { faultModel: config, consenters } },
+      channel: {
+        consensus,
+        currentStatusOf,
+        transport,
+        config: { faultModel: config, consenters },
+      },
       backlog: { isStarting: false, stalledMs: 0, isSilent: () => false },
       self: config.self,
-      transport: { isConnected: () => true },
     },
     readinessMonitor: { lagOf: () => 0 },
     journal: { waitMs: 0 },

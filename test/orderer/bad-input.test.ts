@@ -117,8 +117,6 @@ function createApi(self: number): Port {
     readinessMonitor: { lagOf: () => 0 },
     durability: 'memory',
     signForClients: true,
-    random: (count) => new Uint8Array(count),
-    clock: () => 0,
     endpoints: () => ({}),
     evidence: { list: [] },
     log: () => undefined,

@@ -306,7 +306,7 @@ t.test('recovery: an orderer with a wrong key only copies blocks', async (t) => 
 
 t.test('channel: an error in a turn closes the channel, and is reported once', async (t) => {
   const { channel, epochs } = (await startCluster(t)).orderers[0] as TestOrderer;
-  const flush = t.capture(epochs.transport, 'flush', () => {
+  const flush = t.capture(epochs.channel.transport, 'flush', () => {
     throw new Error('broken');
   });
   // The cluster's `onFatal` throws the error again.

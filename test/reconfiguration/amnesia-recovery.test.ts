@@ -149,6 +149,7 @@ t.test('amnesia recovery: a request of an earlier process does not count (H4)', 
   const requests: Uint8Array[] = [];
   const channel = {
     epoch: { configBlock: genesisBlock, config: channelConfig(nodeCrypto, genesisBlock) },
+    signer: signers[0],
     pool: { uncertifiedBatches: [] },
     admission: { submit: async (list: Uint8Array) => requests.push(...(splitList(list) ?? [])) },
   } as unknown as Channel;
@@ -162,7 +163,7 @@ t.test('amnesia recovery: a request of an earlier process does not count (H4)', 
     onFatal,
   };
   const [before, after] = [new AmnesiaRecovery(dependencies), new AmnesiaRecovery(dependencies)];
-  for (const recovery of [before, after]) recovery.requestRestart(channel, signers[0]!);
+  for (const recovery of [before, after]) recovery.requestRestart(channel);
   const [first, second] = requests.map((request) =>
     validateUpdate(nodeCrypto, genesisBlock, request, 0),
   );

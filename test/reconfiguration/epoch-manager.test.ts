@@ -133,10 +133,10 @@ t.test('reconfiguration: orderers join, leave and are replaced (U4)', async (t) 
   await expectProgress(t, cluster, [3, 4, 5, 6]);
 
   // Change the key of one.
-  const { signer } = (cluster.orderers[4] as TestOrderer).epochs;
+  const { signer } = (cluster.orderers[4] as TestOrderer).epochs.channel;
   const keys = members(cluster, [3, 4, 5, 6], (id) => (id === 5 ? 7 : id));
   await change(t, cluster, { consenters: keys });
-  await until(() => cluster.orderers[4]?.epochs.signer !== signer);
+  await until(() => cluster.orderers[4]?.epochs.channel.signer !== signer);
   await expectProgress(t, cluster, [3, 4, 5, 6]);
 });
 

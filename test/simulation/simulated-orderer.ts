@@ -178,6 +178,7 @@ export class SimulatedOrderer {
         viewTimeoutTicks: 15,
         paceTicks: this.#paceTicks,
         statusTicks: 10,
+        tickMs,
         sealTicks: 1,
         poolBytesMax: profile.poolBytesMax,
       },

@@ -222,6 +222,7 @@ export class TestCluster {
           viewTimeoutTicks: 15,
           paceTicks: 1,
           statusTicks: 10,
+          tickMs: 10,
           sealTicks: 1,
           poolBytesMax: this.#poolBytesMax,
         },
@@ -274,7 +275,7 @@ export class TestCluster {
         return epochs.channel;
       },
       get transport() {
-        return epochs.transport;
+        return epochs.channel.transport;
       },
     };
     this.orderers[self] = orderer;

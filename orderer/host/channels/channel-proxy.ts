@@ -9,7 +9,6 @@ import type { Signer } from '../../../ledger/crypto-interface.ts';
 import type { ChannelState } from '../../api-adapter/api-adapter.ts';
 import { type SigningConsenter, signAs } from '../../api-adapter/client-signer.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
-import { randomNonce } from '../../runtime/nonces.ts';
 import type { ChannelMirror, PlainMethods } from './channel-mirror.ts';
 
 /** What the main thread adds to a channel. */
@@ -123,15 +122,9 @@ export class ChannelProxy implements ChannelPort {
     return () => hasNewestBlocks;
   }
 
-  signForClient(data: Uint8Array, nonce = randomNonce(24)): Uint8Array | undefined {
+  signForClient(data: Uint8Array, nonce?: Uint8Array): Uint8Array | undefined {
     const [consenter, signer] = [this.#state.signsAs, this.#signer];
-    if (consenter === undefined || signer === undefined) return undefined;
-    return signAs(consenter, signer, {
-      channel: this.channel,
-      timestampMs: Date.now(),
-      nonce,
-      data,
-    });
+    return consenter && signer && signAs(consenter, signer, this.channel, data, nonce);
   }
 
   async submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {

@@ -13,7 +13,6 @@ import { readinessChecks } from '../../api-adapter/readiness-checks.ts';
 import { ReadinessMonitor } from '../../api-adapter/readiness-monitor.ts';
 import type { Log } from '../../observability/log.ts';
 import type { Metric } from '../../observability/metric.ts';
-import { randomNonce } from '../../runtime/nonces.ts';
 import { version } from '../../runtime/version.ts';
 import {
   type ChannelConnections,
@@ -126,8 +125,6 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
       log,
       durability: settings.durability,
       signForClients: false,
-      random: randomNonce,
-      clock: Date.now,
       endpoints: () => ({}),
     };
   };

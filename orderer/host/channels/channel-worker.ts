@@ -54,7 +54,7 @@ function serve({ kindUrl, name, folder, setup, hasDebugLog, port, sharedPorts }:
         const { port: api, calls: own, metrics } = event.channel;
         mirror = new ChannelMirror(api, (state) => send({ kind: 'state', state }));
         calls = { ...own, ...mirror.calls, metrics };
-        send({ kind: 'open', channel: { state: mirror.state, callNames: Object.keys(own) } });
+        send({ kind: 'open', channel: { state: mirror.state, callNames: Object.keys(calls) } });
       } else if (event.kind === 'failed') {
         // The cause of an error may hold values that cannot be sent.
         send({ kind: 'failed', error: new Error(describeError(event.error)) });

@@ -24,7 +24,7 @@ import { Ticker } from '../../runtime/ticker.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { sharedBlockVerifier } from '../../verification/block-verifier-pool.ts';
 import { SignatureVerifierPool } from '../../verification/signature-verifier-pool.ts';
-import { openStorage, type StorageSettings } from './open-storage.ts';
+import { openStorage, type StorageHost, type StorageSettings } from './open-storage.ts';
 
 /** The settings of an orderer that concern a channel. */
 export type ChannelSettings = StorageSettings &
@@ -43,14 +43,9 @@ export type ChannelConnections = Pick<Environment, 'remoteChains' | 'signer' | '
     Pick<Environment, 'isSelf' | 'onEpoch' | 'onClusterReport' | 'writer' | 'findStandbyCause'>
   >;
 
-export type ChannelHost = ChannelConnections & {
-  readonly log: Log;
-  /** The channel has stopped when this is called, and can only be closed. */
-  readonly onFatal: (error: Error) => void;
-  readonly onTurnEnd?: (() => void) | undefined;
-  /** Is given a function that closes it for each part that has been opened, also if a later one fails. */
-  readonly onOpened: (close: () => unknown) => void;
-};
+/** The channel has stopped when `onFatal` is called, and can only be closed. */
+export type ChannelHost = ChannelConnections &
+  Omit<StorageHost, 'onJournalWrite'> & { readonly onTurnEnd?: (() => void) | undefined };
 
 export type OpenChannel = Awaited<ReturnType<typeof openChannel>>;
 
@@ -138,7 +133,6 @@ export async function openChannel(
         const { id } = consenters[orderer] as Consenter;
         evidence.add(makeEvidence(id, kind, statements, block));
       },
-      log,
     },
     genesisBlock,
   );

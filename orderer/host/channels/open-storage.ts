@@ -42,7 +42,7 @@ export type StorageHost = {
   readonly log: Log;
   readonly onFatal: (error: Error) => void;
   readonly onJournalWrite: (ms: number) => void;
-  /** Is given a function that closes it for each part that has been opened. */
+  /** Is given a function that closes it for each part that has been opened, also if a later one fails. */
   readonly onOpened: (close: () => unknown) => void;
 };
 

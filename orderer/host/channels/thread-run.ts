@@ -22,13 +22,6 @@ export type ThreadRun = ChannelRun & {
 
 type PendingCall = { resolve(value: unknown): void; reject(error: Error): void };
 
-const mirrorCallNames: readonly (keyof ChannelMirror['calls'])[] = [
-  'invoke',
-  'submit',
-  'cancelSubmission',
-  'waitForNewestBlocks',
-];
-
 /** As `runChannel`. `kindUrl`: a module that exports the `ChannelKind` as `openKind`. */
 export function runInThread<Event, Calls extends ChannelCalls>(
   worker: Worker,
@@ -58,8 +51,6 @@ export function runInThread<Event, Calls extends ChannelCalls>(
       pendingCalls.set(id, { resolve, reject });
       send({ kind: 'call', id, name, args }, movableBuffers(args));
     });
-  const callsOf = (names: readonly string[]): unknown =>
-    Object.fromEntries(names.map((name) => [name, (...args: unknown[]) => call(name, args)]));
 
   function stop(): void {
     stopping.abort(new ChannelStoppedError(`channel ${name} has stopped`));
@@ -73,13 +64,11 @@ export function runInThread<Event, Calls extends ChannelCalls>(
   }
 
   function onOpen(state: ChannelState, callNames: readonly string[]): void {
-    const mirrorCalls = callsOf(mirrorCallNames) as ChannelMirror['calls'];
-    proxy = new ChannelProxy(state, mirrorCalls, stopping.signal, start);
-    const { metrics } = callsOf(['metrics']) as RunningChannel<Calls>;
-    onEvent({
-      kind: 'open',
-      channel: { port: proxy, calls: callsOf(callNames) as Calls, metrics },
-    });
+    const calls = Object.fromEntries(
+      callNames.map((name) => [name, (...args: unknown[]) => call(name, args)]),
+    ) as unknown as Calls & ChannelMirror['calls'] & Pick<RunningChannel<Calls>, 'metrics'>;
+    proxy = new ChannelProxy(state, calls, stopping.signal, start);
+    onEvent({ kind: 'open', channel: { port: proxy, calls, metrics: calls.metrics } });
   }
 
   function onMessage(message: ToMain): void {
