@@ -5,11 +5,10 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
-import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { fabricHome, findFabricNetwork, ordererFolder } from '../fabric/home.ts';
 import { unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
 import { findNetwork, networkHome, ordererHome } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
+import { Failure, readingSettings } from '../terminal/failure.ts';
 import type { Contents } from './archive.ts';
 
 export type OrdererLocation = {
@@ -80,13 +79,7 @@ export const listChannels = (ledgerFolder: string): string[] =>
 export function readLedgerFolder(home: string): string | undefined {
   const file = join(home, settingsNames.fabric);
   if (!existsSync(file)) return listChannels(home).length > 0 ? home : undefined;
-  try {
-    return readOrdererSettings(file, process.env).ledgerFolder;
-  } catch (error) {
-    throw error instanceof SettingsError
-      ? new Failure('configuration', `${error.message}.`)
-      : error;
-  }
+  return readingSettings('', () => readOrdererSettings(file, process.env).ledgerFolder);
 }
 
 /** The folder that is meant without `--home`; undefined if there is none. */

@@ -14,8 +14,8 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
 import { verifyStart } from '../client/block-source.ts';
-import { loadKey } from '../client/envelopes.ts';
 import { fetchChain } from '../network/health.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
@@ -147,7 +147,7 @@ export function findAdministrator(
   { administrators }: ChannelConfig,
   file: string,
 ): { readonly id: number; readonly identity: Uint8Array; readonly signer: Signer } {
-  const signer = loadKey(file);
+  const signer = loadIdentity(file);
   const key = publicKeyId(signer.publicKeyPem);
   const index = administrators.findIndex((identity) => publicKeyId(identityPem(identity)) === key);
   const identity = administrators[index];

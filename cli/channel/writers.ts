@@ -9,7 +9,7 @@ import { type Creator, describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity, serializedIdentity } from '../../ledger/envelope.ts';
 import { empty, equalBytes, fromUtf8 } from '../../ledger/protobuf.ts';
-import { loadKey } from '../client/envelopes.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
 import { listedWriters } from '../network/create-network.ts';
 import { keyFile, networkHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -158,5 +158,5 @@ export function writersAfterAnyone(
 /** The public key of the network's client; undefined if this machine does not have it. */
 export function findClientKey(home: string): string | undefined {
   const file = keyFile(home, 'client');
-  return existsSync(file) ? loadKey(file).publicKeyPem : undefined;
+  return existsSync(file) ? loadIdentity(file).publicKeyPem : undefined;
 }

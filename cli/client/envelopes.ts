@@ -4,7 +4,6 @@
 import { accessSync, constants, createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { createEnvelope, type EnvelopeOptions } from '../../api/client/create-envelope.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
 import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';
@@ -20,13 +19,11 @@ const groupBytesMax = 8 << 20;
 /** Maximum size of one line: no orderer accepts a larger request. */
 const lineBytesMax = 32 << 20;
 
-export type FabricIdentity = Pick<Required<EnvelopeOptions>, 'msp' | 'certificate' | 'signer'>;
-
 export type SignOptions = {
   /** Private key file. Default: the key of the local network's client. */
   readonly key?: string;
   /** Instead of `key` and `msp`: an identity of Hyperledger Fabric. */
-  readonly identity?: FabricIdentity | undefined;
+  readonly identity?: Pick<Required<EnvelopeOptions>, 'msp' | 'certificate' | 'signer'>;
   /** Default: that of the local network's client. */
   readonly msp?: string;
   /** Default: the channel in `$VERBATIM_API`, or that of the local network. */
@@ -58,16 +55,8 @@ export function createEnvelopeSigner({
       'Name the identity that signs: --msp-folder <folder> --msp <id>.',
     );
   }
-  const signing = identity ?? { msp, signer: loadKey(key ?? keyFile(home, 'client')) };
+  const signing = identity ?? { msp, signer: loadIdentity(key ?? keyFile(home, 'client')) };
   return (data) => createEnvelope({ channel: name, ...signing, data });
-}
-
-export function loadKey(file: string): Signer {
-  try {
-    return loadIdentity(file);
-  } catch (error) {
-    throw new Failure('configuration', `${(error as Error).message}.`);
-  }
 }
 
 export type InputOptions = {

@@ -15,7 +15,7 @@ import {
 } from '../client/envelopes.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp } from '../network/home.ts';
-import { errorCode, exitCodes, Failure } from '../terminal/failure.ts';
+import { errorCode, exitCodes, Failure, readingSettings } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson } from '../terminal/output.ts';
 
 const keygen = new Command('keygen')
@@ -63,8 +63,13 @@ async function createSigner(flags: SigningFlags): Promise<(data: Uint8Array) => 
       'usage',
       'Name the organisation of --msp-folder: --msp Org1MSP, for example.',
     );
-  const { loadFabricIdentity } = await import('../client/fabric-identity.ts');
-  return createEnvelopeSigner({ ...flags, identity: loadFabricIdentity(mspFolder, msp) });
+  // Loaded only here, so that other submissions start sooner.
+  const { loadLocalMsp } = await import('../../fabric/settings/local-msp.ts');
+  const { certificate, signer } = readingSettings(
+    '--msp-folder: ',
+    () => loadLocalMsp({ id: msp, folder: mspFolder }).identity,
+  );
+  return createEnvelopeSigner({ ...flags, identity: { msp, certificate, signer } });
 }
 
 const sign = signingCommand('sign')

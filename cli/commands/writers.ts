@@ -6,6 +6,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { parsePublicKey } from '../../ledger/public-key.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { changeConfig, checkChange, fetchConfig } from '../channel/config-change.ts';
 import {
@@ -17,7 +18,6 @@ import {
   withWriter,
 } from '../channel/writers.ts';
 import { channelOption } from '../client/connection.ts';
-import { loadKey } from '../client/envelopes.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -59,7 +59,7 @@ function readPublicKey(file: string): string {
       `${file} has no key and no certificate in PEM format. It must have exactly one, of Ed25519 or P-256.`,
     );
   }
-  const { publicKeyPem } = loadKey(file);
+  const { publicKeyPem } = loadIdentity(file);
   console.error(`${file} is a private key: only its public key is used, which would suffice.`);
   return publicKeyPem;
 }

@@ -10,9 +10,9 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
 import { channelOption, networkUrls, readTrustedGenesis } from '../client/connection.ts';
 import { readCredentials } from '../client/credentials.ts';
-import { loadKey } from '../client/envelopes.ts';
 import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 
@@ -71,7 +71,7 @@ export function followerOptions(flags: ChainFlags, log: Log) {
       'configuration',
       "The coordination service needs a channel under Verbatim's own rules, not Fabric's.",
     );
-  const signer = loadKey(flags.key ?? keyFile(networkHome(), 'client'));
+  const signer = loadIdentity(flags.key ?? keyFile(networkHome(), 'client'));
   const creator = serializedIdentity(flags.msp, signer.publicKeyPem);
   if (isOrdererIdentity(config, creator))
     throw new Failure(

@@ -6,8 +6,7 @@ import { lockFiles } from '../../ledger/store/file-names.ts';
 import { formatFileName } from '../../orderer/files/stored-format.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { loadConfig, type OrdererConfig } from '../../orderer/settings/config.ts';
-import { SettingsError } from '../../orderer/settings/settings-reader.ts';
-import { Failure } from '../terminal/failure.ts';
+import { readingSettings } from '../terminal/failure.ts';
 import { formatAddress, reachableHost } from './addresses.ts';
 import { findInstalledFolders, readUnitVariables, unitOrdererOf } from './unit.ts';
 
@@ -26,12 +25,9 @@ export function readFolderConfig(
     isEarlierFolder = !existsSync(join(folder, formatFileName)),
   } = {},
 ): OrdererConfig {
-  try {
-    return loadConfig({ home: folder, file: text, environment, flags: {}, isEarlierFolder });
-  } catch (error) {
-    if (!(error instanceof SettingsError)) throw error;
-    throw new Failure('configuration', `${folder}: ${error.message}.`);
-  }
+  return readingSettings(`${folder}: `, () =>
+    loadConfig({ home: folder, file: text, environment, flags: {}, isEarlierFolder }),
+  );
 }
 
 /** The settings of an orderer that is installed on this machine, for a `home` without a network. */

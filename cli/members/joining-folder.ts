@@ -2,8 +2,8 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
 import { findEndpoints, type Survey } from '../channel/administration.ts';
-import { loadKey } from '../client/envelopes.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { requireFreePorts } from '../machine/ports.ts';
 import { createOrdererFolder, makeKey, ordererKeyFile } from '../network/create-network.ts';
@@ -155,7 +155,7 @@ export function readJoining(folder: string, id: number): JoiningOrderer | undefi
   if (!existsSync(joiningFile(folder))) return undefined;
   const { publicKey, ...record } = readRecord(joiningFile(folder));
   const keyFile = ordererKeyFile(folder);
-  const identity = existsSync(keyFile) ? loadKey(keyFile).publicKeyPem : publicKey;
+  const identity = existsSync(keyFile) ? loadIdentity(keyFile).publicKeyPem : publicKey;
   if (identity === undefined) return undefined;
   const { api, transport } = readSettingsFile(settingsFile(folder));
   const url = api.endpoints![id]!;

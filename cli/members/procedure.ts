@@ -7,7 +7,7 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { requestFailure } from '../client/connection.ts';
 import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
-import { Failure } from '../terminal/failure.ts';
+import { Failure, fileFailure } from '../terminal/failure.ts';
 
 /** A channel in which the place of one orderer changes. `Entry`: its entry in a channel config. */
 export type MemberChannel<Entry> = {
@@ -82,7 +82,7 @@ export async function inEach<Channel extends { readonly name: string | undefined
 ): Promise<void> {
   for (const channel of channels) {
     await work(channel).catch((error) => {
-      const failure = requestFailure(error);
+      const failure = fileFailure(requestFailure(error));
       if (failure instanceof Failure && channel.name !== undefined)
         failure.message = `Channel "${channel.name}": ${failure.message}`;
       throw failure;

@@ -9,11 +9,11 @@ import { dirname } from 'node:path';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { syncEntry } from '../../ledger/io/durable-folder.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { accessTo, findConsenter, type Survey } from '../channel/administration.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { findVoters } from '../channel/quorum-check.ts';
-import { loadKey } from '../client/envelopes.ts';
 import { findResponders, requireKeyProof } from '../client/installations.ts';
 import { makeKey, ordererKeyFile } from '../network/create-network.ts';
 import { ordererHome } from '../network/home.ts';
@@ -80,7 +80,7 @@ async function prepareNextKey(keyFile: string, id: number): Promise<string> {
   const file = `${keyFile}.next`;
   // An earlier change may still put the key in this file in force, or has done so. A power failure can
   // leave the file empty.
-  if (statSync(file, { throwIfNoEntry: false })?.size) return loadKey(file).publicKeyPem;
+  if (statSync(file, { throwIfNoEntry: false })?.size) return loadIdentity(file).publicKeyPem;
   rmSync(file, { force: true });
   return makeKey(file);
 }

@@ -1,5 +1,6 @@
 /** Exit codes and errors of the command line. */
 import { FileError } from '../../orderer/files/stored-file.ts';
+import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 
 /** Exit codes, as `verbatim --help` lists them. */
 export const exitCodes = {
@@ -43,6 +44,16 @@ export function fileFailure(error: unknown): unknown {
   if (errno === undefined) return error;
   const reason = message.replace(/^\w+: |, \w+( '.*')?$/g, '');
   return new Failure('configuration', path === undefined ? reason : `${path}: ${reason}`);
+}
+
+/** Calls `read`. Its SettingsError becomes a Failure whose message begins with `prefix`. */
+export function readingSettings<T>(prefix: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof SettingsError)) throw error;
+    throw new Failure('configuration', `${prefix}${error.message}.`);
+  }
 }
 
 /** Throws one Failure with all messages and the exit code of the first, if there are any. */
