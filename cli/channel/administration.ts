@@ -48,8 +48,9 @@ export function administer<T>(
 export async function openAdministration(key?: string): Promise<Administration> {
   const home = networkHome();
   const adminKey = key ?? keyFile(home, 'admin');
-  const remote = await remoteAccess(adminKey);
-  if (remote !== undefined) return { ...remote, home, local: undefined };
+  const remote = await findRemoteUrls();
+  if (remote !== undefined)
+    return { urls: remote, adminKey, isRemote: true, home, local: undefined };
   const local = openNetwork(home);
   const urls = local.orderers.filter(supervise(local).isRunning).map((id) => apiUrl(local, id));
   return { urls, adminKey, home, local };
@@ -60,19 +61,18 @@ export async function openAdministration(key?: string): Promise<Administration> 
  * commands of this machine have started them: they are changed together with their folders and
  * processes.
  */
-export async function remoteAccess(adminKey = ''): Promise<ChannelAccess | undefined> {
+export async function findRemoteUrls(): Promise<string[] | undefined> {
   const network = findNetwork(networkHome());
   if (!process.env['VERBATIM_API'] && network?.hosts === undefined) return undefined;
   const urls = networkUrls();
-  const access = { urls, adminKey, isRemote: true };
   const withAddress = (url: string): string => url.replace('//localhost', '//127.0.0.1');
   const localUrls = network?.orderers.map((id) => withAddress(apiUrl(network, id))) ?? [];
   const isLocal = urls.every((url) => localUrls.includes(withAddress(url)));
-  if (network === undefined || network.hosts !== undefined || !isLocal) return access;
+  if (network === undefined || network.hosts !== undefined || !isLocal) return urls;
   if (network.orderers.some((id) => supervise(network).isRunning(id))) return undefined;
   // A service may run them, or a tunnel may lead to another machine.
   const heights = await Promise.all(urls.map(fetchHeight));
-  return heights.some((height) => height !== undefined) ? access : undefined;
+  return heights.some((height) => height !== undefined) ? urls : undefined;
 }
 
 /** `name`: undefined for the first channel. Throws a Failure if no orderer is running. */
@@ -90,10 +90,15 @@ export function accessTo(administration: Administration, name: string | undefine
   );
 }
 
+/** The config in force, and those of its members that respond. */
+export async function fetchMembers(urls: readonly string[]) {
+  const config = await fetchConfig(urls);
+  return { config, responders: await findResponders(urls, config.consenters) };
+}
+
 export async function surveyNetwork(administration: Administration): Promise<Survey> {
   const { urls } = accessTo(administration, undefined);
-  const config = await fetchConfig(urls);
-  const responders = await findResponders(urls, config.consenters);
+  const { config, responders } = await fetchMembers(urls);
   const installations = await fetchInstallations(responders);
   const responding = responders.length > 0 ? responders.map(({ url }) => url) : urls;
   return { ...administration, urls: responding, config, responders, installations };

@@ -1,13 +1,13 @@
 /** Finds the orderers of a channel by their APIs, and requests what each has on its machine. */
 import { randomBytes } from 'node:crypto';
 import { ProblemError } from '../../api/client/request.ts';
-import type { ChainJson, ClusterJson, InstallationJson } from '../../api/json-types.ts';
+import type { ClusterJson, InstallationJson } from '../../api/json-types.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { keyProofMessage } from '../../ledger/key-proof.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { formatAddress } from '../machine/addresses.ts';
-import { fetchJson } from '../network/health.ts';
+import { fetchChain, fetchCluster, fetchJson } from '../network/health.ts';
 import { inChannelOf } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 
@@ -57,7 +57,7 @@ export async function findResponders(
 async function requestAll(urls: readonly string[]): Promise<Responder[]> {
   const requests = [...new Set(urls)].map(async (url) => {
     try {
-      const cluster = await fetchJson<ClusterJson>(`${url}/v1/cluster`);
+      const cluster = await fetchCluster(url);
       return isValidCluster(cluster) ? [{ id: cluster.self, url, cluster }] : [];
     } catch {
       return [];
@@ -89,7 +89,7 @@ export async function fetchReport(url: string): Promise<Report> {
   try {
     const [installation, { genesis }] = await Promise.all([
       fetchJson<InstallationJson>(`${url}/v1/installation?challenge=${challenge}`),
-      fetchJson<ChainJson>(`${url}/v1/chain`),
+      fetchChain(url),
     ]);
     if (!isValidInstallation(installation)) return { kind: 'silent' };
     const message = keyProofMessage(genesis, installation.id, challenge);

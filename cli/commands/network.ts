@@ -1,8 +1,8 @@
 /** `verbatim network …`: creates and runs a local network, for evaluation and development. */
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
-import { fetchConfig } from '../channel/config-change.ts';
-import { fetchInstallations, findResponders, urlsOf } from '../client/installations.ts';
+import { fetchMembers } from '../channel/administration.ts';
+import { fetchInstallations, urlsOf } from '../client/installations.ts';
 import { requireHosts, withoutBrackets } from '../machine/addresses.ts';
 import { orderersMax, orderersMin } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
@@ -157,9 +157,9 @@ async function fetchRows() {
 async function findMembers(network: Network): Promise<{ id: number; url: string }[]> {
   const recorded = network.orderers.map((id) => ({ id, url: apiUrl(network, id) }));
   const urls = recorded.map(({ url }) => url);
-  const config = network.hosts && (await fetchConfig(urls).catch(() => undefined));
-  if (config === undefined) return recorded;
-  const responders = await findResponders(urls, config.consenters);
+  const members = network.hosts && (await fetchMembers(urls).catch(() => undefined));
+  if (members === undefined) return recorded;
+  const { config, responders } = members;
   return config.consenters.map((member) => {
     const found = [...responders, ...recorded].find(({ id }) => id === member.id);
     return { id: member.id, url: found?.url ?? urlsOf(member, responders)[0] ?? '' };

@@ -1,11 +1,9 @@
 /** `verbatim scrub`: finds the real ledgers of the orderers, and checks their blocks. */
 import { resolve } from 'node:path';
 import { Command } from 'commander';
-import { remoteAccess } from '../channel/administration.ts';
-import { fetchConfig } from '../channel/config-change.ts';
+import { fetchMembers, findRemoteUrls } from '../channel/administration.ts';
 import { requestFailure } from '../client/connection.ts';
 import { useCredentialsOf } from '../client/credentials.ts';
-import { findResponders } from '../client/installations.ts';
 import { findLedgerProcess, ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { findInstalledFolders } from '../machine/unit.ts';
 import {
@@ -31,8 +29,8 @@ type Target = {
 
 async function findTargets(folder: string | undefined): Promise<Target[]> {
   if (folder !== undefined) return [folderTarget(resolve(folder))];
-  const access = await remoteAccess();
-  if (access !== undefined) return remoteTargets(access.urls);
+  const urls = await findRemoteUrls();
+  if (urls !== undefined) return remoteTargets(urls);
   const home = networkHome();
   const installed = findNetwork(home) ? [] : findInstalledFolders(home);
   if (installed.length > 0) return installed.map(folderTarget);
@@ -72,9 +70,8 @@ function localTarget(network: Network, id: number): Target {
 
 /** The folders here are only models, so each member is checked through its API. */
 async function remoteTargets(urls: readonly string[]): Promise<Target[]> {
-  const { consenters } = await fetchConfig(urls);
-  const responders = await findResponders(urls, consenters);
-  return consenters.map(({ id }) => ({
+  const { config, responders } = await fetchMembers(urls);
+  return config.consenters.map(({ id }) => ({
     id,
     async findChannels() {
       const url = responders.find((found) => found.id === id)?.url;

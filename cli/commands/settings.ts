@@ -1,8 +1,8 @@
 /** `verbatim network settings`: shows and changes the settings of the channel. */
 import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
-import { type ChannelAccess, changeConfig, fetchConfig } from '../channel/config-change.ts';
+import { fetchMembers } from '../channel/administration.ts';
+import { type ChannelAccess, changeConfig } from '../channel/config-change.ts';
 import { fetchLastListedConfig, writersAfterAnyone } from '../channel/writers.ts';
-import { findResponders } from '../client/installations.ts';
 import { unverifiedSettings } from '../network/create-network.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, printTable } from '../terminal/output.ts';
@@ -71,7 +71,7 @@ async function changeSettings(
 
 /** The setting cannot be undone, and orderers of version 0.1 could no longer take part. */
 async function requirePruningSupport({ urls }: ChannelAccess): Promise<void> {
-  const responders = await findResponders(urls, (await fetchConfig(urls)).consenters);
+  const { responders } = await fetchMembers(urls);
   // Version 0.1 uses protocol 1, and does not report it.
   const earlier = responders.filter(
     ({ id, cluster }) => (cluster.members.find((member) => member.id === id)?.protocol ?? 1) === 1,

@@ -75,7 +75,7 @@ export async function createJoiningFolder(
   const newFolder = `${folder}.new`;
   const genesis = readGenesisFile(home);
   const usual = mostFrequent(installations.map(({ addresses }) => addresses))[id];
-  const address = (settings.transport.addresses as Record<number, string>)[id];
+  const address = settings.transport.addresses?.[id];
   const hasNewAddress = usual === undefined ? typed.transport !== undefined : usual !== address;
   rmSync(newFolder, { recursive: true, force: true });
   try {
@@ -102,7 +102,7 @@ async function createLocalSettings(network: Network, id: number): Promise<Ordere
   const supervisor = supervise(network);
   if (!supervisor.isRunning(id)) await requireFreePorts(supervisor.network, [id]);
   const otherId = network.orderers.find((other) => existsSync(supervisor.folder(other)))!;
-  return createSettings(await readSettings(network, otherId), network, id);
+  return createSettings(readSettings(network, otherId), network, id);
 }
 
 function requireFreeAddresses(survey: Survey, { member, url, addresses }: JoiningOrderer): void {
@@ -162,7 +162,6 @@ export function readJoining(folder: string, id: number): JoiningOrderer | undefi
   const { hostname, port, protocol } = new URL(url);
   const host = withoutBrackets(hostname);
   const apiPort = Number(port || (protocol === 'https:' ? 443 : 80));
-  const own = (list: object | undefined) => (list as Record<number, string> | undefined)?.[id];
   return {
     ...record,
     folder,
@@ -170,8 +169,8 @@ export function readJoining(folder: string, id: number): JoiningOrderer | undefi
     url,
     addresses: {
       api: url.replace(/^https?:\/\//, ''),
-      transport: own(transport.addresses),
-      fallback: own(transport.fallback),
+      transport: transport.addresses?.[id],
+      fallback: transport.fallback?.[id],
     },
   };
 }

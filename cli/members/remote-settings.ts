@@ -8,6 +8,7 @@ import { clientsFile, findNetwork, metricsAddress } from '../network/home.ts';
 import {
   createSettings,
   type OrdererSettings,
+  type PerConsenter,
   readSettingsFile,
   settingsFile,
 } from '../network/orderer-settings.ts';
@@ -30,8 +31,6 @@ export type RemoteOptions = Addresses & {
 
 export type RunningOrderer = Pick<ClusterJson, 'provider' | 'durability'>;
 
-type PerConsenter = Readonly<Record<string, string>>;
-
 /** The settings of an orderer that has these addresses, and is otherwise like another one. */
 export function createRemoteSettings(
   home: string,
@@ -39,7 +38,7 @@ export function createRemoteSettings(
   options: RemoteOptions,
 ): OrdererSettings {
   const { settings, isReplacement, running } = options;
-  const template = settings ?? findSettings(home)[0];
+  const template = settings ?? findSettingsFiles(home)[0];
   const other = template === undefined ? hostSettings(home, running) : readSettingsFile(template);
   if (other.transport.provider === 'shm') {
     throw new Failure(
@@ -100,10 +99,10 @@ function findKnownAddresses(
       ? { ...own, ...live, ...(isSetHere && own[id] !== undefined && { [id]: own[id] }) }
       : { ...live, ...own };
   // Orderers of earlier versions report no addresses. The folder of each has its own.
-  const models = findSettings(home).map(readSettingsFile);
+  const models = findSettingsFiles(home).map(readSettingsFile);
   const transport = (name: 'addresses' | 'fallback'): PerConsenter => {
     const ofModels = models.flatMap(({ id, transport }) => {
-      const address = (transport[name] as PerConsenter | undefined)?.[id];
+      const address = transport[name]?.[id];
       return address === undefined ? [] : [[id, address]];
     });
     const own = { ...Object.fromEntries(ofModels), ...template.transport[name] };
@@ -132,13 +131,13 @@ function operationsAddress(
   endpoints: PerConsenter,
   id: number,
 ): string {
-  const { listen = '' } = (operations ?? {}) as { readonly listen?: string };
+  const { listen = '' } = operations ?? {};
   const isShared = listen === '' || /^(0\.0\.0\.0|\[::\]):/.test(listen);
   return isShared ? listen : metricsAddress(endpoints, id);
 }
 
 /** The settings files of the orderers with a folder on this machine. */
-function findSettings(home: string): string[] {
+function findSettingsFiles(home: string): string[] {
   return listOrdererFolders(home).map(settingsFile);
 }
 

@@ -12,7 +12,12 @@ import { hasQuorum } from '../supervisor/supervisor.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import { initNetwork, type NetworkOptions } from './create-network.ts';
 import { apiUrl, caFile, findNetwork, type Network, openNetwork, tokenFile } from './home.ts';
-import { changeEndpoints, readSettings, replaceLostSockets } from './orderer-settings.ts';
+import {
+  changeEndpoints,
+  findSettings,
+  readSettings,
+  replaceLostSockets,
+} from './orderer-settings.ts';
 import { supervise } from './orderers.ts';
 
 /** How often to check for orderers that exited or were started by another command. */
@@ -79,12 +84,12 @@ export async function prepareNetwork(home: string, options: NetworkOptions): Pro
     return initNetwork(home, options);
   }
   if (network.hosts !== undefined) return network;
-  await requireSameTls(network);
+  requireSameTls(network);
   const isStopped = !network.orderers.some((id) => supervise(network).isRunning(id));
   if (isStopped) await replaceLostSockets(network);
   const basePort = process.env['VERBATIM_BASE_PORT'] ? options.basePort : network.basePort;
   if (basePort === network.basePort && options.provider === undefined) return network;
-  const currentProvider = (await readSettings(network, network.orderers[0]!)).transport.provider;
+  const currentProvider = readSettings(network, network.orderers[0]!).transport.provider;
   const { provider = currentProvider } = options;
   if (basePort === network.basePort && provider === currentProvider) return network;
   if (isStopped) {
@@ -99,15 +104,13 @@ export async function prepareNetwork(home: string, options: NetworkOptions): Pro
 }
 
 /** Commands find the URLs of the orderers in `network.json`, and would wait for these in vain. */
-async function requireSameTls(network: Network): Promise<void> {
-  for (const id of network.orderers) {
-    const settings = await readSettings(network, id).catch(() => undefined);
-    if (network.tls !== undefined || !settings?.tls?.certificateFile) continue;
-    throw new Failure(
-      'configuration',
-      `Orderer ${id} has settings for TLS, and network.json has none. Turn it on for the whole network: \`verbatim network tls --certificate <file> --key <file> --ca <file>\`.`,
-    );
-  }
+function requireSameTls(network: Network): void {
+  const id = network.orderers.find((id) => findSettings(network, id)?.tls?.certificateFile);
+  if (id === undefined || network.tls !== undefined) return;
+  throw new Failure(
+    'configuration',
+    `Orderer ${id} has settings for TLS, and network.json has none. Turn it on for the whole network: \`verbatim network tls --certificate <file> --key <file> --ca <file>\`.`,
+  );
 }
 
 /** Reports orderers that exit or start, until none is running or `stop` aborts. */

@@ -1,6 +1,5 @@
 /** Creates, reads and changes the `orderer.json` of the orderers of a network. */
 
-import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
@@ -24,21 +23,24 @@ import {
   transportAddresses,
 } from './home.ts';
 
+/** Addresses or URLs, by consenter id. */
+export type PerConsenter = Readonly<Record<string, string>>;
+
 /** The settings written to `orderer.json`; others have their defaults. */
 export type OrdererSettings = {
   readonly id: number;
   readonly api: {
     readonly access?: OrdererConfig['api']['access'];
-    readonly endpoints?: Readonly<Record<string, string>>;
+    readonly endpoints?: PerConsenter;
     readonly [name: string]: unknown;
   };
   readonly tls?: { readonly certificateFile?: string };
-  readonly operations?: object;
+  readonly operations?: { readonly listen?: string };
   readonly durability?: 'sync' | 'memory';
   readonly transport: {
     readonly provider: Provider;
-    readonly addresses?: object;
-    readonly fallback?: object;
+    readonly addresses?: PerConsenter;
+    readonly fallback?: PerConsenter;
   };
 };
 
@@ -90,19 +92,25 @@ function folderOfSockets({
  */
 export async function replaceLostSockets(network: Network): Promise<void> {
   for (const id of network.orderers) {
-    const file = settingsFile(ordererHome(network.home, id));
-    if (!existsSync(file)) continue;
-    // An orderer reports unreadable settings at its start, and the others run.
-    const settings = await readSettings(network, id).catch(() => undefined);
+    const settings = findSettings(network, id);
     const folder = settings && folderOfSockets(settings.transport);
     if (settings === undefined || folder === undefined || canHoldSockets(folder)) continue;
     const addresses = transportAddresses(network, 'shm', idsUpTo(orderersMax));
+    const file = settingsFile(ordererHome(network.home, id));
     await writeJson(file, { ...settings, transport: { ...settings.transport, addresses } });
   }
 }
 
-export async function readSettings({ home }: Network, id: number): Promise<OrdererSettings> {
-  return readSettingsFile(settingsFile(ordererHome(home, id)));
+export const readSettings = ({ home }: Network, id: number): OrdererSettings =>
+  readSettingsFile(settingsFile(ordererHome(home, id)));
+
+/** Undefined if they cannot be read. The orderer reports that at its start, and the others run. */
+export function findSettings(network: Network, id: number): OrdererSettings | undefined {
+  try {
+    return readSettings(network, id);
+  } catch {
+    return undefined;
+  }
 }
 
 export function readSettingsFile(file: string): OrdererSettings {
@@ -144,7 +152,7 @@ export async function changeEndpoints(
 ): Promise<Network> {
   const moved = { ...network, basePort };
   // All of them first: if one cannot be read, nothing is changed.
-  const current = await Promise.all(moved.orderers.map((id) => readSettings(network, id)));
+  const current = moved.orderers.map((id) => readSettings(network, id));
   for (const [index, id] of moved.orderers.entries()) {
     const settings = createSettings({ ...current[index]!, transport: { provider } }, moved, id);
     await writeJson(settingsFile(ordererHome(moved.home, id)), settings);

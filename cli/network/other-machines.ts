@@ -19,9 +19,7 @@ import {
   ordererHome,
   sharedFiles,
 } from './home.ts';
-import { type OrdererSettings, readSettings, writeNetwork } from './orderer-settings.ts';
-
-type Transport = OrdererSettings['transport'];
+import { findSettings, type OrdererSettings, writeNetwork } from './orderer-settings.ts';
 
 /** How the orderers of a network with `hosts` get to their machines. */
 export function describeInstallation(home: string): string {
@@ -38,7 +36,7 @@ export async function requireThisMachine(network: Network): Promise<void> {
     );
   }
   if (network.version !== undefined || (await hasBeenStarted(network))) return;
-  const providers = (await readTransports(network)).map(({ provider }) => provider);
+  const providers = readTransports(network).map(({ provider }) => provider);
   if (providers.length === 0 || providers.every((provider) => provider === 'shm')) return;
   throw new Failure(
     'configuration',
@@ -53,12 +51,11 @@ export async function assignToThisMachine(network: Network): Promise<void> {
 
 /** The address of another machine on which this orderer runs; undefined if it belongs here. */
 export async function findOtherMachine(network: Network, id: number): Promise<string | undefined> {
-  const own = await readTransport(network, id);
+  const own = findSettings(network, id)?.transport;
   // Behind NAT, its address for the others is not one of this machine.
   if (own && 'listen' in own && own.listen) return undefined;
-  for (const transport of await readTransports(network)) {
-    const addresses = transport.addresses as Readonly<Record<number, string>> | undefined;
-    const address = transport.provider === 'shm' ? undefined : addresses?.[id];
+  for (const transport of readTransports(network)) {
+    const address = transport.provider === 'shm' ? undefined : transport.addresses?.[id];
     if (address !== undefined && (await isOtherMachine(address.replace(/:\d+$/, ''))))
       return address;
   }
@@ -75,16 +72,8 @@ async function hasBeenStarted({ home }: Network): Promise<boolean> {
 }
 
 /** The transport settings of all orderers with readable settings. */
-async function readTransports(network: Network): Promise<Transport[]> {
-  const transports = await Promise.all(network.orderers.map((id) => readTransport(network, id)));
-  return transports.filter((transport) => transport !== undefined);
-}
-
-/** Undefined if the settings are missing or invalid, which the start of the orderer reports. */
-async function readTransport(network: Network, id: number): Promise<Transport | undefined> {
-  const settings = await readSettings(network, id).catch(() => undefined);
-  return (settings as Partial<OrdererSettings> | undefined)?.transport;
-}
+const readTransports = (network: Network): OrdererSettings['transport'][] =>
+  network.orderers.flatMap((id) => findSettings(network, id)?.transport ?? []);
 
 async function isOtherMachine(host: string): Promise<boolean> {
   if (/^(0\.0\.0\.0|\[::\])$/.test(host)) return false;

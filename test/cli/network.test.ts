@@ -165,7 +165,7 @@ t.test('network: sockets move together when their temporary folder is gone', asy
   setTemporaryFolder(t, folder);
   await replaceLostSockets(network);
   t.equal(socketsOf(home, 1), before, 'the folder is kept while it can be used');
-  const { transport } = createSettings(await readSettings(network, 1), network, 5);
+  const { transport } = createSettings(readSettings(network, 1), network, 5);
   t.match(transport.addresses, { 5: join(before, '5') }, 'a new orderer uses the same folder');
   rmSync(temporary, { recursive: true });
   await replaceLostSockets(network);

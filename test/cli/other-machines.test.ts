@@ -45,7 +45,7 @@ t.test('network up: starts what version 0.1.0 created for this machine', async (
 t.test('network up: finds addresses of other machines in the settings', async (t) => {
   const home = `${await makeTempFolder(t)}/home`;
   const network = await initNetwork(home, { ...options, provider: 'tcp' });
-  const settings = await readSettings(network, 1);
+  const settings = readSettings(network, 1);
   const addresses = {
     1: '0.0.0.0:7001',
     2: '203.0.113.2:7001',

@@ -166,7 +166,7 @@ t.test(
 t.test('drain: after SIGTERM, an orderer is not ready and serves on', async (t) => {
   const folder = ordererHome(home, 4);
   await run('network kill 4');
-  await writeJson(settingsFile(folder), { ...(await readSettings(network, 4)), drainSeconds: 600 });
+  await writeJson(settingsFile(folder), { ...readSettings(network, 4), drainSeconds: 600 });
   const orderersToken = readFileSync(join(home, 'orderers.token'), 'utf8');
   rmSync(join(home, 'orderers.token'));
   t.match(await run('network up'), { code: 0 });
