@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type Network, openNetwork } from '../../cli/network/home.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
+import { packageFolder } from '../../orderer/runtime/version.ts';
 
 export type Build = ReturnType<typeof buildIn>;
 
@@ -14,7 +15,7 @@ const buildIn = (folder: string) => ({
   commandLine: join(folder, 'out/deploy/cli.js'),
 });
 
-export const ownBuild = buildIn(join(import.meta.dirname, '../../..'));
+export const ownBuild = buildIn(packageFolder);
 
 /** Throws a Failure unless `path` is a folder with compiled orderers. */
 export function findBuild(path: string): Build {

@@ -59,8 +59,7 @@ function localTarget(network: Network, id: number): Target {
   return {
     id,
     async findChannels() {
-      if (supervise(network).isRunning(id) || findLedgerProcess(folder) !== undefined)
-        return channelsOfRunning(apiUrl(network, id));
+      if (supervise(network).isInUse(id)) return channelsOfRunning(apiUrl(network, id));
       const address = await findOtherMachine(network, id);
       if (address === undefined) return channelsOfStopped(folder);
       throw new Error(`it runs on another machine, ${address}. Set VERBATIM_API to its URL`);

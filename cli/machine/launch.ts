@@ -6,7 +6,6 @@ import {
   constants,
   fstatSync,
   openSync,
-  readFileSync,
   readSync,
   renameSync,
   statfsSync,
@@ -30,6 +29,8 @@ export const nodeOptions: readonly string[] = [
 ];
 /** A larger log file is renamed to `log.old` at the next start. */
 const logBytesMax = 16 << 20;
+/** Holds the last log entry of an orderer, and the error output after it. */
+const exitReasonBytesMax = 1 << 20;
 /** Below this, the disk counts as full: writes fail before the last byte is used. */
 const freeBytesMin = 1 << 20;
 /** Time for an orderer to close its streams and flush its data after SIGTERM. Then it is killed. */
@@ -130,34 +131,31 @@ export function exitReasonIn(folder: string): string {
   } catch (error) {
     return `The orderer cannot write to its folder: ${(error as Error).message}.`;
   }
-  const lines = readLog(folder).trimEnd().split('\n');
+  const lines = readLogEnd(folder, exitReasonBytesMax).trimEnd().split('\n');
   const entries = lines.findLastIndex((line) => line.startsWith('{')) + 1;
   return lines.slice(entries).slice(-10).join('\n');
 }
 
 /** The last step of a migration or rebuild of a ledger, if the end of the log has one. */
 export function findLedgerProgress(folder: string): string | undefined {
-  const tail = Buffer.alloc(4096);
-  let file: number | undefined;
-  try {
-    file = openSync(logFileIn(folder), 'r');
-    readSync(file, tail, 0, tail.length, Math.max(0, fstatSync(file).size - tail.length));
-  } catch {
-    return undefined; // `exitReasonIn` explains a log that cannot be read.
-  } finally {
-    if (file !== undefined) closeSync(file);
-  }
-  return tail
-    .toString('latin1')
+  return readLogEnd(folder, 4096)
     .match(/(converting|indexing): \d+ of \d+ blocks/g)
     ?.at(-1);
 }
 
-/** Empty if the orderer was never started. */
-function readLog(folder: string): string {
+/** Empty if the orderer was never started; the error if the log cannot be read. */
+function readLogEnd(folder: string, bytesMax: number): string {
+  let file: number | undefined;
   try {
-    return readFileSync(logFileIn(folder), 'utf8');
+    file = openSync(logFileIn(folder), 'r');
+    const [end, start] = [
+      Buffer.allocUnsafe(bytesMax),
+      Math.max(0, fstatSync(file).size - bytesMax),
+    ];
+    return end.toString('utf8', 0, readSync(file, end, 0, bytesMax, start));
   } catch (error) {
     return errorCode(error) === 'ENOENT' ? '' : (error as Error).message;
+  } finally {
+    if (file !== undefined) closeSync(file);
   }
 }

@@ -13,7 +13,7 @@ export const restPorts = (basePort: number, id: number): readonly number[] => [
 ];
 
 /** Returns the error of listening on this port, or undefined if the port is free. */
-export function portError(port: number): Promise<NodeJS.ErrnoException | undefined> {
+function portError(port: number): Promise<NodeJS.ErrnoException | undefined> {
   const server = createServer();
   return new Promise((resolve) => {
     server.once('error', resolve);

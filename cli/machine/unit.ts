@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 /** Has the folder of each orderer, and the files of the network. */
 export const unitHome = '/var/lib/verbatim';
-export const unitVariablesFile = '/etc/default/verbatim';
+const unitVariablesFile = '/etc/default/verbatim';
 
 export const unitFolder = (id: number): string => join(unitHome, `orderer${id}`);
 export const unitName = (id: number | '<i>'): string => `verbatim-orderer@${id}`;

@@ -4,7 +4,7 @@
  */
 
 import { createPublicKey } from 'node:crypto';
-import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
+import { renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { syncEntry } from '../../ledger/io/durable-folder.ts';
@@ -16,7 +16,7 @@ import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { findVoters } from '../channel/quorum-check.ts';
 import { findResponders, requireKeyProof } from '../client/installations.ts';
 import { makeKey, ordererKeyFile } from '../network/create-network.ts';
-import { ordererHome } from '../network/home.ts';
+import { type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
@@ -46,7 +46,7 @@ export async function rekeyOrderer(
   const keyFile = local
     ? ordererKeyFile(ordererHome(local.home, id))
     : `${folderAt(installations, id)}/key.pem`;
-  const identity = local ? await prepareNextKey(keyFile, id) : file && readPublicKey(file);
+  const identity = local ? await prepareNextKey(local, keyFile, id) : file && readPublicKey(file);
   if (!identity) throw new Failure('unfinished', stepsForKey(survey, id, keyFile));
   const member = { ...consenter, identity };
   const url = responders.find((found) => found.id === id)?.url;
@@ -70,13 +70,9 @@ export async function rekeyOrderer(
 }
 
 /** Creates the successor of a key on this machine. Returns its public key. */
-async function prepareNextKey(keyFile: string, id: number): Promise<string> {
-  if (!existsSync(dirname(keyFile))) {
-    throw new Failure(
-      'configuration',
-      `The folder of orderer ${id} is missing. Replace the orderer with \`verbatim network replace ${id}\`.`,
-    );
-  }
+async function prepareNextKey(local: Network, keyFile: string, id: number): Promise<string> {
+  const missing = supervise(local).findMissingFolder(id);
+  if (missing !== undefined) throw missing;
   const file = `${keyFile}.next`;
   // An earlier change may still put the key in this file in force, or has done so. A power failure can
   // leave the file empty.

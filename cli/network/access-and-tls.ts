@@ -7,11 +7,11 @@ import { resolve } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { type KeyPair, readCertificates, readKeyPair } from '../../orderer/files/tls-files.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { findLedgerProcess, readFolderConfig } from '../machine/orderer-folder.ts';
+import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
 import { createOwnClients } from './clients.ts';
-import { type Access, caFile, findOrdererFolders, type Network, ordererHome } from './home.ts';
+import { type Access, caFile, findOrdererFolders, type Network } from './home.ts';
 import { prepareSettings, writeNetwork } from './orderer-settings.ts';
 import { supervise } from './orderers.ts';
 
@@ -43,10 +43,8 @@ export async function setAccess(network: Network, access: Access): Promise<void>
 export async function setTls(network: Network, flags: TlsFlags | undefined): Promise<void> {
   const ca = flags?.ca === undefined ? undefined : readCertificates(flags.ca);
   const tls = flags && (await describeTls(network, flags, ca));
-  const isInUse = (id: number): boolean =>
-    supervise(network).isRunning(id) ||
-    (network.hosts === undefined && findLedgerProcess(ordererHome(network.home, id)) !== undefined);
-  if (findOrdererFolders(network.home).some(isInUse)) {
+  const { isInUse, isRunning } = supervise(network);
+  if (findOrdererFolders(network.home).some(network.hosts === undefined ? isInUse : isRunning)) {
     throw new Failure(
       'failed',
       'Orderers are running. Stop them with `verbatim network down`. A renewed certificate needs no command: replace its files.',

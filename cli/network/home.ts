@@ -5,6 +5,7 @@ import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { homedir, networkInterfaces, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
+import { packageFolder } from '../../orderer/runtime/version.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
 import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';
@@ -33,13 +34,6 @@ type Endpoints = Pick<Network, 'basePort' | 'hosts' | 'addresses' | 'tls'>;
 export const clientMsp = 'ClientMSP';
 export const ordererMsp = 'OrdererMSP';
 
-/** The folder of the project: the one that holds package.json. */
-function projectFolder(): string {
-  let folder = import.meta.dirname;
-  while (!existsSync(join(folder, 'package.json'))) folder = dirname(folder);
-  return folder;
-}
-
 /**
  * `$VERBATIM_HOME`. By default `.verbatim/` in a checkout, and a folder of the user where Verbatim is
  * installed as a package: npm deletes whatever is in `node_modules`. `name`: that of the default
@@ -47,8 +41,7 @@ function projectFolder(): string {
  */
 export function networkHome(name = 'verbatim'): string {
   if (process.env['VERBATIM_HOME']) return resolve(process.env['VERBATIM_HOME']);
-  const project = projectFolder();
-  if (!project.split('/').includes('node_modules')) return join(project, `.${name}`);
+  if (!packageFolder.split('/').includes('node_modules')) return join(packageFolder, `.${name}`);
   return resolve(process.env['XDG_DATA_HOME'] || join(homedir(), '.local/share'), name);
 }
 

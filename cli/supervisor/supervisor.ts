@@ -82,6 +82,10 @@ export class Supervisor {
   pid = (id: number): number | undefined => findRunningPid(pidFileIn(this.folder(id)));
   isRunning = (id: number): boolean => this.pid(id) !== undefined;
 
+  /** True also if another program runs the orderer. */
+  isInUse = (id: number): boolean =>
+    this.isRunning(id) || findLedgerProcess(this.folder(id)) !== undefined;
+
   /** The process of an orderer that another program has started, such as a service. */
   findOtherProcess(id: number): number | undefined {
     return this.isRunning(id) ? undefined : findLedgerProcess(this.folder(id));
@@ -89,14 +93,10 @@ export class Supervisor {
 
   /** Why an orderer exited, as `exitReasonIn` says, or that its folder is missing. */
   exitReason(id: number): string {
-    return this.#findMissingFolder(id)?.message ?? exitReasonIn(this.folder(id));
+    return this.findMissingFolder(id)?.message ?? exitReasonIn(this.folder(id));
   }
 
-  /** `isRunning`: by default true also if another program runs the orderer. */
-  async state(
-    id: number,
-    isRunning = this.isRunning(id) || this.findOtherProcess(id) !== undefined,
-  ): Promise<OrdererState> {
+  async state(id: number, isRunning = this.isInUse(id)): Promise<OrdererState> {
     if (isRunning || this.network.hosts !== undefined) return this.network.fetchState(id);
     return { state: 'stopped', why: this.exitReason(id) };
   }
@@ -158,7 +158,7 @@ export class Supervisor {
       let hasPortConflict = false;
       for (const id of stopped) {
         let failure = await network.findLaunchFailure?.(id);
-        if (network.hosts === undefined) failure ??= this.#findMissingFolder(id);
+        if (network.hosts === undefined) failure ??= this.findMissingFolder(id);
         if (network.hosts === undefined && failure === undefined) {
           failure = await findPortConflict(network, id, network.hasMovablePorts);
           hasPortConflict ||= failure !== undefined;
@@ -184,7 +184,7 @@ export class Supervisor {
     });
   }
 
-  #findMissingFolder(id: number): Failure | undefined {
+  findMissingFolder(id: number): Failure | undefined {
     if (existsSync(this.folder(id))) return undefined;
     return new Failure(
       'configuration',
