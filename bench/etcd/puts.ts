@@ -8,8 +8,8 @@ import {
   frameTypes,
 } from '../../fabric/grpc/http2/frames.ts';
 import { encodeHeaders } from '../../fabric/grpc/http2/headers.ts';
-import { messagePrefixBytes } from '../../fabric/grpc/http2/message-reader.ts';
 import { bytesField } from '../../ledger/protobuf.ts';
+import { encodeMessage } from '../fabric/grpc-connection.ts';
 import type { Load, Results } from '../harness/load.ts';
 import { createRequestLoad, type Schedule } from '../harness/request-load.ts';
 import {
@@ -58,17 +58,12 @@ export function preparePut(key: Uint8Array, value: Uint8Array): PreparedRequest 
     bytesField(putFields.key, key),
     bytesField(putFields.value, value),
   ];
-  const messageBytes = keyField.length + valueField.length;
-  const prefix = Buffer.alloc(messagePrefixBytes);
-  prefix.writeUInt32BE(messageBytes, 1);
-  const dataBytes = prefix.length + messageBytes;
+  const message = encodeMessage(Buffer.concat([keyField, valueField]));
   const bytes = Buffer.concat([
     encodeFrameHeader(frameTypes.headers, frameFlags.endHeaders, 0, headers.length),
     headers,
-    encodeFrameHeader(frameTypes.data, frameFlags.endStream, 0, dataBytes),
-    prefix,
-    keyField,
-    valueField,
+    encodeFrameHeader(frameTypes.data, frameFlags.endStream, 0, message.length),
+    message,
   ]);
   const keyEnd = bytes.length - valueField.length;
   return { bytes, body: bytes.subarray(keyEnd - key.length, keyEnd) };

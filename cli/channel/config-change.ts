@@ -80,18 +80,6 @@ export async function fetchVerifiedConfig(
 }
 
 /**
- * Throws a Failure if the change would be rejected, or could not be ordered, or would leave too few
- * running orderers. `stopping`: an orderer that will be stopped before the change.
- */
-export async function checkChange(
-  access: ChannelAccess,
-  createChange: CreateChange,
-  stopping?: number,
-): Promise<void> {
-  await createUpdate(access, createChange, stopping);
-}
-
-/**
  * Applies a change to the config in force. Resolves when every orderer that responds uses the new
  * config. New consenters must be running.
  */
@@ -100,7 +88,7 @@ export async function changeConfig(
   createChange: CreateChange,
 ): Promise<void> {
   for (let attempt = 1; ; attempt++) {
-    const envelope = await createUpdate(access, createChange);
+    const envelope = await checkChange(access, createChange);
     if (envelope === undefined) return;
     try {
       const { block } = await new Client({ orderers: access.urls }).submit(envelope);
@@ -119,8 +107,11 @@ export async function changeConfig(
   }
 }
 
-/** Undefined if the config needs no change. */
-async function createUpdate(
+/**
+ * Signs the update, if the config needs one. Throws a Failure if it would be rejected, or could not be
+ * ordered, or would leave too few running orderers. `stopping`: an orderer that is stopped before it.
+ */
+export async function checkChange(
   access: ChannelAccess,
   createChange: CreateChange,
   stopping?: number,

@@ -194,7 +194,7 @@ function openChannel(
   return {
     name,
     access,
-    check: async (entry) => void (await checkChange(access, createChange(entry))),
+    check: (entry) => checkChange(access, createChange(entry)),
     change: (entry) => changeConsenters(access, createChange(entry)),
     fetchHeight: async () => (await other.find(channel))?.height ?? 0,
     join: async () => (await own.find(channel)) ?? own.join(await other.configBlock(channel)),

@@ -14,7 +14,7 @@ export type MemberChannel<Entry> = {
   /** Undefined for the first channel of the network. */
   readonly name: string | undefined;
   /** Throws a Failure if the change would be rejected, or would stop the channel. */
-  check(entry: Entry | undefined): Promise<void>;
+  check(entry: Entry | undefined): Promise<unknown>;
   /** Puts `entry` in the orderer's place; undefined removes it. Resolves when that is in force. */
   change(entry: Entry | undefined): Promise<void>;
   /** The number of blocks that the other orderers have. */

@@ -1,6 +1,8 @@
 /**
  * `npm start` and `verbatim network start`: runs a local network in the foreground until Ctrl-C.
  */
+
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lockedMemoryWarning } from '../machine/locked-memory.ts';
@@ -40,9 +42,7 @@ export async function runNetwork(
     );
   }
   const stop = new AbortController();
-  const stopped = new Promise<undefined>((resolve) =>
-    stop.signal.addEventListener('abort', () => resolve(undefined)),
-  );
+  const stopped = once(stop.signal, 'abort').then(() => undefined);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => stop.abort());
   }

@@ -15,6 +15,7 @@ import {
   pidFileIn,
   stopTimeoutMs,
 } from '../machine/launch.ts';
+import type { NetworkBase } from '../machine/network-file.ts';
 import { findLedgerProcess } from '../machine/orderer-folder.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { findPortConflict } from '../machine/ports.ts';
@@ -22,12 +23,8 @@ import { findRunningPid, signalProcess, stopProcess, withLock } from '../machine
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import { describeState, type Goal, type OrdererState, watchState } from './orderer-state.ts';
 
-export type SupervisedNetwork = {
-  readonly home: string;
-  readonly basePort: number;
-  readonly orderers: readonly number[];
-  /** Defined if the orderers run on other machines: they are watched, and not launched. */
-  readonly hosts?: readonly string[];
+/** Orderers on other machines, with `hosts`, are watched and not launched. */
+export type SupervisedNetwork = Omit<NetworkBase, 'channel'> & {
   /** The command that replaces an orderer, for messages. */
   readonly replaceCommand: string;
   /** True if a stopped network can be started with another `VERBATIM_BASE_PORT`. */
