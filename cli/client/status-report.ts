@@ -44,10 +44,16 @@ export function statusRows(states: readonly OrdererStatus[]): object[] {
 /** Empty if all is well, or the table says everything. */
 export function statusNotes(states: readonly OrdererStatus[], nowMs: number): string[] {
   const reachable = states.filter(isReachable);
+  const notAsked = states.filter(({ readiness }) => readiness === 'not asked').map(({ id }) => id);
   const notes = [
     ...(isOrdering(states) ? [] : ['Ordering has stopped: no orderer that responds is ready.']),
     ...reachable.flatMap((state) => notesOf(state, nowMs)),
     ...describeClientLists(reachable),
+    ...(notAsked.length > 0
+      ? [
+          `The orderers ${notAsked.join(', ')} were not asked. Add their URLs to VERBATIM_API, separated by commas.`,
+        ]
+      : []),
   ];
   // Parts of the notes are texts of the orderers.
   return notes.map((note) => escapeForTerminal(Buffer.from(note)));

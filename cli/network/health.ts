@@ -45,10 +45,13 @@ type ReachableOrderer = Pick<ClusterJson, 'role' | 'view' | 'transactionsPerSeco
       | (typeof readinessByCheck)[keyof typeof readinessByCheck];
   };
 
-/** `lag`: number of blocks behind the highest orderer that responds. */
+/**
+ * `lag`: number of blocks behind the highest orderer that responds. `not asked`: it is connected to
+ * the others, which do not know its URL, as with Fabric.
+ */
 export type OrdererStatus =
   | (ReachableOrderer & { readonly lag: string })
-  | { readonly id: number; readonly readiness: 'unreachable' };
+  | { readonly id: number; readonly readiness: 'unreachable' | 'not asked' };
 
 /**
  * Queries the orderers at these URLs and all members they list. Throws if none of them responds.
@@ -60,23 +63,26 @@ export async function fetchOrdererStates(
   const { members } = await Promise.any(urls.map(fetchCluster));
   const endpoints = new Set([
     ...urls,
-    ...members.map(({ endpoint }) => inChannelOf(urls[0]!, endpoint)),
+    ...members.flatMap(({ endpoint }) => (endpoint ? inChannelOf(urls[0]!, endpoint) : [])),
   ]);
   const reachable = (
     await Promise.all([...endpoints].map((url) => fetchOrdererStatus(url, withReasons)))
   ).filter((state) => !!state);
   const highest = Math.max(...reachable.map(({ height }) => Number(height)));
-  return members.map(({ id }) => {
+  return members.map(({ id, endpoint, connected }) => {
     const orderer = reachable.find((state) => state.id === id);
-    if (orderer === undefined) return { id, readiness: 'unreachable' };
+    if (orderer === undefined)
+      return { id, readiness: !endpoint && connected ? 'not asked' : 'unreachable' };
     return { ...orderer, lag: String(highest - Number(orderer.height)) };
   });
 }
 
+export const fetchJson = async <T>(url: string): Promise<T> =>
+  readJson(await request(url, { signal: AbortSignal.timeout(requestTimeoutMs) }));
+
 /** Control characters in its texts are replaced, because commands print them. */
-export async function fetchJson<T>(url: string): Promise<T> {
-  const signal = AbortSignal.timeout(requestTimeoutMs);
-  const body = await readBody(await request(url, { signal }), responseBytesMax);
+async function readJson<T>(response: Response): Promise<T> {
+  const body = await readBody(response, responseBytesMax);
   return JSON.parse(fromUtf8(body), (_, value) =>
     typeof value === 'string' ? value.replace(/[^\P{Cc}\r\n]/gu, '?') : value,
   );
@@ -128,10 +134,8 @@ function readinessOf({ status, checks }: HealthJson): ReachableOrderer['readines
 /** Undefined if the orderer does not respond. */
 export async function fetchHealth(url: string): Promise<HealthJson | undefined> {
   try {
-    const response = await fetch(`${url}/readyz`, {
-      signal: AbortSignal.timeout(requestTimeoutMs),
-    });
-    const body = (await response.json()) as HealthJson | ProblemJson;
+    const signal = AbortSignal.timeout(requestTimeoutMs);
+    const body = await readJson<HealthJson | ProblemJson>(await fetch(`${url}/readyz`, { signal }));
     // An orderer with too many connections responds with a problem document.
     return 'checks' in body ? (body as HealthJson) : undefined;
   } catch {

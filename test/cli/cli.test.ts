@@ -123,7 +123,7 @@ t.test('verify chain: from an orderer or a folder', async (t) => {
   t.match(await run('status'), {
     code: 0,
     stdout:
-      /^id {2}role .*\n1 +primary +0 +3 +0 +0.5 +0.0.0-test +1 +shm +ready\n2 +- +- +- +- +- +- +- +- +unreachable\n/,
+      /^id {2}role .*\n1 +primary +0 +3 +0 +0.5 +0.0.0-test +1 +shm +ready\n2 +- +- +- +- +- +- +- +- +not asked\n/,
   });
   t.match(JSON.parse((await run('status --json')).stdout), [{ id: 1, height: '3' }, { id: 2 }]);
 

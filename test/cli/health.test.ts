@@ -1,7 +1,8 @@
 import t from 'tap';
 import type { Check } from '../../api/port.ts';
+import { statusNotes } from '../../cli/client/status-report.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { fetchOrdererStates } from '../../cli/network/health.ts';
+import { fetchHealth, fetchOrdererStates, notReadyReasons } from '../../cli/network/health.ts';
 import { startTestApi } from '../support/test-api.ts';
 
 const failingCheck = (name: string): Check => ({ name, pass: false, observed: 'bad' });
@@ -55,4 +56,28 @@ t.test('status: queries every orderer of the channel, even if only one URL is gi
   await t.rejects(fetchOrdererStates([urls[3]!]), {
     errors: [{ cause: { code: 'ECONNREFUSED' } }],
   });
+});
+
+t.test(
+  'status: an orderer without a known address is unreachable only if no other reaches it',
+  async (t) => {
+    const { url, port } = await startTestApi(t);
+    const { members } = await port.main.cluster();
+    port.main.clusterOverrides = {
+      self: 1,
+      members: members.map((member) => ({ ...member, endpoint: '', connected: member.id !== 4 })),
+    };
+    const states = await fetchOrdererStates([url]);
+    t.strictSame(
+      states.map(({ readiness }) => readiness),
+      ['ready', 'not asked', 'not asked', 'unreachable'],
+    );
+    t.match(statusNotes(states, Date.now()), [/^The orderers 2, 3 were not asked.* VERBATIM_API/]);
+  },
+);
+
+t.test('readiness: the reasons of an orderer have no control characters', async (t) => {
+  const { url, port } = await startTestApi(t);
+  port.failingChecks = [{ name: 'lag', pass: false, observed: 'bad\x1b[2J' }];
+  t.match(notReadyReasons(await fetchHealth(url)), 'lag: bad?[2J');
 });
