@@ -6,8 +6,6 @@ import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 export const exitCodes = {
   /** Not found, not running, not ready, or another failure. */
   failed: 1,
-  /** Steps on other machines must be done first. The message lists them, on standard output. */
-  unfinished: 1,
   usage: 2,
   configuration: 3,
   unreachable: 4,
@@ -17,16 +15,19 @@ export const exitCodes = {
   rejected: 7,
 } as const;
 
+/** `unfinished`: the message lists steps for other machines. It goes to standard output. */
+type FailureKind = keyof typeof exitCodes | 'unfinished';
+
 /** Ends the command with a message and an exit code. */
 export class Failure extends Error {
   override readonly name = 'Failure';
-  readonly kind: keyof typeof exitCodes;
+  readonly kind: FailureKind;
   readonly exitCode: number;
 
-  constructor(kind: keyof typeof exitCodes, message: string) {
+  constructor(kind: FailureKind, message: string) {
     super(message);
     this.kind = kind;
-    this.exitCode = exitCodes[kind];
+    this.exitCode = exitCodes[kind === 'unfinished' ? 'failed' : kind];
   }
 }
 

@@ -7,6 +7,7 @@ import {
   type InputOptions,
   readInputs,
 } from '../../cli/client/envelopes.ts';
+import { fileFailure } from '../../cli/terminal/failure.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
   computeEnvelopeId,
@@ -42,11 +43,13 @@ t.test('envelopes: signed by their creator, with a new nonce each', async (t) =>
     toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)),
   );
   t.not(ids[0], ids[1]);
-  const missing = { name: 'Failure', exitCode: 3 };
-  t.throws(
-    () => createEnvelopeSigner({ key: `${key}.not`, msp: 'Org1', channel: 'main' }),
-    missing,
-  );
+  const signWithMissingKey = async () =>
+    createEnvelopeSigner({ key: `${key}.not`, msp: 'Org1', channel: 'main' });
+  t.match(await signWithMissingKey().catch(fileFailure), {
+    name: 'Failure',
+    exitCode: 3,
+    message: /is missing/,
+  });
 });
 
 t.test('input: a file is one transaction, or one per line', async (t) => {
