@@ -5,10 +5,10 @@
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { cp, open, readdir } from 'node:fs/promises';
+import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Network, ordererHome, readGenesisFile } from '../../cli/network/home.ts';
-import { encodeBlockPrefix, encodeBlockSuffix, hashData, headerDer } from '../../ledger/block.ts';
+import { encodeBlock, hashData, headerDer } from '../../ledger/block.ts';
 import {
   certificateMetadata,
   consenterMetadata,
@@ -20,10 +20,11 @@ import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId, splitList } from '../../ledger/envelope.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
-import { concat, empty, messageField } from '../../ledger/protobuf.ts';
-import { proto } from '../../ledger/protobuf-fields.ts';
+import { makeDurable } from '../../ledger/io/durable-folder.ts';
+import { concat, empty } from '../../ledger/protobuf.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { toHex } from '../../ledger/text.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
@@ -89,18 +90,11 @@ export async function writeLongChain(
     for (const name of ['ledger', 'tip']) {
       await cp(join(firstHome, name), join(home, name), { recursive: true });
     }
-    await syncFiles(join(home, 'ledger'));
+    // Otherwise the kernel would write the copies during the measurement.
+    await makeDurable(join(home, 'ledger'));
   }
   await writeCheckpoint({ config, genesis, signers }, { height, tip }, homes, ids);
   return sample;
-}
-
-/** Otherwise the kernel would write the copies during the measurement. */
-async function syncFiles(folder: string): Promise<void> {
-  for (const name of await readdir(folder, { recursive: true })) {
-    const file = await open(join(folder, name));
-    await file.sync().finally(() => file.close());
-  }
 }
 
 export const sizeOfBlock = ({ parts }: NewBlock): number =>
@@ -112,18 +106,12 @@ export async function appendAll(
   blocks: Iterable<NewBlock>,
   onBlock?: (block: NewBlock) => void,
 ): Promise<void> {
-  let onWritten = (): void => {};
-  store.onDurable(() => onWritten());
-  const waitForWrite = (): Promise<void> =>
-    new Promise((resolve) => {
-      onWritten = resolve;
-    });
   for (const block of blocks) {
     store.append(block);
     onBlock?.(block);
-    while (store.waitingBytes > pendingBytesMax) await waitForWrite();
+    if (store.waitingBytes > pendingBytesMax) await whenDurable(store);
   }
-  while (store.durableHeight < store.height) await waitForWrite();
+  await whenDurable(store);
 }
 
 /** The blocks after `first`, up to the number `shape.blocks`. `sign` signs metadata and header. */
@@ -139,16 +127,15 @@ export function* generateBlocks(
   for (let number = first.number + 1; number <= blocks; number++) {
     generator.renewList(list);
     const envelopes = splitList(list) ?? [];
-    const data = concat(envelopes.map((envelope) => messageField(proto.BlockData.data, envelope)));
     const header = { number, previousHash, dataHash: hashData(sha256, envelopes) };
     const headerBytes = headerDer(header);
     const metadata = metadataValue(0, consenterMetadata({ sequence: number, timeMs: Date.now() }));
-    const tail = encodeBlockSuffix(certificateMetadata(metadata, sign(metadata, headerBytes), 0));
+    const slots = certificateMetadata(metadata, sign(metadata, headerBytes), 0);
     previousHash = sha256(headerBytes);
     yield {
       number,
       headerHash: previousHash,
-      parts: [encodeBlockPrefix(header, data.length), data, tail],
+      parts: [encodeBlock({ header, data: envelopes, metadata: slots })],
       envelopeIds: concat(envelopes.map((envelope) => computeEnvelopeId(sha256, envelope))),
     };
     if (number % 1_000 === 0) showProgress(`Creating block ${formatCount(number)} …`);
