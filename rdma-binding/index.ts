@@ -53,15 +53,12 @@ function allocateBuffers(): { readonly events: Int32Array; readonly inbox: Uint8
 /** Of a device that could not be opened. Each channel tries again every few seconds. */
 let spareBuffers: ReturnType<typeof allocateBuffers> | undefined;
 
-/**
- * Opens a device of this provider (`shm`, `tcp`, `verbs`), or returns the reason why it is not
- * available, as a sentence.
- */
+/** Opens a device of this provider (`shm`, `tcp`, `verbs`). Throws if it is not available. */
 export function openDevice(
   provider: string,
   callbacks: DeviceCallbacks,
   { trafficClass = 0, ackTimeoutMs = 0 }: Partial<NicSettings> = {},
-): (Device & OneSided) | string {
+): Device & OneSided {
   const buffers = spareBuffers ?? allocateBuffers();
   const { events, inbox } = buffers;
   spareBuffers = undefined;
@@ -75,7 +72,7 @@ export function openDevice(
     return new addon.Device(provider, eventBytes, inbox, onBurst, trafficClass, ackTimeoutMs);
   } catch (error) {
     spareBuffers = buffers;
-    return `provider ${provider} is not available: ${(error as Error).message}`;
+    throw new Error(`provider ${provider} is not available: ${(error as Error).message}`);
   }
 }
 

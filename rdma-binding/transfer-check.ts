@@ -40,9 +40,7 @@ class End implements DeviceCallbacks {
   turn = (): void => {};
 
   constructor(provider: string) {
-    const device = openDevice(provider, this);
-    if (typeof device === 'string') throw new Error(device);
-    this.device = device;
+    this.device = openDevice(provider, this);
   }
 
   onAccepted(connection: ConnectionId): void {

@@ -109,15 +109,16 @@ class Replica implements Receiver {
   }
 
   onProposal(_peer: number, bytes: Uint8Array): void {
-    this.#onProposal(bytes);
+    const sequence = readSequence(bytes);
+    this.#proposals[sequence % window] = sequence;
   }
 
   onRegister(_peer: number, _registerIndex: number, bytes: Uint8Array): void {
     this.#onVote(bytes);
   }
 
-  onFrame(_peer: number, kind: number, bytes: Uint8Array): void {
-    if (kind === kinds.proposal) this.#onProposal(bytes);
+  onFrame(peer: number, kind: number, bytes: Uint8Array): void {
+    if (kind === kinds.proposal) this.onProposal(peer, bytes);
     else if (kind === kinds.vote) this.#onVote(bytes);
     else this.#onBatch(bytes, bytes.length < batchBytes ? 1 : 2);
   }
@@ -125,11 +126,6 @@ class Replica implements Receiver {
   #onBatch(bytes: Uint8Array, halves: number): void {
     const sequence = readSequence(bytes);
     if (sequence > 0) this.#batchHalves[sequence % window]! += halves;
-  }
-
-  #onProposal(bytes: Uint8Array): void {
-    const sequence = readSequence(bytes);
-    this.#proposals[sequence % window] = sequence;
   }
 
   #onVote(bytes: Uint8Array): void {
@@ -173,7 +169,7 @@ class Replica implements Receiver {
     this.#proposed = next;
     // The size of a proposal that references a few batches.
     const bytes = withSequence(new Uint8Array(300), next);
-    this.#onProposal(bytes);
+    this.onProposal(0, bytes);
     if (this.#plan.mode === 'messages') this.#broadcast(kinds.proposal, bytes);
     else for (const peer of this.#others) this.transport.sendProposal(peer, bytes);
     return true;

@@ -65,62 +65,60 @@ export function openRegisterLink(
       localTokens.set(connection, device.grantLinkRegions(connection, registerCount));
       device.send(connection, localTokens.get(connection)!);
     };
-    const device = orThrow(
-      openDevice(provider, {
-        onAccepted: startLink,
-        onMessage(connection, remoteTokens) {
-          const isLinked = device.link(
-            connection,
-            registerCount,
-            localTokens.get(connection)!,
-            remoteTokens,
-            keys,
-            keys,
-          );
-          if (!isLinked) reject(new Error('the tokens of the other end are invalid'));
-          if (connection !== firstConnection) return;
-          const token = Buffer.from(remoteTokens.subarray(0, tokenBytes));
-          resolve({
-            write(registerIndex, value) {
-              body.writeDoubleLE(value);
-              device.writeRegister(firstConnection, registerIndex, body);
-            },
-            sendBatch: () =>
-              device.pushRecord([firstConnection], rings.payload, [batch], 0, 0, 0) !== 0,
-            sendGarbage() {
-              device.write(firstConnection, token, board.offset, randomBytes(registerCount * 64));
-              garbageWrites += 5 * registerCount;
-              device.publish(firstConnection, token, board.mark, garbageWrites);
-              device.writeRegister(firstConnection, 0, body);
-            },
-            flush: () => device.flush(),
-            close: () => device.close(),
-          });
-        },
-        onDisconnected: (connection, reason) => {
-          localTokens.delete(connection);
-          if (connection !== firstConnection) return;
-          clearInterval(heartbeatTimer);
-          device.close();
-          callbacks.onDisconnected?.();
-          reject(new Error(`connection ended: ${reason}`));
-        },
-        onRegister(connection, registerIndex, bytes) {
-          if (connection !== firstConnection) return;
-          callbacks.onRegister(
-            registerIndex,
-            Buffer.from(bytes.buffer, bytes.byteOffset).readDoubleLE(),
-          );
-        },
-        onRecord() {},
-        onDrain() {},
-        onReadComplete() {},
-        turn() {
-          callbacks.turn();
-          device.flush();
-        },
-      }),
-    );
+    const device = openDevice(provider, {
+      onAccepted: startLink,
+      onMessage(connection, remoteTokens) {
+        const isLinked = device.link(
+          connection,
+          registerCount,
+          localTokens.get(connection)!,
+          remoteTokens,
+          keys,
+          keys,
+        );
+        if (!isLinked) reject(new Error('the tokens of the other end are invalid'));
+        if (connection !== firstConnection) return;
+        const token = Buffer.from(remoteTokens.subarray(0, tokenBytes));
+        resolve({
+          write(registerIndex, value) {
+            body.writeDoubleLE(value);
+            device.writeRegister(firstConnection, registerIndex, body);
+          },
+          sendBatch: () =>
+            device.pushRecord([firstConnection], rings.payload, [batch], 0, 0, 0) !== 0,
+          sendGarbage() {
+            device.write(firstConnection, token, board.offset, randomBytes(registerCount * 64));
+            garbageWrites += 5 * registerCount;
+            device.publish(firstConnection, token, board.mark, garbageWrites);
+            device.writeRegister(firstConnection, 0, body);
+          },
+          flush: () => device.flush(),
+          close: () => device.close(),
+        });
+      },
+      onDisconnected: (connection, reason) => {
+        localTokens.delete(connection);
+        if (connection !== firstConnection) return;
+        clearInterval(heartbeatTimer);
+        device.close();
+        callbacks.onDisconnected?.();
+        reject(new Error(`connection ended: ${reason}`));
+      },
+      onRegister(connection, registerIndex, bytes) {
+        if (connection !== firstConnection) return;
+        callbacks.onRegister(
+          registerIndex,
+          Buffer.from(bytes.buffer, bytes.byteOffset).readDoubleLE(),
+        );
+      },
+      onRecord() {},
+      onDrain() {},
+      onReadComplete() {},
+      turn() {
+        callbacks.turn();
+        device.flush();
+      },
+    });
     const heartbeatTimer = setInterval(() => device.heartbeat(), 500);
     heartbeatTimer.unref();
     if (role === 'listens') device.listen(address);
@@ -129,8 +127,3 @@ export function openRegisterLink(
 }
 
 const streamKey = (role: string): Buffer => Buffer.alloc(streamKeyBytes, role);
-
-function orThrow<T>(result: T | string): T {
-  if (typeof result === 'string') throw new Error(result);
-  return result;
-}

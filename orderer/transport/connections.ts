@@ -5,10 +5,10 @@
  */
 
 import type { ConnectionId, Device, DisconnectReason } from '../../rdma-binding/interface.ts';
-import type { Dialer } from './dialer.ts';
-import type { Identity } from './handshake.ts';
+import { Dialer } from './dialer.ts';
 import { banMs, banMsMax, Peer, retryMs } from './peer.ts';
 import { type ConnectionVersion, PendingConnections } from './pending-connections.ts';
+import type { RdmaSettings } from './rdma-options.ts';
 import type { RendezvousTokens } from './rendezvous.ts';
 import type { PeerId, PeerInfo } from './transport.ts';
 
@@ -20,31 +20,15 @@ const logIntervalHeartbeats = 20;
 /** Any other reason means that the peer violated the protocol. */
 const normalReasons: readonly DisconnectReason[] = ['none', 'hangUp', 'silence'];
 
-/** Logs an event of a connection. `peer` is undefined if the other side has not authenticated. */
-export type ConnectionLog = (message: string, peer: PeerId | undefined, details?: object) => void;
-
-/** For the debug log; undefined if that is off. `reason` is a constant text. */
-export type ConnectionTrace = (
-  message: string,
-  peer: PeerId | undefined,
-  details: { readonly reason: string } & Readonly<Record<string, unknown>>,
-) => void;
-
 export type ConnectionEvents = {
   onConnected(peer: PeerId, connectionId: ConnectionId, rendezvousTokens: RendezvousTokens): void;
-  onDisconnected(peer: PeerId): void;
-  readonly log: ConnectionLog;
-  readonly trace?: ConnectionTrace | undefined;
-  /** True if a connection with this peer is needed now. */
-  shouldConnect(peer: PeerId): boolean;
-  /** Age at which a connection is replaced by one with new keys. */
-  readonly connectionMsMax: number;
+  onDisconnected(): void;
   count(name: string): void;
 };
 
 export class Connections {
   readonly #device: Device;
-  readonly #identity: Identity;
+  readonly #settings: RdmaSettings;
   readonly #events: ConnectionEvents;
   readonly #pending: PendingConnections;
   readonly #dialer: Dialer;
@@ -52,18 +36,18 @@ export class Connections {
   readonly #peersByConnection = new Map<ConnectionId, Peer>();
   #logPauseHeartbeats = 0;
 
-  constructor(device: Device, identity: Identity, dialer: Dialer, events: ConnectionEvents) {
+  constructor(device: Device, settings: RdmaSettings, events: ConnectionEvents) {
     this.#device = device;
-    this.#identity = identity;
+    this.#settings = settings;
     this.#events = events;
-    this.#dialer = dialer;
-    this.#peers = identity.keys.map((_, id) => new Peer(id));
-    this.#pending = new PendingConnections(device, identity, {
+    this.#dialer = new Dialer(device, settings);
+    this.#peers = settings.peers.map((_, id) => new Peer(id));
+    this.#pending = new PendingConnections(device, settings, {
       isAllowed: (id) => {
-        const isWanted = events.shouldConnect(id);
+        const isWanted = settings.shouldConnect(id);
         if (isWanted && performance.now() >= this.#peers[id]!.blockedUntil) return true;
         const reason = isWanted ? 'banned, or back too soon' : 'another transport is preferred';
-        events.trace?.('connection rejected', id, { reason });
+        settings.trace?.('connection rejected', id, { reason });
         return false;
       },
       onDialRequest: (id) => {
@@ -74,7 +58,7 @@ export class Connections {
       },
       onAuthenticated: (id) => {
         const { pendingDial, routes } = this.#peers[id]!;
-        if (pendingDial !== 0 && routes[0] === 'direct') dialer.setRoute(id, 'direct');
+        if (pendingDial !== 0 && routes[0] === 'direct') this.#dialer.setRoute(id, 'direct');
         this.disconnect(id, 'replaced by a new connection');
       },
       onEstablished: (id, connectionId, rendezvousTokens, version) =>
@@ -84,12 +68,12 @@ export class Connections {
   }
 
   start(): void {
-    for (const peer of this.#peers) if (peer.id !== this.#identity.self) this.#contact(peer);
+    for (const peer of this.#peers) if (peer.id !== this.#settings.self) this.#contact(peer);
   }
 
   /** Dials a peer with a higher ID, and sends another one a dial request. */
   #contact(peer: Peer): void {
-    peer.isDeferred = !this.#events.shouldConnect(peer.id);
+    peer.isDeferred = !this.#settings.shouldConnect(peer.id);
     if (peer.isDeferred || peer.connectionId !== 0) return;
     if (this.#shouldDial(peer)) {
       this.#dial(peer);
@@ -111,8 +95,7 @@ export class Connections {
   }
 
   infoOf(id: PeerId): PeerInfo {
-    const { version, problem } = this.#peers[id]!;
-    return { ...version, problem };
+    return this.#peers[id]!.info;
   }
 
   /** Undefined if the connection has ended, or its handshake is not complete. */
@@ -144,7 +127,7 @@ export class Connections {
   heartbeat(): void {
     this.#logPauseHeartbeats = Math.max(0, this.#logPauseHeartbeats - 1);
     for (const peer of this.#peers) {
-      if (peer.connectionId !== 0 && !this.#events.shouldConnect(peer.id))
+      if (peer.connectionId !== 0 && !this.#settings.shouldConnect(peer.id))
         this.disconnect(peer.id, 'connected by the preferred transport');
       if (peer.isDeferred) this.#contact(peer);
     }
@@ -161,7 +144,7 @@ export class Connections {
     const isDue = (peer: Peer): boolean =>
       peer.connectionId !== 0 &&
       this.#shouldDial(peer) &&
-      now - peer.connectedAt > this.#events.connectionMsMax;
+      now - peer.connectedAt > this.#settings.connectionMsMax;
     const peer = this.#peers.find(isDue);
     if (peer !== undefined) this.disconnect(peer.id, 'renewal of its keys');
   }
@@ -180,21 +163,22 @@ export class Connections {
 
   /** True if this orderer dials the peer, and not the other way round. */
   #shouldDial(peer: Peer): boolean {
-    return peer.id > this.#identity.self;
+    return peer.id > this.#settings.self;
   }
 
   #dial(peer: Peer, routes = this.#dialer.routesTo(peer.id, peer.failedDials)): void {
     clearTimeout(peer.retryTimer);
     // The end of that attempt schedules the next one.
     if (peer.pendingDial !== 0) return;
-    peer.isDeferred = !this.#events.shouldConnect(peer.id);
+    peer.isDeferred = !this.#settings.shouldConnect(peer.id);
     if (peer.isDeferred) return;
     peer.routes = routes;
     peer.pendingDial = this.#dialer.connect(peer.id, routes[0] ?? 'direct');
     if (peer.pendingDial !== 0) this.#pending.sendHello(peer.pendingDial, peer.id);
     else if (peer.connectionId === 0) {
-      peer.problem = this.#dialer.explainFailure(peer.id, peer.failedDials);
-      this.#events.trace?.('connection failed', peer.id, { reason: peer.problem });
+      const problem = this.#dialer.explainFailure(peer.id, peer.failedDials);
+      peer.info = { ...peer.info, problem };
+      this.#settings.trace?.('connection failed', peer.id, { reason: problem });
       this.#scheduleDial(peer, retryMs(peer.failedDials++));
     }
   }
@@ -215,13 +199,12 @@ export class Connections {
     const isTunnel = peer.pendingDial === connectionId && peer.routes[0] === 'tunnel';
     peer.pendingDial = 0;
     peer.failedDials = 0;
-    peer.version = version;
-    peer.problem = undefined;
+    peer.info = { ...version, problem: undefined };
     peer.connectionId = connectionId;
     peer.connectedAt = performance.now();
     this.#peersByConnection.set(connectionId, peer);
     this.#events.count('connections');
-    this.#events.log('connected', peer.id, isTunnel ? { route: 'TLS', ...version } : version);
+    this.#settings.log('connected', peer.id, isTunnel ? { route: 'TLS', ...version } : version);
     this.#events.onConnected(peer.id, connectionId, rendezvousTokens);
     // The direct attempt may have failed only because the peer was not running yet. Now it runs.
     if (isTunnel && this.#dialer.setRoute(peer.id, 'tunnel')) this.#dial(peer, ['direct']);
@@ -250,9 +233,9 @@ export class Connections {
     this.#events.count('strangersRefused');
     if (this.#logPauseHeartbeats === 0) {
       this.#logPauseHeartbeats = logIntervalHeartbeats;
-      this.#events.log('handshake rejected', peer?.id, { why });
-    } else this.#events.trace?.('handshake rejected', peer?.id, { reason });
-    if (peer !== undefined && peer.connectionId === 0) peer.problem = why;
+      this.#settings.log('handshake rejected', peer?.id, { why });
+    } else this.#settings.trace?.('handshake rejected', peer?.id, { reason });
+    if (peer !== undefined && peer.connectionId === 0) peer.info = { ...peer.info, problem: why };
   }
 
   #endConnection(peer: Peer, reason: string, isViolation: boolean): void {
@@ -270,11 +253,11 @@ export class Connections {
     peer.blockedUntil = now + (isViolation ? delayMs : delayMs / 2);
     this.#scheduleDial(peer, delayMs);
     this.#events.count(isViolation ? `offences.${peer.id}` : `disconnects.${peer.id}`);
-    this.#events.log('disconnected', peer.id, {
+    this.#settings.log('disconnected', peer.id, {
       why: reason,
       offence: isViolation,
       retryMs: delayMs,
     });
-    this.#events.onDisconnected(peer.id);
+    this.#events.onDisconnected();
   }
 }

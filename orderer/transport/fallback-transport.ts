@@ -85,18 +85,6 @@ export class FallbackTransport implements Transport {
     return this.#preferred.name;
   }
 
-  get registerCount(): number {
-    return this.#preferred.registerCount;
-  }
-
-  get payloadBytesMax(): number {
-    return Math.min(this.#preferred.payloadBytesMax, this.#fallback.payloadBytesMax);
-  }
-
-  get frameBytesMax(): number {
-    return Math.min(this.#preferred.frameBytesMax, this.#fallback.frameBytesMax);
-  }
-
   async start(receiver: Receiver): Promise<void> {
     const createReceiver = (onConnection: Receiver['onConnection']): Receiver => ({
       onConnection,

@@ -1,16 +1,16 @@
 /** Lets peers connect to a device: at an address of its own, or through a shared port. */
 import type { Device } from '../../rdma-binding/interface.ts';
-import type { RdmaOptions } from './rdma-options.ts';
+import type { RdmaSettings } from './rdma-options.ts';
 import { isTls } from './tls-tunnels.ts';
 
 export class Listener {
   readonly #device: Device;
-  readonly #options: RdmaOptions;
+  readonly #options: RdmaSettings;
   #unsubscribe: (() => void) | undefined;
   #isUnreachable = false;
   #isClosed = false;
 
-  constructor(device: Device, options: RdmaOptions) {
+  constructor(device: Device, options: RdmaSettings) {
     this.#device = device;
     this.#options = options;
   }
@@ -27,7 +27,7 @@ export class Listener {
    * may appear at any time; or the file of the Unix socket was deleted.
    */
   listenAgain(): void {
-    const { provider, accept, log = () => {} } = this.#options;
+    const { provider, accept, log } = this.#options;
     if (accept !== undefined) return;
     const endpoint = provider === 'verbs' ? 'RDMA device' : 'listening socket';
     if (!this.#isUnreachable) log(`${endpoint} lost`, undefined);

@@ -5,7 +5,7 @@
  */
 
 import { type PortCounters, readPortCounters } from '../../rdma-binding/nic.ts';
-import type { ConnectionLog } from './connections.ts';
+import type { ConnectionLog } from './rdma-options.ts';
 
 /** Interval of reading the counters: ten seconds. */
 const pollHeartbeats = 20;

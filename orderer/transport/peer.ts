@@ -1,9 +1,7 @@
 /** What `connections.ts` keeps of each peer, and the delays before it is dialled again. */
 import type { ConnectionId } from '../../rdma-binding/interface.ts';
-import { oldestProtocol } from '../encoding/protocol-versions.ts';
 import type { DialRoute } from './dialer.ts';
-import type { ConnectionVersion } from './pending-connections.ts';
-import type { PeerId } from './transport.ts';
+import { type PeerId, type PeerInfo, unknownPeer } from './transport.ts';
 
 const retryMsMin = 10;
 const retryMsMax = 2000;
@@ -26,10 +24,8 @@ export class Peer {
   failedDials = 0;
   shortConnections = 0;
   violations = 0;
-  /** Of the last connection. */
-  version: ConnectionVersion = { release: '', protocol: oldestProtocol };
-  /** Why the last attempt to connect failed. */
-  problem: string | undefined;
+  /** The version of the last connection, and why the last attempt to connect failed. */
+  info: PeerInfo = unknownPeer;
   /** Handshakes of this peer are rejected before this time. */
   blockedUntil = 0;
 

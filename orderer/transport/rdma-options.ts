@@ -1,12 +1,21 @@
 /** What `rdma-transport.ts` needs to know of its peers, and of how to reach them. */
 import type { PublicKey, Signer } from '../../ledger/crypto-interface.ts';
 import type { Device, NicSettings } from '../../rdma-binding/interface.ts';
-import type { PeerVersion } from '../encoding/protocol-versions.ts';
-import type { ConnectionLog, ConnectionTrace } from './connections.ts';
+import { type PeerVersion, versionOf } from '../encoding/protocol-versions.ts';
 import type { TlsTunnels } from './tls-tunnels.ts';
 import type { PeerId } from './transport.ts';
 
 export type Provider = 'shm' | 'tcp' | 'verbs';
+
+/** Logs an event of a connection. `peer` is undefined if the other side has not authenticated. */
+export type ConnectionLog = (message: string, peer: PeerId | undefined, details?: object) => void;
+
+/** For the debug log; undefined if that is off. `reason` is a constant text. */
+export type ConnectionTrace = (
+  message: string,
+  peer: PeerId | undefined,
+  details: { readonly reason: string } & Readonly<Record<string, unknown>>,
+) => void;
 
 export type RdmaPeer = {
   /**
@@ -51,3 +60,20 @@ export type RdmaOptions = {
   /** True if a connection with this peer is needed now. Default: always. */
   readonly shouldConnect?: (peer: PeerId) => boolean;
 };
+
+/**
+ * A key of AES-GCM should encrypt at most 2^24.5 records (RFC 8446, section 5.5). Under full load a
+ * connection sends as many within a day.
+ */
+const encryptedConnectionMsMax = 4 * 3600_000;
+
+/** The options with their defaults. They are also the `Identity` of a handshake. */
+export type RdmaSettings = ReturnType<typeof withDefaults>;
+
+export function withDefaults(options: RdmaOptions) {
+  const { provider, peers, version = versionOf('') } = options;
+  const { log = () => {}, shouldConnect = () => true } = options;
+  const { connectionMsMax = provider === 'tcp' ? encryptedConnectionMsMax : Infinity } = options;
+  const keys = peers.map((peer) => peer.key);
+  return { ...options, keys, version, log, shouldConnect, connectionMsMax };
+}

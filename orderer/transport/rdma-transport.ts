@@ -10,26 +10,24 @@ import {
   type ConnectionId,
   type Device,
   type DeviceCallbacks,
-  recordBytesMax,
   registerBytes,
   rings,
 } from '../../rdma-binding/interface.ts';
-import { oldestProtocol, versionOf } from '../encoding/protocol-versions.ts';
 import { Connections } from './connections.ts';
-import { Dialer } from './dialer.ts';
 import { FrameReader, FrameWriter, frameBytesMax } from './frames.ts';
 import { onHeartbeat } from './heartbeat.ts';
 import { Listener } from './listener.ts';
 import { NicMonitor } from './nic-monitor.ts';
-import type { RdmaOptions } from './rdma-options.ts';
+import { type RdmaOptions, type RdmaSettings, withDefaults } from './rdma-options.ts';
 import { RendezvousBuffer, type RendezvousTokens } from './rendezvous.ts';
-import type { PeerId, PeerInfo, Receiver, Transport } from './transport.ts';
+import {
+  type PeerId,
+  type PeerInfo,
+  type Receiver,
+  type Transport,
+  unknownPeer,
+} from './transport.ts';
 
-/**
- * A key of AES-GCM should encrypt at most 2^24.5 records (RFC 8446, section 5.5). Under full load a
- * connection sends as many within a day.
- */
-const encryptedConnectionMsMax = 4 * 3600_000;
 /** Reasons in the debug log. */
 const notConnected = 'the peer is not connected';
 const noRoom = 'the peer has no room for it';
@@ -38,7 +36,7 @@ const peersMax = 32;
 
 export function rdmaTransport(options: RdmaOptions): Transport {
   assert(options.peers.length <= peersMax + 1, `at most ${peersMax} peers`);
-  return new RdmaTransport(options);
+  return new RdmaTransport(withDefaults(options));
 }
 
 /** State of one peer, connected or not. */
@@ -60,10 +58,7 @@ class PeerState {
 
 class RdmaTransport implements Transport {
   readonly name: string;
-  readonly registerCount: number;
-  readonly payloadBytesMax = recordBytesMax[rings.payload];
-  readonly frameBytesMax = frameBytesMax;
-  readonly #options: RdmaOptions;
+  readonly #options: RdmaSettings;
   readonly #peerStates: readonly PeerState[];
   readonly #counters: Record<string, number> = {};
   #device: Device | undefined;
@@ -72,49 +67,22 @@ class RdmaTransport implements Transport {
   #listener: Listener | undefined;
   #stopHeartbeats: (() => void) | undefined;
 
-  constructor(options: RdmaOptions) {
+  constructor(options: RdmaSettings) {
     this.name = options.provider;
-    this.registerCount = options.registerCount;
     this.#options = options;
     this.#peerStates = options.peers.map(() => new PeerState(options.registerCount));
   }
 
   async start(receiver: Receiver): Promise<void> {
     assert(this.#device === undefined, 'already started');
-    const { provider, self, peers, signer, cluster, registerCount } = this.#options;
-    const { log = () => {}, shouldConnect = () => true } = this.#options;
-    const { version = versionOf(''), nicAddress } = this.#options;
-    const device = openDevice(provider, this.#createDeviceCallbacks(), this.#options.nic);
-    if (typeof device === 'string') throw new Error(device);
+    const { provider, nic, log } = this.#options;
+    const device = openDevice(provider, this.#createDeviceCallbacks(), nic);
     this.#receiver = receiver;
     this.#device = device;
-    const identity = {
-      self,
-      keys: peers.map((peer) => peer.key),
-      signer,
-      cluster,
-      registerCount,
-      version,
-      nicAddress,
-    };
-    const dialer = new Dialer(device, {
-      addressOf: (peer) => peers[peer]!.address,
-      alternativesOf: (peer) => peers[peer]!.alternatives ?? [],
-      cluster,
-      hasHosts: provider !== 'shm',
-      tunnels: this.#options.tunnels,
-      onUnresolved: (peer, why) => log('connection failed', peer, { why }),
-    });
-    this.#connections = new Connections(device, identity, dialer, {
+    this.#connections = new Connections(device, this.#options, {
       onConnected: (peer, connectionId, rendezvousTokens) =>
         this.#onConnected(peer, connectionId, rendezvousTokens),
       onDisconnected: () => setImmediate(() => this.#reportDisconnects()),
-      log,
-      trace: this.#options.trace,
-      shouldConnect,
-      connectionMsMax:
-        this.#options.connectionMsMax ??
-        (provider === 'tcp' ? encryptedConnectionMsMax : Number.POSITIVE_INFINITY),
       count: (name) => this.#count(name),
     });
     const listener = new Listener(device, this.#options);
@@ -142,13 +110,7 @@ class RdmaTransport implements Transport {
   }
 
   peerInfo(peer: PeerId): PeerInfo {
-    return (
-      this.#connections?.infoOf(peer) ?? {
-        protocol: oldestProtocol,
-        release: '',
-        problem: undefined,
-      }
-    );
+    return this.#connections?.infoOf(peer) ?? unknownPeer;
   }
 
   broadcastPayload(parts: readonly Uint8Array[], split: number, hash2?: Uint8Array): void {
@@ -187,7 +149,7 @@ class RdmaTransport implements Transport {
 
   writeRegister(peer: PeerId, register: number, bytes: Uint8Array): void {
     assert(
-      register >= 0 && register < this.registerCount && bytes.length === registerBytes,
+      register >= 0 && register < this.#options.registerCount && bytes.length === registerBytes,
       'a register of the vote board',
     );
     const state = this.#peerStates[peer]!;
@@ -258,7 +220,7 @@ class RdmaTransport implements Transport {
         this.#receiver!.onFrame(peer, kind, bytes);
       },
     });
-    for (let register = 0; register < this.registerCount; register += 1) {
+    for (let register = 0; register < this.#options.registerCount; register += 1) {
       if (state.isRegisterWritten[register] === 0) continue;
       const offset = register * registerBytes;
       device.writeRegister(

@@ -5,10 +5,11 @@
  * - payload: batches, broadcast by the orderer that admitted them
  * - order: proposals of the primary, and votes in a vote board (an array of single-writer
  *   registers)
- * - control: frames of any other kind, up to `frameBytesMax`
+ * - control: frames of any other kind, up to `frameBytesMax` (`frames.ts`)
  *
  * A transport does not interpret what it carries. `rdma-transport.ts` is the main implementation.
  */
+import { oldestProtocol } from '../encoding/protocol-versions.ts';
 
 /** Position of an orderer in the channel config's list of consenters. */
 export type PeerId = number;
@@ -26,6 +27,9 @@ export type PeerInfo = {
   /** The provider that carries the connection, if the transport has several. */
   readonly provider?: string;
 };
+
+/** A peer that was never connected. */
+export const unknownPeer: PeerInfo = { protocol: oldestProtocol, release: '', problem: undefined };
 
 /** A record of the payload lane. */
 export type PayloadRecord = {
@@ -56,11 +60,6 @@ export interface Receiver {
 
 export interface Transport {
   readonly name: string;
-  /** Number of registers in each vote board. */
-  readonly registerCount: number;
-  /** Largest record of the payload lane. Larger payload travels in frames, on request. */
-  readonly payloadBytesMax: number;
-  readonly frameBytesMax: number;
   /**
    * Listens and connects to the peers. Resolves when listening; connections are reported by
    * `onConnection`. May be called again after it has failed.
@@ -71,7 +70,8 @@ export interface Transport {
   /**
    * Payload lane: sends one record, the concatenation of `parts`, to every connected peer. Its
    * first `split` bytes are part 1. A peer without free space is skipped; it requests the batch
-   * later. `hash2`: SHA-256 of part 2, which saves computing it again.
+   * later. `hash2`: SHA-256 of part 2, which saves computing it again. Payload that is too large for
+   * a record travels in frames, on request.
    */
   broadcastPayload(parts: readonly Uint8Array[], split: number, hash2?: Uint8Array): void;
   /** Order lane: false if the peer is not connected or has no free space. */

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import t, { type Test } from 'tap';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
+import { recordBytesMax, rings } from '../../rdma-binding/interface.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
 import {
   createTransportGroup,
@@ -91,7 +92,7 @@ export function processSuite(provider: Provider): void {
       children.get(1)!.kill('SIGSTOP');
       // More than the payload ring can hold. Registers are written nevertheless.
       for (let i = 0; i < 5; i += 1)
-        transport.broadcastPayload([Buffer.alloc(transport.payloadBytesMax)], 0);
+        transport.broadcastPayload([Buffer.alloc(recordBytesMax[rings.payload])], 0);
       t.ok(transport.counters()['payloadPassedOver']! > 0);
       for (let register = 0; register < registerCount; register += 1)
         transport.writeRegister(1, register, Buffer.alloc(48, 1));

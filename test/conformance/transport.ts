@@ -2,7 +2,9 @@
 
 import { createHash } from 'node:crypto';
 import t, { type Test } from 'tap';
+import { frameBytesMax } from '../../orderer/transport/frames.ts';
 import type { PeerId, Transport } from '../../orderer/transport/transport.ts';
+import { recordBytesMax, rings } from '../../rdma-binding/interface.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
 
 /** Creates the transports of a group of orderers. */
@@ -68,7 +70,7 @@ export function transportSuite(name: string, makeGroup: (n: number) => Transport
       const { members } = await connect(t, 2);
       const [sender, receiver] = members as [Member, Member];
       for (let round = 1; round <= 12; round += 1) {
-        const bytes = Buffer.alloc(sender.transport.payloadBytesMax, round);
+        const bytes = Buffer.alloc(recordBytesMax[rings.payload], round);
         sender.transport.broadcastPayload([bytes], round);
         sender.transport.flush();
         const records = await receiver.recorder.next('payload', round);
@@ -116,7 +118,7 @@ export function transportSuite(name: string, makeGroup: (n: number) => Transport
     async (t) => {
       const { members } = await connect(t, 2);
       const [{ transport }, { recorder }] = members as [Member, Member];
-      const sizes = [0, 1, 1_500_000, 300_000, transport.frameBytesMax, 5];
+      const sizes = [0, 1, 1_500_000, 300_000, frameBytesMax, 5];
       for (const [i, size] of sizes.entries())
         t.ok(transport.send(1, i, Buffer.alloc(size, i + 1)));
       transport.flush();

@@ -19,9 +19,6 @@ export interface TransportObserver {
 
 export class InterceptedTransport implements Transport {
   readonly name = 'simulation';
-  readonly registerCount: number;
-  readonly payloadBytesMax: number;
-  readonly frameBytesMax: number;
   readonly #transport: SimulatedTransport;
   readonly #observer: TransportObserver;
   readonly #interceptor: Interceptor | undefined;
@@ -35,9 +32,6 @@ export class InterceptedTransport implements Transport {
     interceptor: Interceptor | undefined,
     wrapReceiver: (receiver: Receiver) => Receiver,
   ) {
-    this.registerCount = transport.registerCount;
-    this.payloadBytesMax = transport.payloadBytesMax;
-    this.frameBytesMax = transport.frameBytesMax;
     this.#transport = transport;
     this.#observer = observer;
     this.#interceptor = interceptor;

@@ -33,7 +33,6 @@ export class SimulatedTransport implements Transport {
   readonly name = 'simulation';
   readonly registerCount: number;
   readonly payloadBytesMax = recordBytesMax[rings.payload];
-  readonly frameBytesMax = frameBytesMax;
   readonly #network: SimulatedNetwork;
   readonly #self: PeerId;
   readonly #peers: readonly PeerState[];

@@ -124,8 +124,6 @@ function createRecord(bytes: Uint8Array, split: number): Payload {
 class MemoryTransport implements Transport {
   readonly name = 'memory';
   readonly registerCount: number;
-  readonly payloadBytesMax = payloadBytesMax;
-  readonly frameBytesMax = frameBytesMax;
   readonly #network: MemoryNetwork;
   readonly #self: PeerId;
   readonly #peerStates: readonly PeerState[];

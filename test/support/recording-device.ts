@@ -27,9 +27,7 @@ export class RecordingDevice implements DeviceCallbacks {
   #waiters: { until: () => boolean; done: () => void }[] = [];
 
   constructor(provider: string, nicSettings?: Partial<NicSettings>) {
-    const device = openDevice(provider, this, nicSettings);
-    if (typeof device === 'string') throw new Error(device);
-    this.device = device;
+    this.device = openDevice(provider, this, nicSettings);
   }
 
   /** Resolves at the end of the first turn after which the condition is true. */

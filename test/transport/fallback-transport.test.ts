@@ -14,7 +14,6 @@ class FakeNic {
   readonly transport: Transport = {
     ...nullTransport,
     name: 'fake',
-    registerCount: 64,
     start: async (receiver) => {
       this.#receiver = receiver;
     },

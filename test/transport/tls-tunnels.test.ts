@@ -8,6 +8,7 @@ import { nodeCrypto, signerFromKey } from '../../ledger/crypto/node.ts';
 import { toHex } from '../../ledger/text.ts';
 import { Dialer } from '../../orderer/transport/dialer.ts';
 import { subscribe } from '../../orderer/transport/port-subscription.ts';
+import type { RdmaPeer } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { clusterOfTunnel, isTls, TlsTunnels } from '../../orderer/transport/tls-tunnels.ts';
@@ -129,19 +130,19 @@ t.test('tunnels: the ClientHello of a client is told apart, however it arrives',
 });
 
 t.test('dialer: reports once that the name of a peer does not resolve', async (t) => {
-  const reports: string[] = [];
+  const reports: unknown[] = [];
   const dialer = new Dialer(
     { connect: () => 0, connectOver: () => 0 },
     {
-      addressOf: () => 'orderer2.invalid:7050',
+      provider: 'tcp',
+      peers: [0, 1].map(() => ({ address: 'orderer2.invalid:7050' }) as RdmaPeer),
       cluster,
-      hasHosts: true,
-      onUnresolved: (_, why) => void reports.push(why),
+      log: (_message, _peer, details) => void reports.push(details),
       resolve: () => Promise.reject(Object.assign(new Error(), { code: 'ENOTFOUND' })),
     },
   );
   const why = 'the name orderer2.invalid does not resolve: ENOTFOUND';
   await until(() => dialer.explainFailure(1, 9) === why);
   await new Promise(setImmediate);
-  t.strictSame(reports, [why]);
+  t.strictSame(reports, [{ why }]);
 });

@@ -9,7 +9,7 @@ import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import { rendezvousBufferBytes } from '../../orderer/transport/rendezvous.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
-import { registerBytes, tokenBytes } from '../../rdma-binding/interface.ts';
+import { recordBytesMax, registerBytes, rings, tokenBytes } from '../../rdma-binding/interface.ts';
 import { encode, frameKinds, keyOf, RawPeer } from '../support/raw-tcp-peer.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
 import { createTransportGroup } from '../support/transport-group.ts';
@@ -114,7 +114,7 @@ t.test('tcp transport: a vote overtakes queued payload', async (t) => {
   const { transport } = members[0]!;
   raw.socket.pause();
   raw.received.length = 0;
-  const batch = Buffer.alloc(transport.payloadBytesMax, 1);
+  const batch = Buffer.alloc(recordBytesMax[rings.payload], 1);
   for (let count = 0; count < 3; count += 1) transport.broadcastPayload([batch], 0);
   transport.flush();
   transport.writeRegister(0, 5, Buffer.alloc(registerBytes, 1));
@@ -141,7 +141,7 @@ t.test(
     let sent = 0;
     const dripTimer = setInterval(() => raw.socket.write(record.subarray(sent, ++sent)), 10);
     t.teardown(() => clearInterval(dripTimer));
-    const batch = Buffer.alloc(transport.payloadBytesMax, 1);
+    const batch = Buffer.alloc(recordBytesMax[rings.payload], 1);
     for (let count = 1; count <= 20; count += 1) {
       transport.broadcastPayload([batch], 0);
       transport.flush();
