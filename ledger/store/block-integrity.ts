@@ -2,8 +2,7 @@
 
 import { headerHash, parseRawDataBlock } from '../block.ts';
 import type { Crypto } from '../crypto-interface.ts';
-import { empty, equalBytes, FieldReader } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+import { empty, equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import { type Entry, encodeSummary, hasValidChecksum, headerHashOf } from './segment-entry.ts';
 import type { NewBlock } from './store.ts';
@@ -61,15 +60,8 @@ export function assertFollows(
   bytes: Uint8Array,
   tip: Uint8Array,
 ): void {
-  const fields = new FieldReader(
-    new FieldReader(bytes).message(proto.Block.header) ?? new Uint8Array(0),
-  );
-  const header = {
-    number: fields.uint(proto.BlockHeader.number),
-    previousHash: fields.bytes(proto.BlockHeader.previousHash),
-    dataHash: fields.bytes(proto.BlockHeader.dataHash),
-  };
-  if (header.number !== number || !equalBytes(headerHash(sha256, header), hash)) {
+  const header = parseRawDataBlock(bytes)?.header;
+  if (header?.number !== number || !equalBytes(headerHash(sha256, header), hash)) {
     throw new Error(`block ${number}: the header does not match the given number and hash`);
   }
   if (!equalBytes(header.previousHash, tip))

@@ -1,28 +1,17 @@
 /**
- * The implementation of `Store`. Appended blocks are buffered and written in the background, several
- * in one write; the tip file is updated after each write. Reads are passed on to `block-reader.ts`
- * and `lookups.ts`.
+ * The part of `Store` that changes the chain. Appended blocks are buffered and written in the
+ * background, several in one write; the tip file is updated after each write.
  */
-import type { BlockRecord, CreatorName } from '../block-record.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import type { DualSlotFile } from '../io/dual-slot-file.ts';
 import { toHex } from '../text.ts';
-import type { BlockNumber, Digest, Place } from '../types.ts';
+import type { BlockNumber } from '../types.ts';
 import { assertFollows, verifiedEntry } from './block-integrity.ts';
-import { BlockReader } from './block-reader.ts';
 import type { HashIndex } from './hash-index.ts';
-import { Lookups } from './lookups.ts';
-import type { StoredRange } from './pruning-marks.ts';
+import { isStored, type StoredRange } from './pruning-marks.ts';
 import { RecentBlocks } from './recent-blocks.ts';
 import { type Entry, encodeSummary, headerHashOf } from './segment-entry.ts';
-import type {
-  BlockReadResult,
-  ChainStart,
-  NewBlock,
-  OpenReport,
-  PruningPoint,
-  Store,
-} from './store.ts';
+import type { ChainStart, ChainWriter, NewBlock, OpenReport, PruningPoint } from './store.ts';
 import type { StoredChain } from './stored-chain.ts';
 
 /**
@@ -53,15 +42,13 @@ export type ChainStoreDependencies = {
   readonly opened: OpenReport;
 };
 
-export class ChainStore implements Store {
+export class ChainStore implements ChainWriter {
   readonly opened: OpenReport;
-  readonly #dependencies: ChainStoreDependencies;
-  readonly #recent: RecentBlocks;
-  readonly #reader: BlockReader;
-  readonly #lookups: Lookups;
-  readonly #onDurable = new Set<(height: number) => void>();
+  readonly recent: RecentBlocks;
   /** Appended blocks that are not durable yet, in ascending order. */
-  readonly #waiting = new Map<BlockNumber, Entry>();
+  readonly waiting = new Map<BlockNumber, Entry>();
+  readonly #dependencies: ChainStoreDependencies;
+  readonly #onDurable = new Set<(height: number) => void>();
   #waitingBytes = 0;
   #height: number;
   #durableHeight: number;
@@ -80,13 +67,8 @@ export class ChainStore implements Store {
     this.#height = dependencies.opened.height;
     this.#durableHeight = this.#height;
     this.#tip = dependencies.opened.tip;
-    this.#recent = new RecentBlocks(dependencies.recentBytes);
-    this.#recent.markDurable(this.#height);
-    this.#reader = new BlockReader(dependencies, this, this.#recent, this.#waiting);
-    this.#lookups = new Lookups(dependencies, this.#reader, this.#waiting);
-    dependencies.index.onMissingBlock = (number) => {
-      this.block(number).catch(dependencies.onFatal); // reports the damage
-    };
+    this.recent = new RecentBlocks(dependencies.recentBytes);
+    this.recent.markDurable(this.#height);
   }
 
   get height(): number {
@@ -127,11 +109,11 @@ export class ChainStore implements Store {
       if (!this.conflictsWith(block)) return;
       throw new Error(`the ledger has another block ${number}`);
     }
-    const bytes = this.#recent.add(number, parts);
+    const bytes = this.recent.add(number, parts);
     assertFollows(this.#dependencies.crypto, block, bytes, this.#tip);
     const entry = { number, bytes, summary: encodeSummary(number, headerHash, bytes, envelopeIds) };
     this.#dependencies.index.add(envelopeIds, 32);
-    this.#waiting.set(number, entry);
+    this.waiting.set(number, entry);
     this.#waitingBytes += bytes.length;
     this.#tip = headerHashOf(entry);
     this.#height += 1;
@@ -139,55 +121,20 @@ export class ChainStore implements Store {
   }
 
   conflictsWith({ number, headerHash }: Pick<NewBlock, 'number' | 'headerHash'>): boolean {
-    if (number >= this.#height || this.#reader.isPruned(number)) return false;
-    const waiting = this.#waiting.get(number);
+    if (number >= this.#height || this.isPruned(number)) return false;
+    const waiting = this.waiting.get(number);
     const hash = waiting ? toHex(headerHashOf(waiting)) : this.#dependencies.chain.hashSync(number);
     // Without a hash there is nothing to compare. The damage is repaired when the block is read.
     return hash !== undefined && hash !== toHex(headerHash);
   }
 
-  onDamage(callback: (number: BlockNumber, why: string) => void): () => void {
-    return this.#reader.onDamage(callback);
+  isPruned(number: BlockNumber): boolean {
+    return !isStored(this.#dependencies.chain.range, number);
   }
 
-  block(number: BlockNumber): Promise<BlockReadResult> {
-    return this.#reader.block(number);
-  }
-
-  blocks(from: BlockNumber, countMax: number, bytes: number): Promise<Uint8Array[]> {
-    return this.#reader.blocks(from, countMax, bytes);
-  }
-
-  blocksInto(from: BlockNumber, countMax: number, buffer: Uint8Array): Promise<Uint8Array[]> {
-    return this.#reader.blocksInto(from, countMax, buffer);
-  }
-
-  scrub(progress: (number: BlockNumber, damage: string | undefined) => void) {
-    return this.#reader.scrub(progress);
-  }
-
-  records(from: BlockNumber, countMax: number): Promise<BlockRecord[]> {
-    return this.#lookups.records(from, countMax);
-  }
-
-  findBlockByTime(timeMs: number): Promise<BlockNumber | undefined> {
-    return this.#lookups.findBlockByTime(timeMs);
-  }
-
-  findBlocksByCreator(name: CreatorName, from: BlockNumber, countMax: number) {
-    return this.#lookups.findBlocksByCreator(name, from, countMax);
-  }
-
-  numberOf(headerHash: Digest): Promise<BlockNumber | undefined> {
-    return this.#lookups.numberOf(headerHash);
-  }
-
-  transaction(envelopeId: Uint8Array): Promise<Place | undefined> {
-    return this.#lookups.transaction(envelopeId);
-  }
-
-  mayHave(envelopeIds: Uint8Array, count: number, maybe: Uint8Array): number {
-    return this.#dependencies.index.mayHave(envelopeIds, count, maybe);
+  /** A copy of a block, if it is still in memory. */
+  fromMemory(number: BlockNumber): Uint8Array | undefined {
+    return this.recent.get(number) ?? this.waiting.get(number)?.bytes.slice();
   }
 
   async repair(block: NewBlock): Promise<void> {
@@ -196,7 +143,7 @@ export class ChainStore implements Store {
     if (number >= this.#height) throw new Error(`block ${number} is not in the ledger yet`);
     const entry = verifiedEntry(crypto, block);
     if (this.conflictsWith(block)) throw new Error(`the ledger has another block ${number}`);
-    if (this.#reader.isPruned(number) || this.#waiting.has(number)) return;
+    if (this.isPruned(number) || this.waiting.has(number)) return;
     await chain.storeCopies([entry]);
     index.addRepaired(number, envelopeIds);
   }
@@ -218,7 +165,7 @@ export class ChainStore implements Store {
     if (kept.length > 0) await chain.storeCopies(kept.map((block) => verifiedEntry(crypto, block)));
     const numbers = [...this.kept, ...kept.map(({ number }) => number)];
     const range = { oldest, previousHash, kept: new Set(numbers) };
-    const isWriting = (): boolean => this.#waiting.size > 0 || this.#writing !== undefined;
+    const isWriting = (): boolean => this.waiting.size > 0 || this.#writing !== undefined;
     while (oldest > this.#durableHeight && isWriting() && !this.#failed) await this.#write();
     if (this.#failed) throw new Error('the ledger is not pruned after a failed write');
     if (oldest > this.#height) return this.#startWrite(() => this.#continueAt(range));
@@ -232,10 +179,10 @@ export class ChainStore implements Store {
     const { oldest, previousHash } = range;
     await chain.markPruned(range);
     // These blocks were appended since the call, and are pruned already.
-    this.#removeWaiting([...this.#waiting.values()].filter(({ number }) => number < oldest));
+    this.#removeWaiting([...this.waiting.values()].filter(({ number }) => number < oldest));
     if (oldest > this.#height) [this.#height, this.#tip] = [oldest, previousHash];
     this.#durableHeight = oldest;
-    this.#recent.markDurable(oldest);
+    this.recent.markDurable(oldest);
     await Promise.all([index.prune(oldest), chain.removePruned()]);
   }
 
@@ -245,7 +192,7 @@ export class ChainStore implements Store {
   }
 
   async #flushAndClose(): Promise<void> {
-    while (this.#waiting.size > 0 && !this.#failed) await this.#write();
+    while (this.waiting.size > 0 && !this.#failed) await this.#write();
     const { index, tip, chain } = this.#dependencies;
     this.#cancelWrite?.();
     try {
@@ -257,7 +204,7 @@ export class ChainStore implements Store {
   }
 
   #schedule(): void {
-    if (this.#writing !== undefined || this.#waiting.size === 0) return;
+    if (this.#writing !== undefined || this.waiting.size === 0) return;
     if (this.#waitingBytes >= writeBatchBytes) this.#write();
     else this.#cancelWrite ??= this.#dependencies.setTimer(() => this.#write(), writeDelayMs);
   }
@@ -290,7 +237,7 @@ export class ChainStore implements Store {
     const { chain, tip, index } = this.#dependencies;
     const batch: Entry[] = [];
     let bytes = 0;
-    for (const entry of this.#waiting.values()) {
+    for (const entry of this.waiting.values()) {
       if (bytes >= writeBatchBytes) break;
       batch.push(entry);
       bytes += entry.bytes.length;
@@ -303,13 +250,13 @@ export class ChainStore implements Store {
     if (height >= tip.value.height) await tip.write({ height, hash });
     this.#removeWaiting(batch);
     this.#durableHeight = height;
-    this.#recent.markDurable(height);
+    this.recent.markDurable(height);
     index.markDurable(height);
   }
 
   #removeWaiting(entries: readonly Entry[]): void {
     for (const { number, bytes } of entries) {
-      this.#waiting.delete(number);
+      this.waiting.delete(number);
       this.#waitingBytes -= bytes.length;
     }
   }

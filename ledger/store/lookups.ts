@@ -4,68 +4,46 @@
  */
 import { parseBlock } from '../block.ts';
 import type { BlockRecord, CreatorName } from '../block-record.ts';
-import type { Crypto } from '../crypto-interface.ts';
 import { computeEnvelopeId } from '../envelope.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber, Digest, Place } from '../types.ts';
-import type { BlockReader } from './block-reader.ts';
+import type { ChainStore, ChainStoreDependencies } from './chain-store.ts';
 import { type BlockDescription, describeUnwritten } from './describe-block.ts';
-import type { HashIndex } from './hash-index.ts';
 import { isStored } from './pruning-marks.ts';
 import { listOf, unlisted } from './record-keys.ts';
-import { type Entry, matchingIndexes, shortIdsOf } from './segment-entry.ts';
-import type { StoredChain } from './stored-chain.ts';
+import { matchingIndexes, shortIdsOf } from './segment-entry.ts';
+import type { BlockReader, Lookups } from './store.ts';
 
-export type LookupDependencies = {
-  readonly crypto: Crypto;
-  readonly chain: StoredChain;
-  readonly index: HashIndex;
-};
-
-export class Lookups {
-  readonly #dependencies: LookupDependencies;
-  readonly #reader: BlockReader;
-  /** The appended blocks that are not durable yet, ascending. */
-  readonly #waiting: ReadonlyMap<BlockNumber, Entry>;
-
-  constructor(
-    dependencies: LookupDependencies,
-    reader: BlockReader,
-    waiting: ReadonlyMap<BlockNumber, Entry>,
-  ) {
-    this.#dependencies = dependencies;
-    this.#reader = reader;
-    this.#waiting = waiting;
-  }
-
+export function createLookups(
+  { crypto, chain, index: transactions }: ChainStoreDependencies,
+  store: ChainStore,
+  reader: BlockReader,
+): Lookups {
   /** The blocks that follow those in the database. */
-  #unwritten(): BlockDescription[] {
-    const { crypto, chain } = this.#dependencies;
+  function listUnwritten(): BlockDescription[] {
     const found: BlockDescription[] = [];
-    for (const entry of this.#waiting.values()) {
+    for (const entry of store.waiting.values()) {
       if (entry.number < chain.end.height) continue;
       found.push(describeUnwritten(crypto, entry, (found.at(-1)?.record ?? chain.end).timeMs));
     }
     return found;
   }
 
-  async records(from: BlockNumber, countMax: number): Promise<BlockRecord[]> {
-    const { chain } = this.#dependencies;
+  async function records(from: BlockNumber, countMax: number): Promise<BlockRecord[]> {
     const [to, { height }] = [from + countMax, chain.end];
-    const unwritten = (to > height ? this.#unwritten() : [])
+    const unwritten = (to > height ? listUnwritten() : [])
       .map(({ record }) => record)
       .filter(({ number }) => number >= from && number < to);
     const written =
       from < Math.min(to, height) ? await chain.records(from, Math.min(to, height)) : [];
     const end = written.findIndex((record, i) => !record || !isStored(chain.range, from + i));
     if (end < 0) return [...(written as BlockRecord[]), ...unwritten];
-    await this.#reader.block(from + end); // reports the damage
+    await reader.block(from + end); // reports the damage
     return written.slice(0, end) as BlockRecord[];
   }
 
-  async numberOf(hash: Digest): Promise<BlockNumber | undefined> {
-    const { chain } = this.#dependencies;
-    const unwritten = this.#unwritten().find(({ record }) => record.hash === hash);
+  async function numberOf(hash: Digest): Promise<BlockNumber | undefined> {
+    const unwritten = listUnwritten().find(({ record }) => record.hash === hash);
     if (unwritten !== undefined) return unwritten.record.number;
     const number = await chain.numberOf(hash);
     // An interrupted pruning may have stored blocks beyond the end of the chain.
@@ -74,11 +52,10 @@ export class Lookups {
   }
 
   /** A binary search: the ledger time never falls. */
-  async findBlockByTime(timeMs: number): Promise<BlockNumber | undefined> {
-    const { chain } = this.#dependencies;
+  async function findBlockByTime(timeMs: number): Promise<BlockNumber | undefined> {
     let [from, to] = [chain.range.oldest, chain.end.height];
     if (from === to || timeMs > chain.end.timeMs)
-      return this.#unwritten().find(({ record }) => record.timeMs >= timeMs)?.record.number;
+      return listUnwritten().find(({ record }) => record.timeMs >= timeMs)?.record.number;
     const end = to;
     while (from < to) {
       const middle = Math.floor((from + to) / 2);
@@ -92,14 +69,13 @@ export class Lookups {
     return from < end ? Math.max(from, chain.range.oldest) : undefined;
   }
 
-  async findBlocksByCreator(
+  async function findBlocksByCreator(
     name: CreatorName,
     from: BlockNumber,
     countMax: number,
   ): Promise<BlockNumber[]> {
-    const { chain } = this.#dependencies;
     const [wanted, first] = [[listOf(name), unlisted], Math.max(from, chain.range.oldest)];
-    const unwritten = this.#unwritten()
+    const unwritten = listUnwritten()
       .filter(
         ({ record, lists }) =>
           record.number >= first && wanted.some((list) => lists.includes(list)),
@@ -110,16 +86,15 @@ export class Lookups {
   }
 
   /** The index names candidates; their short IDs and the envelopes themselves decide. */
-  async transaction(envelopeId: Uint8Array): Promise<Place | undefined> {
-    const { chain, index: transactions } = this.#dependencies;
+  async function transaction(envelopeId: Uint8Array): Promise<Place | undefined> {
     for (const block of await transactions.find(envelopeId)) {
-      const waiting = this.#waiting.get(block);
+      const waiting = store.waiting.get(block);
       const [shortIds] = waiting
         ? [shortIdsOf(waiting.summary)]
         : await chain.shortIds(block, block + 1);
-      if (shortIds === undefined) await this.#reader.block(block); // reports the damage
+      if (shortIds === undefined) await reader.block(block); // reports the damage
       for (const index of shortIds ? matchingIndexes(shortIds, envelopeId) : [])
-        if (await this.#isTransactionAt(envelopeId, block, index)) return { block, index };
+        if (await isTransactionAt(envelopeId, block, index)) return { block, index };
     }
     return undefined;
   }
@@ -128,22 +103,24 @@ export class Lookups {
    * A short ID has only 8 bytes, so the envelope itself is compared. If it cannot be read, the result
    * is true: the transaction may be there.
    */
-  async #isTransactionAt(
+  async function isTransactionAt(
     envelopeId: Uint8Array,
     number: BlockNumber,
     index: number,
   ): Promise<boolean> {
-    const { crypto, chain } = this.#dependencies;
     const isAt = (bytes: Uint8Array | undefined): boolean => {
       const envelope = bytes && parseBlock(bytes)?.data[index];
       return !!envelope && equalBytes(computeEnvelopeId(crypto.sha256, envelope), envelopeId);
     };
     const unverified =
-      this.#reader.fromMemory(number) ?? (await chain.entries(number, number + 1))[0]?.bytes;
+      store.fromMemory(number) ?? (await chain.entries(number, number + 1))[0]?.bytes;
     if (isAt(unverified)) return true;
     // Rare: another ID with the same first bytes, or a damaged block. Only an intact block can
     // prove the transaction absent.
-    const found = await this.#reader.block(number);
+    const found = await reader.block(number);
     return found.kind !== 'block' || isAt(found.bytes);
   }
+
+  const mayHave = transactions.mayHave.bind(transactions);
+  return { records, numberOf, findBlockByTime, findBlocksByCreator, transaction, mayHave };
 }

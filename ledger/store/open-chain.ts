@@ -6,9 +6,11 @@
 import type { Folder } from '../io/disk.ts';
 import { DualSlotFile, type SlotValue } from '../io/dual-slot-file.ts';
 import { fromHex, toHex } from '../text.ts';
+import { createBlockReader } from './block-reader.ts';
 import { ChainStore, type ChainStoreDependencies } from './chain-store.ts';
 import { fileNames } from './file-names.ts';
 import { HashIndex } from './hash-index.ts';
+import { createLookups } from './lookups.ts';
 import type { Store } from './store.ts';
 import type { StoredChain } from './stored-chain.ts';
 
@@ -47,7 +49,11 @@ export async function openChain(
     );
     index.onDamage = (why) => onNote(`${why}: rebuilding this part of the index`);
     await index.addStoredBlocks(height);
-    return new ChainStore({ ...options, chain, tip, index, opened: { height, tip: hash, notes } });
+    const dependencies = { ...options, chain, tip, index, opened: { height, tip: hash, notes } };
+    const store = new ChainStore(dependencies);
+    const reader = createBlockReader(dependencies, store);
+    index.onMissingBlock = (number) => void reader.block(number).catch(onFatal); // reports the damage
+    return Object.assign(store, reader, createLookups(dependencies, store, reader));
   } catch (error) {
     await index?.close();
     await Promise.allSettled([tip?.close(), chain.close()]);

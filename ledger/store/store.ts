@@ -51,7 +51,9 @@ export type OpenReport = {
   readonly notes: readonly string[];
 };
 
-export interface Store {
+export type Store = ChainWriter & BlockReader & Lookups;
+
+export interface ChainWriter {
   readonly opened: OpenReport;
   /** Number of appended blocks, durable or not. */
   readonly height: number;
@@ -77,6 +79,20 @@ export interface Store {
   readonly waitingBytes: number;
   /** Calls back whenever `durableHeight` has risen. Returns a function that unsubscribes. */
   onDurable(callback: (height: number) => void): () => void;
+  /** Replaces a damaged block by an intact copy. The caller has verified its certificate. */
+  repair(block: NewBlock): Promise<void>;
+  /** Where `prune` frees disk space, ascending. */
+  pruningPoints(): Promise<readonly PruningPoint[]>;
+  /**
+   * Deletes the blocks below `start.oldest`, except those to keep; their transactions are not found
+   * any more. If the ledger ends before that block, it continues there. The caller has verified
+   * `start`.
+   */
+  prune(start: ChainStart): Promise<void>;
+  close(): Promise<void>;
+}
+
+export interface BlockReader {
   /**
    * Calls back whenever a block below the height is found damaged. The subscriber fetches it from
    * another orderer and calls `repair`. Returns a function that unsubscribes.
@@ -99,6 +115,16 @@ export interface Store {
     countMax: number,
     buffer: Uint8Array,
   ): Promise<readonly Uint8Array[]>;
+  /**
+   * Reads and verifies all stored blocks in ascending order. Calls `progress` for each, with the error if
+   * it is damaged.
+   */
+  scrub(
+    progress: (number: BlockNumber, damage: string | undefined) => void,
+  ): Promise<{ blocks: number; damaged: number }>;
+}
+
+export interface Lookups {
   /**
    * At most `countMax` consecutive records, from the database: no block is read. Ends before a block
    * that is missing or pruned, or that was damaged when the database was rebuilt.
@@ -128,22 +154,4 @@ export interface Store {
    * for these.
    */
   mayHave(envelopeIds: Uint8Array, count: number, maybe: Uint8Array): number;
-  /** Replaces a damaged block by an intact copy. The caller has verified its certificate. */
-  repair(block: NewBlock): Promise<void>;
-  /** Where `prune` frees disk space, ascending. */
-  pruningPoints(): Promise<readonly PruningPoint[]>;
-  /**
-   * Deletes the blocks below `start.oldest`, except those to keep; their transactions are not found
-   * any more. If the ledger ends before that block, it continues there. The caller has verified
-   * `start`.
-   */
-  prune(start: ChainStart): Promise<void>;
-  /**
-   * Reads and verifies all stored blocks in ascending order. Calls `progress` for each, with the error if
-   * it is damaged.
-   */
-  scrub(
-    progress: (number: BlockNumber, damage: string | undefined) => void,
-  ): Promise<{ blocks: number; damaged: number }>;
-  close(): Promise<void>;
 }

@@ -1,5 +1,5 @@
 /**
- * The durable part of a chain, as `ChainStore` uses it. `disk-chain.ts` implements it, and the
+ * The durable part of a chain, as the store uses it. `disk-chain.ts` implements it, and the
  * simulation replaces it. Callers ask only for blocks below `height`.
  */
 import type { BlockRecord } from '../block-record.ts';
