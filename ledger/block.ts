@@ -5,6 +5,7 @@
  */
 
 import type { Crypto } from './crypto-interface.ts';
+import { encodeUnsigned } from './der.ts';
 import {
   bytesField,
   concat,
@@ -42,7 +43,10 @@ export type RawDataBlock = Omit<Block, 'data'> & { readonly data: Uint8Array };
  * previous hash, OCTET STRING data hash }.
  */
 export function headerDer(header: BlockHeader): Uint8Array {
-  const number = derInteger(header.number);
+  const digits: number[] = [];
+  for (let rest = header.number; rest > 0; rest = Math.floor(rest / 256))
+    digits.unshift(rest % 256);
+  const number = encodeUnsigned(digits);
   const { previousHash, dataHash } = header;
   return concat([
     Uint8Array.of(0x30, number.length + 4 + previousHash.length + dataHash.length),
@@ -146,16 +150,4 @@ export function encodeBlock(block: Block): Uint8Array {
     data,
     encodeBlockSuffix(block.metadata),
   ]);
-}
-
-/** A DER INTEGER: big-endian, minimal, with a leading zero byte if the top bit is set. */
-function derInteger(value: number): Uint8Array {
-  const bytes: number[] = [];
-  let rest = value;
-  do {
-    bytes.unshift(rest % 256);
-    rest = Math.floor(rest / 256);
-  } while (rest > 0);
-  if ((bytes[0] ?? 0) >= 0x80) bytes.unshift(0);
-  return Uint8Array.of(0x02, bytes.length, ...bytes);
 }

@@ -157,6 +157,15 @@ function toDotted(content: Uint8Array): string | undefined {
   return isStart && parts.length > 0 ? parts.join('.') : undefined;
 }
 
+/** Encodes a big-endian number of less than 127 bytes as an INTEGER, in its shortest form. */
+export function encodeUnsigned(value: ArrayLike<number>): Uint8Array {
+  const digits = Array.from(value);
+  while (digits[0] === 0) digits.shift();
+  // Zero has one digit, and a top bit would be a sign.
+  if ((digits[0] ?? 0x80) >= 0x80) digits.unshift(0);
+  return Uint8Array.of(tags.integer, digits.length, ...digits);
+}
+
 /** Encodes a DER element of less than 16 MiB. */
 export function encodeElement(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
   const content = concat(parts);

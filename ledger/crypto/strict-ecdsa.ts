@@ -6,6 +6,7 @@
  */
 
 import type { Curve } from '../crypto-interface.ts';
+import { encodeElement, encodeUnsigned, tags } from '../der.ts';
 import { fromHex } from '../text.ts';
 
 /** n, the order of the base point, and ⌊n/2⌋; both big-endian, as long as r and s. */
@@ -65,12 +66,9 @@ export function parseLowSignature(curve: Curve, der: Uint8Array): Uint8Array | u
 export function toLowSignature(curve: Curve, compact: Uint8Array): Uint8Array {
   const { n } = orders[curve];
   const s = compact.subarray(n.length);
-  const integers = [
-    ...derInteger(compact.subarray(0, n.length)),
-    ...derInteger(isHighS(curve, compact) ? subtract(n, s) : s),
-  ];
-  const length = integers.length < 0x80 ? [integers.length] : [0x81, integers.length];
-  return Uint8Array.of(0x30, ...length, ...integers);
+  const r = compact.subarray(0, n.length);
+  const lowS = isHighS(curve, compact) ? subtract(n, s) : s;
+  return encodeElement(tags.sequence, encodeUnsigned(r), encodeUnsigned(lowS));
 }
 
 /**
@@ -89,13 +87,6 @@ function readInteger(der: Uint8Array, at: number, into: Uint8Array): number {
   if (isMalformed || digits > into.length) return Number.NaN;
   into.set(der.subarray(end - digits, end), into.length - digits);
   return end;
-}
-
-function derInteger(value: Uint8Array): number[] {
-  const first = value.findIndex((byte) => byte !== 0);
-  const digits = [...value.subarray(first < 0 ? value.length - 1 : first)];
-  if ((digits[0] as number) >= 0x80) digits.unshift(0);
-  return [0x02, digits.length, ...digits];
 }
 
 /** a − b for a ≥ b, both big-endian and of one length. */
