@@ -189,8 +189,8 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M27',
     bug: 'leaves the index of a register out of the MAC',
     file: 'rdma-binding/native/memory/board.cc',
-    was: 'std::as_bytes(std::span<const MacInput, 1>(&content, 1))',
-    becomes: 'std::as_bytes(std::span<const MacInput, 1>(&content, 1)).first(registerBytes)',
+    was: 'content.registerIndex = registerIndex;',
+    becomes: 'content.registerIndex = 0 * registerIndex;',
   },
   {
     id: 'M28',

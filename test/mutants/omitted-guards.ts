@@ -80,7 +80,7 @@ export const omittedGuards: readonly Mutant[] = [
     id: 'M103',
     bug: 'accepts a ring record without a valid MAC',
     file: `${memory}/ring.cc`,
-    was: 'if (!mac_.verify(bytesOf(macInputOf(header, hash1, hash2)), header.tag)) return false;',
+    was: 'if (!mac_.verify(asBytes(macInputOf(header, hash1, hash2)), header.tag)) return false;',
     becomes: '',
   },
   {

@@ -13,19 +13,19 @@ struct MacInput {
 };
 static_assert(sizeof(MacInput) == registerBytes + 4);
 
-Bytes bytesOf(const MacInput& content) noexcept {
-  return std::as_bytes(std::span<const MacInput, 1>(&content, 1));
+MacInput macInputOf(const std::byte* body, uint32_t registerIndex) noexcept {
+  MacInput content;
+  std::memcpy(content.body, body, registerBytes);
+  content.registerIndex = registerIndex;
+  return content;
 }
 
 }  // namespace
 
 void BoardWriter::write(uint32_t registerIndex, const std::byte* body) noexcept {
-  MacInput content;
-  std::memcpy(content.body, body, registerBytes);
-  content.registerIndex = registerIndex;
   Register out;
   std::memcpy(out.body, body, registerBytes);
-  std::ranges::copy(mac_.tag(bytesOf(content)), out.tag);
+  std::ranges::copy(mac_.tag(asBytes(macInputOf(body, registerIndex))), out.tag);
   remote_.write(layout_.registersAt() + registerIndex * sizeof(Register), &out, sizeof out);
   const uint32_t entry = recentEntry(registerIndex, written_);
   remote_.write(layout_.recentAt() + written_ % recentWritesMax * sizeof entry, &entry,
@@ -70,10 +70,8 @@ BoardReader::ReadResult BoardReader::read(uint32_t registerIndex, std::byte* bod
   Register copy;
   local_.copy(layout_.registersAt() + registerIndex * sizeof(Register), &copy, sizeof copy);
   if (std::memcmp(&copy, &accepted_[registerIndex], sizeof copy) == 0) return ReadResult::unchanged;
-  MacInput content;
-  std::memcpy(content.body, copy.body, registerBytes);
-  content.registerIndex = registerIndex;
-  if (!mac_.verify(bytesOf(content), copy.tag)) return ReadResult::invalid;
+  const MacInput content = macInputOf(copy.body, registerIndex);
+  if (!mac_.verify(asBytes(content), copy.tag)) return ReadResult::invalid;
   accepted_[registerIndex] = copy;
   std::memcpy(body, copy.body, registerBytes);
   return ReadResult::changed;

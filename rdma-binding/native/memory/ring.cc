@@ -23,10 +23,6 @@ MacInput macInputOf(const RecordHeader& header, const Digest& hash1, const Diges
   return content;
 }
 
-Bytes bytesOf(const MacInput& content) noexcept {
-  return std::as_bytes(std::span<const MacInput, 1>(&content, 1));
-}
-
 }  // namespace
 
 void hash(RecordContent& content, Bytes knownHash2) noexcept {
@@ -61,9 +57,9 @@ void RingWriter::write(const RecordContent& content) noexcept {
   header.position = written_;
   std::ranges::copy(content.words, header.words);
   const MacInput macInput = macInputOf(header, content.hash1, content.hash2);
-  std::ranges::copy(mac_.tag(bytesOf(macInput)), header.tag);
+  std::ranges::copy(mac_.tag(asBytes(macInput)), header.tag);
 
-  writeWrapped(written_, std::as_bytes(std::span<const RecordHeader, 1>(&header, 1)));
+  writeWrapped(written_, asBytes(header));
   uint64_t position = written_ + sizeof header;
   for (const Bytes& part : content.parts) {
     writeWrapped(position, part);
@@ -115,7 +111,7 @@ bool RingReader::readRecord(const RecordHeader& header, std::byte* to, Digest& h
   hash = Sha256();
   readUpTo(header.length);
   hash2 = hash.digest();
-  if (!mac_.verify(bytesOf(macInputOf(header, hash1, hash2)), header.tag)) return false;
+  if (!mac_.verify(asBytes(macInputOf(header, hash1, hash2)), header.tag)) return false;
   position_ += recordBytes(header.length);
   return true;
 }

@@ -46,8 +46,7 @@ inline Napi::Value toBytes(Napi::Env env, std::span<const std::byte> bytes) noex
 template <typename Tokens = RegionToken>
 Tokens tokenOf(const Napi::Value& value) noexcept {
   Tokens tokens{};
-  const std::span<std::byte> bytes = bytesOf(value);
-  if (bytes.size() == sizeof tokens) std::memcpy(&tokens, bytes.data(), sizeof tokens);
+  readValue(bytesOf(value), tokens);
   return tokens;
 }
 

@@ -32,7 +32,7 @@ void onPoll(uv_handle_t* handle, int status, int) noexcept {
 }  // namespace
 
 EventLoop* EventLoop::begin(napi_env env, EventLoopHandler& handler) noexcept {
-  EventLoop* loop = new EventLoop(handler);
+  EventLoop* loop = new EventLoop();
   napi_get_uv_event_loop(env, &loop->loop_);
   const auto onExit = [](napi_async_cleanup_hook_handle, void* handler) {
     static_cast<EventLoopHandler*>(handler)->onExit();
@@ -68,8 +68,6 @@ uv_handle_t* EventLoop::watch(int descriptor, ReadableHandler& readable) noexcep
   uv_poll_start(handle, UV_READABLE, onPoll);
   return handle;
 }
-
-void EventLoop::unwatch(uv_handle_t* handle) noexcept { close(handle); }
 
 bool EventLoop::willBlock() const noexcept { return uv_backend_timeout(loop_) != 0; }
 

@@ -37,9 +37,9 @@ class EventLoop {
   static EventLoop* begin(napi_env env, EventLoopHandler& handler) noexcept;
   void end() noexcept;
 
-  /** Returns null if the descriptor cannot be watched. It must stay open until `unwatch`. */
+  /** Returns null if the descriptor cannot be watched. It must stay open until `close`. */
   uv_handle_t* watch(int descriptor, ReadableHandler& readable) noexcept;
-  void unwatch(uv_handle_t* handle) noexcept;
+  void close(uv_handle_t* handle) noexcept;
 
   /** True if the loop will wait for events after `beforeSleep`. */
   bool willBlock() const noexcept;
@@ -47,12 +47,10 @@ class EventLoop {
   void keepAwake(bool isAwake) noexcept;
 
  private:
-  explicit EventLoop(EventLoopHandler& handler) noexcept : handler_(handler) {}
+  EventLoop() noexcept = default;
   uv_handle_t* allocate(uv_handle_type type, void* data) noexcept;
-  void close(uv_handle_t* handle) noexcept;
   void release() noexcept;
 
-  EventLoopHandler& handler_;
   uv_loop_t* loop_ = nullptr;
   napi_async_cleanup_hook_handle hook_ = nullptr;
   uv_handle_t* prepare_ = nullptr;

@@ -1,7 +1,6 @@
-#include "nic.h"
-
 #include "../providers/verbs/nic.h"
 #include "conversions.h"
+#include "functions.h"
 
 namespace rdma {
 

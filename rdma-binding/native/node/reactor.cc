@@ -32,7 +32,7 @@ Reactor::Reactor(Napi::Env env, std::unique_ptr<Provider> provider, Burst burst,
 void Reactor::shutDown() noexcept {
   if (loop_ == nullptr) return;
   while (!connections_.empty()) remove(connections_.begin()->first);
-  if (listenerHandle_ != nullptr) loop_->unwatch(listenerHandle_);
+  if (listenerHandle_ != nullptr) loop_->close(listenerHandle_);
   listener_.reset();
   std::exchange(loop_, nullptr)->end();
 }
@@ -56,7 +56,7 @@ void Reactor::onReadable() noexcept {
   if (!endpoint) {
     // No descriptors are left, for example. The waiting connection would wake the loop again and
     // again, so the listener is not watched until the next heartbeat.
-    loop_->unwatch(std::exchange(listenerHandle_, nullptr));
+    loop_->close(std::exchange(listenerHandle_, nullptr));
     if (endpoint.failure().code == Code::nicRemoved) listener_.reset();
     return;
   }
@@ -112,7 +112,7 @@ Connection* Reactor::find(int32_t id) noexcept {
 void Reactor::remove(int32_t id) noexcept {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
-  loop_->unwatch(found->second->handle);
+  loop_->close(found->second->handle);
   connections_.erase(found);
 }
 
@@ -128,7 +128,7 @@ bool Reactor::heartbeat() noexcept {
       connection->disconnectReason = connection->link->heartbeat();
   }
   if (listener_ && !listener_->isReachable()) {
-    if (listenerHandle_ != nullptr) loop_->unwatch(std::exchange(listenerHandle_, nullptr));
+    if (listenerHandle_ != nullptr) loop_->close(std::exchange(listenerHandle_, nullptr));
     listener_.reset();
   }
   if (listener_ && listenerHandle_ == nullptr) {

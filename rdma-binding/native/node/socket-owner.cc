@@ -1,5 +1,3 @@
-#include "socket-owner.h"
-
 #include <arpa/inet.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
@@ -8,6 +6,7 @@
 
 #include "../rdma/descriptor.h"
 #include "conversions.h"
+#include "functions.h"
 
 namespace rdma {
 

@@ -1,10 +1,9 @@
-#include "sockets.h"
-
 #include <fcntl.h>
 #include <sys/socket.h>
 
 #include "../rdma/descriptor.h"
 #include "conversions.h"
+#include "functions.h"
 
 namespace rdma {
 

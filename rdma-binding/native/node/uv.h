@@ -30,5 +30,4 @@ int uv_prepare_init(uv_loop_t*, uv_handle_t*);
 int uv_prepare_start(uv_handle_t*, uv_cb);
 int uv_poll_init(uv_loop_t*, uv_handle_t*, int descriptor);
 int uv_poll_start(uv_handle_t*, int events, uv_poll_cb);
-int uv_poll_stop(uv_handle_t*);
 }

@@ -16,6 +16,22 @@
 
 namespace rdma {
 
+using Bytes = std::span<const std::byte>;
+
+/** The memory of a value, as it is sent and hashed. */
+template <typename T>
+Bytes asBytes(const T& value) noexcept {
+  return std::as_bytes(std::span<const T, 1>(&value, 1));
+}
+
+/** Copies bytes into a value. Returns false if their number is wrong. */
+template <typename T>
+bool readValue(Bytes bytes, T& value) noexcept {
+  if (bytes.size() != sizeof value) return false;
+  std::memcpy(static_cast<void*>(&value), bytes.data(), sizeof value);
+  return true;
+}
+
 /** What the peer may do with a region: never both. */
 enum class Rights : uint64_t { write = 1, read = 2 };
 
@@ -75,10 +91,11 @@ class Endpoint {
 
   /**
    * Encrypts everything that either side sends from here on. To be called once the peer has
-   * authenticated. Does nothing in `shm` and `verbs`.
+   * authenticated. Does nothing in `shm`, where no third party can read or change the data, and in
+   * `verbs`: NICs do not encrypt, so others on the network can read it, but changes fail the MAC.
    */
-  virtual void protect(std::span<const std::byte, streamKeyBytes> sending,
-                       std::span<const std::byte, streamKeyBytes> receiving) noexcept = 0;
+  virtual void protect(std::span<const std::byte, streamKeyBytes> /* sending */,
+                       std::span<const std::byte, streamKeyBytes> /* receiving */) noexcept {}
 
   /**
    * Grants the peer access to `bytes` of new, zeroed memory. To be called only for an authenticated

@@ -24,8 +24,12 @@ uint64_t* markAt(std::byte* region, unsigned mark) noexcept {
   return reinterpret_cast<uint64_t*>(region - marksBytes + mark * markStride);
 }
 
-Code codeOfErrno() noexcept {
-  return errno == EAGAIN || errno == ENOBUFS || errno == ENOMEM ? Code::noSlot : Code::peerGone;
+/** The sleep mark is in the first writable region. Null if there is none. */
+uint64_t* sleepMarkIn(const auto& regions) noexcept {
+  for (const auto& [token, segment] : regions.all()) {
+    if (token.rights == Rights::write) return markAt(segment.memory() + marksBytes, sleepMark);
+  }
+  return nullptr;
 }
 
 }  // namespace
@@ -58,16 +62,14 @@ Arrival ShmEndpoint::receive(std::span<std::byte> into) noexcept {
   const size_t bytes = static_cast<size_t>(count) - 1;
   if ((header.msg_flags & (MSG_TRUNC | MSG_CTRUNC)) != 0) return {Arrival::violation};
   if (kind == messagePacket && !descriptor) return {Arrival::message, bytes};
-  if (kind == regionPacket) return attachRegion(into.data(), bytes, std::move(descriptor));
+  if (kind == regionPacket) return attachRegion(into.first(bytes), std::move(descriptor));
   if (kind == wakePacket && ++wakeUps_ <= (sleeps_ + 1) / 2) return {Arrival::woken};
   return {Arrival::violation};
 }
 
-Arrival ShmEndpoint::attachRegion(const std::byte* packet, size_t bytes,
-                                  Descriptor descriptor) noexcept {
+Arrival ShmEndpoint::attachRegion(Bytes packet, Descriptor descriptor) noexcept {
   RegionToken token;
-  if (!descriptor || bytes != sizeof token) return {Arrival::violation};
-  std::memcpy(&token, packet, sizeof token);
+  if (!descriptor || !readValue(packet, token)) return {Arrival::violation};
   if (!remoteRegions_.admits(token)) return {Arrival::violation};
   Result<Segment> segment = Segment::adopt(
       std::move(descriptor), token.bytes + marksHeaderBytes(token.rights), token.rights);
@@ -79,13 +81,27 @@ Arrival ShmEndpoint::attachRegion(const std::byte* packet, size_t bytes,
 Code ShmEndpoint::send(std::span<const std::byte> message) noexcept {
   if (message.empty()) return Code::badArgument;
   if (message.size() > messageBytesMax) return Code::tooLong;
-  std::byte kind = messagePacket;
-  iovec parts[2] = {{&kind, 1}, {const_cast<std::byte*>(message.data()), message.size()}};
+  return sendPacket(messagePacket, message);
+}
+
+/** The peer also gets the descriptor, if there is one. */
+Code ShmEndpoint::sendPacket(std::byte kind, Bytes body, int descriptor) noexcept {
+  iovec parts[2] = {{&kind, 1}, {const_cast<std::byte*>(body.data()), body.size()}};
+  alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {};
   msghdr header{};
   header.msg_iov = parts;
   header.msg_iovlen = 2;
-  const ssize_t sent = ::sendmsg(socket_.get(), &header, MSG_DONTWAIT | MSG_NOSIGNAL);
-  return sent < 0 ? codeOfErrno() : Code::ok;
+  if (descriptor >= 0) {
+    header.msg_control = control;
+    header.msg_controllen = sizeof control;
+    cmsghdr* passed = CMSG_FIRSTHDR(&header);
+    passed->cmsg_level = SOL_SOCKET;
+    passed->cmsg_type = SCM_RIGHTS;
+    passed->cmsg_len = CMSG_LEN(sizeof(int));
+    std::memcpy(CMSG_DATA(passed), &descriptor, sizeof descriptor);
+  }
+  if (::sendmsg(socket_.get(), &header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) return Code::ok;
+  return errno == EAGAIN || errno == ENOBUFS || errno == ENOMEM ? Code::noSlot : Code::peerGone;
 }
 
 Result<Region> ShmEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
@@ -94,24 +110,8 @@ Result<Region> ShmEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
   RegionToken& token = *made;
   Result<Segment> segment = Segment::create(bytes + marksHeaderBytes(rights), rights);
   if (!segment) return segment.failure();
-
-  std::byte kind = regionPacket;
-  iovec parts[2] = {{&kind, 1}, {&token, sizeof token}};
-  alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {};
-  msghdr header{};
-  header.msg_iov = parts;
-  header.msg_iovlen = 2;
-  header.msg_control = control;
-  header.msg_controllen = sizeof control;
-  cmsghdr* passed = CMSG_FIRSTHDR(&header);
-  passed->cmsg_level = SOL_SOCKET;
-  passed->cmsg_type = SCM_RIGHTS;
-  passed->cmsg_len = CMSG_LEN(sizeof(int));
-  const int descriptor = segment->descriptor();
-  std::memcpy(CMSG_DATA(passed), &descriptor, sizeof descriptor);
-  if (::sendmsg(socket_.get(), &header, MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
-    return Failure{codeOfErrno(), "cannot send the region to the peer"};
-  }
+  const Code sent = sendPacket(regionPacket, asBytes(token), segment->descriptor());
+  if (sent != Code::ok) return Failure{sent, "cannot send the region to the peer"};
   std::byte* memory = segment->memory() + marksHeaderBytes(rights);
   localRegions_.add(token).segment = std::move(*segment);
   return Region{token, memory};
@@ -160,25 +160,18 @@ uint64_t ShmEndpoint::readMark(const Region& region, unsigned mark) const noexce
 // mark. Whatever the timing, one of the two sees the store of the other (Dekker's algorithm), so no
 // wake-up is lost.
 void ShmEndpoint::setSleeping(bool asleep) noexcept {
-  for (const auto& [token, segment] : remoteRegions_.all()) {
-    if (token.rights != Rights::write) continue;
+  if (uint64_t* mark = sleepMarkIn(remoteRegions_)) {
     if (asleep != (sleeps_ % 2 == 1)) ++sleeps_;
-    std::byte* region = segment.memory() + marksBytes;
-    __atomic_store_n(markAt(region, sleepMark), sleeps_, __ATOMIC_RELEASE);
-    break;
+    __atomic_store_n(mark, sleeps_, __ATOMIC_RELEASE);
   }
   if (asleep) __atomic_thread_fence(__ATOMIC_SEQ_CST);
 }
 
 bool ShmEndpoint::wake() noexcept {
   __atomic_thread_fence(__ATOMIC_SEQ_CST);
-  const Segment* segment = nullptr;
-  for (const SharedRegion& region : localRegions_.all()) {
-    if (segment == nullptr && region.token.rights == Rights::write) segment = &region.segment;
-  }
-  if (segment == nullptr) return true;
-  const uint64_t sleep =
-      __atomic_load_n(markAt(segment->memory() + marksBytes, sleepMark), __ATOMIC_ACQUIRE);
+  const uint64_t* mark = sleepMarkIn(localRegions_);
+  if (mark == nullptr) return true;
+  const uint64_t sleep = __atomic_load_n(mark, __ATOMIC_ACQUIRE);
   if (sleep % 2 == 0 || sleep == lastWokenSleep_) return true;
   const ssize_t sent = ::send(socket_.get(), &wakePacket, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
   // A full socket already holds wake-ups, and the peer detects a broken one by itself.

@@ -16,9 +16,6 @@ class ShmEndpoint final : public Endpoint {
   int descriptor() const noexcept override { return socket_.get(); }
   Arrival receive(std::span<std::byte> into) noexcept override;
   Code send(std::span<const std::byte> message) noexcept override;
-  /** Does nothing: no third party can read or change what two processes of one host exchange. */
-  void protect(std::span<const std::byte, streamKeyBytes>,
-               std::span<const std::byte, streamKeyBytes>) noexcept override {}
   Result<Region> grant(uint64_t bytes, Rights rights) noexcept override;
   void fence() noexcept override;
   Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept override;
@@ -36,7 +33,8 @@ class ShmEndpoint final : public Endpoint {
     Segment segment;
   };
 
-  Arrival attachRegion(const std::byte* packet, size_t bytes, Descriptor descriptor) noexcept;
+  Code sendPacket(std::byte kind, Bytes body, int descriptor = -1) noexcept;
+  Arrival attachRegion(Bytes packet, Descriptor descriptor) noexcept;
   std::byte* locate(uint64_t key, Rights rights, uint64_t offset, size_t bytes) noexcept;
 
   Descriptor socket_;

@@ -1,5 +1,3 @@
-#include "provider.h"
-
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -7,6 +5,7 @@
 
 #include <filesystem>
 
+#include "../providers.h"
 #include "endpoint.h"
 
 namespace rdma::shm {
@@ -81,39 +80,47 @@ class ShmListener final : public Listener {
   ino_t inode_;  // not reused while the socket is open
 };
 
+class ShmProvider final : public Provider {
+ public:
+  Result<std::unique_ptr<Endpoint>> connect(const std::string& path) noexcept override {
+    Result<sockaddr_un> address = addressOf(path);
+    if (!address) return address.failure();
+    Result<Descriptor> socket = openSocket();
+    if (!socket) return socket.failure();
+    if (::connect(socket->get(), asSockaddr(*address), sizeof *address) != 0) {
+      return Failure{Code::peerGone, "no process listens at " + path + ": " + std::strerror(errno)};
+    }
+    return std::unique_ptr<Endpoint>(new ShmEndpoint(std::move(*socket)));
+  }
+
+  Result<std::unique_ptr<Listener>> listen(const std::string& path) noexcept override {
+    Result<sockaddr_un> address = addressOf(path);
+    if (!address) return address.failure();
+    Result<Descriptor> socket = openSocket();
+    if (!socket) return socket.failure();
+    // Usually the folder exists, since several users share it. Cleaning /tmp may have removed it.
+    ::mkdir(std::filesystem::path(path).parent_path().c_str(), 0700);
+    int bound = ::bind(socket->get(), asSockaddr(*address), sizeof *address);
+    if (bound != 0 && errno == EADDRINUSE) {
+      if (!isStale(*address)) {
+        return Failure{Code::inUse, "address in use by a process or a file: " + path};
+      }
+      ::unlink(path.c_str());
+      bound = ::bind(socket->get(), asSockaddr(*address), sizeof *address);
+    }
+    if (bound != 0) return systemFailure(("listen at " + path).c_str());
+    // A process needs write permission to connect. Orderers of several users share a group.
+    if (::chmod(path.c_str(), 0660) != 0)
+      return systemFailure("set the permissions of the socket");
+    if (::listen(socket->get(), backlog) != 0) return systemFailure("listen");
+    return std::unique_ptr<Listener>(new ShmListener(std::move(*socket), path, inodeOf(path)));
+  }
+};
+
 }  // namespace
 
-Result<std::unique_ptr<Endpoint>> ShmProvider::connect(const std::string& path) noexcept {
-  Result<sockaddr_un> address = addressOf(path);
-  if (!address) return address.failure();
-  Result<Descriptor> socket = openSocket();
-  if (!socket) return socket.failure();
-  if (::connect(socket->get(), asSockaddr(*address), sizeof *address) != 0) {
-    return Failure{Code::peerGone, "no process listens at " + path + ": " + std::strerror(errno)};
-  }
-  return std::unique_ptr<Endpoint>(new ShmEndpoint(std::move(*socket)));
-}
-
-Result<std::unique_ptr<Listener>> ShmProvider::listen(const std::string& path) noexcept {
-  Result<sockaddr_un> address = addressOf(path);
-  if (!address) return address.failure();
-  Result<Descriptor> socket = openSocket();
-  if (!socket) return socket.failure();
-  // Usually the folder exists, since several users share it. Cleaning /tmp may have removed it.
-  ::mkdir(std::filesystem::path(path).parent_path().c_str(), 0700);
-  int bound = ::bind(socket->get(), asSockaddr(*address), sizeof *address);
-  if (bound != 0 && errno == EADDRINUSE) {
-    if (!isStale(*address)) {
-      return Failure{Code::inUse, "address in use by a process or a file: " + path};
-    }
-    ::unlink(path.c_str());
-    bound = ::bind(socket->get(), asSockaddr(*address), sizeof *address);
-  }
-  if (bound != 0) return systemFailure(("listen at " + path).c_str());
-  // A process needs write permission to connect. Orderers of several users share a group.
-  if (::chmod(path.c_str(), 0660) != 0) return systemFailure("set the permissions of the socket");
-  if (::listen(socket->get(), backlog) != 0) return systemFailure("listen");
-  return std::unique_ptr<Listener>(new ShmListener(std::move(*socket), path, inodeOf(path)));
+Result<std::unique_ptr<Provider>> open() noexcept {
+  return std::unique_ptr<Provider>(new ShmProvider());
 }
 
 }  // namespace rdma::shm

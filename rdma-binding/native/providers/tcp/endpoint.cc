@@ -12,8 +12,6 @@ constexpr size_t pendingMessagesMax = 16;
 /** After this many sends in a turn it is the turn of other connections. */
 constexpr int sendsPerFlush = 8;
 
-Bytes bytesOf(const Marks& marks) noexcept { return std::as_bytes(std::span(marks)); }
-
 }  // namespace
 
 TcpEndpoint::TcpEndpoint(Descriptor socket, bool connected) noexcept
@@ -65,9 +63,7 @@ bool TcpEndpoint::handleFrame(const Frame& frame, Bytes body) noexcept {
     }
     case Frame::marks: {
       LocalRegion* region = findLocalRegion(frame, Rights::write, 0);
-      if (region == nullptr || body.size() != sizeof region->marks) return false;
-      std::memcpy(&region->marks, body.data(), sizeof region->marks);
-      return true;
+      return region != nullptr && readValue(body, region->marks);
     }
     case Frame::read: {
       const LocalRegion* region = findLocalRegion(frame, Rights::read, frame.amount);
@@ -237,7 +233,7 @@ bool TcpEndpoint::fillFromMirrors() noexcept {
     const Mirror::Piece piece = mirror.next(socket_.availableBytes());
     if (piece.kind == Mirror::Piece::nothing) continue;
     if (piece.kind == Mirror::Piece::marks) {
-      socket_.add({Frame::marks, sizeof piece.values, token.key}, bytesOf(piece.values));
+      socket_.add({Frame::marks, sizeof piece.values, token.key}, asBytes(piece.values));
     } else {
       socket_.add({Frame::write, static_cast<uint32_t>(piece.length), token.key, piece.offset},
                   mirror.memory().subspan(piece.offset, piece.length));

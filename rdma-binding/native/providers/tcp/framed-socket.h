@@ -12,8 +12,6 @@
 
 namespace rdma::tcp {
 
-using Bytes = std::span<const std::byte>;
-
 /** The header of a frame. All integers are little-endian. */
 struct Frame {
   enum Kind : uint32_t {

@@ -160,9 +160,9 @@ bool VerbsEndpoint::handleFrame(uint64_t kind, std::span<const std::byte> body) 
       return body.empty();
     case Frame::region:
       // Before the first local grant the peer is not authenticated.
-      return !localRegions_.isEmpty() && readBody(body, offer) && remoteRegions_.add(offer);
+      return !localRegions_.isEmpty() && readValue(body, offer) && remoteRegions_.add(offer);
     case Frame::marks:
-      return readBody(body, marks) && localRegions_.set(marks);
+      return readValue(body, marks) && localRegions_.set(marks);
     default:
       return false;
   }
@@ -171,7 +171,7 @@ bool VerbsEndpoint::handleFrame(uint64_t kind, std::span<const std::byte> body) 
 Result<Region> VerbsEndpoint::grant(uint64_t bytes, Rights rights) noexcept {
   Result<Region> region = localRegions_.open(verbs_, queuePair_->domain(), bytes, rights);
   if (!region) return region;
-  add(Frame::region, bytesOf(localRegions_.offer()));
+  add(Frame::region, asBytes(localRegions_.offer()));
   return region;
 }
 

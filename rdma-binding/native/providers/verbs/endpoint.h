@@ -24,12 +24,6 @@ class VerbsEndpoint final : public Endpoint {
   int descriptor() const noexcept override { return events_.get(); }
   Arrival receive(std::span<std::byte> into) noexcept override;
   Code send(std::span<const std::byte> message) noexcept override;
-  /**
-   * Does nothing: NICs do not encrypt. Others on the network can read the data; changes fail the
-   * MAC.
-   */
-  void protect(std::span<const std::byte, streamKeyBytes>,
-               std::span<const std::byte, streamKeyBytes>) noexcept override {}
   Result<Region> grant(uint64_t bytes, Rights rights) noexcept override;
   void fence() noexcept override { localRegions_.fence(); }
   Code write(uint64_t key, uint64_t offset, std::span<const std::byte> bytes) noexcept override {

@@ -32,17 +32,4 @@ struct MarksBody {
   Marks marks;
 };
 
-template <typename T>
-std::span<const std::byte> bytesOf(const T& body) noexcept {
-  return std::as_bytes(std::span<const T, 1>(&body, 1));
-}
-
-/** Returns false if the size is wrong. */
-template <typename T>
-bool readBody(std::span<const std::byte> bytes, T& body) noexcept {
-  if (bytes.size() != sizeof body) return false;
-  std::memcpy(static_cast<void*>(&body), bytes.data(), sizeof body);
-  return true;
-}
-
 }  // namespace rdma::verbs

@@ -11,17 +11,15 @@
 
 // Undefines the macros that hide functions of the same name.
 #undef ibv_get_device_list
-#undef ibv_query_port
 #undef ibv_reg_mr_iova
 
 // clang-format off
 #define VERBATIM_IBVERBS(each)                                                            \
   each(ibv_get_device_list) each(ibv_free_device_list) each(ibv_get_device_name)          \
   each(ibv_open_device) each(ibv_close_device) each(ibv_query_device)                     \
-  each(ibv_query_port) each(ibv_query_gid) each(ibv_alloc_pd) each(ibv_dealloc_pd)        \
-  each(ibv_reg_mr_iova) each(ibv_dereg_mr) each(ibv_create_comp_channel)                  \
-  each(ibv_destroy_comp_channel) each(ibv_create_cq) each(ibv_destroy_cq)                 \
-  each(ibv_get_cq_event) each(ibv_ack_cq_events) each(ibv_fork_init)
+  each(ibv_alloc_pd) each(ibv_dealloc_pd) each(ibv_reg_mr_iova) each(ibv_dereg_mr)        \
+  each(ibv_create_comp_channel) each(ibv_destroy_comp_channel) each(ibv_create_cq)        \
+  each(ibv_destroy_cq) each(ibv_get_cq_event) each(ibv_ack_cq_events) each(ibv_fork_init)
 #define VERBATIM_RDMACM(each)                                                             \
   each(rdma_create_event_channel) each(rdma_destroy_event_channel) each(rdma_create_id)   \
   each(rdma_destroy_id) each(rdma_migrate_id) each(rdma_bind_addr) each(rdma_listen)      \

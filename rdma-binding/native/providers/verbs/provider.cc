@@ -1,5 +1,4 @@
-#include "provider.h"
-
+#include "../providers.h"
 #include "library.h"
 
 #ifdef VERBATIM_HAS_VERBS

@@ -77,7 +77,7 @@ bool RemoteRegions::sendNext(QueuePair& queuePair, bool urgent) noexcept {
     const Mirror::Piece piece = region.mirror.next(writeBytesMax);
     if (piece.kind == Mirror::Piece::nothing) continue;
     if (piece.kind == Mirror::Piece::marks) {
-      queuePair.send(Frame::marks, bytesOf(MarksBody{region.token.key, piece.values}), urgent);
+      queuePair.send(Frame::marks, asBytes(MarksBody{region.token.key, piece.values}), urgent);
     } else {
       queuePair.write(region.registration, piece.offset, piece.length, region.rkey);
     }
