@@ -2,15 +2,30 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { encodeEnvelope, encodePayload, serializedIdentity } from '../../../ledger/envelope.ts';
 import { diskFolder } from '../../../ledger/io/disk.ts';
+import { empty } from '../../../ledger/protobuf.ts';
 import { createStore, openStore } from '../../../ledger/store/disk-store.ts';
 import type { ChainStart, NewBlock, Store } from '../../../ledger/store/store.ts';
 import { toHex } from '../../../ledger/text.ts';
 import { readKeys } from '../../support/damaged-ledger.ts';
 import { createEarlierLedger } from '../../support/earlier-ledger.ts';
-import { envelopeIdOfName, makeChain } from '../../support/unsigned-chain.ts';
+import {
+  envelopeIdOfName,
+  makeChain,
+  namedEnvelope,
+  nextBlock,
+} from '../../support/unsigned-chain.ts';
 
-const chain = makeChain(60);
+/** Each block has three named envelopes, and one with a creator. */
+const chain: NewBlock[] = [];
+for (let number = 0; number < 60; number += 1) {
+  const creator = serializedIdentity('Org', '');
+  const headers = { type: 0, channel: '', timestampMs: 0, creator, data: empty };
+  const payload = encodePayload({ ...headers, nonce: Uint8Array.of(number) });
+  const named = [0, 1, 2].map((index) => namedEnvelope(`${number}/${index}`));
+  chain.push(nextBlock(chain.at(-1), [...named, encodeEnvelope(payload, Uint8Array.of(1))]));
+}
 
 async function open(home: string): Promise<Store> {
   const store = await openStore({ home: diskFolder(home), crypto: nodeCrypto, segmentBytes: 1 });
@@ -91,7 +106,7 @@ t.test('pruning: deletes segments, and keeps the named blocks across starts', as
     );
     t.equal(await store.findBlockByTime(0), 30);
     t.equal(await store.numberOf(toHex(chain[28]!.headerHash)), undefined);
-    t.strictSame(await store.findBlocksByCreator({ mspId: '' }, 0, 3), [30, 31, 32]);
+    t.strictSame(await store.findBlocksByCreator({ mspId: 'Org' }, 0, 3), [30, 31, 32]);
     t.ok(store.conflictsWith({ number: 0, headerHash: chain[1]!.headerHash }));
     await store.close();
     const keys = await readKeys(home);
