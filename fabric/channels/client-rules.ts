@@ -12,7 +12,7 @@ import {
   parseHeaders,
   parseSerializedIdentity,
 } from '../../ledger/envelope.ts';
-import { type FabricConfig, readFabricConfig } from '../../ledger/fabric/config.ts';
+import { type FabricConfig, fabricConfigInUse } from '../../ledger/fabric/config.ts';
 import type { ClientRules, Refusal } from '../../orderer/api-adapter/client-check.ts';
 import { hasExpired, isInMaintenance } from './envelope-filters.ts';
 
@@ -37,15 +37,9 @@ export function createClientRules(
   hasExpirationChecks: boolean,
   now: () => number = Date.now,
 ): ClientRules {
-  let bytes: Uint8Array | undefined;
-  let config: FabricConfig | undefined;
   const currentConfig = (): FabricConfig | undefined => {
     const { channel, fabricConfig } = channelConfig();
-    if (fabricConfig !== bytes) {
-      bytes = fabricConfig;
-      config = fabricConfig && readFabricConfig(crypto, channel, fabricConfig);
-    }
-    return config;
+    return fabricConfig && fabricConfigInUse(crypto, channel, fabricConfig);
   };
   const read = (bytes: Uint8Array): [Envelope, Headers] | undefined => {
     const envelope = parseEnvelope(bytes);

@@ -8,7 +8,7 @@ import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
 import { policyFor } from '../fabric/authorise.ts';
 import { addressOf, compareConsenters, losesQuorum } from '../fabric/availability.ts';
-import { type FabricConfig, type LoadedConfig, loadedConfig } from '../fabric/config.ts';
+import type { FabricConfig } from '../fabric/config.ts';
 import { Signers } from '../fabric/policies.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
 import type { FabricConsenter } from '../fabric/values.ts';
@@ -33,14 +33,13 @@ export function findFabricHazard(
   next: FabricConfig,
   creator: Uint8Array,
 ): string | undefined {
-  const [before, after] = [loadedConfig(crypto, current), loadedConfig(crypto, next)];
-  const known = new Map(findHazards(crypto, before, creator));
+  const known = new Map(findHazards(crypto, current, creator));
   const [, description] =
-    findHazards(crypto, after, creator).find(([name]) => !known.has(name)) ?? [];
-  return description ?? findSizeHazard(before, after) ?? findQuorumHazard(before, after);
+    findHazards(crypto, next, creator).find(([name]) => !known.has(name)) ?? [];
+  return description ?? findSizeHazard(current, next) ?? findQuorumHazard(current, next);
 }
 
-function findHazards(crypto: Crypto, config: LoadedConfig, creator: Uint8Array): Hazard[] {
+function findHazards(crypto: Crypto, config: FabricConfig, creator: Uint8Array): Hazard[] {
   return [
     ...consenterHazards(crypto, config),
     ...identityHazards(config),
@@ -84,11 +83,11 @@ export function consenterHazards(
   return hazards;
 }
 
-const identityOf = ({ msps }: LoadedConfig, { mspId, identity }: FabricConsenter) =>
+const identityOf = ({ msps }: FabricConfig, { mspId, identity }: FabricConsenter) =>
   msps.identity(serializedIdentity(mspId, identity));
 
 /** A block has the signatures of any quorum, and peers do not count those of invalid identities. */
-function identityHazards(config: LoadedConfig): Hazard[] {
+function identityHazards(config: FabricConfig): Hazard[] {
   if (!hasConsenterIdentities(config)) return [];
   return config.consenters.flatMap((consenter): Hazard[] => {
     const identity = identityOf(config, consenter);
@@ -106,7 +105,7 @@ function identityHazards(config: LoadedConfig): Hazard[] {
 }
 
 /** Orderers must be able to sign the next config, and blocks that peers accept. */
-function policyHazards(config: LoadedConfig, creator: Uint8Array): Hazard[] {
+function policyHazards(config: FabricConfig, creator: Uint8Array): Hazard[] {
   const hasIdentities = hasConsenterIdentities(config);
   // A Raft config lists no identities of orderers, so only that of its signer can be checked.
   const orderers = hasIdentities
@@ -139,7 +138,7 @@ function policyHazards(config: LoadedConfig, creator: Uint8Array): Hazard[] {
   return hazards;
 }
 
-function maintenanceHazards({ consensus, elements, policies }: LoadedConfig): Hazard[] {
+function maintenanceHazards({ consensus, elements, policies }: FabricConfig): Hazard[] {
   if (consensus.state === 'normal') return [];
   const element = [...elements.values()].find(
     ({ kind, path, name }) =>
@@ -156,22 +155,22 @@ function maintenanceHazards({ consensus, elements, policies }: LoadedConfig): Ha
 }
 
 /** The envelope of a config contains the whole config, and the update with its signatures. */
-function findSizeHazard(current: LoadedConfig, next: LoadedConfig): string | undefined {
-  const neededBytes = ({ bytes, values }: LoadedConfig): number =>
+function findSizeHazard(current: FabricConfig, next: FabricConfig): string | undefined {
+  const neededBytes = ({ bytes, values }: FabricConfig): number =>
     bytes.length + signerBytes * (values.orderer.organizations.size + 2);
-  const limitOf = ({ batchSize, consensus }: LoadedConfig): number =>
+  const limitOf = ({ batchSize, consensus }: FabricConfig): number =>
     Math.min(
       batchSize.absoluteMaxBytes,
       fabricSettings(batchSize, consensus.metadata).envelopeBytesMax,
     );
-  const spareBytes = (config: LoadedConfig): number => limitOf(config) - neededBytes(config);
+  const spareBytes = (config: FabricConfig): number => limitOf(config) - neededBytes(config);
   if (spareBytes(next) >= Math.min(0, spareBytes(current))) return undefined;
   const sizes = `allows ${limitOf(next)} bytes, and the next config update needs up to ${neededBytes(next)}`;
   return `BatchSize.AbsoluteMaxBytes is too small: the channel ${sizes}`;
 }
 
 /** Assumes that all orderers run, and that those at new addresses will. */
-function findQuorumHazard(current: LoadedConfig, next: LoadedConfig): string | undefined {
+function findQuorumHazard(current: FabricConfig, next: FabricConfig): string | undefined {
   const changes = compareConsenters(current, next);
   if (!losesQuorum(changes, ({ kind }) => kind !== 'blocked')) return undefined;
   const blocked = changes.filter(({ kind }) => kind === 'blocked').length;

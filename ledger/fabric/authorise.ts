@@ -6,7 +6,7 @@
  * to be. Elements of the write set whose version is not that of the read set are changes.
  */
 
-import type { LoadedConfig } from './config.ts';
+import type { FabricConfig } from './config.ts';
 import {
   buildConfig,
   type ConfigElement,
@@ -25,7 +25,7 @@ import { ConfigError, inContext } from './message.ts';
 import type { Evaluator, GroupPolicies, Signers } from './policies.ts';
 
 /** Throws in Fabric's words. `updateEnvelope`: common.Envelope of type CONFIG_UPDATE. */
-export function applyUpdate(current: LoadedConfig, updateEnvelope: Uint8Array): Config {
+export function applyUpdate(current: FabricConfig, updateEnvelope: Uint8Array): Config {
   const update = inContext('error converting envelope to config update', () =>
     openConfigUpdate(updateEnvelope),
   );
@@ -34,7 +34,7 @@ export function applyUpdate(current: LoadedConfig, updateEnvelope: Uint8Array): 
 }
 
 /** The elements in force and the changed ones. */
-function authorise(current: LoadedConfig, envelope: ConfigUpdateEnvelope): ConfigMap {
+function authorise(current: FabricConfig, envelope: ConfigUpdateEnvelope): ConfigMap {
   const update = parseConfigUpdate(envelope.update);
   if (update.channel !== current.channel) {
     const channels = `'${update.channel}' but envelope for channel '${current.channel}'`;
@@ -70,7 +70,7 @@ function checkReadSet(elements: ConfigMap, readSet: ConfigMap): void {
 }
 
 function checkChanges(
-  { elements, policies }: LoadedConfig,
+  { elements, policies }: FabricConfig,
   changes: readonly (readonly [string, ConfigElement])[],
   signers: Signers,
 ): void {

@@ -7,15 +7,15 @@ import { equalBytes } from '../protobuf.ts';
 import { checkBftOptions, readBftOptions } from './bft-options.ts';
 import { blockValidationPolicy, listedIdentities } from './block-validation.ts';
 import { readCertificate } from './certificates.ts';
-import type { LoadedConfig } from './config.ts';
+import type { FabricConfig } from './config.ts';
 import { encodePolicy, type Policy } from './config-tree.ts';
 import { ConfigError, inContext } from './message.ts';
 import { formatPolicy } from './policy-text.ts';
 import type { FabricConsenter } from './values.ts';
 
 /** Makes the checks of Fabric's BFT orderers, and throws their errors. */
-export function checkBftConfig({ config, consensus, consenters }: LoadedConfig): void {
-  const orderer = config.channelGroup.groups.get('Orderer');
+export function checkBftConfig({ channelGroup, consensus, consenters }: FabricConfig): void {
+  const orderer = channelGroup.groups.get('Orderer');
   if (!orderer?.values.has('Orderers')) throw new ConfigError("no values in 'Orderer' group");
   if (orderer.policies.size === 0) throw new ConfigError("empty policies in 'Orderer' group");
   const actual = orderer.policies.get('BlockValidation')?.policy;
@@ -56,7 +56,7 @@ function describeDifference(consenters: readonly FabricConsenter[], actual: Poli
  * Throws if the config would stop Fabric's BFT orderers once it is in force; they do not check this
  * in advance. A fault that the current config already has is allowed.
  */
-export function checkBftOperation(crypto: Crypto, current: LoadedConfig, next: LoadedConfig): void {
+export function checkBftOperation(crypto: Crypto, current: FabricConfig, next: FabricConfig): void {
   const { consenters, msps } = next;
   if (consenters.length === 0) throw new ConfigError('Orderers lists no consenters');
   const ids = consenters.map(({ id }) => id);
@@ -87,7 +87,7 @@ export function checkBftOperation(crypto: Crypto, current: LoadedConfig, next: L
 }
 
 /** The limits of batches are those of the channel, not of the options. */
-function optionsError({ consensus, batchSize }: LoadedConfig): string | undefined {
+function optionsError({ consensus, batchSize }: FabricConfig): string | undefined {
   try {
     checkBftOptions({
       ...readBftOptions(consensus.metadata),

@@ -9,7 +9,7 @@ import { type Identity, MspManager, type SignedData } from '../msp/msp.ts';
 import { type Capabilities, capabilityError } from './capabilities.ts';
 import { type ChannelGroup, type OrdererConfig, readChannelGroup } from './channel-config.ts';
 import { type ConfigMap, channelNameError, mapConfig } from './config-map.ts';
-import { type Config, parseConfig } from './config-tree.ts';
+import { type ConfigGroup, parseConfig } from './config-tree.ts';
 import { openEnvelope, parseConfigEnvelope } from './envelopes.ts';
 import { ConfigError, inContext } from './message.ts';
 import { GroupPolicies, Signers, validSigners } from './policies.ts';
@@ -17,23 +17,20 @@ import { readRaftConsenters } from './raft.ts';
 import type { FabricConsenter } from './values.ts';
 
 /** A channel config under Fabric's rules, checked and ready for evaluation. */
-export interface FabricConfig {
+export class FabricConfig {
   readonly channel: string;
   readonly sequence: number;
   /** common.Config as received. */
   readonly bytes: Uint8Array;
+  readonly channelGroup: ConfigGroup;
+  readonly values: ChannelGroup & { readonly orderer: OrdererConfig };
   readonly msps: MspManager;
+  readonly policies: GroupPolicies;
+  /** The elements by their keys. */
+  readonly elements: ConfigMap;
   readonly capabilities: { readonly channel: Capabilities; readonly orderer: Capabilities };
-  readonly consensus: {
-    readonly type: string;
-    readonly state: 'normal' | 'maintenance';
-    readonly metadata: Uint8Array;
-  };
-  readonly batchSize: {
-    readonly maxMessageCount: number;
-    readonly absoluteMaxBytes: number;
-    readonly preferredMaxBytes: number;
-  };
+  readonly consensus: OrdererConfig['consensus'];
+  readonly batchSize: OrdererConfig['batchSize'];
   readonly batchTimeoutMs: number;
   /**
    * The value `Orderers`. Of a Raft channel, the consenters in the consensus metadata, numbered from
@@ -41,44 +38,21 @@ export interface FabricConfig {
    * is the TLS certificate, and `mspId` is empty.
    */
   readonly consenters: readonly FabricConsenter[];
-  readonly ordererEndpoints: readonly {
-    readonly mspId: string;
-    readonly endpoints: readonly string[];
-  }[];
-  /** Client roots for mutual TLS: TLS roots and intermediates of all organisations, PEM. */
-  readonly tlsRoots: readonly Uint8Array[];
-  /**
-   * Undefined if the signatures satisfy the policy, such as `/Channel/Writers`, else the reason in
-   * Fabric's words.
-   */
-  evaluate(policy: string, signed: readonly SignedData[]): string | undefined;
-}
-
-/** A config with the parts that only the validation of updates needs. */
-export class LoadedConfig implements FabricConfig {
-  readonly channel: string;
-  readonly bytes: Uint8Array;
-  readonly config: Config;
-  readonly values: ChannelGroup & { readonly orderer: OrdererConfig };
-  readonly msps: MspManager;
-  readonly policies: GroupPolicies;
-  /** The elements by their keys. */
-  readonly elements: ConfigMap;
-  readonly consenters: readonly FabricConsenter[];
   readonly #crypto: Crypto;
   readonly #noSigners = new Signers([]);
   /** Verdicts about single signers. The identities are in the bounded cache of `msps`. */
   readonly #signers = new WeakMap<Identity, Signers>();
 
   /** Throws an error in Fabric's words if the config is invalid. */
-  constructor(crypto: Crypto, channel: string, bytes: Uint8Array, previous?: LoadedConfig) {
+  constructor(crypto: Crypto, channel: string, bytes: Uint8Array, previous?: FabricConfig) {
     this.#crypto = crypto;
     this.channel = channel;
     this.bytes = bytes;
-    this.config = parseConfig(bytes);
-    const { channelGroup } = this.config;
+    const { sequence, channelGroup } = parseConfig(bytes);
+    this.sequence = sequence;
+    this.channelGroup = channelGroup;
     const values = readChannelGroup(crypto, channelGroup, previous?.values);
-    this.msps = new MspManager(crypto, values.msps.msps);
+    this.msps = new MspManager(values.msps.msps);
     this.policies = inContext(
       'initializing policymanager failed',
       () => new GroupPolicies(this.msps, channelGroup),
@@ -100,29 +74,13 @@ export class LoadedConfig implements FabricConfig {
       throw new ConfigError(`${previous ? 'config update is not compatible: ' : ''}${unsupported}`);
     }
     this.values = { ...values, orderer };
+    this.capabilities = { channel: values.capabilities, orderer: orderer.capabilities };
+    this.consensus = orderer.consensus;
+    this.batchSize = orderer.batchSize;
+    this.batchTimeoutMs = orderer.batchTimeoutMs;
     const { type, metadata } = orderer.consensus;
     this.consenters =
-      type === 'etcdraft' ? readRaftConsenters(this.config, metadata) : orderer.consenters;
-  }
-
-  get sequence() {
-    return this.config.sequence;
-  }
-
-  get capabilities() {
-    return { channel: this.values.capabilities, orderer: this.values.orderer.capabilities };
-  }
-
-  get consensus() {
-    return this.values.orderer.consensus;
-  }
-
-  get batchSize() {
-    return this.values.orderer.batchSize;
-  }
-
-  get batchTimeoutMs() {
-    return this.values.orderer.batchTimeoutMs;
+      type === 'etcdraft' ? readRaftConsenters(channelGroup, metadata) : orderer.consenters;
   }
 
   get ordererEndpoints() {
@@ -130,6 +88,7 @@ export class LoadedConfig implements FabricConfig {
     return [...organizations.values()].map(({ msp, endpoints }) => ({ mspId: msp.id, endpoints }));
   }
 
+  /** Client roots for mutual TLS: TLS roots and intermediates of all organisations, PEM. */
   get tlsRoots() {
     return this.msps.msps.flatMap(({ tlsRoots, tlsIntermediates }) => [
       ...tlsRoots,
@@ -137,6 +96,10 @@ export class LoadedConfig implements FabricConfig {
     ]);
   }
 
+  /**
+   * Undefined if the signatures satisfy the policy, such as `/Channel/Writers`, else the reason in
+   * Fabric's words.
+   */
   evaluate(policyName: string, signed: readonly SignedData[]): string | undefined {
     const policy = this.policies.find(policyName);
     if (policy === undefined) return `could not find policy ${policyName}`;
@@ -175,7 +138,7 @@ export function readFabricConfig(
   channel: string,
   config: Uint8Array,
 ): FabricConfig {
-  const loaded = new LoadedConfig(crypto, channel, Uint8Array.from(config));
+  const loaded = new FabricConfig(crypto, channel, Uint8Array.from(config));
   if (loaded.values.applications === undefined) {
     throw new ConfigError('invalid config: must contain application config');
   }
@@ -214,10 +177,4 @@ function openConfigBlock(configBlock: Uint8Array) {
   }
   const { channel, data } = openEnvelope(envelope, headerTypes.config);
   return { channel, ...parseConfigEnvelope(data) };
-}
-
-/** Returns the config as a `LoadedConfig`, and reads its bytes again if it is none. */
-export function loadedConfig(crypto: Crypto, config: FabricConfig): LoadedConfig {
-  if (config instanceof LoadedConfig) return config;
-  return new LoadedConfig(crypto, config.channel, config.bytes);
 }

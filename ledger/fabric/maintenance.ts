@@ -6,7 +6,7 @@
 import { equalBytes } from '../protobuf.ts';
 import { checkBftOptions, readBftOptions } from './bft-options.ts';
 import { hasMaintenanceMode } from './capabilities.ts';
-import type { LoadedConfig } from './config.ts';
+import type { FabricConfig } from './config.ts';
 import { openConfigUpdate, parseConfigUpdate } from './envelopes.ts';
 import { ConfigError, inContext } from './message.ts';
 import { parseRaftMetadata } from './raft.ts';
@@ -15,8 +15,8 @@ const stateNames = { normal: 'STATE_NORMAL', maintenance: 'STATE_MAINTENANCE' } 
 
 /** Throws in Fabric's words if `next` breaks the rules. `updateEnvelope` leads from one to the other. */
 export function checkMaintenance(
-  current: LoadedConfig,
-  next: LoadedConfig,
+  current: FabricConfig,
+  next: FabricConfig,
   updateEnvelope: Uint8Array,
 ): void {
   const [before, after] = [current.consensus, next.consensus];
@@ -78,7 +78,7 @@ function checkSingleChange(updateEnvelope: Uint8Array): void {
 }
 
 /** From Raft to BFT: the same consenters, and valid options. */
-function checkMigration(current: LoadedConfig, next: LoadedConfig): void {
+function checkMigration(current: FabricConfig, next: FabricConfig): void {
   const options = inContext('failed to unmarshal BFT metadata configuration', () =>
     readBftOptions(next.consensus.metadata),
   );

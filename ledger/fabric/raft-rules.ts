@@ -4,7 +4,7 @@
  */
 import type { Crypto } from '../crypto-interface.ts';
 import { checkTlsCertificate } from './certificates.ts';
-import { type FabricConfig, type LoadedConfig, loadedConfig } from './config.ts';
+import type { FabricConfig } from './config.ts';
 import { readDuration } from './duration.ts';
 import { ConfigError, inContext } from './message.ts';
 import {
@@ -14,7 +14,7 @@ import {
   type RaftMetadata,
 } from './raft.ts';
 
-export function checkRaftConfig(crypto: Crypto, current: LoadedConfig, next: LoadedConfig): void {
+export function checkRaftConfig(crypto: Crypto, current: FabricConfig, next: FabricConfig): void {
   const { type, metadata } = next.consensus;
   if (metadata.length === 0) return;
   const { organizations } = next.values.orderer;
@@ -42,9 +42,8 @@ export function checkRaftConfig(crypto: Crypto, current: LoadedConfig, next: Loa
 export function checkJoinedRaftConfig(crypto: Crypto, config: FabricConfig): void {
   const { type, metadata } = config.consensus;
   if (type !== 'etcdraft') return;
-  const next = loadedConfig(crypto, config);
   inContext('failed to validate config metadata of ordering config', () =>
-    checkMetadata(crypto, parseRaftMetadata(metadata), next),
+    checkMetadata(crypto, parseRaftMetadata(metadata), config),
   );
 }
 
@@ -52,7 +51,7 @@ export function checkJoinedRaftConfig(crypto: Crypto, config: FabricConfig): voi
  * Peers would refuse the blocks of a channel whose policy BlockValidation still requires a quorum of
  * other consenters.
  */
-export function checkRaftIdentities(current: LoadedConfig, next: LoadedConfig): void {
+export function checkRaftIdentities(current: FabricConfig, next: FabricConfig): void {
   if (!hasConsenterIdentities(current) || hasConsenterIdentities(next)) return;
   const rule = 'BlockValidation must require a quorum of the consenters';
   throw new ConfigError(`${rule}, and list their certificates in the order of the metadata`);
@@ -61,7 +60,7 @@ export function checkRaftIdentities(current: LoadedConfig, next: LoadedConfig): 
 function checkMetadata(
   crypto: Crypto,
   { consenters, options }: RaftMetadata,
-  { values }: LoadedConfig,
+  { values }: FabricConfig,
 ): void {
   if (options === undefined) throw new ConfigError('nil Raft config metadata options');
   const { heartbeatTick, electionTick, maxInflightBlocks, tickInterval } = options;

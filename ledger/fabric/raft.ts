@@ -6,7 +6,7 @@
 import { equalBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { blockValidationPolicy, listedIdentities } from './block-validation.ts';
-import type { Config } from './config-tree.ts';
+import type { ConfigGroup } from './config-tree.ts';
 import { Message } from './message.ts';
 import type { FabricConsenter } from './values.ts';
 
@@ -62,7 +62,7 @@ function parseOptions(bytes: Uint8Array): RaftOptions {
  * refuses it only in a later check.
  */
 export function readRaftConsenters(
-  { channelGroup }: Config,
+  channelGroup: ConfigGroup,
   metadata: Uint8Array,
 ): readonly FabricConsenter[] {
   let consenters: readonly RaftConsenter[];

@@ -1,11 +1,11 @@
 /** Checks the parts of a channel config that must not change from one config to the next. */
 import type { Msp } from '../msp/msp.ts';
 import { hasConsenterIds, hasOrganizationEndpoints } from './capabilities.ts';
-import type { LoadedConfig } from './config.ts';
+import type { FabricConfig } from './config.ts';
 import { ConfigError } from './message.ts';
 
 /** Throws in Fabric's words if `next` cannot follow `current`. */
-export function checkTransition(current: LoadedConfig, next: LoadedConfig): void {
+export function checkTransition(current: FabricConfig, next: FabricConfig): void {
   const [before, after] = [current.values, next.values];
   const [oldType, newType] = [current.consensus.type, next.consensus.type];
   // The same capabilities allow both changes.

@@ -16,7 +16,7 @@ import { concat, messageField } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { applyUpdate } from './authorise.ts';
 import { checkBftConfig, checkBftOperation } from './bft.ts';
-import { type FabricConfig, LoadedConfig, loadedConfig } from './config.ts';
+import { FabricConfig } from './config.ts';
 import { encodeConfig, equalConfigs, parseConfig } from './config-tree.ts';
 import { openConfigUpdate, openEnvelope, parseConfigEnvelope } from './envelopes.ts';
 import { checkMaintenance } from './maintenance.ts';
@@ -51,22 +51,21 @@ export function proposeUpdate(
   current: FabricConfig,
   updateEnvelope: Uint8Array,
 ): ValidUpdate | UpdateFailure {
-  const loaded = loadedConfig(crypto, current);
   let status: UpdateFailure['status'] = 400;
   try {
     const context = `error applying config update to existing channel '${current.channel}'`;
-    const next = inContext(context, () => computeNext(crypto, loaded, updateEnvelope));
+    const next = inContext(context, () => computeNext(crypto, current, updateEnvelope));
     inContext(
       'config update for existing channel did not pass maintenance checks: config transaction inspection failed',
-      () => checkMaintenance(loaded, next, updateEnvelope),
+      () => checkMaintenance(current, next, updateEnvelope),
     );
-    inContext(context, () => checkRaftIdentities(loaded, next));
+    inContext(context, () => checkRaftIdentities(current, next));
     if (current.consensus.type === 'BFT') {
       status = 503;
       checkChannel(current, openConfigUpdate(updateEnvelope).channel);
       checkBftConfig(next);
       status = 400;
-      inContext(context, () => checkBftOperation(crypto, loaded, next));
+      inContext(context, () => checkBftOperation(crypto, current, next));
     }
     return { kind: 'update', config: next.bytes, next };
   } catch (error) {
@@ -74,9 +73,9 @@ export function proposeUpdate(
   }
 }
 
-function computeNext(crypto: Crypto, current: LoadedConfig, updateEnvelope: Uint8Array) {
+function computeNext(crypto: Crypto, current: FabricConfig, updateEnvelope: Uint8Array) {
   const config = encodeConfig(applyUpdate(current, updateEnvelope));
-  const next = new LoadedConfig(crypto, current.channel, config, current);
+  const next = new FabricConfig(crypto, current.channel, config, current);
   checkTransition(current, next);
   if (current.consensus.type === 'etcdraft') {
     inContext('consensus metadata update for channel config update is invalid', () =>
@@ -140,7 +139,6 @@ export function validateWrappedConfig(
   current: FabricConfig,
   configEnvelope: Uint8Array,
 ): ValidUpdate | UpdateFailure {
-  const loaded = loadedConfig(crypto, current);
   let status: UpdateFailure['status'] = 400;
   try {
     const envelope = openEnvelope(configEnvelope, headerTypes.config);
@@ -170,14 +168,14 @@ export function validateWrappedConfig(
     const signed = [{ data: payload, identity: creator, signature }];
     // In maintenance mode, only orderers may write.
     const writers = current.consensus.state === 'normal' ? 'Writers' : 'Orderer/Writers';
-    const denied = loaded.evaluate(`/Channel/${writers}`, signed);
+    const denied = current.evaluate(`/Channel/${writers}`, signed);
     if (denied !== undefined) throw new ConfigError(`${context}: ${denied}: permission denied`);
-    const invalid = loaded.msps.identity(creator)?.validate();
+    const invalid = current.msps.identity(creator)?.validate();
     if (invalid !== undefined) throw new ConfigError(`${context}: ${invalid}`);
     status = 400;
-    const update = proposeUpdate(crypto, loaded, lastUpdate);
+    const update = proposeUpdate(crypto, current, lastUpdate);
     if (update.kind === 'rejected') return update;
-    if (!equalConfigs(parseConfig(config), parseConfig(update.config))) {
+    if (!equalConfigs(parseConfig(config), update.next)) {
       throw new ConfigError('pending config does not match calculated expected config');
     }
     return update;

@@ -95,7 +95,7 @@ export class MspManager {
   readonly #mspById: ReadonlyMap<string, Msp>;
   readonly #identities = new ByteCache<Identity>(identitiesMax);
 
-  constructor(_crypto: Crypto, msps: readonly Msp[]) {
+  constructor(msps: readonly Msp[]) {
     this.msps = msps;
     this.#mspById = new Map(msps.map((msp) => [msp.id, msp]));
   }

@@ -7,7 +7,7 @@ import { fastestCrypto, verifySignatures } from '../../ledger/crypto/sodium.ts';
 import type { VerificationKey } from '../../ledger/crypto-interface.ts';
 import { creatorOf, parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { type EnvelopeRule, validationCodes } from '../../ledger/envelope-rule.ts';
-import { type LoadedConfig, loadedConfig, readFabricConfig } from '../../ledger/fabric/config.ts';
+import { type FabricConfig, readFabricConfig } from '../../ledger/fabric/config.ts';
 import type { Identity } from '../../ledger/msp/msp.ts';
 import { VerifiedEnvelopes } from './verified-envelopes.ts';
 
@@ -39,7 +39,7 @@ export class SignatureCheck {
     this.#findKey =
       rule.fabricConfig === undefined
         ? findWriterKey(rule.writers)
-        : findKeyByPolicy(readFabricConfigOf(rule.channel, rule.fabricConfig));
+        : findKeyByPolicy(readFabricConfig(fastestCrypto, rule.channel, rule.fabricConfig));
     this.#verified = rule.fabricConfig && new VerifiedEnvelopes(fastestCrypto.sha256);
   }
 
@@ -106,11 +106,8 @@ function findWriterKey(writers: EnvelopeRule['writers']): FindKey {
   return (_payload, writer) => keys[writer] ?? false;
 }
 
-const readFabricConfigOf = (channel: string, config: Uint8Array): LoadedConfig =>
-  loadedConfig(fastestCrypto, readFabricConfig(fastestCrypto, channel, config));
-
 /** As `FabricConfig.evaluate` with one signature, which is verified later and with others. */
-function findKeyByPolicy(config: LoadedConfig): FindKey {
+function findKeyByPolicy(config: FabricConfig): FindKey {
   const policy = config.policies.find('/Channel/Writers');
   if (policy === undefined) return () => false;
   const isSatisfiedBy = (identity: Identity | undefined): boolean =>

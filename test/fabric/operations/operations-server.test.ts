@@ -131,7 +131,10 @@ t.test('operations: /logspec reads and sets the levels', async (t) => {
 
 t.test('operations: /metrics has Fabric’s names for each channel, if metrics are on', async (t) => {
   const config = memoryConfig([new TestOrganisation('Org1MSP')]);
-  const raft = { ...config, channel: 'raft', consensus: { ...config.consensus, type: 'etcdraft' } };
+  const raft = memoryConfig([], {
+    channel: 'raft',
+    consensus: { ...config.consensus, type: 'etcdraft' },
+  });
   const registrar = new MemoryRegistrar([
     new MemoryChannel({ config }),
     new MemoryChannel({ config: raft, relation: 'follower', status: 'onboarding' }),

@@ -90,7 +90,7 @@ export function memoryConfig(
         : `implicit policy evaluation failed - 0 sub-policies were satisfied, but this policy requires 1 of the '${name}' sub-policies to be satisfied`;
     },
     ...changes,
-  };
+  } as FabricConfig;
 }
 
 function readIdentity(

@@ -17,7 +17,7 @@ import type { Target } from '../target.ts';
 const root = issue({ isCa: true });
 const member = issue({ issuer: root, units: ['client'] });
 const config = mspConfig({ name: 'Org', roots: [root.pem], nodeOus: usualNodeOus });
-const msps = new MspManager(nodeCrypto, [readMsp(nodeCrypto, config, 'v3.0')]);
+const msps = new MspManager([readMsp(nodeCrypto, config, 'v3.0')]);
 
 const signedPartOf = (der: Uint8Array) => new DerReader(der).enter()?.readElement() as Uint8Array;
 

@@ -20,7 +20,7 @@ const shorten = (error: string, expected = ''): string =>
 function run(crypto: Crypto, { options, level = 'v3.0', ...expected }: MspCase): unknown {
   let manager: MspManager;
   try {
-    manager = new MspManager(crypto, [readMsp(crypto, mspConfig(options), level)]);
+    manager = new MspManager([readMsp(crypto, mspConfig(options), level)]);
   } catch (error) {
     return shorten((error as Error).message, expected.error);
   }

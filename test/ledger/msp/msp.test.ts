@@ -21,7 +21,7 @@ t.test('msp: the identities of cryptogen are valid, each in its role', async (t)
     const msps = [ordererOrg, org1, org2].map(({ options }) =>
       readMsp(crypto, mspConfig(options), 'v3.0'),
     );
-    const manager = new MspManager(crypto, msps);
+    const manager = new MspManager(msps);
     t.strictSame(
       msps.map(({ id, tlsRoots }) => [id, tlsRoots.length]),
       [
@@ -45,7 +45,7 @@ t.test('msp: the identities of cryptogen are valid, each in its role', async (t)
 t.test(
   'msp: a certificate of another organisation, or with a byte changed, is refused',
   async (t) => {
-    const manager = new MspManager(nodeCrypto, [
+    const manager = new MspManager([
       readMsp(nodeCrypto, mspConfig(org1.options), 'v3.0'),
       readMsp(nodeCrypto, mspConfig(org2.options), 'v3.0'),
     ]);
@@ -93,7 +93,7 @@ function counting(crypto: Crypto): { readonly crypto: Crypto; readonly count: ()
 
 t.test('msp: a known identity costs no further operation with keys', async (t) => {
   const { crypto, count } = counting(nodeCrypto);
-  const manager = new MspManager(crypto, [readMsp(crypto, mspConfig(usual), 'v3.0')]);
+  const manager = new MspManager([readMsp(crypto, mspConfig(usual), 'v3.0')]);
   const serialized = serializedIdentity('Org', client.pem);
   const principal = principals.role('Org', 'client');
   const first = manager.identity(serialized);
@@ -106,7 +106,7 @@ t.test('msp: a known identity costs no further operation with keys', async (t) =
 });
 
 t.test('msp: the number of cached identities is limited, and those in use stay', async (t) => {
-  const manager = new MspManager(nodeCrypto, [readMsp(nodeCrypto, mspConfig(usual), 'v3.0')]);
+  const manager = new MspManager([readMsp(nodeCrypto, mspConfig(usual), 'v3.0')]);
   const used = serializedIdentity('Org', client.pem);
   const first = manager.identity(used);
   const unused = serializedIdentity('Org', `${client.pem}unused`);
@@ -156,7 +156,7 @@ t.test('msp: an Idemix organisation has no identities here', async (t) => {
   const config = concat([uintField(1, 1), Uint8Array.of(0x12, 8), textField(1, 'Idemix')]);
   const msp = readMsp(nodeCrypto, config, 'v1.4.3');
   t.equal(msp.id, 'Idemix');
-  const manager = new MspManager(nodeCrypto, [msp]);
+  const manager = new MspManager([msp]);
   t.equal(manager.identity(serializedIdentity('Idemix', client.pem)), undefined);
   t.throws(() => readMsp(nodeCrypto, config, 'v3.0'), /Version not recognized/);
 });
