@@ -5,20 +5,21 @@
 import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
 import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
 import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
-import { capability, newGroup } from '../../ledger/fabric/new-group.ts';
-import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import {
-  bytesField,
-  concat,
-  empty,
-  messageField,
-  textField,
-  uintField,
-} from '../../ledger/protobuf.ts';
+  encodeBatchSize,
+  encodeConsensusType,
+  encodeConsenter,
+  encodeEndpoints,
+  encodeItems,
+  encodeRaftConsenter,
+  encodeRaftType,
+} from '../../ledger/fabric/encode-values.ts';
+import { capability, newChannelGroup, newGroup } from '../../ledger/fabric/new-group.ts';
+import type { FabricConsenter } from '../../ledger/fabric/values.ts';
+import { concat, empty, messageField, textField, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { formatAddress } from '../machine/addresses.ts';
 import { metaPolicy, rolePolicy } from './config-group.ts';
-import { encodeConsenter, encodeItems, encodeRaftConsenter } from './consenters.ts';
 
 export type Address = { readonly host: string; readonly port: number };
 
@@ -61,13 +62,8 @@ export function createConfigBlock(options: ChannelOptions): Uint8Array {
 }
 
 function channelGroup(options: ChannelOptions): ConfigGroup {
-  return newGroup({
+  return newChannelGroup(options.peers === '3' ? 'V3_0' : 'V2_0', {
     groups: { Application: applicationGroup(options), Orderer: ordererGroup(options) },
-    values: {
-      BlockDataHashingStructure: uintField(proto.BlockDataHashingStructure.width, 2 ** 32 - 1),
-      Capabilities: capability(options.peers === '3' ? 'V3_0' : 'V2_0'),
-      HashingAlgorithm: textField(proto.HashingAlgorithm.name, 'SHA256'),
-    },
     policies: metaPolicies,
   });
 }
@@ -105,11 +101,9 @@ function applicationGroup({ peerOrganisations }: ChannelOptions): ConfigGroup {
 
 function ordererGroup({ peers, ordererOrganisation, consenters }: ChannelOptions): ConfigGroup {
   const { name, mspId, msp } = ordererOrganisation;
-  const endpoints = consenters.map(({ host, port }) =>
-    textField(proto.OrdererAddresses.addresses, formatAddress(host, port)),
-  );
+  const endpoints = consenters.map(({ host, port }) => formatAddress(host, port));
   const organisation = newGroup({
-    values: { MSP: msp, Endpoints: concat(endpoints) },
+    values: { MSP: msp, Endpoints: encodeEndpoints(endpoints) },
     policies: {
       Readers: rolePolicy(mspId, 'member'),
       Writers: rolePolicy(mspId, 'member'),
@@ -119,32 +113,19 @@ function ordererGroup({ peers, ordererOrganisation, consenters }: ChannelOptions
   return newGroup({
     groups: { [name]: organisation },
     values: {
-      BatchSize: concat([
-        uintField(proto.BatchSize.maxMessageCount, 500),
-        uintField(proto.BatchSize.absoluteMaxBytes, 10 << 20),
-        uintField(proto.BatchSize.preferredMaxBytes, 2 << 20),
-      ]),
+      BatchSize: encodeBatchSize(500, 10 << 20, 2 << 20),
       BatchTimeout: textField(proto.BatchTimeout.timeout, '2s'),
       Capabilities: capability('V2_0'),
       ChannelRestrictions: empty,
       ...(peers === '3'
         ? {
-            ConsensusType: consensusType('BFT', bftOptions),
+            ConsensusType: encodeConsensusType('BFT', bftOptions),
             Orderers: encodeItems(consenters.map(encodeConsenter)),
           }
-        : {
-            ConsensusType: consensusType('etcdraft', raftMetadata(consenters)),
-          }),
+        : { ConsensusType: encodeRaftType(consenters.map(encodeRaftConsenter), raftOptions) }),
     },
     policies: { ...metaPolicies, BlockValidation: blockValidationPolicy(consenters) },
   });
-}
-
-function consensusType(type: string, metadata: Uint8Array): Uint8Array {
-  return concat([
-    textField(proto.ConsensusType.type, type),
-    bytesField(proto.ConsensusType.metadata, metadata),
-  ]);
 }
 
 /** smartbft.Options with the defaults of Fabric's tools. */
@@ -163,14 +144,6 @@ const bftOptions = concat([
   uintField(proto.BftOptions.leaderHeartbeatCount, 10),
   textField(proto.BftOptions.collectTimeout, '1s'),
 ]);
-
-/** etcdraft.ConfigMetadata */
-function raftMetadata(consenters: readonly FabricConsenter[]): Uint8Array {
-  return concat([
-    encodeItems(consenters.map(encodeRaftConsenter)),
-    messageField(proto.RaftMetadata.options, raftOptions),
-  ]);
-}
 
 /** etcdraft.Options with the defaults of Fabric's tools. */
 const raftOptions = concat([

@@ -18,25 +18,28 @@ import {
   type ConfigPolicy,
   type ConfigValue,
   emptyGroup,
-  encodeConfigUpdate,
-  parseConfig,
+  encodeOrdererUpdate,
   stub,
 } from '../../ledger/fabric/config-tree.ts';
+import {
+  encodeConsenter,
+  encodeEndpoints,
+  encodeItems,
+  encodeRaftConsenter,
+  encodeRaftType,
+} from '../../ledger/fabric/encode-values.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import {
   bytesField,
   concat,
   empty,
   equalBytes,
-  fromUtf8,
   getBytes,
   getRepeatedBytes,
   messageField,
-  textField,
 } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { Failure } from '../terminal/failure.ts';
-import { encodeConsenter, encodeItems, encodeRaftConsenter } from './consenters.ts';
 
 export type ConsenterChange = {
   /** Those that stay are the objects of the config in force. */
@@ -53,20 +56,12 @@ export function createConsenterUpdate(
   config: FabricConfig,
   change: ConsenterChange,
 ): Uint8Array | undefined {
-  const channel = parseConfig(config.bytes).channelGroup;
-  const orderer = channel.groups.get('Orderer') ?? emptyGroup;
-  const organisations = changedOrganisations(orderer, change.endpoints);
+  const orderer = config.channelGroup.groups.get('Orderer') ?? emptyGroup;
+  const groups = changedOrganisations(config, orderer, change.endpoints);
   const values = changedValues(orderer, consentersValue(config, orderer, change.consenters));
   const policies = blockValidation(orderer, change);
-  if (values.size + organisations.size + policies.size === 0) return undefined;
-  const readOrganisations = [...organisations.keys()].map(
-    (name) => [name, stub(orderer.groups.get(name))] as const,
-  );
-  const read = stub(orderer, { groups: new Map(readOrganisations) });
-  const written = stub(orderer, { groups: organisations, values, policies });
-  const inChannel = (group: ConfigGroup) =>
-    stub(channel, { groups: new Map([['Orderer', group]]) });
-  return encodeConfigUpdate(config.channel, inChannel(read), inChannel(written));
+  if (values.size + groups.size + policies.size === 0) return undefined;
+  return encodeOrdererUpdate(config, { groups, values, policies });
 }
 
 /** The values that differ, with their next versions. */
@@ -113,37 +108,22 @@ function consentersValue(
   const list = isRaft ? metadata : (orderer.values.get('Orderers')?.value ?? empty);
   const present = getRepeatedBytes(list, proto.Orderers.consenterMapping);
   const encode = isRaft ? encodeRaftConsenter : encodeConsenter;
-  const items = encodeItems(
-    consenters.map((each) => present[config.consenters.indexOf(each)] ?? encode(each)),
-  );
-  if (!isRaft) return { Orderers: items };
-  const nextMetadata = concat([
-    items,
-    messageField(proto.RaftMetadata.options, getBytes(metadata, proto.RaftMetadata.options)),
-  ]);
-  return {
-    ConsensusType: concat([
-      textField(proto.ConsensusType.type, type),
-      bytesField(proto.ConsensusType.metadata, nextMetadata),
-    ]),
-  };
+  const items = consenters.map((each) => present[config.consenters.indexOf(each)] ?? encode(each));
+  if (!isRaft) return { Orderers: encodeItems(items) };
+  return { ConsensusType: encodeRaftType(items, getBytes(metadata, proto.RaftMetadata.options)) };
 }
 
 /** The organisations whose endpoints differ, by the names of their groups. */
 function changedOrganisations(
+  config: FabricConfig,
   orderer: ConfigGroup,
   endpoints: FabricConfig['ordererEndpoints'],
 ): ReadonlyMap<string, ConfigGroup> {
   const changed = [...orderer.groups].flatMap(([name, group]) => {
-    const msp = getBytes(group.values.get('MSP')?.value ?? empty, proto.MSPConfig.config);
-    const addresses = endpoints.find(
-      ({ mspId }) => mspId === fromUtf8(getBytes(msp, proto.FabricMSPConfig.name)),
-    );
+    const organisation = config.values.orderer.organizations.get(name);
+    const addresses = endpoints.find(({ mspId }) => mspId === organisation?.msp.id);
     if (addresses === undefined) return [];
-    const value = concat(
-      addresses.endpoints.map((address) => textField(proto.OrdererAddresses.addresses, address)),
-    );
-    const values = changedValues(group, { Endpoints: value });
+    const values = changedValues(group, { Endpoints: encodeEndpoints(addresses.endpoints) });
     return values.size === 0 ? [] : [[name, stub(group, { values })] as const];
   });
   return new Map(changed);

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
+import { isOwnBlock } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { writeFileDurably } from '../../ledger/io/durable-write.ts';
@@ -26,7 +27,6 @@ import {
 } from './chain-download.ts';
 import type { ChainHashes } from './chain-hashes.ts';
 import { joinFile, journalOwner } from './channel-folder.ts';
-import { isOwnBlock } from './takeover.ts';
 
 const hashesFile = 'join.hashes';
 

@@ -3,21 +3,12 @@
  * block that they order is a config block: all consenters continue from it.
  */
 import { parseBlock } from '../../ledger/block.ts';
-import {
-  isOwnCertificate,
-  parseCertificate,
-  parseConsenterMetadata,
-} from '../../ledger/certificate.ts';
+import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
+import { isOwnBlock } from '../../ledger/config/config.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { Epoch } from '../../orderer/epoch/epoch.ts';
-
-/** True if orderers of this project ordered the block, and not Fabric's own. */
-export function isOwnBlock(bytes: Uint8Array): boolean {
-  const certificate = parseCertificate(parseBlock(bytes)?.metadata ?? []);
-  return certificate !== undefined && isOwnCertificate(certificate);
-}
 
 /** Earlier versions could give block 1 the time 0, with which it looks like a block of Fabric's. */
 function hasTimeZero(bytes: Uint8Array): boolean {

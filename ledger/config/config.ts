@@ -7,6 +7,7 @@
 import { type Block, parseBlock } from '../block.ts';
 import {
   type ConsenterMetadata,
+  isOwnCertificate,
   parseCertificate,
   parseConsenterMetadata,
 } from '../certificate.ts';
@@ -86,6 +87,29 @@ export type ConfigVerdict =
   | { readonly kind: 'update'; readonly config: NextConfig }
   | ConfigRejection;
 
+export function rejection(code: ConfigRejection['code'], why: string): ConfigRejection {
+  return { kind: 'rejected', code, why };
+}
+
+/** Undefined if the common.Config `next` has the sequence that follows that of `current`. */
+export function checkSequence(
+  current: ChannelConfig,
+  next: Uint8Array,
+): ConfigRejection | undefined {
+  const [sequence, expected] = [getUint(next, proto.Config.sequence), current.sequence + 1];
+  if (sequence === expected) return undefined;
+  return rejection('config-outdated', `it has sequence ${sequence}, expected ${expected}`);
+}
+
+/** As `readConfig`, for a config that may be invalid. */
+export function readNextConfig(crypto: Crypto, payload: Uint8Array, timeMs: number) {
+  try {
+    return readConfig(crypto, payload, timeMs);
+  } catch (error) {
+    return rejection('config-invalid', (error as Error).message);
+  }
+}
+
 /**
  * Reads the config in a config block. Throws an Error if the block is not a config block, or its
  * config is not supported.
@@ -99,6 +123,12 @@ export function channelConfig(crypto: Crypto, configBlockBytes: Uint8Array): Cha
     ...readConfig(crypto, getBytes(envelope, proto.Envelope.payload), timeOfBlock(block)),
     block: number,
   };
+}
+
+/** True if orderers of this project ordered the block, and not Fabric's own. */
+export function isOwnBlock(bytes: Uint8Array): boolean {
+  const certificate = parseCertificate(parseBlock(bytes)?.metadata ?? []);
+  return certificate !== undefined && isOwnCertificate(certificate);
 }
 
 /** The sequence and the agreed time of a block. Both are 0 in block 0 and in blocks of Fabric. */

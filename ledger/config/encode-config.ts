@@ -10,14 +10,15 @@ import {
   encodeConfig as encodeTree,
   type Policy,
 } from '../fabric/config-tree.ts';
-import { capability, newGroup } from '../fabric/new-group.ts';
+import { encodeBatchSize, encodeConsensusType } from '../fabric/encode-values.ts';
+import { capability, newChannelGroup, newGroup } from '../fabric/new-group.ts';
 import { byzantineFaultModel } from '../fault-model.ts';
-import { bytesField, concat, empty, textField, uintField } from '../protobuf.ts';
+import { empty, textField } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import type { ChannelConfig } from './config.ts';
 import { type ConsenterEntry, encodeConsenters } from './membership.ts';
 import { anyonePolicy, majorityPolicy, signaturePolicy } from './policy.ts';
-import { encodeBatchSize, encodeConsensusMetadata } from './settings.ts';
+import { encodeConsensusMetadata } from './settings.ts';
 
 export type ConfigContent = Pick<
   ChannelConfig,
@@ -35,32 +36,22 @@ function channelGroup(config: ConfigContent): ConfigGroup {
     Writers:
       config.settings.writers === 'anyone' ? anyonePolicy : signaturePolicy(1, config.writers),
   };
-  return newGroup({
-    groups: { Orderer: ordererGroup(config, policies) },
-    values: {
-      BlockDataHashingStructure: uintField(proto.BlockDataHashingStructure.width, 2 ** 32 - 1),
-      Capabilities: capability('V3_0'),
-      HashingAlgorithm: textField(proto.HashingAlgorithm.name, 'SHA256'),
-    },
-    policies,
-  });
+  return newChannelGroup('V3_0', { groups: { Orderer: ordererGroup(config, policies) }, policies });
 }
 
 function ordererGroup(
   { consenters, settings }: ConfigContent,
   policies: Record<string, Policy>,
 ): ConfigGroup {
+  const { blockEnvelopesMax, blockBytesMax, blockBytesPreferred } = settings;
   const identities = consenters.map(({ mspId, identity }) => serializedIdentity(mspId, identity));
   return newGroup({
     values: {
-      BatchSize: encodeBatchSize(settings),
+      BatchSize: encodeBatchSize(blockEnvelopesMax, blockBytesMax, blockBytesPreferred),
       BatchTimeout: textField(proto.BatchTimeout.timeout, '200ms'),
       Capabilities: capability('V2_0'),
       ChannelRestrictions: empty,
-      ConsensusType: concat([
-        textField(proto.ConsensusType.type, 'BFT'),
-        bytesField(proto.ConsensusType.metadata, encodeConsensusMetadata(settings)),
-      ]),
+      ConsensusType: encodeConsensusType('BFT', encodeConsensusMetadata(settings)),
       Orderers: encodeConsenters(consenters),
     },
     policies: {

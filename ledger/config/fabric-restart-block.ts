@@ -16,7 +16,7 @@ import {
   signBlock,
 } from '../certificate.ts';
 import type { Crypto, Signer } from '../crypto-interface.ts';
-import { equalConfigs, parseConfig } from '../fabric/config-tree.ts';
+import { hasSameContent } from '../fabric/config-tree.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { channelConfig, orderOf } from './config.ts';
 import { validateUpdate } from './update.ts';
@@ -67,11 +67,9 @@ export function restartBlockError(
   // protects the channel from writers, and does not apply to a restart by its operators.
   if (verdict.kind === 'rejected' && verdict.code === 'restart-too-soon') return undefined;
   if (verdict.kind === 'rejected') return `the block has no valid config: ${verdict.why}`;
-  const current = parseConfig(channelConfig(crypto, end.configBlock).fabricConfig ?? empty);
-  const next = parseConfig(verdict.config.fabricConfig ?? empty);
-  return equalConfigs(current, { ...next, sequence: current.sequence })
-    ? undefined
-    : 'the block changes the config';
+  const { fabricConfig } = channelConfig(crypto, end.configBlock);
+  const isUnchanged = hasSameContent(fabricConfig, verdict.config.fabricConfig);
+  return isUnchanged ? undefined : 'the block changes the config';
 }
 
 /** True if the two blocks differ in their signatures at most. */

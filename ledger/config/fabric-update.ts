@@ -3,12 +3,18 @@
 import type { Crypto, Signer } from '../crypto-interface.ts';
 import { parseEnvelope, parseHeaders, serializedIdentity } from '../envelope.ts';
 import { type FabricConfig, fabricConfigInUse } from '../fabric/config.ts';
-import { equalConfigs, parseConfig } from '../fabric/config-tree.ts';
+import { hasSameContent } from '../fabric/config-tree.ts';
 import { restartUpdate } from '../fabric/restart.ts';
 import { proposeUpdate, validateWrappedConfig, wrapConfig } from '../fabric/update.ts';
-import { empty, getMessage, getUint } from '../protobuf.ts';
+import { empty, getMessage } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { type ChannelConfig, type ConfigVerdict, type NextConfig, readConfig } from './config.ts';
+import {
+  type ChannelConfig,
+  type ConfigVerdict,
+  checkSequence,
+  readNextConfig,
+  rejection,
+} from './config.ts';
 import type { Consenter } from './membership.ts';
 import type { EnvelopeOptions } from './update-envelope.ts';
 
@@ -36,46 +42,29 @@ export function validateFabricUpdate(
 ): ConfigVerdict {
   const { payload = empty } = parseEnvelope(envelope) ?? {};
   const headers = parseHeaders(payload);
-  if (headers?.channel !== current.channel) {
-    const why = `not a config update of channel ${current.channel}`;
-    return { kind: 'rejected', code: 'config-invalid', why };
-  }
-  const sequence = getUint(
-    getMessage(headers.data, proto.ConfigEnvelope.config) ?? empty,
-    proto.Config.sequence,
-  );
-  if (sequence !== current.sequence + 1) {
-    const why = `it has sequence ${sequence}, expected ${current.sequence + 1}`;
-    return { kind: 'rejected', code: 'config-outdated', why };
-  }
+  if (headers?.channel !== current.channel)
+    return rejection('config-invalid', `not a config update of channel ${current.channel}`);
+  const next = getMessage(headers.data, proto.ConfigEnvelope.config) ?? empty;
+  const outdated = checkSequence(current, next);
+  if (outdated !== undefined) return outdated;
   const verdict = validateWrappedConfig(crypto, rulesOf(crypto, current), envelope);
-  if (verdict.kind === 'rejected') {
-    const code = verdict.status === 403 ? 'config-unauthorised' : 'config-invalid';
-    return { kind: 'rejected', code, why: verdict.why };
-  }
-  let config: NextConfig;
-  try {
-    config = readConfig(crypto, payload, blockTimeMs);
-  } catch (error) {
-    return { kind: 'rejected', code: 'config-invalid', why: (error as Error).message };
-  }
-  if (config.kind !== 'fabric') {
-    // The channel would leave Fabric's rules, which its peers continue to follow.
-    const why = 'the Orderer group would have no organisation';
-    return { kind: 'rejected', code: 'config-invalid', why };
-  }
+  if (verdict.kind === 'rejected')
+    return rejection(
+      verdict.status === 403 ? 'config-unauthorised' : 'config-invalid',
+      verdict.why,
+    );
+  const config = readNextConfig(crypto, payload, blockTimeMs);
+  if (config.kind === 'rejected') return config;
+  // The channel would leave Fabric's rules, which its peers continue to follow.
+  if (config.kind !== 'fabric')
+    return rejection('config-invalid', 'the Orderer group would have no organisation');
   const isTooSoon =
     blockTimeMs < currentTimeMs + emptyUpdateIntervalMs &&
     hasSameContent(current.fabricConfig, config.fabricConfig);
   if (!isTooSoon) return { kind: 'update', config };
   const seconds = emptyUpdateIntervalMs / 1000;
   const why = `the last config block is less than ${seconds} s old, and this one would change nothing`;
-  return { kind: 'rejected', code: 'restart-too-soon', why };
-}
-
-function hasSameContent(a: Uint8Array = empty, b: Uint8Array): boolean {
-  const [first, second] = [parseConfig(a), parseConfig(b)];
-  return equalConfigs(first, { ...second, sequence: first.sequence });
+  return rejection('restart-too-soon', why);
 }
 
 export type RestartOptions = {

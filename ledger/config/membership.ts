@@ -1,6 +1,7 @@
 /** Encodes and reads the consenters of a channel config (common.Orderers). */
 
 import type { Crypto, PublicKey } from '../crypto-interface.ts';
+import { encodeConsenter, encodeItems } from '../fabric/encode-values.ts';
 import {
   bytesField,
   concat,
@@ -10,7 +11,6 @@ import {
   getRepeatedBytes,
   getUint,
   messageField,
-  textField,
   uintField,
 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
@@ -59,18 +59,8 @@ export type Restart = {
 const lastRestartField = 1001;
 
 export function encodeConsenters(consenters: readonly ConsenterEntry[]): Uint8Array {
-  return concat(
-    consenters.map((consenter) =>
-      messageField(
-        proto.Orderers.consenterMapping,
-        uintField(proto.Consenter.id, consenter.id),
-        textField(proto.Consenter.host, consenter.host),
-        uintField(proto.Consenter.port, consenter.port),
-        textField(proto.Consenter.mspId, consenter.mspId),
-        textField(proto.Consenter.identity, consenter.identity),
-        encodeRestart(consenter.lastRestart),
-      ),
-    ),
+  return encodeItems(
+    consenters.map((each) => concat([encodeConsenter(each), encodeRestart(each.lastRestart)])),
   );
 }
 

@@ -6,8 +6,6 @@
  * it. The cost is two sets of rules, and that an orderer of an earlier version may still accept it.
  */
 
-import { parseBlock } from '../block.ts';
-import { isOwnCertificate, parseCertificate } from '../certificate.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { parseHeaders } from '../envelope.ts';
 import { fabricConfigInUse } from '../fabric/config.ts';
@@ -17,13 +15,13 @@ import {
   type ChannelConfig,
   type ConfigRejection,
   channelConfig,
+  isOwnBlock,
   type NextConfig,
-  readConfig,
+  readNextConfig,
 } from './config.ts';
 import { consenterHazards, findFabricHazard } from './fabric-hazards.ts';
 import { canVote } from './membership.ts';
-import { fabricSettings } from './settings.ts';
-import { findSettingsHazard } from './settings-hazards.ts';
+import { type ChannelSettings, fabricSettings } from './settings.ts';
 import { configOf, validateUpdate } from './update.ts';
 
 export type ProposalRejection = ConfigRejection & {
@@ -55,12 +53,8 @@ export function findWrappedHazard(
   current: Uint8Array,
   envelope: Uint8Array,
 ): string | undefined {
-  let next: NextConfig;
-  try {
-    next = readConfig(crypto, getBytes(envelope, proto.Envelope.payload), 0);
-  } catch (error) {
-    return (error as Error).message;
-  }
+  const next = readNextConfig(crypto, getBytes(envelope, proto.Envelope.payload), 0);
+  if (next.kind === 'rejected') return next.why;
   const { batchSize, consensus } = fabricConfigInUse(crypto, next.channel, current);
   const settings = fabricSettings(batchSize, consensus.metadata);
   return findHazard(crypto, { settings, fabricConfig: current }, next, envelope);
@@ -81,6 +75,13 @@ function findHazard(
   return findFabricHazard(crypto, before, after, creator);
 }
 
+/** Settings that earlier versions accepted, unless `current` has the same hazard. */
+function findSettingsHazard(next: ChannelSettings, current?: ChannelSettings): string | undefined {
+  // The state of a channel has one bit for each number of the window, in whole bytes.
+  const isNew = next.window < 8 && (current === undefined || current.window >= 8);
+  return isNew ? 'channel settings: window must be at least 8' : undefined;
+}
+
 /** Why orderers could not order the channel of this config block, which has passed Fabric's rules. */
 export function findJoinHazard(crypto: Crypto, configBlock: Uint8Array): string | undefined {
   let config: ChannelConfig;
@@ -91,11 +92,10 @@ export function findJoinHazard(crypto: Crypto, configBlock: Uint8Array): string 
   }
   const { kind, channel, consenters, settings, fabricConfig } = config;
   if (kind !== 'fabric') return 'the Orderer group has no organisation';
-  const certificate = parseCertificate(parseBlock(configBlock)?.metadata ?? []);
   // An earlier version may have ordered a config with hazards. If the channel still has a quorum
   // under it, this orderer may join.
   const hasQuorum = consenters.filter(canVote).length >= config.faultModel.quorum;
-  if (certificate !== undefined && isOwnCertificate(certificate) && hasQuorum) return undefined;
+  if (isOwnBlock(configBlock) && hasQuorum) return undefined;
   const [hazard] = consenterHazards(crypto, fabricConfigInUse(crypto, channel, fabricConfig));
   if (hazard === undefined && consenters.length === 0) return 'the channel has no consenters';
   return hazard?.[1] ?? findSettingsHazard(settings);

@@ -94,15 +94,6 @@ const verifyAll = 1;
 const pruningField = 1011;
 const pruningAllowed = 1;
 
-/** orderer.BatchSize */
-export function encodeBatchSize(settings: ChannelSettings): Uint8Array {
-  return concat([
-    uintField(proto.BatchSize.maxMessageCount, settings.blockEnvelopesMax),
-    uintField(proto.BatchSize.absoluteMaxBytes, settings.blockBytesMax),
-    uintField(proto.BatchSize.preferredMaxBytes, settings.blockBytesPreferred),
-  ]);
-}
-
 /**
  * Encodes Verbatim's part of ConsensusType.metadata. It contains every setting, so that changed
  * defaults do not affect existing channels.

@@ -7,8 +7,7 @@
 import { headerHash, parseBlock } from '../block.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
-import { empty, equalBytes, getUint } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+import { empty, equalBytes } from '../protobuf.ts';
 import { publicKeyId } from '../public-key.ts';
 import {
   type Approver,
@@ -23,8 +22,10 @@ import {
   type ConfigRejection,
   type ConfigVerdict,
   channelConfig,
+  checkSequence,
   type NextConfig,
-  readConfig,
+  readNextConfig,
+  rejection,
   timeOfBlock,
 } from './config.ts';
 import { type ConfigContent, encodeConfig } from './encode-config.ts';
@@ -68,11 +69,8 @@ export function validateUpdate(
   if (update?.headers.channel !== currentConfig.channel) {
     return rejection('config-invalid', `not a config update of channel ${currentConfig.channel}`);
   }
-  const sequence = getUint(update.config, proto.Config.sequence);
-  if (sequence !== currentConfig.sequence + 1) {
-    const why = `it has sequence ${sequence}, expected ${currentConfig.sequence + 1}`;
-    return rejection('config-outdated', why);
-  }
+  const outdated = checkSequence(currentConfig, update.config);
+  if (outdated !== undefined) return outdated;
   const { statement } = update.approved;
   const isStatementFor = (purpose: Purpose) =>
     equalBytes(statement, statementFor(purpose, crypto, configBlock, currentConfig, update.config));
@@ -84,12 +82,8 @@ export function validateUpdate(
       ? checkApprovals(crypto, currentConfig, update)
       : rejection('config-unauthorised', 'the approvals are for another config or another chain');
   if (approvalError !== undefined) return approvalError;
-  let config: NextConfig;
-  try {
-    config = readConfig(crypto, update.payload, blockTimeMs);
-  } catch (error) {
-    return rejection('config-invalid', (error as Error).message);
-  }
+  const config = readNextConfig(crypto, update.payload, blockTimeMs);
+  if (config.kind === 'rejected') return config;
   const contentError = isRestart
     ? checkRestart(currentConfig, config, update, blockTimeMs)
     : checkConfig(currentConfig, config, update);
@@ -111,10 +105,6 @@ export function configOf(crypto: Crypto, configBlock: Uint8Array): ChannelConfig
   const config = configs.get(configBlock) ?? channelConfig(crypto, configBlock);
   configs.set(configBlock, config);
   return config;
-}
-
-function rejection(code: ConfigRejection['code'], why: string): ConfigRejection {
-  return { kind: 'rejected', code, why };
 }
 
 /** The statement to approve: config `next`, as the successor of `configBlock`. */

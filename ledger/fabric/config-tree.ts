@@ -97,7 +97,7 @@ function readPolicy(bytes: Uint8Array): ConfigPolicy {
 }
 
 /** Parses common.Policy. */
-export function parsePolicy(bytes: Uint8Array): Policy {
+function parsePolicy(bytes: Uint8Array): Policy {
   const message = new Message(bytes).allow('common.Policy', proto.Policy);
   return { type: message.uint32(proto.Policy.type), value: message.bytes(proto.Policy.value) };
 }
@@ -110,12 +110,19 @@ export function encodeConfig({ sequence, channelGroup }: Config): Uint8Array {
   ]);
 }
 
-/** Encodes common.ConfigUpdate. */
-export function encodeConfigUpdate(channel: string, readSet: ConfigGroup, writeSet: ConfigGroup) {
+/** Encodes a common.ConfigUpdate that writes these members of the group Orderer. */
+export function encodeOrdererUpdate(
+  { channel, channelGroup }: Config & { readonly channel: string },
+  members: Partial<ConfigGroup>,
+): Uint8Array {
+  const orderer = channelGroup.groups.get('Orderer');
+  const encodeSet = (content: Partial<ConfigGroup>) =>
+    encodeGroup(stub(channelGroup, { groups: new Map([['Orderer', stub(orderer, content)]]) }));
+  const read = [...(members.groups ?? [])].map(([name, group]) => [name, stub(group)] as const);
   return concat([
     textField(proto.ConfigUpdate.channelId, channel),
-    messageField(proto.ConfigUpdate.readSet, encodeGroup(readSet)),
-    messageField(proto.ConfigUpdate.writeSet, encodeGroup(writeSet)),
+    messageField(proto.ConfigUpdate.readSet, encodeSet({ groups: new Map(read) })),
+    messageField(proto.ConfigUpdate.writeSet, encodeSet(members)),
   ]);
 }
 
@@ -173,6 +180,12 @@ function encodeMap<Value>(
 /** True if two configs have the same content, however they were encoded. */
 export function equalConfigs(a: Config, b: Config): boolean {
   return equalBytes(encodeConfig(a), encodeConfig(b));
+}
+
+/** True if two encoded configs differ in their sequences at most. */
+export function hasSameContent(a: Uint8Array = empty, b: Uint8Array = empty): boolean {
+  const first = parseConfig(a);
+  return equalConfigs(first, { ...parseConfig(b), sequence: first.sequence });
 }
 
 export const emptyGroup: ConfigGroup = {

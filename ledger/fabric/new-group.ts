@@ -1,5 +1,5 @@
 /** Builds the groups of a new config: all versions are 0, and administrators may change everything. */
-import { empty, messageField, textField } from '../protobuf.ts';
+import { empty, messageField, textField, uintField } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { type ConfigGroup, emptyGroup, type Policy } from './config-tree.ts';
 
@@ -22,6 +22,16 @@ export function newGroup({ groups = {}, values, policies }: Content): ConfigGrou
     policies: sortedMap(policies, (policy) => ({ version, policy, modPolicy })),
     modPolicy,
   };
+}
+
+/** The root of a config. `version`: the capability that it requires of orderers and peers. */
+export function newChannelGroup(version: string, content: Omit<Content, 'values'>): ConfigGroup {
+  const values = {
+    BlockDataHashingStructure: uintField(proto.BlockDataHashingStructure.width, 2 ** 32 - 1),
+    Capabilities: capability(version),
+    HashingAlgorithm: textField(proto.HashingAlgorithm.name, 'SHA256'),
+  };
+  return newGroup({ ...content, values });
 }
 
 /** Maps are encoded in their order. */

@@ -15,7 +15,7 @@ import { bytesField, empty, equalBytes, toUtf8 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { fromHex, toHex } from '../text.ts';
 import type { FabricConfig } from './config.ts';
-import { encodeConfigUpdate, parseConfig, stub } from './config-tree.ts';
+import { encodeOrdererUpdate } from './config-tree.ts';
 import { openConfigUpdate, openEnvelope, parseConfigUpdate } from './envelopes.ts';
 
 export type NamedRestart = {
@@ -31,7 +31,6 @@ export type ReadRestart = NamedRestart & {
   readonly signature: Uint8Array;
 };
 
-const group = 'Orderer';
 const policyPattern = /^VerbatimRestart\.([1-9]\d{0,9})\.([0-9a-f]{48})$/;
 
 /**
@@ -39,17 +38,14 @@ const policyPattern = /^VerbatimRestart\.([1-9]\d{0,9})\.([0-9a-f]{48})$/;
  * key of the TLS certificate, if the channel lists nothing else of this consenter.
  */
 export function restartUpdate(
-  { channel, bytes, sequence }: Pick<FabricConfig, 'channel' | 'bytes' | 'sequence'>,
+  config: Pick<FabricConfig, 'channel' | 'channelGroup' | 'sequence'>,
   { id, nonce }: NamedRestart,
   tlsSigner?: Signer,
 ): Uint8Array {
-  const { channelGroup } = parseConfig(bytes);
-  const orderer = channelGroup.groups.get(group);
+  const { channel, sequence } = config;
   const policy = { version: 0, policy: undefined, modPolicy: 'Admins' };
   const policies = new Map([[`VerbatimRestart.${id}.${toHex(nonce)}`, policy]]);
-  const readSet = stub(channelGroup, { groups: new Map([[group, stub(orderer)]]) });
-  const writeSet = stub(channelGroup, { groups: new Map([[group, stub(orderer, { policies })]]) });
-  const update = encodeConfigUpdate(channel, readSet, writeSet);
+  const update = encodeOrdererUpdate(config, { policies });
   const payload = encodePayload({
     type: headerTypes.configUpdate,
     channel,
@@ -81,7 +77,7 @@ export function isSignedRestart(
 export function readRestart(updateEnvelope: Uint8Array): ReadRestart | undefined {
   const { payload, signature } = openEnvelope(updateEnvelope, headerTypes.configUpdate);
   const { writeSet } = parseConfigUpdate(openConfigUpdate(updateEnvelope).update);
-  const names = [...(writeSet?.groups.get(group)?.policies.keys() ?? [])];
+  const names = [...(writeSet?.groups.get('Orderer')?.policies.keys() ?? [])];
   const [, id, digits = ''] = names.map((name) => policyPattern.exec(name)).find(Boolean) ?? [];
   const nonce = fromHex(digits);
   return id === undefined || nonce === undefined

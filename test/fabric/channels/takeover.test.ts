@@ -1,6 +1,6 @@
 import t from 'tap';
-import { findStandbyCause, isOwnBlock } from '../../../fabric/channels/takeover.ts';
-import { channelConfig } from '../../../ledger/config/config.ts';
+import { findStandbyCause } from '../../../fabric/channels/takeover.ts';
+import { channelConfig, isOwnBlock } from '../../../ledger/config/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { raftChain } from '../../support/raft-chain.ts';
 

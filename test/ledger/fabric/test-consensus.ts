@@ -1,12 +1,13 @@
 /** Config updates of the consensus type and of the consenters, in BFT and Raft channels. */
+
+import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
+import type { ConfigGroup } from '../../../ledger/fabric/config-tree.ts';
 import {
   encodeConsenter,
   encodeItems,
   encodeRaftConsenter,
-} from '../../../cli/fabric/consenters.ts';
-import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
-import type { ConfigGroup } from '../../../ledger/fabric/config-tree.ts';
+} from '../../../ledger/fabric/encode-values.ts';
 import { proposeUpdate } from '../../../ledger/fabric/update.ts';
 import { concat, messageField, textField, uintField } from '../../../ledger/protobuf.ts';
 import {
