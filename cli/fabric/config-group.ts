@@ -2,6 +2,7 @@
 
 import { type Policy, policyTypes } from '../../ledger/fabric/config-tree.ts';
 import { encodeThreshold } from '../../ledger/fabric/encode-policy.ts';
+import { mspRoles } from '../../ledger/msp/principal.ts';
 import { concat, textField, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 
@@ -16,13 +17,11 @@ export function metaPolicy(rule: keyof typeof metaRules, subPolicy: string): Pol
   return { type: policyTypes.implicitMeta, value };
 }
 
-const mspRoles = { member: 0, admin: 1, client: 2, peer: 3, orderer: 4 } as const;
-
 /** Requires one signature by an identity of the organisation with one of these roles. */
-export function rolePolicy(mspId: string, ...roles: readonly (keyof typeof mspRoles)[]): Policy {
+export function rolePolicy(mspId: string, ...roles: readonly (typeof mspRoles)[number][]): Policy {
   const organisation = textField(proto.MSPRole.mspIdentifier, mspId);
   const principals = roles.map((role) =>
-    concat([organisation, uintField(proto.MSPRole.role, mspRoles[role])]),
+    concat([organisation, uintField(proto.MSPRole.role, mspRoles.indexOf(role))]),
   );
   return { type: policyTypes.signature, value: encodeThreshold(1, 'role', principals) };
 }

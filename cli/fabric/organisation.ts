@@ -9,16 +9,13 @@
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { type NodeRole, roleFields, roleKey } from '../../ledger/msp/msp-config.ts';
 import type { KeyPair } from './certificate.ts';
 
 export type Organisation = {
   readonly kind: 'orderer' | 'peer';
   readonly domain: string;
 };
-
-export type Role = 'orderer' | 'peer' | 'admin' | 'client';
-
-const roles: readonly Role[] = ['client', 'peer', 'admin', 'orderer'];
 
 const roleFolders = {
   orderer: 'orderers',
@@ -35,16 +32,16 @@ export function organisationFolder(root: string, { kind, domain }: Organisation)
 export function identityFolder(
   root: string,
   organisation: Organisation,
-  role: Role,
+  role: NodeRole,
   name: string,
 ): string {
   const folder = join(organisationFolder(root, organisation), roleFolders[role]);
   return join(folder, commonName(organisation, role, name));
 }
 
-const isUser = (role: Role): boolean => roleFolders[role] === 'users';
+const isUser = (role: NodeRole): boolean => roleFolders[role] === 'users';
 
-const commonName = ({ domain }: Organisation, role: Role, name: string): string =>
+const commonName = ({ domain }: Organisation, role: NodeRole, name: string): string =>
   `${name}${isUser(role) ? '@' : '.'}${domain}`;
 
 const authorityFile = (folder: string, domain: string, kind: 'ca' | 'tlsca'): string =>
@@ -79,7 +76,7 @@ export async function createOrganisation(root: string, organisation: Organisatio
 export async function createIdentity(
   root: string,
   organisation: Organisation,
-  role: Role,
+  role: NodeRole,
   name: string,
   hosts: readonly string[] = [],
 ): Promise<void> {
@@ -119,8 +116,8 @@ async function readAuthority(
 /** The files of an MSP folder that all members of the organisation share. */
 function authorityFiles(domain: string, ca: KeyPair, tlsca: KeyPair): Record<string, string> {
   const certificate = `cacerts/ca.${domain}-cert.pem`;
-  const identifiers = roles.flatMap((role) => [
-    `  ${role.replace(/^./, (letter) => letter.toUpperCase())}OUIdentifier:`,
+  const identifiers = roleFields.flatMap(([role]) => [
+    `  ${roleKey(role)}:`,
     `    Certificate: ${certificate}`,
     `    OrganizationalUnitIdentifier: ${role}`,
   ]);

@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { roleFields, roleKey } from '../../ledger/msp/msp-config.ts';
 import { bytesField, concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { readPem } from '../../ledger/x509/pem.ts';
@@ -17,14 +18,6 @@ const folders = [
 ] as const;
 /** What the YAML reader of Fabric takes for true in `config.yaml`. */
 const truePattern = /^(true|yes|y|on)$/i;
-
-/** Fields of msp.FabricNodeOUs, with their keys in `config.yaml`. */
-const nodeOus = [
-  [proto.FabricNodeOUs.clientOuIdentifier, 'ClientOUIdentifier'],
-  [proto.FabricNodeOUs.peerOuIdentifier, 'PeerOUIdentifier'],
-  [proto.FabricNodeOUs.adminOuIdentifier, 'AdminOUIdentifier'],
-  [proto.FabricNodeOUs.ordererOuIdentifier, 'OrdererOUIdentifier'],
-] as const;
 
 /** The msp.MSPConfig of the organisation `id`. `readMsp` validates the certificates. */
 export function readMspFolder(folder: string, id: string): Uint8Array {
@@ -89,8 +82,8 @@ function organizationalUnits(folder: string, rules: Section): Uint8Array[] {
 function nodeOuField(folder: string, rules: Section): Uint8Array[] {
   const section = rules['NodeOUs'];
   if (!isSection(section) || !truePattern.test(String(section['Enable']))) return [];
-  const units = nodeOus.flatMap(([field, key]) => {
-    const unit = section[key];
+  const units = roleFields.flatMap(([role, field]) => {
+    const unit = section[roleKey(role)];
     const isNamed = isSection(unit) && Boolean(unit['OrganizationalUnitIdentifier']);
     return isNamed ? [messageField(field, ouIdentifier(folder, unit))] : [];
   });

@@ -11,7 +11,7 @@ import type {
   HashAlgorithm,
   VerificationKey,
 } from '../crypto-interface.ts';
-import { bytesField, concat, equalBytes, getBytes, textField, uintField } from '../protobuf.ts';
+import { equalBytes, getBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { parseDeferringKey } from '../x509/certificate.ts';
 import { parseRevocationList } from '../x509/revocation-list.ts';
@@ -169,10 +169,9 @@ function adminRoleError(admin: Member, nodeOus: NodeOuRules): string | undefined
     const reasons = [admin.roleError('client'), admin.roleError('admin')];
     return reasons.includes(undefined) ? undefined : ` [${reasons.join(',')}]`;
   }
-  const client = concat([
-    textField(proto.MSPRole.mspIdentifier, admin.mspId),
-    uintField(proto.MSPRole.role, 2),
-  ]);
-  const reason = admin.principalError(bytesField(proto.MSPPrincipal.principal, client));
-  return reason && `: ${reason}`;
+  const msp = `under this MSP [${admin.mspId}]`;
+  const invalidity = admin.validate();
+  if (invalidity !== undefined) return `: The identity is not valid ${msp}: ${invalidity}`;
+  const reason = admin.roleError('client');
+  return reason && `: The identity is not a [CLIENT] ${msp}: ${reason}`;
 }

@@ -1,22 +1,26 @@
 /** A certificate that claims to belong to an organisation, and what is known about it. */
 import type { VerificationKey } from '../crypto-interface.ts';
-import { equalBytes } from '../protobuf.ts';
+import { equalBytes, getBytes, getUint } from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
 import type { Chain } from '../x509/chain.ts';
 import { organizationalUnit, valuesOf } from '../x509/distinguished-name.ts';
+import { decodeUtf8 } from '../x509/text.ts';
 import { ByteCache } from './byte-cache.ts';
 import type { CertificateAuthorities, SanitizedCertificate } from './certificate-authorities.ts';
-import type { NodeRole } from './msp-config.ts';
+import { isWellFormed, type NodeRole } from './msp-config.ts';
 import type { AssignedOus, OrganizationalUnits } from './organizational-units.ts';
-import { type PrincipalCandidate, principalError } from './principal.ts';
+import { mspRoles, principalKinds, satisfiesAll } from './principal.ts';
 
 /** The organisation, as its members need it. */
 export interface Organization {
   readonly id: string;
   readonly authorities: CertificateAuthorities;
   readonly organizationalUnits: OrganizationalUnits;
+  /** True if organizational units can make a member an administrator or an orderer. */
   readonly hasAllRoles: boolean;
   readonly isLimited: boolean;
   readonly acceptsEd25519: boolean;
+  /** True if the config contains this certificate as an administrator's. */
   isNamedAdmin(certificate: Uint8Array): boolean;
   /** The member in a principal; undefined if it is none of this organisation. */
   principalMember(identity: Uint8Array): Member | undefined;
@@ -26,12 +30,11 @@ export interface Organization {
 const principalsMax = 64;
 const principalBytesMax = 256;
 
-export class Member implements PrincipalCandidate {
+export class Member {
   readonly mspId: string;
   readonly certificate: Uint8Array;
   readonly key: VerificationKey;
   readonly notAfterMs: number;
-  readonly hasAllRoles: boolean;
   readonly #organization: Organization;
   readonly #sanitized: SanitizedCertificate;
   readonly #principals = new ByteCache<boolean>(principalsMax);
@@ -46,7 +49,6 @@ export class Member implements PrincipalCandidate {
     this.certificate = der;
     this.key = key;
     this.notAfterMs = notAfterMs;
-    this.hasAllRoles = organization.hasAllRoles;
     this.#organization = organization;
     this.#sanitized = sanitized;
   }
@@ -59,36 +61,49 @@ export class Member implements PrincipalCandidate {
   satisfies(principal: Uint8Array): boolean {
     const known = this.#principals.get(principal);
     if (known !== undefined) return known;
-    const isSatisfied = this.principalError(principal) === undefined;
+    const isSatisfied = satisfiesAll(principal, this.#organization.isLimited, (kind, content) =>
+      this.#satisfiesOne(kind, content),
+    );
     if (principal.length <= principalBytesMax) this.#principals.set(principal, isSatisfied);
     return isSatisfied;
-  }
-
-  /** Returns why the principal is not satisfied. */
-  principalError(principal: Uint8Array): string | undefined {
-    return principalError(this, principal, this.#organization.isLimited);
-  }
-
-  isNamedAdmin(): boolean {
-    return this.#organization.isNamedAdmin(this.certificate);
   }
 
   roleError(role: NodeRole): string | undefined {
     return this.#organization.organizationalUnits.roleError(this.#ous(), role);
   }
 
-  organizationalUnitError(name: string, certifiersId: Uint8Array): string | undefined {
-    const assigned = this.#ous();
-    const isAssigned =
-      assigned.names.includes(name) && equalBytes(assigned.certifiersId, certifiersId);
-    return isAssigned ? undefined : 'The identities do not match';
+  #satisfiesOne(kind: number, content: Uint8Array): boolean {
+    if (kind === principalKinds.identity) {
+      const other = this.#organization.principalMember(content);
+      const isSame = other !== undefined && equalBytes(other.certificate, this.certificate);
+      return isSame && this.validate() === undefined;
+    }
+    if (!isWellFormed(content)) return false;
+    // X.509 has no anonymous identities, only nominal ones.
+    if (kind === principalKinds.anonymity)
+      return (getUint(content, proto.MSPIdentityAnonymity.anonymityType) | 0) === 0;
+    if (decodeUtf8(getBytes(content, proto.MSPRole.mspIdentifier)) !== this.mspId) return false;
+    if (kind === principalKinds.role)
+      return this.#hasRole(getUint(content, proto.MSPRole.role) | 0);
+    return kind === principalKinds.organizationalUnit && this.#isInUnit(content);
   }
 
-  identityError(identity: Uint8Array): string | undefined {
-    const other = this.#organization.principalMember(identity);
-    if (other === undefined) return 'invalid identity principal, not a certificate';
-    const isSame = equalBytes(other.certificate, this.certificate);
-    return isSame ? this.validate() : 'The identities do not match';
+  #hasRole(number: number): boolean {
+    const role = mspRoles[number];
+    if (role === undefined) return false;
+    if (role === 'admin' && this.#organization.isNamedAdmin(this.certificate)) return true;
+    if ((role === 'admin' || role === 'orderer') && !this.#organization.hasAllRoles) return false;
+    if (this.validate() !== undefined) return false;
+    return role === 'member' || this.roleError(role) === undefined;
+  }
+
+  /** `unit`: msp.OrganizationUnit */
+  #isInUnit(unit: Uint8Array): boolean {
+    const { organizationalUnitIdentifier, certifiersIdentifier } = proto.OrganizationUnit;
+    const name = decodeUtf8(getBytes(unit, organizationalUnitIdentifier));
+    if (name === undefined || this.validate() !== undefined) return false;
+    const { names, certifiersId } = this.#ous();
+    return names.includes(name) && equalBytes(certifiersId, getBytes(unit, certifiersIdentifier));
   }
 
   #validate(): string | undefined {

@@ -38,12 +38,17 @@ export type FabricMspConfig = {
 
 const fields = proto.FabricMSPConfig;
 
+/** Fields of msp.FabricNodeOUs. */
 export const roleFields: readonly (readonly [NodeRole, number])[] = [
   ['client', proto.FabricNodeOUs.clientOuIdentifier],
   ['peer', proto.FabricNodeOUs.peerOuIdentifier],
   ['admin', proto.FabricNodeOUs.adminOuIdentifier],
   ['orderer', proto.FabricNodeOUs.ordererOuIdentifier],
 ];
+
+/** The key of a role in the section `NodeOUs` of an MSP folder's `config.yaml`. */
+export const roleKey = (role: NodeRole): string =>
+  `${role.charAt(0).toUpperCase()}${role.slice(1)}OUIdentifier`;
 
 /** The fields of a message that must be UTF-8, and those that contain other messages. */
 type Schema = {
