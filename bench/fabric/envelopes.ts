@@ -1,14 +1,10 @@
 /** Signs the transactions of a bench: endorser envelopes with a P-256 signature, as gateways send them. */
 import { randomBytes } from 'node:crypto';
 import { loadAdministrator } from '../../cli/fabric/change-consenters.ts';
+import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
+import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
-import {
-  encodeEnvelope,
-  encodePayload,
-  headerTypes,
-  serializedIdentity,
-} from '../../ledger/envelope.ts';
+import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';
 import { encodeMessage } from './grpc-connection.ts';
 
@@ -28,7 +24,7 @@ const spareBytes = 8;
 export class Envelopes {
   readonly #channel: string;
   readonly #creator: Uint8Array;
-  readonly #signer: Signer;
+  readonly #identity: LocalIdentity;
   readonly #data: Uint8Array;
   /** Presigned envelopes as gRPC messages, back to back, and where each ends. */
   #messages = Buffer.alloc(0);
@@ -38,10 +34,9 @@ export class Envelopes {
 
   /** Throws an Error if `size` is less than the minimum size of an envelope. */
   constructor({ channel, size, mspId, folder }: EnvelopeOptions) {
-    const { certificate, signer } = loadAdministrator(mspId, folder);
     this.#channel = channel;
-    this.#creator = serializedIdentity(mspId, certificate);
-    this.#signer = signer;
+    this.#identity = loadAdministrator(mspId, folder);
+    this.#creator = serializedIdentity(mspId, this.#identity.certificate);
     const sizeMin =
       this.sign(headerTypes.endorserTransaction, new Uint8Array(0)).length + spareBytes;
     if (size < sizeMin) throw new Error(`--size must be at least ${sizeMin} with --fabric`);
@@ -49,18 +44,9 @@ export class Envelopes {
   }
 
   sign(type: number, data: Uint8Array): Uint8Array {
-    const creator = this.#creator;
     const nonce = randomBytes(nonceBytes);
-    const payload = encodePayload({
-      type,
-      channel: this.#channel,
-      txId: toHex(nodeCrypto.sha256(nonce, creator)),
-      timestampMs: Date.now(),
-      creator,
-      nonce,
-      data,
-    });
-    return encodeEnvelope(payload, this.#signer.sign(payload));
+    const txId = toHex(nodeCrypto.sha256(nonce, this.#creator));
+    return signEnvelope(this.#identity, { type, channel: this.#channel, txId, nonce, data });
   }
 
   /** Signs this many transactions in advance. Later ones are signed when they are taken. */

@@ -6,9 +6,7 @@ import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/conf
 import { findConsenter } from '../channel/administration.ts';
 import {
   addConsenter,
-  type ChannelAccess,
   changeConsenters,
-  fetchChannelConfig,
   loadAdministrator,
   removeConsenter,
   replaceConsenter,
@@ -19,6 +17,7 @@ import type { ConsenterChange } from '../fabric/config-update.ts';
 import { readCertificates } from '../fabric/create-network.ts';
 import { type FabricNetwork, fabricHome, openFabricNetwork } from '../fabric/home.ts';
 import { parseMspFolder } from '../fabric/options.ts';
+import { type ChannelAccess, fetchConfig } from '../fabric/orderer-client.ts';
 import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
@@ -116,7 +115,7 @@ function openChannel(flags: ChannelFlags): ChannelAccess {
 
 async function readConfig(flags: ChannelFlags): Promise<FabricConfig> {
   const { configBlock: file } = flags;
-  if (file === undefined) return fetchChannelConfig(openChannel(flags));
+  if (file === undefined) return fetchConfig(openChannel(flags));
   try {
     return fabricConfigOfBlock(nodeCrypto, readFileSync(file));
   } catch (error) {

@@ -10,16 +10,10 @@ import { orderersMin } from '../machine/orderer-ids.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';
-import { broadcast, fetchConfig, type OrdererAccess } from './orderer-client.ts';
+import { broadcast, type ChannelAccess, fetchConfig } from './orderer-client.ts';
 
 /** Time for a config update to be ordered. */
 const updateTimeoutMs = 60_000;
-
-export type ChannelAccess = Omit<OrdererAccess, 'identity'> & {
-  readonly channel: string;
-  /** They sign the update. The first one sends it. */
-  readonly administrators: readonly [LocalIdentity, ...LocalIdentity[]];
-};
 
 /** Throws a Failure that names the folder if it has no identity with its key. */
 export function loadAdministrator(id: string, folder: string): LocalIdentity {
@@ -30,19 +24,11 @@ export function loadAdministrator(id: string, folder: string): LocalIdentity {
   }
 }
 
-const ordererAccess = (access: ChannelAccess): OrdererAccess => ({
-  ...access,
-  identity: access.administrators[0],
-});
-
-export const fetchChannelConfig = (access: ChannelAccess): Promise<FabricConfig> =>
-  fetchConfig(ordererAccess(access), access.channel);
-
 type CreateChange = (config: FabricConfig) => ConsenterChange;
 
 /** Signs the update, if the config needs one. Throws a Failure if the orderers would reject it. */
 export async function checkChange(access: ChannelAccess, change: CreateChange) {
-  const config = await fetchChannelConfig(access);
+  const config = await fetchConfig(access);
   const envelope = signChange(config, change(config), access.administrators);
   const proposal = envelope && proposeUpdate(nodeCrypto, config, envelope);
   if (proposal?.kind === 'rejected') throw new Failure('rejected', proposal.why);
@@ -56,9 +42,9 @@ export async function checkChange(access: ChannelAccess, change: CreateChange) {
 export async function changeConsenters(access: ChannelAccess, change: CreateChange): Promise<void> {
   const { config, envelope } = await checkChange(access, change);
   if (envelope === undefined) return;
-  await broadcast(ordererAccess(access), envelope);
+  await broadcast(access, envelope);
   const problem = await waitOut(updateTimeoutMs, async () =>
-    (await fetchChannelConfig(access)).sequence > config.sequence
+    (await fetchConfig(access)).sequence > config.sequence
       ? undefined
       : `The config update was accepted, and is not in force after ${updateTimeoutMs / 1000} s. Run the same command again to continue.`,
   );
@@ -84,16 +70,14 @@ export function addConsenter(
   consenter: Omit<FabricConsenter, 'id'> & { readonly id?: number },
 ): ConsenterChange {
   const { host, port } = consenter;
-  const present = config.consenters.find((each) => each.host === host && each.port === port);
+  const present = config.consenters.find((each) => hasSameAddress(each, consenter));
   if (present !== undefined && !hasSameCertificates(present, consenter)) {
     throw new Failure(
       'rejected',
       `Orderer ${present.id} has the address ${formatAddress(host, port)} already. Replace it instead.`,
     );
   }
-  if (present !== undefined) {
-    return { consenters: config.consenters, endpoints: config.ordererEndpoints };
-  }
+  if (present !== undefined) return noChange(config);
   const id = consenter.id ?? Math.max(0, ...config.consenters.map((each) => each.id)) + 1;
   return {
     consenters: [...config.consenters, { ...consenter, id }],
@@ -104,9 +88,7 @@ export function addConsenter(
 /** Removes consenter `id`, unless it was removed before. */
 export function removeConsenter(config: FabricConfig, id: number): ConsenterChange {
   const removed = config.consenters.find((each) => each.id === id);
-  if (removed === undefined) {
-    return { consenters: config.consenters, endpoints: config.ordererEndpoints };
-  }
+  if (removed === undefined) return noChange(config);
   if (config.consenters.length <= orderersMin) {
     throw new Failure(
       'rejected',
@@ -126,19 +108,20 @@ export function replaceConsenter(
   consenter: Omit<FabricConsenter, 'id'>,
 ): ConsenterChange {
   const replaced = findConsenter(config, id);
-  const { host, port } = consenter;
-  if (
-    hasSameCertificates(replaced, consenter) &&
-    replaced.host === host &&
-    replaced.port === port
-  ) {
-    return { consenters: config.consenters, endpoints: config.ordererEndpoints };
-  }
+  if (hasSameAddress(replaced, consenter) && hasSameCertificates(replaced, consenter))
+    return noChange(config);
   return {
     consenters: config.consenters.map((each) => (each === replaced ? { ...consenter, id } : each)),
     endpoints: changeEndpoints(config, replaced, consenter),
   };
 }
+
+const noChange = ({ consenters, ordererEndpoints }: FabricConfig): ConsenterChange => ({
+  consenters,
+  endpoints: ordererEndpoints,
+});
+
+const hasSameAddress = (a: Place, b: Place): boolean => a.host === b.host && a.port === b.port;
 
 /** `present`: an entry of the config. In some Raft channels it has TLS certificates only. */
 function hasSameCertificates(

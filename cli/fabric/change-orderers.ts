@@ -23,10 +23,8 @@ import { describeState, isReady } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
   addConsenter,
-  type ChannelAccess,
   changeConsenters,
   checkChange,
-  fetchChannelConfig,
   loadAdministrator,
   removeConsenter,
   replaceConsenter,
@@ -43,6 +41,7 @@ import {
   ordererTlsRoot,
   settingsFile,
 } from './home.ts';
+import { type ChannelAccess, fetchConfig } from './orderer-client.ts';
 import { fetchFabricState, participationClient, superviseFabric } from './orderers.ts';
 
 /** After a config block or the loss of the primary, no orderer is ready for a moment. */
@@ -103,7 +102,7 @@ export async function removeOrderer(network: FabricNetwork, id: number): Promise
  */
 export async function replaceOrderer(network: FabricNetwork, id: number): Promise<void> {
   const channels = await openChannels(network, id);
-  const listed = findEntry(network, id, await fetchChannelConfig(channels.at(-1)!.access));
+  const listed = findEntry(network, id, await fetchConfig(channels.at(-1)!.access));
   // After an interruption, the folder has certificates that the channel does not list yet.
   const isNew =
     existsSync(settingsFile(network.home, id)) &&

@@ -4,13 +4,10 @@
  */
 
 import { randomBytes } from 'node:crypto';
+import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
 import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
-import {
-  encodeEnvelope,
-  encodePayload,
-  headerTypes,
-  serializedIdentity,
-} from '../../ledger/envelope.ts';
+import { signerHeader } from '../../ledger/certificate.ts';
+import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import {
@@ -139,10 +136,8 @@ export function signConfigUpdate(
   administrators: readonly [LocalIdentity, ...LocalIdentity[]],
 ): Uint8Array {
   const signatures = administrators.map((administrator) => {
-    const header = concat([
-      bytesField(proto.SignatureHeader.creator, identityOf(administrator)),
-      bytesField(proto.SignatureHeader.nonce, randomBytes(24)),
-    ]);
+    const creator = serializedIdentity(administrator.mspId, administrator.certificate);
+    const header = signerHeader({ id: 0, creator }, randomBytes(24));
     const signature = administrator.signer.sign(concat([header, update]));
     return messageField(
       proto.ConfigUpdateEnvelope.signatures,
@@ -150,17 +145,6 @@ export function signConfigUpdate(
       bytesField(proto.ConfigSignature.signature, signature),
     );
   });
-  const [sender] = administrators;
-  const payload = encodePayload({
-    type: headerTypes.configUpdate,
-    channel,
-    timestampMs: Date.now(),
-    creator: identityOf(sender),
-    nonce: randomBytes(24),
-    data: concat([bytesField(proto.ConfigUpdateEnvelope.configUpdate, update), ...signatures]),
-  });
-  return encodeEnvelope(payload, sender.signer.sign(payload));
+  const data = concat([bytesField(proto.ConfigUpdateEnvelope.configUpdate, update), ...signatures]);
+  return signEnvelope(administrators[0], { type: headerTypes.configUpdate, channel, data });
 }
-
-const identityOf = ({ mspId, certificate }: LocalIdentity): Uint8Array =>
-  serializedIdentity(mspId, certificate);

@@ -1,60 +1,43 @@
 /** A client of one orderer: fetches the config of a channel, and submits a config update. */
 
-import { randomBytes } from 'node:crypto';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { connectToOrderer } from '../../fabric/channels/orderer-connection.ts';
+import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
 import { encodeSeekRange, type SeekBound } from '../../fabric/channels/seek-info.ts';
+import { lastConfigOf } from '../../fabric/participation/block-lookup.ts';
 import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
-import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import {
-  encodeEnvelope,
-  encodePayload,
-  headerTypes,
-  serializedIdentity,
-} from '../../ledger/envelope.ts';
+import { headerTypes } from '../../ledger/envelope.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
-import { empty, fromUtf8, getBytes, getUint } from '../../ledger/protobuf.ts';
+import { fromUtf8, getBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { Failure } from '../terminal/failure.ts';
 
 const requestTimeoutMs = 30_000;
 const success = 200;
 
-export type OrdererAccess = {
+export type ChannelAccess = {
   /** `host:port` */
   readonly address: string;
   /** PEM of the authority behind its TLS certificate. */
   readonly tlsRoot: Uint8Array;
-  readonly identity: LocalIdentity;
+  readonly channel: string;
+  /** They sign the update. The first one sends it. */
+  readonly administrators: readonly [LocalIdentity, ...LocalIdentity[]];
 };
 
 /** The config of the channel in force after its newest block. */
-export async function fetchConfig(access: OrdererAccess, channel: string): Promise<FabricConfig> {
-  const newest = await fetchBlock(access, channel, 'newest');
-  const value = getBytes(parseBlock(newest)?.metadata[0] ?? empty, proto.Metadata.value);
-  const index = getUint(
-    getBytes(value, proto.OrdererBlockMetadata.lastConfig),
-    proto.LastConfig.index,
-  );
-  return fabricConfigOfBlock(nodeCrypto, await fetchBlock(access, channel, index));
+export async function fetchConfig(access: ChannelAccess): Promise<FabricConfig> {
+  const number = lastConfigOf(await fetchBlock(access, 'newest'));
+  return fabricConfigOfBlock(nodeCrypto, await fetchBlock(access, number));
 }
 
-async function fetchBlock(
-  access: OrdererAccess,
-  channel: string,
-  position: SeekBound,
-): Promise<Uint8Array> {
-  const { mspId, certificate, signer } = access.identity;
-  const payload = encodePayload({
-    type: headerTypes.deliverSeekInfo,
-    channel,
-    timestampMs: Date.now(),
-    creator: serializedIdentity(mspId, certificate),
-    nonce: randomBytes(24),
-    data: encodeSeekRange(position, position),
-  });
-  const response = await call(access, 'Deliver', encodeEnvelope(payload, signer.sign(payload)));
+async function fetchBlock(access: ChannelAccess, position: SeekBound): Promise<Uint8Array> {
+  const { channel, administrators } = access;
+  const type = headerTypes.deliverSeekInfo;
+  const data = encodeSeekRange(position, position);
+  const request = signEnvelope(administrators[0], { type, channel, data });
+  const response = await call(access, 'Deliver', request);
   const block = getBytes(response, proto.DeliverResponse.block);
   if (block.length > 0) return block;
   const reasons: Record<number, string> = {
@@ -70,7 +53,7 @@ async function fetchBlock(
 }
 
 /** Submits an envelope. Throws a Failure with the orderer's reason if it is rejected. */
-export async function broadcast(access: OrdererAccess, envelope: Uint8Array): Promise<void> {
+export async function broadcast(access: ChannelAccess, envelope: Uint8Array): Promise<void> {
   const response = await call(access, 'Broadcast', envelope);
   const status = getUint(response, proto.BroadcastResponse.status);
   if (status === success) return;
@@ -80,7 +63,7 @@ export async function broadcast(access: OrdererAccess, envelope: Uint8Array): Pr
 
 /** Sends one envelope, and resolves with the first response. */
 async function call(
-  { address, tlsRoot }: OrdererAccess,
+  { address, tlsRoot }: ChannelAccess,
   method: 'Broadcast' | 'Deliver',
   envelope: Uint8Array,
 ): Promise<Uint8Array> {

@@ -23,45 +23,30 @@ export type PeerAccess = {
 const blocksPerRequest = 200;
 const bytesPerRequest = 100 << 20;
 
-export class PeerChain {
-  readonly address: string;
-  readonly #client: DeliverClient;
+/**
+ * `adminTls`: undefined in a network without TLS. If the peer asks for a client certificate, it gets
+ * the one in the folder `tls` beside the reader's MSP folder, or else this one.
+ */
+export function connectToPeer(
+  { address, reader }: PeerAccess,
+  { channel, tlsRoots }: FabricConfig,
+  adminTls: AdminTls | undefined,
+): DeliverClient {
+  const tlsFolder = join(dirname(reader.folder), 'tls');
+  const files =
+    adminTls && (existsSync(join(tlsFolder, 'client.key')) ? readAdminTls(tlsFolder) : adminTls);
+  const tls = files && {
+    roots: tlsRoots.map(fromUtf8),
+    certificate: files.cert.toString(),
+    privateKey: files.key.toString(),
+  };
+  const identity = loadAdministrator(reader.id, reader.folder);
+  return new DeliverClient({ address, channel, identity, tls, isPeer: true });
+}
 
-  /**
-   * `adminTls`: undefined in a network without TLS. If the peer asks for a client certificate, it gets
-   * the one in the folder `tls` beside the reader's MSP folder, or else this one.
-   */
-  constructor(
-    { address, reader }: PeerAccess,
-    { channel, tlsRoots }: FabricConfig,
-    adminTls: AdminTls | undefined,
-  ) {
-    const tlsFolder = join(dirname(reader.folder), 'tls');
-    const files =
-      adminTls && (existsSync(join(tlsFolder, 'client.key')) ? readAdminTls(tlsFolder) : adminTls);
-    const tls = files && {
-      roots: tlsRoots.map(fromUtf8),
-      certificate: files.cert.toString(),
-      privateKey: files.key.toString(),
-    };
-    const identity = loadAdministrator(reader.id, reader.folder);
-    this.address = address;
-    this.#client = new DeliverClient({ address, channel, identity, tls, isPeer: true });
-  }
-
-  height(): Promise<number> {
-    return this.#client.height(0);
-  }
-
-  /** Some blocks from this one on, as the orderers stored them. Empty if the peer has none. */
-  async blocks(from: number): Promise<Uint8Array[]> {
-    const blocks = await this.#client.blocks(from, blocksPerRequest, bytesPerRequest);
-    return blocks.map(withoutPeerMetadata);
-  }
-
-  close(): void {
-    this.#client.close();
-  }
+/** Some blocks from this one on, as the orderers stored them. Empty if the peer has none. */
+export async function readPeerBlocks(peer: DeliverClient, from: number): Promise<Uint8Array[]> {
+  return (await peer.blocks(from, blocksPerRequest, bytesPerRequest)).map(withoutPeerMetadata);
 }
 
 /** A peer writes its verdicts on the transactions, and a hash of its state, into the last three slots. */

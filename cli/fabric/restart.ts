@@ -5,6 +5,7 @@
  */
 
 import { existsSync, readFileSync } from 'node:fs';
+import type { DeliverClient } from '../../fabric/channels/deliver-client.ts';
 import { countSignatures } from '../../ledger/config/fabric-restart-block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -15,7 +16,7 @@ import { Failure } from '../terminal/failure.ts';
 import { Progress, waitOut } from '../terminal/progress.ts';
 import { describeFailedChecks } from './orderers.ts';
 import type { AdminTls, ChannelState, ParticipationClient } from './participation.ts';
-import { type PeerAccess, PeerChain } from './peer-blocks.ts';
+import { connectToPeer, type PeerAccess, readPeerBlocks } from './peer-blocks.ts';
 
 export type RestartOptions = {
   readonly channel: string;
@@ -29,7 +30,7 @@ export type RestartOptions = {
 };
 
 type Orderer = { readonly client: ParticipationClient; readonly state: ChannelState };
-type Peer = { readonly chain: PeerChain; readonly height: number };
+type Peer = { readonly chain: DeliverClient; readonly height: number };
 
 /** Maximum time without a new block while blocks are copied, and until the orderers are ready. */
 const timeoutMs = 60_000;
@@ -112,9 +113,9 @@ async function openPeers({ channel, orderers, tls, peers: wanted }: RestartOptio
   const config = fabricConfigOfBlock(nodeCrypto, await orderers[0]!.configBlock(channel));
   const [peers, notes]: [Peer[], string[]] = [[], []];
   for (const access of wanted) {
-    const chain = new PeerChain(access, config, tls);
+    const chain = connectToPeer(access, config, tls);
     try {
-      peers.push({ chain, height: await chain.height() });
+      peers.push({ chain, height: await chain.height(0) });
     } catch (error) {
       chain.close();
       const why = `does not deliver "${channel}" (${(error as Error).message})`;
@@ -137,7 +138,7 @@ function describeRisks(
   return [
     `Channel "${channel}" will continue after block ${last}. The orderers have the blocks up to ${height - 1}.`,
     ...peers.map(
-      (peer) => `The peer at ${peer.chain.address} has the blocks up to ${peer.height - 1}.`,
+      (peer) => `The peer at ${peer.chain.name} has the blocks up to ${peer.height - 1}.`,
     ),
     ...notes,
     'What this risks:',
@@ -158,7 +159,7 @@ async function copyFromPeer(
   const progress = new Progress(timeoutMs);
   for (let next = Math.min(height, peerHeight) - 1; next < peerHeight; ) {
     try {
-      const blocks = await chain.blocks(next);
+      const blocks = await readPeerBlocks(chain, next);
       // A peer that joined by a snapshot has no earlier blocks.
       if (blocks.length === 0 && next >= height) throw new Error(`it lacks block ${next}`);
       await Promise.all(orderers.map((client) => client.append(channel, blocks)));
@@ -167,10 +168,10 @@ async function copyFromPeer(
       const { message } = error as Error;
       throw new Failure(
         'rejected',
-        `The blocks of the peer at ${chain.address} were not copied, and "${channel}" was not restarted: ${message}`,
+        `The blocks of the peer at ${chain.name} were not copied, and "${channel}" was not restarted: ${message}`,
       );
     }
-    progress.update(next, `Copying from ${chain.address}: ${next} of ${peerHeight} blocks`);
+    progress.update(next, `Copying from ${chain.name}: ${next} of ${peerHeight} blocks`);
   }
 }
 

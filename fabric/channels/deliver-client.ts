@@ -3,20 +3,17 @@
  * caller verifies the blocks.
  */
 
-import { createHash, randomBytes, X509Certificate } from 'node:crypto';
+import { createHash, X509Certificate } from 'node:crypto';
 import { type Client, status as codes, type ServiceError } from '@grpc/grpc-js';
-import {
-  encodeEnvelope,
-  encodePayload,
-  headerTypes,
-  serializedIdentity,
-} from '../../ledger/envelope.ts';
+import { headerTypes } from '../../ledger/envelope.ts';
 import { concat, empty, FieldReader, getBytes, getUint, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
 import type { LocalIdentity } from '../settings/local-msp.ts';
-import { connectToOrderer, type OrdererTls } from './orderer-connection.ts';
+import type { ClientTls } from '../settings/tls-files.ts';
+import { connectToOrderer } from './orderer-connection.ts';
+import { signEnvelope } from './own-envelope.ts';
 import { restoreCertificate } from './peer-signature.ts';
 import { encodeSeekRange, type SeekBound } from './seek-info.ts';
 
@@ -27,12 +24,9 @@ export type DeliverClientOptions = {
   /** Signs the requests. Its organisation must be a reader of the channel. */
   readonly identity: LocalIdentity;
   /** Undefined: without TLS. */
-  readonly tls:
-    | (OrdererTls & { readonly certificate: string; readonly privateKey: string })
-    | undefined;
+  readonly tls: ClientTls | undefined;
   /** True for a peer, which has the same service under another name. */
   readonly isPeer?: boolean;
-  readonly now?: () => number;
 };
 
 /** A request for new blocks ends after this time without one. */
@@ -141,8 +135,14 @@ export class DeliverClient implements RemoteChain {
     timeoutMs: number,
     onBlock: (block: Uint8Array) => boolean,
   ): Promise<void> {
-    const info = concat([encodeSeekRange(start, stop), options]);
-    const path = this.#options.isPeer ? paths.peer : paths.orderer;
+    const { channel, identity, isPeer } = this.#options;
+    const request = signEnvelope(identity, {
+      type: headerTypes.deliverSeekInfo,
+      channel,
+      tlsCertificateHash: this.#certificateHash,
+      data: concat([encodeSeekRange(start, stop), options]),
+    });
+    const path = isPeer ? paths.peer : paths.orderer;
     const call = this.#client.makeBidiStreamRequest(path, raw, (message) => message, {
       deadline: Date.now() + timeoutMs,
     });
@@ -166,21 +166,7 @@ export class DeliverClient implements RemoteChain {
         else reject(new Error(`${this.name}: ${details}`));
       });
       call.on('end', resolve);
-      call.write(this.#sign(info));
+      call.write(request);
     });
-  }
-
-  #sign(seekInfo: Uint8Array): Uint8Array {
-    const { channel, identity, now = Date.now } = this.#options;
-    const payload = encodePayload({
-      type: headerTypes.deliverSeekInfo,
-      channel,
-      timestampMs: now(),
-      tlsCertificateHash: this.#certificateHash,
-      creator: serializedIdentity(identity.mspId, identity.certificate),
-      nonce: randomBytes(24),
-      data: seekInfo,
-    });
-    return encodeEnvelope(payload, identity.signer.sign(payload));
   }
 }

@@ -2,20 +2,14 @@
 import { isIP } from 'node:net';
 import { checkServerIdentity, type TLSSocket } from 'node:tls';
 import { ChannelCredentials, Client } from '@grpc/grpc-js';
+import type { ClientTls } from '../settings/tls-files.ts';
 import { TlsTrust } from '../tls/peer-certificate.ts';
 
 /** Fabric's limit for a message. */
 const messageBytesMax = 100 << 20;
 
-export type OrdererTls = {
-  /** PEM of the authorities of the orderer's certificate. */
-  readonly roots: readonly string[];
-  /** PEM. Undefined: the orderer asks for no certificate. */
-  readonly certificate?: string;
-  readonly privateKey?: string;
-  /** The orderer's certificate may have expired this long ago. */
-  readonly handshakeTimeShiftMs?: number;
-};
+/** Without a certificate if the orderer asks for none. */
+type OrdererTls = Pick<ClientTls, 'roots'> & Partial<ClientTls>;
 
 /** `address`: host and port. `tls` is undefined for a connection without TLS. */
 export function connectToOrderer(address: string, tls: OrdererTls | undefined): Client {

@@ -2,7 +2,7 @@
  * The identities and TLS certificates that this orderer has had since its start. The config of a
  * channel decides which of them are in force there.
  */
-import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { createPrivateKey } from 'node:crypto';
 import { identitySignerFromKey, signerFromKey } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
@@ -11,11 +11,7 @@ import type { LocalIdentity } from '../settings/local-msp.ts';
 import type { ClientTls } from '../settings/tls-files.ts';
 
 /** An identity in a form that can be sent to a thread. */
-export type SentIdentity = {
-  readonly mspId: string;
-  readonly certificate: string;
-  readonly privateKey: KeyObject;
-};
+export type SentIdentity = Omit<LocalIdentity, 'signer'>;
 
 /** What this orderer presents to others. */
 export type Credentials<Identity = SentIdentity> = {

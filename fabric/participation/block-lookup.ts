@@ -30,7 +30,7 @@ async function readBlock(channel: Blocks, number: number): Promise<Uint8Array> {
 }
 
 /** Number of the config in force at a block, from common.OrdererBlockMetadata or common.LastConfig. */
-function lastConfigOf(block: Uint8Array): number {
+export function lastConfigOf(block: Uint8Array): number {
   const [signatures, lastConfig] = getRepeatedBytes(
     getBytes(block, proto.Block.metadata),
     proto.BlockMetadata.metadata,

@@ -6,7 +6,7 @@ import { ChannelCredentials } from '@grpc/grpc-js';
 import { signers } from '@hyperledger/fabric-gateway';
 import { common, orderer } from '@hyperledger/fabric-protos';
 import t, { type Test } from 'tap';
-import { fetchChannelConfig, loadAdministrator } from '../../cli/fabric/change-consenters.ts';
+import { loadAdministrator } from '../../cli/fabric/change-consenters.ts';
 import { createConfigBlock } from '../../cli/fabric/config-block.ts';
 import { readOrderer } from '../../cli/fabric/create-network.ts';
 import {
@@ -17,6 +17,7 @@ import {
   ordererMspFolder,
   ordererTlsRoot,
 } from '../../cli/fabric/home.ts';
+import { fetchConfig } from '../../cli/fabric/orderer-client.ts';
 import { fetchFabricState, participationClient, portsOf } from '../../cli/fabric/orderers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { waitForState } from '../../cli/supervisor/orderer-state.ts';
@@ -111,9 +112,9 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
     return states.filter(({ state }) => state === 'ready').map(({ id }) => id);
   };
   /** The channel config, as orderer `id` delivers it. */
-  const fetchConfig = (id: number, channel = 'mychannel') => {
+  const configAt = (id: number, channel = 'mychannel') => {
     const network = openFabricNetwork(home);
-    return fetchChannelConfig({
+    return fetchConfig({
       address: ordererAddress(network, id),
       tlsRoot: readFileSync(ordererTlsRoot(home)),
       channel,
@@ -147,20 +148,20 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
   await joinSecondChannel(home);
   t.match(await run('orderer add'), /Orderer 5 was added/);
   t.strictSame(await readyOrderers(), [1, 2, 3, 4, 5]);
-  const [before] = (await fetchConfig(5)).consenters;
+  const [before] = (await configAt(5)).consenters;
   await run('orderer replace 1');
-  const config = await fetchConfig(1);
+  const config = await configAt(1);
   t.not(config.consenters[0]?.identity, before?.identity);
   await run('orderer remove 2');
   // The next change may follow at once, while the orderers begin the new epoch.
   await run('orderer replace 3');
   t.strictSame(
-    (await fetchConfig(1)).consenters.map(({ id }) => id),
+    (await configAt(1)).consenters.map(({ id }) => id),
     [1, 3, 4, 5],
   );
   t.strictSame(await readyOrderers(), [1, 3, 4, 5]);
   const identities = async (channel: string) =>
-    (await fetchConfig(1, channel)).consenters.map(({ identity }) => identity);
+    (await configAt(1, channel)).consenters.map(({ identity }) => identity);
   t.strictSame(await identities('second'), await identities('mychannel'), 'in both channels');
   t.match(await run('network access'), /^5 +clients/m, 'new orderers get the settings');
 });
