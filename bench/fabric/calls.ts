@@ -1,4 +1,6 @@
 /** The calls of `orderer.AtomicBroadcast` that the load makes. */
+
+import { isDuplicateAnswer } from '../../fabric/channels/order-result.ts';
 import { encodeSeekRange } from '../../fabric/channels/seek-info.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { fromUtf8, getBytes, getRepeatedBytes, getUint } from '../../ledger/protobuf.ts';
@@ -9,18 +11,12 @@ import { encodeMessage, type GrpcConnection } from './grpc-connection.ts';
 /** Transactions of a stream without a response. Fabric's orderers process one after the other. */
 const streamWindow = 512;
 
-/** The answers of a BFT channel to a transaction that another orderer received earlier. */
-const duplicateAnswers = [
-  'failed to submit request: request already exists',
-  'failed to submit request: request already processed',
-];
-
 /** Undefined if the transaction was accepted. */
 function refusalIn(response: Uint8Array): string | undefined {
   const status = getUint(response, proto.BroadcastResponse.status);
   if (status === 200) return undefined;
   const info = fromUtf8(getBytes(response, proto.BroadcastResponse.info));
-  return duplicateAnswers.includes(info) ? undefined : `Broadcast answered ${status} ${info}`;
+  return isDuplicateAnswer(info) ? undefined : `Broadcast answered ${status} ${info}`;
 }
 
 /** Sends one transaction on a new stream. Resolves with the reason if it was refused. */

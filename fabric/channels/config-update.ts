@@ -24,7 +24,8 @@ import {
   readEnvelope,
   readHeaders,
 } from './envelope-headers.ts';
-import { findIdentityMismatch, findQuorumLoss, type IsListening } from './quorum-loss.ts';
+import { accepted, noLeader, toSubmissionResult } from './order-result.ts';
+import { findIdentityMismatch, findQuorumLoss } from './quorum-loss.ts';
 
 const nonceBytes = 24;
 const prefix = 'config update for existing channel did not pass';
@@ -40,8 +41,6 @@ const watchedCounts = new WeakMap<Channel, number>();
 export type UpdateOptions = FilterOptions & {
   readonly crypto: Crypto;
   readonly log?: Log;
-  /** By default, a connection to the address is tried. */
-  readonly isListening?: IsListening;
 };
 
 /** One update on its way. */
@@ -84,7 +83,7 @@ export async function submitConfigUpdate(
       retries < retriesMax &&
       (await waitForConfig(channel, sequence, configTimeoutMs.unanswered));
     if (!isRepeated) return { status: result.status, info: result.info };
-    if (isInForce(update)) return { status: 200, info: '' };
+    if (isInForce(update)) return accepted;
   }
 }
 
@@ -168,7 +167,7 @@ async function orderUpdate(options: Update): Promise<Attempt> {
   const hazard =
     findWrappedHazard(options.crypto, config.bytes, configEnvelope) ??
     findIdentityMismatch(channel, proposal.next, identity) ??
-    (await findQuorumLoss(channel, proposal.next, options.isListening));
+    (await findQuorumLoss(channel, proposal.next));
   const context = `error applying config update to existing channel '${channel.name}'`;
   if (hazard !== undefined) return { status: 400, info: `${context}: ${hazard}` };
   return resultOfConfig(await channel.order(configEnvelope, true));
@@ -190,27 +189,9 @@ function applyFilters(
 
 /** The config was valid, so a failure now is temporary, such as another update that came first. */
 function resultOfConfig(result: OrderResult): Attempt {
-  switch (result.kind) {
-    case 'accepted':
-      return { status: 200, info: '' };
-    case 'pending':
-      return { status: 503, info: requestExists };
-    case 'ordered':
-      return { status: 503, info: requestProcessed };
-    case 'unauthorised':
-      return { status: 503, info: 'the config of the channel changed meanwhile' };
-    case 'outdated':
-      return { status: 503, info: result.why, isOutdated: true };
-    case 'invalid':
-    case 'unavailable':
-      return { status: 503, info: result.why };
-    default:
-      return result satisfies never;
-  }
+  if (result.kind === 'accepted') return accepted;
+  if (result.kind === 'unauthorised')
+    return { status: 503, info: 'the config of the channel changed meanwhile' };
+  const { info } = toSubmissionResult(result);
+  return { status: 503, info, isOutdated: result.kind === 'outdated' };
 }
-
-export const noLeader: SubmissionResult = { status: 503, info: 'no Raft leader' };
-
-/** Fabric's Gateway takes the first of these for success, and compares it word for word. */
-export const requestExists = 'failed to submit request: request already exists';
-export const requestProcessed = 'failed to submit request: request already processed';

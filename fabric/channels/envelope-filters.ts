@@ -4,7 +4,8 @@
  */
 
 import { X509Certificate } from 'node:crypto';
-import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { hasMaintenanceMode } from '../../ledger/fabric/capabilities.ts';
+import { accessPolicy, type FabricConfig } from '../../ledger/fabric/config.ts';
 import { fromUtf8, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Envelope } from './envelope-headers.ts';
@@ -23,14 +24,9 @@ export type FilterOptions = {
 
 /** Orderer capabilities with which the expiration of a client's certificate is checked. */
 const expirationCapabilities = ['V1_1', 'V1_4_2', 'V2_0'];
-/** Orderer capabilities with which a channel can be in maintenance mode. */
-const migrationCapabilities = ['V1_4_2', 'V2_0'];
 
 export function isInMaintenance({ capabilities, consensus }: FabricConfig): boolean {
-  return (
-    consensus.state === 'maintenance' &&
-    migrationCapabilities.some((name) => capabilities.orderer.has(name))
-  );
+  return consensus.state === 'maintenance' && hasMaintenanceMode(capabilities.orderer);
 }
 
 /** Checks size and expiration; undefined if the envelope passes. `creator`: msp.SerializedIdentity. */
@@ -70,8 +66,7 @@ export function checkWriter(
   { payload, signature }: Envelope,
   creator: Uint8Array,
 ): SubmissionResult | undefined {
-  const isMaintenance = config.consensus.state === 'maintenance';
-  const policy = isMaintenance ? '/Channel/Orderer/Writers' : '/Channel/Writers';
+  const policy = accessPolicy(config, 'Writers');
   const reason = config.evaluate(policy, [{ data: payload, identity: creator, signature }]);
   if (reason === undefined) return undefined;
   if (reason.startsWith('could not find policy')) return { status: 400, info: reason };

@@ -1,6 +1,7 @@
-/** What became of an envelope that was submitted to the channel, as the services see it. */
+/** What became of an envelope that was submitted to the channel, and Broadcast's answer to it. */
 import type { ItemResult } from '../../api/port.ts';
 import type { OrderResult } from './channel.ts';
+import type { SubmissionResult } from './envelope-filters.ts';
 
 /** Undefined if the envelope was accepted. */
 export function orderResult(item: ItemResult): OrderResult | undefined {
@@ -25,5 +26,37 @@ export function orderResult(item: ItemResult): OrderResult | undefined {
       return { kind: 'invalid', why: item.detail };
     default:
       return { kind: 'unavailable', why: item.detail };
+  }
+}
+
+/** Fabric's Gateway takes the first of these for success, and compares it word for word. */
+const requestExists = 'failed to submit request: request already exists';
+const requestProcessed = 'failed to submit request: request already processed';
+
+/** True for the answers to an envelope that an orderer has received before. */
+export const isDuplicateAnswer = (info: string): boolean =>
+  info === requestExists || info === requestProcessed;
+
+export const accepted: SubmissionResult = { status: 200, info: '' };
+export const noLeader: SubmissionResult = { status: 503, info: 'no Raft leader' };
+export const badRequest = (info: string): SubmissionResult => ({ status: 400, info });
+
+export function toSubmissionResult(result: OrderResult): SubmissionResult {
+  switch (result.kind) {
+    case 'accepted':
+      return accepted;
+    case 'pending':
+      return { status: 503, info: requestExists };
+    case 'ordered':
+      return { status: 503, info: requestProcessed };
+    case 'unauthorised':
+      return { status: 403, info: 'permission denied' };
+    case 'outdated':
+    case 'invalid':
+      return badRequest(result.why);
+    case 'unavailable':
+      return { status: 503, info: result.why };
+    default:
+      return result satisfies never;
   }
 }

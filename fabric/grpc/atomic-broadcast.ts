@@ -1,5 +1,6 @@
 /** The service orderer.AtomicBroadcast, with what its calls share. */
-import { requestExists, requestProcessed } from '../channels/config-update.ts';
+
+import { isDuplicateAnswer } from '../channels/order-result.ts';
 import { BlockFeeds } from './block-feeds.ts';
 import { BroadcastCall } from './broadcast.ts';
 import { BroadcastMetrics } from './broadcast-metrics.ts';
@@ -18,7 +19,6 @@ import { UnreadBlocks } from './unread-blocks.ts';
 const loggedCharactersMax = 1_000;
 
 export class AtomicBroadcast {
-  readonly #feeds: BlockFeeds;
   readonly #rates: ClientRates | undefined;
   readonly #submission: SubmissionDependencies;
   readonly #delivery: DeliverDependencies;
@@ -26,17 +26,15 @@ export class AtomicBroadcast {
 
   constructor(options: GrpcServerOptions & { readonly limits: GrpcLimits }) {
     const { registrar, settings, metrics, getTls, log, limits, now = Date.now } = options;
-    const { throttling, timeWindowMs, hasExpirationChecks } = settings;
-    this.#feeds = new BlockFeeds(registrar);
+    const { throttling } = settings;
     this.#rates = throttling.rate > 0 ? new ClientRates(throttling, now) : undefined;
     this.#isTlsMutual = getTls?.().clientAuthRequired === true;
-    const broadcastMetrics = new BroadcastMetrics(metrics);
+    const common = { ...options, ...settings, now };
     const recent = new RecentEnvelopes();
-    this.#submission = { ...options, now, hasExpirationChecks, recent, metrics: broadcastMetrics };
+    this.#submission = { ...common, recent, metrics: new BroadcastMetrics(metrics) };
     this.#delivery = {
-      findFeed: (channel) => this.#feeds.find(channel),
-      timeWindowMs,
-      hasExpirationChecks,
+      ...common,
+      feeds: new BlockFeeds(registrar),
       unread: new UnreadBlocks(limits.unreadBytesMax, (call) => {
         const client = call.port.socket.remoteAddress;
         log({
@@ -48,8 +46,6 @@ export class AtomicBroadcast {
         call.port.reset(call);
       }),
       metrics: createDeliverMetrics(metrics),
-      log,
-      now,
     };
   }
 
@@ -66,7 +62,7 @@ export class AtomicBroadcast {
 
   #logRefusal(call: Call, { status, info, signer }: BroadcastResult): void {
     // Gateways send duplicates all the time.
-    if (info === requestExists || info === requestProcessed) return;
+    if (isDuplicateAnswer(info)) return;
     const [client, why] = [call.port.socket.remoteAddress, info.slice(0, loggedCharactersMax)];
     this.#submission.log({
       level: 'warn',
@@ -88,7 +84,7 @@ export class AtomicBroadcast {
 
   /** Ends all Deliver calls. */
   close(): void {
-    this.#feeds.close();
+    this.#delivery.feeds.close();
     this.#rates?.close();
   }
 }

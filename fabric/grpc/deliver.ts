@@ -6,7 +6,6 @@
 import { createHash } from 'node:crypto';
 import { equalBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import type { Log } from '../../orderer/observability/log.ts';
 import { isLeaderless } from '../channels/channel.ts';
 import {
   type Envelope,
@@ -16,24 +15,21 @@ import {
 } from '../channels/envelope-headers.ts';
 import { readSeekInfo, resolveRange, type SeekInfo } from '../channels/seek-info.ts';
 import type { BlockFeed, BlockResponse } from './block-feed.ts';
+import type { BlockFeeds } from './block-feeds.ts';
 import { DeliverCall, requestBytesMax } from './deliver-call.ts';
 import type { DeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
+import type { ServiceOptions } from './options.ts';
 import { ReaderAccess } from './reader-access.ts';
 import { encodeDeliverStatus, malformedMessage, type Status } from './responses.ts';
 import { hasFailed, isServed } from './served-channel.ts';
 import { type SignerDetails, signerDetails } from './signer-details.ts';
 import type { UnreadBlocks } from './unread-blocks.ts';
 
-export type DeliverDependencies = {
-  /** Undefined if there is no such channel, or it is not served. */
-  readonly findFeed: (channel: string) => BlockFeed | undefined;
-  readonly timeWindowMs: number;
-  readonly hasExpirationChecks: boolean;
+export type DeliverDependencies = ServiceOptions & {
+  readonly feeds: BlockFeeds;
   readonly unread: UnreadBlocks;
   readonly metrics: DeliverMetrics;
-  readonly log: Log;
-  readonly now: () => number;
 };
 
 /**
@@ -92,7 +88,7 @@ async function serveRequest(
   certificateHash: Uint8Array | undefined,
   envelope: Envelope,
 ): Promise<Status> {
-  const { findFeed, metrics, timeWindowMs, now } = dependencies;
+  const { feeds, metrics, timeWindowMs, now } = dependencies;
   const headers = readHeaders(envelope.payload);
   if (typeof headers === 'string' || headers.creator === undefined)
     return refuse(dependencies, call, 400, 'the headers are malformed');
@@ -100,7 +96,7 @@ async function serveRequest(
     return refuse(dependencies, call, 400, 'the timestamp is outside of Authentication.TimeWindow');
   if (certificateHash !== undefined && !equalBytes(headers.tlsCertificateHash, certificateHash))
     return refuse(dependencies, call, 400, 'the request does not name the TLS certificate');
-  const feed = findFeed(headers.channel);
+  const feed = feeds.find(headers.channel);
   if (feed === undefined) return 404;
   const { name } = feed.channel;
   metrics.onRequest(name);

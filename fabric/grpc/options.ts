@@ -49,3 +49,6 @@ export type GrpcServerOptions = {
   readonly log: Log;
   readonly now?: () => number;
 };
+
+/** The options as Broadcast and Deliver get them. Each has metrics of its own. */
+export type ServiceOptions = Required<Omit<GrpcServerOptions, 'metrics'>> & GrpcSettings;

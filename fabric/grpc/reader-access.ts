@@ -1,5 +1,5 @@
 /** Decides whether the client of a Deliver request may read a channel, while the request lasts. */
-import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { accessPolicy, type FabricConfig } from '../../ledger/fabric/config.ts';
 import type { SignedData } from '../../ledger/msp/msp.ts';
 import { expirationMs } from '../channels/envelope-filters.ts';
 
@@ -20,8 +20,7 @@ export class ReaderAccess {
   check(config: FabricConfig, nowMs: number): string | undefined {
     if (nowMs > this.#expirationMs) return 'deliver client identity expired';
     if (config.sequence === this.#sequence) return undefined;
-    const isMaintenance = config.consensus.state === 'maintenance';
-    const policy = isMaintenance ? '/Channel/Orderer/Readers' : '/Channel/Readers';
+    const policy = accessPolicy(config, 'Readers');
     const reason = config.evaluate(policy, [this.#request]);
     if (reason === undefined) this.#sequence = config.sequence;
     return reason;

@@ -3,22 +3,9 @@
  * compare some of the texts.
  */
 
-import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
-import type { Log } from '../../orderer/observability/log.ts';
-import {
-  type Channel,
-  isLeaderless,
-  isRaft,
-  type OrderResult,
-  type Registrar,
-} from '../channels/channel.ts';
-import {
-  noLeader,
-  requestExists,
-  requestProcessed,
-  submitConfigUpdate,
-} from '../channels/config-update.ts';
+import { type Channel, isLeaderless, isRaft } from '../channels/channel.ts';
+import { submitConfigUpdate } from '../channels/config-update.ts';
 import {
   checkEnvelope,
   checkWriter,
@@ -34,22 +21,17 @@ import {
   readEnvelope,
   readHeaders,
 } from '../channels/envelope-headers.ts';
-import type { LocalIdentity } from '../settings/local-msp.ts';
+import { accepted, badRequest, noLeader, toSubmissionResult } from '../channels/order-result.ts';
 import type { BroadcastMetrics } from './broadcast-metrics.ts';
 import type { CallPort } from './http2/call.ts';
+import type { ServiceOptions } from './options.ts';
 import type { RecentEnvelopes } from './recent-envelopes.ts';
 import { isServed } from './served-channel.ts';
 import { type SignerDetails, signerDetails } from './signer-details.ts';
 
-export type SubmissionDependencies = {
-  readonly registrar: Registrar;
-  readonly identity: LocalIdentity;
-  readonly crypto: Crypto;
-  readonly hasExpirationChecks: boolean;
+export type SubmissionDependencies = ServiceOptions & {
   readonly recent: RecentEnvelopes;
   readonly metrics: BroadcastMetrics;
-  readonly log: Log;
-  readonly now: () => number;
 };
 
 /** `signer`: for the log, if the signer may not write. */
@@ -59,10 +41,6 @@ type Result = BroadcastResult | Promise<BroadcastResult>;
 
 /** The connection that an envelope came from. */
 type Client = Pick<CallPort, 'isAnonymous' | 'onAuthenticated'>;
-
-const accepted: SubmissionResult = { status: 200, info: '' };
-
-const badRequest = (info: string): SubmissionResult => ({ status: 400, info });
 
 /**
  * Returns a result at once if the envelope does not reach the channel. Undefined if the bytes are no
@@ -176,32 +154,8 @@ function order(
     // If it is new here, another orderer was faster: for the client, this one has accepted it, too.
     if (isDuplicate && (isNew || acceptsDuplicates)) return accepted;
     if (isNew && result.kind !== 'accepted') recent.remove(headers.nonce);
-    return toSubmissionResult(result, channel, envelope, creator);
+    if (result.kind !== 'unauthorised') return toSubmissionResult(result);
+    // The policy is evaluated again for the reason. A new config may have another result.
+    return checkWriter(channel.config, envelope, creator) ?? toSubmissionResult(result);
   });
-}
-
-function toSubmissionResult(
-  result: OrderResult,
-  { config }: Channel,
-  envelope: Envelope,
-  creator: Uint8Array,
-): SubmissionResult {
-  switch (result.kind) {
-    case 'accepted':
-      return accepted;
-    case 'pending':
-      return { status: 503, info: requestExists };
-    case 'ordered':
-      return { status: 503, info: requestProcessed };
-    case 'unauthorised':
-      // The policy is evaluated again for the reason. A new config may have another result.
-      return checkWriter(config, envelope, creator) ?? { status: 403, info: 'permission denied' };
-    case 'outdated':
-    case 'invalid':
-      return badRequest(result.why);
-    case 'unavailable':
-      return { status: 503, info: result.why };
-    default:
-      return result satisfies never;
-  }
 }

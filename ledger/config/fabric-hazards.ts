@@ -8,7 +8,7 @@ import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
 import { policyFor } from '../fabric/authorise.ts';
 import { addressOf, compareConsenters, losesQuorum } from '../fabric/availability.ts';
-import type { FabricConfig } from '../fabric/config.ts';
+import { accessPolicy, type FabricConfig } from '../fabric/config.ts';
 import { Signers } from '../fabric/policies.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
 import type { FabricConsenter } from '../fabric/values.ts';
@@ -122,8 +122,7 @@ function policyHazards(config: FabricConfig, creator: Uint8Array): Hazard[] {
     ? 'the consenters'
     : 'the identity of the orderer that received the update';
   const hazards: Hazard[] = [];
-  const writers =
-    config.consensus.state === 'normal' ? '/Channel/Writers' : '/Channel/Orderer/Writers';
+  const writers = accessPolicy(config, 'Writers');
   if (!valid.some((identity) => accepts(writers, [identity])))
     hazards.push([
       'writers',

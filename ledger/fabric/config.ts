@@ -132,6 +132,11 @@ export class FabricConfig {
   }
 }
 
+/** The name of the policy for those who may read or write. In maintenance mode, only orderers may. */
+export function accessPolicy({ consensus }: FabricConfig, kind: 'Readers' | 'Writers'): string {
+  return consensus.state === 'normal' ? `/Channel/${kind}` : `/Channel/Orderer/${kind}`;
+}
+
 /** Throws an Error in Fabric's words if the config is invalid. `config`: common.Config. */
 export function readFabricConfig(
   crypto: Crypto,

@@ -16,7 +16,7 @@ import { concat, messageField } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { applyUpdate } from './authorise.ts';
 import { checkBftConfig, checkBftOperation } from './bft.ts';
-import { FabricConfig } from './config.ts';
+import { accessPolicy, FabricConfig } from './config.ts';
 import { encodeConfig, equalConfigs, parseConfig } from './config-tree.ts';
 import { openConfigUpdate, openEnvelope, parseConfigEnvelope } from './envelopes.ts';
 import { checkMaintenance } from './maintenance.ts';
@@ -166,9 +166,7 @@ export function validateWrappedConfig(
     }
     status = 403;
     const signed = [{ data: payload, identity: creator, signature }];
-    // In maintenance mode, only orderers may write.
-    const writers = current.consensus.state === 'normal' ? 'Writers' : 'Orderer/Writers';
-    const denied = current.evaluate(`/Channel/${writers}`, signed);
+    const denied = current.evaluate(accessPolicy(current, 'Writers'), signed);
     if (denied !== undefined) throw new ConfigError(`${context}: ${denied}: permission denied`);
     const invalid = current.msps.identity(creator)?.validate();
     if (invalid !== undefined) throw new ConfigError(`${context}: ${invalid}`);
