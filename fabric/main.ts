@@ -2,7 +2,6 @@
  * The executable `orderer`, in the place of Fabric's own: `orderer start` (the default) and
  * `orderer version`. Reads `orderer.yaml` and writes the log to standard error.
  */
-import type { Socket } from 'node:net';
 import { MetricRegistry } from '../orderer/host/operations/metric-registry.ts';
 import { runProcess } from '../orderer/host/process.ts';
 import { describeError, LogOutput } from '../orderer/observability/log-output.ts';
@@ -12,7 +11,7 @@ import { createLogs } from './operations/log.ts';
 import { createLogFormat, type LogFormat } from './operations/log-format.ts';
 import { LogLevels } from './operations/log-levels.ts';
 import { describeVersion, readVersion } from './operations/version.ts';
-import { type OpenChannels, startOrderer } from './orderer.ts';
+import { startOrderer } from './orderer.ts';
 import { loadOrdererSettings, readOrdererSettings } from './settings/orderer-settings.ts';
 
 const usage = `usage: orderer [<command>]
@@ -23,18 +22,6 @@ Commands:
 
 Settings: orderer.yaml in FABRIC_CFG_PATH, and ORDERER_* environment variables.
 `;
-
-/** Opens the channels of the ledger folder, with the port that they share. */
-function channelOpener(hasDebugLog: boolean): OpenChannels {
-  return async (options) => {
-    const ports = new SharedPorts();
-    const registrar = await openRegistrar({ ...options, hasDebugLog, ports });
-    return Object.assign(registrar, {
-      createPort: (onClient: (socket: Socket) => void, timeoutMs: number) =>
-        ports.createServer(onClient, timeoutMs),
-    });
-  };
-}
 
 const output = new LogOutput(process.stderr.fd);
 
@@ -49,10 +36,11 @@ function start() {
   const version = readVersion();
   const settings = loadOrdererSettings(process.env);
   log({ level: 'info', message: 'starting', settings: settings.file, ...version });
+  const hasDebugLog = levels.isEnabled('orderer.consensus', 'debug');
   const starting = startOrderer({
     settings,
     readSettings: (previous) => readOrdererSettings(settings.file, process.env, previous).host,
-    openChannels: channelOpener(levels.isEnabled('orderer.consensus', 'debug')),
+    openChannels: (options) => openRegistrar({ ...options, hasDebugLog, ports: new SharedPorts() }),
     logs,
     levels,
     metrics,

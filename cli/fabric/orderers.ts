@@ -1,6 +1,7 @@
 /** What the supervisor needs to know about orderers for Fabric: their program, and their state. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { describeFailedChecks } from '../../fabric/operations/health.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { clientsFile } from '../network/home.ts';
 import type { OrdererState } from '../supervisor/orderer-state.ts';
@@ -16,7 +17,7 @@ import {
   ordererPort,
   restPort,
 } from './home.ts';
-import { type ChannelState, ParticipationClient, readAdminTls } from './participation.ts';
+import { ParticipationClient, readAdminTls } from './participation.ts';
 
 /** The executable `orderer`. */
 export const ordererProgram = join(import.meta.dirname, '../../fabric/main.js');
@@ -68,12 +69,6 @@ function ordererEnvironment(network: FabricNetwork, id: number, base: NodeJS.Pro
 export function participationClient(network: FabricNetwork, id: number): ParticipationClient {
   const tls = readAdminTls(join(administratorFolder(network.home), 'tls'));
   return new ParticipationClient(adminAddress(network, id), tls);
-}
-
-/** The failed checks with their causes; empty if the orderer is ready. */
-export function describeFailedChecks({ checks }: ChannelState): string {
-  const failed = checks.filter(({ pass }) => !pass);
-  return failed.map(({ name, observed, hint }) => `${name}: ${hint || observed}`).join('; ');
 }
 
 export async function fetchFabricState(

@@ -6,6 +6,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import type { DeliverClient } from '../../fabric/channels/deliver-client.ts';
+import { describeFailedChecks } from '../../fabric/operations/health.ts';
 import { countSignatures } from '../../ledger/config/fabric-restart-block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -14,7 +15,6 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { waitForCommonChain } from '../members/common-chain.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress, waitOut } from '../terminal/progress.ts';
-import { describeFailedChecks } from './orderers.ts';
 import type { AdminTls, ChannelState, ParticipationClient } from './participation.ts';
 import { connectToPeer, type PeerAccess, readPeerBlocks } from './peer-blocks.ts';
 

@@ -13,6 +13,7 @@ import type { ChannelConnections } from '../../orderer/host/channels/open-channe
 import { oneOfMany } from '../../orderer/host/channels/open-storage.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { DurationName } from '../../orderer/observability/metrics.ts';
+import { version } from '../../orderer/runtime/version.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import { transportOpener } from '../../orderer/transport/open-transport.ts';
 import { BatchHold } from './batch-hold.ts';
@@ -37,8 +38,6 @@ export type FabricSetup = {
   readonly honoursBatchTimeout: boolean;
   /** False: the REST interface accepts transactions of clients with expired certificates. */
   readonly hasExpirationChecks: boolean;
-  /** The version of the program, as in `/v1/cluster`. */
-  readonly version: string;
 };
 
 export type FabricEvent =
@@ -71,7 +70,7 @@ export async function openKind(context: Context) {
   if (joinBlock !== undefined) await onboard(context, joinBlock, others, credentials);
   if (context.signal.aborted) return undefined;
 
-  const { settings, honoursBatchTimeout, hasExpirationChecks, version } = setup();
+  const { settings, honoursBatchTimeout, hasExpirationChecks } = setup();
   const batchHold = honoursBatchTimeout ? new BatchHold(() => others.config) : undefined;
   const isBatchHeld = batchHold?.isHeld.bind(batchHold);
   let reportHeight: (() => void) | undefined;

@@ -6,21 +6,7 @@ import type { Log, LogLevel } from '../../orderer/observability/log.ts';
 import { type Channel, isRaft } from './channel.ts';
 
 /** Consenters appear by their numbers; 0 stands for none. */
-export interface ClusterEvents {
-  onLeader(before: number, leader: number, self: number): void;
-  /** There has been no leader for seconds. */
-  onLeaderLost(self: number, lastLeader: number, consenters: number): void;
-  /** `isChange`: false for the first view under a config, or after a start. */
-  onView(view: number, leader: number, self: number, isChange: boolean): void;
-  /** The connected consenters, or their leader, have changed. */
-  onConnections(connected: readonly number[]): void;
-  /** Called each second. Connected consenters exchange status messages all the time. */
-  onInterval(connected: readonly number[], self: number): void;
-  /** The config no longer lists this orderer. */
-  onEviction(): void;
-}
-
-export class ClusterLog implements ClusterEvents {
+export class ClusterLog {
   readonly #channel: Pick<Channel, 'name' | 'height' | 'config'>;
   readonly #raft: Log;
   readonly #bft: Log;
@@ -57,12 +43,14 @@ export class ClusterLog implements ClusterEvents {
     this.#write('info', `Start accepting requests as Raft leader at block [${block}]`, { node });
   }
 
+  /** There has been no leader for seconds. */
   onLeaderLost(node: number, lastLeader: number, consenters: number): void {
     if (this.#isRaft && lastLeader === node)
       this.#write('warn', `${node} stepped down to follower since quorum is not active`, { node });
     this.#write('warn', `No leader is present, cluster size is ${consenters}`, { node });
   }
 
+  /** `isChange`: false for the first view under a config, or after a start. */
   onView(view: number, leader: number, self: number, isChange: boolean): void {
     if (this.#isRaft) return;
     if (isChange) this.#write('debug', `ViewChanged, the new view is ${view}`);
@@ -75,10 +63,12 @@ export class ClusterLog implements ClusterEvents {
     this.#write('info', `Starting view with number ${view}, sequence ${height}, and decisions 0`);
   }
 
+  /** The connected consenters, or their leader, have changed. */
   onConnections(connected: readonly number[]): void {
     if (this.#isRaft) this.#write('info', `Store ActiveNodes [${connected.join(' ')}]`);
   }
 
+  /** Called each second. Connected consenters exchange status messages all the time. */
   onInterval(connected: readonly number[], self: number): void {
     if (this.#log.debug === undefined) return;
     if (this.#isRaft)
@@ -86,6 +76,7 @@ export class ClusterLog implements ClusterEvents {
     else for (const id of connected) if (id !== self) this.#write('debug', `Message from ${id}`);
   }
 
+  /** The config no longer lists this orderer. */
   onEviction(): void {
     this.#write(
       'info',

@@ -3,7 +3,7 @@
  * for the primary, and the connections. Consenters appear by the numbers that Fabric gives them.
  */
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
-import type { ClusterEvents } from './cluster-log.ts';
+import type { ClusterLog } from './cluster-log.ts';
 
 /** Fabric's usual election timeout. View changes and new configs take far less. */
 const leaderTimeoutMs = 5_000;
@@ -19,7 +19,7 @@ export class ClusterWatch {
   /** True if there has been no leader for seconds. */
   hasLostLeader = false;
   isEvicted = false;
-  readonly #events: ClusterEvents;
+  readonly #log: ClusterLog;
   readonly #onChange: () => void;
   readonly #now: () => number;
   /** By position in the config. */
@@ -36,8 +36,8 @@ export class ClusterWatch {
   #reportTimer: NodeJS.Timeout | undefined;
 
   /** `onChange`: `hasLostLeader` has changed. */
-  constructor(events: ClusterEvents, onChange: () => void, now = () => performance.now()) {
-    this.#events = events;
+  constructor(log: ClusterLog, onChange: () => void, now = () => performance.now()) {
+    this.#log = log;
     this.#onChange = onChange;
     this.#now = now;
   }
@@ -66,7 +66,7 @@ export class ClusterWatch {
     else this.#reportTimer ??= setInterval(() => this.#report(), reportIntervalMs).unref();
     this.self = self;
     this.isEvicted = isEvicted || (this.isEvicted && self === 0);
-    if (isEvicted) this.#events.onEviction();
+    if (isEvicted) this.#log.onEviction();
   }
 
   onClusterReport({ view, primaryOfView, primary, connected }: ClusterReport): void {
@@ -79,11 +79,11 @@ export class ClusterWatch {
     this.#isConnecting &&= leader === 0 && designated === this.leader;
     if (!this.#isConnecting) this.#setLeader(leader);
     if (view !== this.#view) {
-      this.#events.onView(view, designated, this.self, this.#view !== undefined);
+      this.#log.onView(view, designated, this.self, this.#view !== undefined);
       this.#view = view;
     }
     const hasChanged = leader !== before.leader || String(this.#connected) !== before.connected;
-    if (leader !== 0 && hasChanged) this.#events.onConnections(this.#connected);
+    if (leader !== 0 && hasChanged) this.#log.onConnections(this.#connected);
     if (leader !== 0) this.#cancelLeaderTimer();
     else this.#leaderTimer ??= setTimeout(() => this.#onLeaderLost(), leaderTimeoutMs).unref();
   }
@@ -105,7 +105,7 @@ export class ClusterWatch {
 
   #setLeader(leader: number): void {
     if (leader === this.leader) return;
-    this.#events.onLeader(this.leader, leader, this.self);
+    this.#log.onLeader(this.leader, leader, this.self);
     this.leader = leader;
     this.leaderChanges++;
     if (leader !== 0) this.#lastLeader = leader;
@@ -122,11 +122,11 @@ export class ClusterWatch {
   #onLeaderLost(): void {
     this.#setLeader(0);
     this.hasLostLeader = true;
-    this.#events.onLeaderLost(this.self, this.#lastLeader, this.#ids.length);
+    this.#log.onLeaderLost(this.self, this.#lastLeader, this.#ids.length);
     this.#onChange();
   }
 
   #report(): void {
-    this.#events.onInterval(this.#connected, this.self);
+    this.#log.onInterval(this.#connected, this.self);
   }
 }

@@ -1,4 +1,6 @@
 /** Opens, joins and removes the channels of Fabric's orderer in the registry of the host. */
+
+import type { Server, Socket } from 'node:net';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ParticipationError, type Port } from '../../api/port.ts';
@@ -10,7 +12,7 @@ import type { LocalStatus } from '../../orderer/api-adapter/local-status.ts';
 import { deleteChannelFolder } from '../../orderer/host/channels/channel-folders.ts';
 import { ChannelRegistry } from '../../orderer/host/channels/channel-registry.ts';
 import { ChannelThreads } from '../../orderer/host/channels/channel-threads.ts';
-import { version as ownVersion } from '../../orderer/runtime/version.ts';
+import { version } from '../../orderer/runtime/version.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import type { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import type { LocalIdentity } from '../settings/local-msp.ts';
@@ -27,7 +29,7 @@ import { type Credentials, isListed } from './own-credentials.ts';
 
 export type RegistrarOptions = Credentials<LocalIdentity> &
   CommonOptions &
-  Partial<Pick<FabricSetup, 'honoursBatchTimeout' | 'hasExpirationChecks' | 'version'>> & {
+  Partial<Pick<FabricSetup, 'honoursBatchTimeout' | 'hasExpirationChecks'>> & {
     /** Holds a folder for each channel. */
     readonly folder: string;
     readonly settings: HostSettings;
@@ -58,20 +60,10 @@ export class FabricRegistrar implements Registrar {
   readonly port: Port;
 
   constructor(options: RegistrarOptions) {
-    const {
-      settings,
-      honoursBatchTimeout = false,
-      hasExpirationChecks = true,
-      version = ownVersion,
-    } = options;
+    const { settings, honoursBatchTimeout = false, hasExpirationChecks = true } = options;
     this.#options = options;
-    this.#setup = {
-      settings,
-      honoursBatchTimeout,
-      hasExpirationChecks,
-      version,
-      credentials: [sent(options)],
-    };
+    const credentials = [sent(options)];
+    this.#setup = { settings, honoursBatchTimeout, hasExpirationChecks, credentials };
     this.#threads = new ChannelThreads(
       new URL('./channel-kind.js', import.meta.url),
       settings.channelThreads,
@@ -99,6 +91,10 @@ export class FabricRegistrar implements Registrar {
   find(name: string): Channel | undefined {
     const channel = this.#registry.find(name);
     return channel?.hasConfig ? channel : undefined;
+  }
+
+  createPort(onClient: (socket: Socket) => void, timeoutMs: number): Server {
+    return this.#options.ports.createServer(onClient, timeoutMs);
   }
 
   /** Opens a channel that has a folder. */

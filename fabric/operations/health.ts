@@ -16,6 +16,12 @@ export function isReady({ health }: Channel): boolean {
   return health.checks.every(({ pass }) => pass);
 }
 
+/** The failed checks with their causes; empty if the orderer is ready. */
+export function describeFailedChecks({ checks }: Pick<Channel['health'], 'checks'>): string {
+  const failed = checks.filter(({ pass }) => !pass);
+  return failed.map(({ name, observed, hint }) => `${name}: ${hint || observed}`).join('; ');
+}
+
 /** `channels` is undefined while the orderer starts. Followed channels count if it has no others. */
 export function readinessOf(channels: readonly Channel[] | undefined) {
   if (channels === undefined) return { ready: false, channels: [] };
@@ -48,10 +54,8 @@ export function findChannelFailures(
   const still = ordered.filter(({ health }) => health.standstillMs >= limitMs);
   if (prober === 'kubelet' && still.length < ordered.length) return [];
   return still.map(({ name, health }) => {
-    const failures = health.checks.filter(({ pass }) => !pass);
-    const causes = failures.map(({ name, observed, hint }) => `${name}: ${hint || observed}`);
     const seconds = Math.floor(health.standstillMs / 1000);
-    const reason = `channel ${name} has stood still for ${seconds} s: ${causes.join('; ')}`;
+    const reason = `channel ${name} has stood still for ${seconds} s: ${describeFailedChecks(health)}`;
     return { component: 'channels', reason };
   });
 }

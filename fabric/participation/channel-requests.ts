@@ -8,7 +8,7 @@ import { readBody } from '../operations/request-body.ts';
 import { ApiError } from './api-error.ts';
 import { checkBlockId, findBlock } from './block-lookup.ts';
 import { readForm } from './multipart.ts';
-import { readJoinBlock, readUpdateChannel } from './uploads.ts';
+import { checkJoinBlock, readUpdateChannel } from './uploads.ts';
 
 export type ParticipationContext = {
   readonly registrar: Registrar;
@@ -52,7 +52,7 @@ export async function joinChannel(
   request: IncomingMessage,
 ): Promise<Answer> {
   const block = await readUpload(request, 'config-block', context.bodyBytesMax);
-  refuse(400, () => readJoinBlock(context.crypto, block));
+  checkJoinBlock(context.crypto, block);
   try {
     return created(await context.registrar.join(block));
   } catch (error) {
@@ -65,7 +65,7 @@ export async function updateChannel(
   request: IncomingMessage,
 ): Promise<Answer> {
   const envelope = await readUpload(request, 'config-update-envelope', context.bodyBytesMax);
-  const name = refuse(400, () => readUpdateChannel(envelope));
+  const name = readUpdateChannel(envelope);
   const channel = context.registrar.find(name);
   if (channel === undefined) throw new ApiError(405, `cannot update: ${texts.missing}`);
   if (channel.relation === 'follower') throw new ApiError(403, `cannot update: ${followerText}`);
@@ -136,15 +136,6 @@ export async function readUpload(
   if (file === undefined) throw new ApiError(400, `form does not contains part key: ${name}`);
   if (parts.length > 1) throw new ApiError(400, 'form contains too many parts');
   return Uint8Array.from(file.data);
-}
-
-/** Runs `action`. An error becomes an answer with this status. */
-function refuse<Result>(status: number, action: () => Result): Result {
-  try {
-    return action();
-  } catch (error) {
-    throw new ApiError(status, (error as Error).message);
-  }
 }
 
 /** Kinds without a status get 400. An unexpected error is returned as it is. */

@@ -3,7 +3,7 @@
 import { hashData, parseBlock } from '../../ledger/block.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
-import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import {
   openConfigUpdate,
   openEnvelope,
@@ -12,12 +12,13 @@ import {
 import { Message } from '../../ledger/fabric/message.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
+import { ApiError } from './api-error.ts';
 
 /**
- * The config of a block with which this orderer can join a channel. Throws an Error if there is none.
+ * Throws an ApiError unless this orderer can join a channel with the block.
  * Signatures are not verified: the administrator chooses the block to trust.
  */
-export function readJoinBlock(crypto: Crypto, bytes: Uint8Array): FabricConfig {
+export function checkJoinBlock(crypto: Crypto, bytes: Uint8Array): void {
   const { dataHash, envelopes, metadata } = attempt(
     ({ message }) => `cannot unmarshal file part config-block into a block: ${message}`,
     () => {
@@ -31,7 +32,7 @@ export function readJoinBlock(crypto: Crypto, bytes: Uint8Array): FabricConfig {
       };
     },
   );
-  return attempt(
+  attempt(
     ({ message }) => `invalid join block: ${message}`,
     () => {
       const [envelope] = envelopes;
@@ -42,7 +43,7 @@ export function readJoinBlock(crypto: Crypto, bytes: Uint8Array): FabricConfig {
         throw new Error('invalid block: Header.DataHash is different from Hash(block.Data)');
       if (parseBlock(bytes) === undefined)
         throw new Error('invalid block: encoding differs from that of Fabric’s orderers');
-      return fabricConfigOfBlock(crypto, bytes);
+      fabricConfigOfBlock(crypto, bytes);
     },
   );
 }
@@ -56,7 +57,7 @@ function isConfig(envelope: Uint8Array): boolean {
   }
 }
 
-/** The channel that a config update names. Throws an Error if the envelope contains none. */
+/** The channel that a config update names. Throws an ApiError if the envelope contains none. */
 export function readUpdateChannel(bytes: Uint8Array): string {
   const envelope = attempt(
     ({ message }) =>
@@ -86,7 +87,7 @@ export function readUpdateChannel(bytes: Uint8Array): string {
   );
 }
 
-/** Runs `action`. If it throws, the message of the error is replaced. */
+/** Runs `action`. An error becomes an answer with the status 400 and this message. */
 function attempt<Result>(
   message: string | ((error: Error) => string),
   action: () => Result,
@@ -95,6 +96,6 @@ function attempt<Result>(
     return action();
   } catch (error) {
     const text = typeof message === 'string' ? message : message(error as Error);
-    throw new Error(text, { cause: error });
+    throw new ApiError(400, text);
   }
 }

@@ -9,6 +9,7 @@ import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { Auditor } from '../../../ledger/verify/audit.ts';
 import { verifyReceipt } from '../../../ledger/verify/receipt.ts';
+import { version } from '../../../orderer/runtime/version.ts';
 import { verbatim } from '../../support/command-line.ts';
 import { TestAuthority } from '../support/certificates.ts';
 import { FabricOrderers } from '../support/registrars.ts';
@@ -16,7 +17,7 @@ import { FabricOrderers } from '../support/registrars.ts';
 /** Starts four orderers with a REST server each. Returns their addresses. */
 async function start(t: Test) {
   // There, blocks name their signers by whole identities.
-  const network = await FabricOrderers.start(t, '2.5', { version: '1.2.3' });
+  const network = await FabricOrderers.start(t, '2.5');
   const addresses: string[] = [];
   for (const { registrar } of network.orderers) {
     const server = buildServer(registrar.port, { crypto: nodeCrypto });
@@ -80,5 +81,8 @@ t.test('REST: channels under the rules of Fabric have receipts and whole chains'
   t.match(verified, { code: 0, stdout: 'block 2, index 0: 3 of 4 signatures valid\n' });
   const chain = await run(['verify', 'chain', '--genesis', genesisFile]);
   t.match(chain, { code: 0, stdout: /^3 blocks valid/ });
-  t.match(await run(['status']), { code: 0, stdout: /^1 .* 1\.2\.3 .* ready$/m });
+  t.match(await run(['status']), {
+    code: 0,
+    stdout: new RegExp(`^1 .* ${version} .* ready$`, 'm'),
+  });
 });
