@@ -5,6 +5,7 @@
  */
 import { strict as assert } from 'node:assert';
 import type { ChannelPort, ItemResult } from '../../api/port.ts';
+import { waitFor } from '../../api/waits.ts';
 import { encodeList, splitList } from '../../ledger/envelope.ts';
 import type { OrderResult } from './channel.ts';
 import { orderResult } from './order-result.ts';
@@ -56,25 +57,13 @@ export class OrderQueue {
     const envelopes = splitList(list) ?? [];
     let rows = [...items.keys()].filter((row) => lacksRoom(items[row]));
     while (rows.length > 0 && performance.now() < deadline) {
-      await this.#nextBlock();
+      await waitFor((onBlock) => this.#channel.onHeight(onBlock), retryMs);
       if (this.#channel.isPoolFull) continue;
       const next = await this.#submit(encodeList(rows.map((row) => envelopes[row] as Uint8Array)));
       for (const [index, row] of rows.entries()) items[row] = next[index] as ItemResult;
       rows = rows.filter((row) => lacksRoom(items[row]));
     }
     return items;
-  }
-
-  #nextBlock(): Promise<void> {
-    return new Promise((resolve) => {
-      const finish = (): void => {
-        clearTimeout(timer);
-        unsubscribe();
-        resolve();
-      };
-      const timer = setTimeout(finish, retryMs);
-      const unsubscribe = this.#channel.onHeight(finish);
-    });
   }
 }
 

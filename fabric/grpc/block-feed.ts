@@ -4,6 +4,7 @@
  */
 
 import { ConcurrencyLimit } from '../../api/http/response-buffers.ts';
+import { ByteBudget } from '../../api/limits/byte-budget.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { FieldReader, getBytes, messageField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
@@ -60,9 +61,8 @@ export class BlockFeed {
   /** Called at the next block, or change of the channel. The callback removes itself. */
   readonly waiting = new Set<() => void>();
   readonly #unsubscribe: () => void;
-  /** The most recently used last. */
   readonly #cache = new Map<number, BlockResponse>();
-  #cachedBytes = 0;
+  readonly #budget = new ByteBudget<number>(cachedBytesMax, (number) => this.#cache.delete(number));
   readonly #reads = new Map<number, Promise<readonly BlockResponse[]>>();
   readonly #limit = new ConcurrencyLimit(readsMax);
 
@@ -85,8 +85,7 @@ export class BlockFeed {
   async read(number: number): Promise<readonly BlockResponse[]> {
     const cached = this.#cache.get(number);
     if (cached !== undefined) {
-      this.#cache.delete(number);
-      this.#cache.set(number, cached);
+      this.#store(number, cached);
       return [cached];
     }
     let read = this.#reads.get(number);
@@ -104,14 +103,10 @@ export class BlockFeed {
     return responses;
   }
 
+  /** The block that was used least recently is evicted first. */
   #store(number: number, response: BlockResponse): void {
-    this.#cachedBytes += response.full.length - (this.#cache.get(number)?.full.length ?? 0);
-    this.#cache.delete(number);
     this.#cache.set(number, response);
-    for (const [oldest, { full }] of this.#cache) {
-      if (this.#cachedBytes <= cachedBytesMax) return;
-      this.#cache.delete(oldest);
-      this.#cachedBytes -= full.length;
-    }
+    this.#budget.delete(number);
+    this.#budget.set(number, response.full.length);
   }
 }

@@ -4,9 +4,9 @@
  */
 import type { Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
+import { ByteBudget } from '../../api/limits/byte-budget.ts';
 import { channelRootsOf, serverCredentials } from '../tls/server-credentials.ts';
 import { AtomicBroadcast } from './atomic-broadcast.ts';
-import { ByteBudget } from './byte-budget.ts';
 import { Connections } from './connections.ts';
 import { serveHealthCheck, serveHealthWatch } from './health.ts';
 import type { Call } from './http2/call.ts';
@@ -99,8 +99,10 @@ function limitHeldBytes(
   const anonymous = budget(Math.min(incompleteBytesMax, receiveBytesMax + heldBytesExtra));
   const authenticated = budget(incompleteBytesMax);
   return (call, bytes) => {
-    anonymous.set(call, call.port.isAnonymous ? bytes : 0);
-    if (!call.port.isAnonymous) authenticated.set(call, bytes);
+    const own = call.port.isAnonymous ? anonymous : authenticated;
+    if (own === authenticated) anonymous.delete(call);
+    if (bytes === 0) own.delete(call);
+    else own.set(call, bytes);
   };
 }
 
