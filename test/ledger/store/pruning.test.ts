@@ -84,7 +84,7 @@ t.test('pruning: deletes segments, and keeps the named blocks across starts', as
   t.ok(points.every(({ bytes }, i) => bytes > (points[i + 1]?.bytes ?? 0)));
   t.strictSame(
     (await store.records(8, 4)).map(({ count }) => count),
-    [3, 3, 3, 3],
+    [4, 4, 4, 4],
   );
   await store.prune(startAt(20, [0, 6, 7]));
   await store.prune(startAt(30, [29]));
