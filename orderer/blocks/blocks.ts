@@ -14,19 +14,13 @@ import type {
   Decision,
   Digest,
   Reference,
-  ReplicaId,
   Sequence,
 } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
 import { Assembler, type AssemblerDependencies, type AssemblyResult } from './assembler.ts';
-import {
-  Certifier,
-  type CertifierDependencies,
-  type CertifierOptions,
-  readSignatures,
-} from './certifier.ts';
+import { Certifier, type CertifierDependencies, type CertifierOptions } from './certifier.ts';
 import { ChannelState } from './channel-state.ts';
 import { DuplicateWindow, readNewestEnvelopeIds } from './duplicate-window.ts';
 
@@ -85,9 +79,10 @@ export interface BlocksPort {
 export class BlocksStage {
   readonly #options: BlocksOptions;
   readonly #dependencies: BlocksDependencies;
-  readonly #duplicates: DuplicateWindow;
+  /** Envelope IDs of the newest blocks → (block, index). */
+  readonly duplicates: DuplicateWindow;
   readonly #assembler: Assembler;
-  readonly #certifier: Certifier;
+  readonly certifier: Certifier;
   #state: ChannelState;
   /** Sequences that are assembled and not certified, oldest first. */
   readonly #uncertified: AssembledSequence[] = [];
@@ -116,13 +111,9 @@ export class BlocksStage {
     this.#states.set(state.sequence, state.encode());
     this.#heights = new Float64Array(2 * options.window);
     const { bulk, store } = dependencies;
-    this.#duplicates = new DuplicateWindow(
-      bulk,
-      options.duplicateWindow,
-      options.blockEnvelopesMax,
-    );
-    this.#assembler = new Assembler(dependencies, this.#duplicates, () => this.#state);
-    this.#certifier = new Certifier(options, dependencies, store.height);
+    this.duplicates = new DuplicateWindow(bulk, options.duplicateWindow, options.blockEnvelopesMax);
+    this.#assembler = new Assembler(dependencies, this.duplicates, () => this.#state);
+    this.certifier = new Certifier(options, dependencies, store.height);
     this.close = store.onDurable(() => this.#reportDurable());
   }
 
@@ -146,8 +137,8 @@ export class BlocksStage {
     // The duplicate window of this state was pruned. State transfer installs a newer state.
     if (newest === undefined) return;
     const isContinuous = (newest[0]?.number ?? range.to) === knownHeight;
-    if (!isContinuous) this.#duplicates.clear();
-    this.#duplicates.addBlocks(newest);
+    if (!isContinuous) this.duplicates.clear();
+    this.duplicates.addBlocks(newest);
     this.#rebuiltFor = state;
   }
 
@@ -165,11 +156,6 @@ export class BlocksStage {
     return this.#state;
   }
 
-  /** Envelope IDs of the newest blocks → (block, index). */
-  get duplicates(): DuplicateWindow {
-    return this.#duplicates;
-  }
-
   /** The chain's height after a sequence; 0 for one more than 2W sequences ago. */
   heightAt(sequence: Sequence): number {
     const { sequence: newest, chain } = this.#state;
@@ -178,14 +164,9 @@ export class BlocksStage {
     return this.#heights[sequence % this.#heights.length] as number;
   }
 
-  /** Since its start, this replica has signed no block from this number on. */
-  get signedHeight(): number {
-    return this.#certifier.signedHeight;
-  }
-
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
-    return this.#certifier.uncertifiedCount > 0 || this.#assembler.waitingCount > 0;
+    return this.certifier.uncertifiedCount > 0 || this.#assembler.waitingCount > 0;
   }
 
   /**
@@ -257,7 +238,7 @@ export class BlocksStage {
           return;
         }
       } else if (block !== undefined) {
-        const ownSignature = this.#certifier.addBlock(block, port.isRecovering());
+        const ownSignature = this.certifier.addBlock(block, port.isRecovering());
         if (ownSignature !== undefined) port.sendSignature(ownSignature);
       }
       port.onAssembled(assembled);
@@ -281,7 +262,7 @@ export class BlocksStage {
 
   #certify(): void {
     const { bufferPool, port, store } = this.#dependencies;
-    for (let next = this.#certifier.takeCertified(); next; next = this.#certifier.takeCertified()) {
+    for (let next = this.certifier.takeCertified(); next; next = this.certifier.takeCertified()) {
       const { block, signatures } = next;
       const metadata = certificateMetadata(block.metadataValue, signatures, block.lastConfigBlock);
       const { number, headerHash, envelopeIds } = block;
@@ -306,21 +287,6 @@ export class BlocksStage {
     if (last !== undefined) this.#dependencies.port.onDurable(last.sequence);
   }
 
-  /** Receives a signature over a block; see `Certifier.onSignature`. */
-  onSignature(from: ReplicaId, frame: Uint8Array): 'handled' | 'malformed' | 'request' {
-    return this.#certifier.onSignature(from, frame);
-  }
-
-  /** Answers a request for signatures; see `readSignatures` in `certifier.ts`. */
-  readSignatures(request: Uint8Array): Promise<Uint8Array[]> {
-    return readSignatures(request, (number) => this.#dependencies.store.block(number));
-  }
-
-  /** Returns signatures of this replica that must be sent again. */
-  tick(): Uint8Array[] {
-    return this.#certifier.tick();
-  }
-
   /**
    * Appends a certified block from another orderer, which the caller has verified. Own blocks up to
    * it need no more signatures.
@@ -328,7 +294,7 @@ export class BlocksStage {
   append(block: NewBlock): void {
     const { store, bufferPool } = this.#dependencies;
     store.append(block);
-    for (const skipped of this.#certifier.skipTo(store.height)) {
+    for (const skipped of this.certifier.skipTo(store.height)) {
       if (skipped.buffer !== undefined) bufferPool.release(skipped.buffer);
     }
   }

@@ -20,7 +20,7 @@ import {
 import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import { equalBytes, FieldReader } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import type { BlockReadResult } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store/store.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
@@ -322,12 +322,12 @@ function hasStandardNonce({ consenter, identifierHeader }: BlockSignature): bool
  */
 export async function readSignatures(
   request: Uint8Array,
-  readBlock: (number: number) => Promise<BlockReadResult>,
+  store: Pick<Store, 'block'>,
 ): Promise<Uint8Array[]> {
   const frames: Uint8Array[] = [];
   const first = new ByteReader(request).u64();
   for (let number = first, bytes = 0; number < first + blocksPerResponseMax; number++) {
-    const found = await readBlock(number);
+    const found = await store.block(number);
     const block = found.kind === 'block' ? parseBlock(found.bytes) : undefined;
     const certificate = block && parseCertificate(block.metadata);
     if (found.kind !== 'block' || block === undefined || certificate === undefined) break;

@@ -6,7 +6,6 @@
  * - send-blocks.ts answers other orderers' requests for blocks
  * - request-throttle.ts limits the answers to other orderers' requests
  */
-import type { BlockNumber } from '../../ledger/types.ts';
 import type { CheckpointCertificate, ReplicaId, Sequence } from '../consensus/types.ts';
 import { ByteReader, toHex } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
@@ -35,7 +34,7 @@ export interface CatchUpPort extends BlockTarget {
 export class CatchUp {
   readonly #dependencies: CatchUpDependencies;
   readonly #transfer: StateTransfer;
-  readonly #repair: BlockRepair;
+  readonly repair: BlockRepair;
   readonly #blockRequests: RequestThrottle;
   /** Separate, because a peer requests a state and blocks at the same time. */
   readonly #stateRequests: RequestThrottle;
@@ -56,7 +55,7 @@ export class CatchUp {
       stateDigest: (bytes) => toHex(crypto.sha256(bytes)),
       onComplete: (certificate, state) => port.onCaughtUp(certificate, state),
     });
-    this.#repair = new BlockRepair(dependencies);
+    this.repair = new BlockRepair(dependencies);
     this.#blockRequests = new RequestThrottle(dependencies);
     this.#stateRequests = new RequestThrottle(dependencies);
   }
@@ -69,12 +68,7 @@ export class CatchUp {
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
     const isServing = this.#blockRequests.isBusy || this.#stateRequests.isBusy;
-    return this.#transfer.isActive || this.#repair.isBusy || isServing;
-  }
-
-  /** Resolves when the first damaged block is found. */
-  get firstDamage(): Promise<void> {
-    return this.#repair.firstDamage;
+    return this.#transfer.isActive || this.repair.isBusy || isServing;
   }
 
   /**
@@ -96,12 +90,7 @@ export class CatchUp {
 
   close(): void {
     this.#transfer.close();
-    this.#repair.close();
-  }
-
-  /** Resolves when the block can be read again: it was repaired, or no peer has a valid copy. */
-  waitForRepair(number: BlockNumber): Promise<void> {
-    return this.#repair.waitForRepair(number);
+    this.repair.close();
   }
 
   /**
@@ -115,7 +104,7 @@ export class CatchUp {
 
   tick(): void {
     this.#transfer.tick();
-    this.#repair.tick();
+    this.repair.tick();
     this.#blockRequests.tick();
     this.#stateRequests.tick();
   }
@@ -134,7 +123,7 @@ export class CatchUp {
         return this.#serveBlocks(peer, bytes);
       case frameKinds.blocksResponse:
         return (
-          this.#repair.onBlocksResponse(peer, bytes) ?? this.#transfer.onBlocksResponse(peer, bytes)
+          this.repair.onBlocksResponse(peer, bytes) ?? this.#transfer.onBlocksResponse(peer, bytes)
         );
       default:
         return undefined;

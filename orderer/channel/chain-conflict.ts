@@ -4,11 +4,10 @@
  */
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { BlocksStage } from '../blocks/blocks.ts';
-import { blocksPerResponseMax, signatureRequest } from '../blocks/certifier.ts';
+import { blocksPerResponseMax, readSignatures, signatureRequest } from '../blocks/certifier.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
-import type { Log } from '../observability/log.ts';
-
 import type { ReplicaRunner } from '../replica/replica-runner.ts';
+import type { Services } from '../services/services.ts';
 import type { TurnPort } from './dependencies.ts';
 import type { Peers } from './peers.ts';
 
@@ -22,12 +21,12 @@ export class ChainConflict {
   /** The number of a certified block that differs from that of the other orderers. */
   number: BlockNumber | undefined;
   readonly #stages: ConflictStages;
-  readonly #log: Log;
+  readonly #services: Pick<Services, 'store' | 'log'>;
   readonly #port: TurnPort;
 
-  constructor(stages: ConflictStages, log: Log, port: TurnPort) {
+  constructor(stages: ConflictStages, services: Pick<Services, 'store' | 'log'>, port: TurnPort) {
     this.#stages = stages;
-    this.#log = log;
+    this.#services = services;
     this.#port = port;
   }
 
@@ -35,7 +34,7 @@ export class ChainConflict {
     if (this.number !== undefined) return;
     this.number = number;
     this.#stages.replica.close();
-    this.#log({
+    this.#services.log({
       level: 'error',
       message: 'conflicting chains: this orderer has another certified block than the others',
       number,
@@ -48,7 +47,8 @@ export class ChainConflict {
     const { blocks, peers } = this.#stages;
     // The chains may have separated earlier.
     const request = signatureRequest(Math.max(1, number + 1 - blocksPerResponseMax));
-    for (const frame of await blocks.readSignatures(request)) blocks.onSignature(peers.self, frame);
+    for (const frame of await readSignatures(request, this.#services.store))
+      blocks.certifier.onSignature(peers.self, frame);
     peers.broadcast(frameKinds.blockSignature, request);
     this.#port.scheduleTurn();
   }

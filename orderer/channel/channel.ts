@@ -10,6 +10,7 @@ import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { Admission } from '../admission/admission.ts';
 import type { EnvelopePool } from '../admission/envelope-pool.ts';
+import { readSignatures } from '../blocks/certifier.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import type { ConsensusStatus, PeerStatus } from '../consensus/status.ts';
 import type { DeliverService } from '../deliver/deliver.ts';
@@ -86,11 +87,11 @@ export class Channel implements Receiver {
       catchUp.start(stableCheckpoint, peers.others, blocks.stateAt(stableCheckpoint.sequence));
     } else {
       // Do not wait for a damaged block: it is fetched from other orderers once the transport runs.
-      await Promise.race([blocks.start(), catchUp.firstDamage]);
+      await Promise.race([blocks.start(), catchUp.repair.firstDamage]);
     }
     // An observer does not validate batches, so it would keep them forever.
     for (const { bytes, sequence } of this.consensus.self < 0 ? [] : batches)
-      payload.replay(bytes, sequence);
+      payload.receiver.replay(bytes, sequence);
     payload.resume();
   }
 
@@ -120,7 +121,7 @@ export class Channel implements Receiver {
 
   /** In this epoch, this orderer has signed no block from this number on. */
   get signedHeight(): number {
-    return this.#stages.blocks.signedHeight;
+    return this.#stages.blocks.certifier.signedHeight;
   }
 
   /** The chains of the other orderers were read; see `HistoryCheck`. */
@@ -168,7 +169,7 @@ export class Channel implements Receiver {
 
   onPayload(peer: PeerId, record: PayloadRecord): void {
     const { payload, peers } = this.#stages;
-    if (!payload.onPush(peer, record)) peers.ban(peer, 'malformed-batch');
+    if (!payload.receiver.onPush(peer, record)) peers.ban(peer, 'malformed-batch');
   }
 
   onProposal(peer: PeerId, bytes: Uint8Array): void {
@@ -203,10 +204,11 @@ export class Channel implements Receiver {
 
   #onBlockSignature(peer: PeerId, frame: Uint8Array): boolean {
     const { blocks, catchUp } = this.#stages;
-    const outcome = blocks.onSignature(peer, frame);
+    const outcome = blocks.certifier.onSignature(peer, frame);
     if (outcome === 'request') {
       const request = Uint8Array.from(frame);
-      catchUp.serve(peer, frameKinds.blockSignature, () => blocks.readSignatures(request));
+      const { store } = this.#dependencies;
+      catchUp.serve(peer, frameKinds.blockSignature, () => readSignatures(request, store));
     }
     return outcome !== 'malformed';
   }
@@ -262,7 +264,7 @@ export class Channel implements Receiver {
     payload.tick();
     catchUp.tick();
     peers.equivocationDetector.tick();
-    for (const frame of blocks.tick()) peers.broadcast(frameKinds.blockSignature, frame);
+    for (const frame of blocks.certifier.tick()) peers.broadcast(frameKinds.blockSignature, frame);
     pool.openBatch.ageTicks++;
     this.admission.tick();
     this.#stages.advanceStatistics();

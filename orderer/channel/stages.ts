@@ -125,7 +125,7 @@ export class Stages {
     this.replica = this.#makeReplica(restored);
     this.blocks = this.#makeBlocks(restored.channelState);
     this.deliver = previous?.deliver ?? new DeliverService(store);
-    this.conflict = new ChainConflict(this, dependencies.log, port);
+    this.conflict = new ChainConflict(this, dependencies, port);
     this.catchUp = this.#makeCatchUp();
     this.admission = previous?.admission ?? new Admission(this.admissionDependencies());
   }
@@ -286,7 +286,7 @@ export class Stages {
           },
           isRecovering: () => this.consensus.recovering,
           onConflict: (number) => this.conflict.report(number),
-          waitForRepair: (number) => this.catchUp.waitForRepair(number),
+          waitForRepair: (number) => this.catchUp.repair.waitForRepair(number),
         },
       },
       state,

@@ -14,7 +14,7 @@ import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/typ
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
-import type { PayloadRecord, PeerId } from '../transport/transport.ts';
+import type { PeerId } from '../transport/transport.ts';
 import type { Batch } from './batch.ts';
 import { BatchFetcher } from './batch-fetcher.ts';
 import { BatchReceiver } from './batch-receiver.ts';
@@ -34,7 +34,7 @@ export class PayloadStage {
   readonly #store: BatchStore;
   readonly #validator: BatchValidator;
   readonly #fetcher: BatchFetcher;
-  readonly #receiver: BatchReceiver;
+  readonly receiver: BatchReceiver;
   readonly #servedBytes: number[];
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
@@ -74,7 +74,7 @@ export class PayloadStage {
       validator: this.#validator,
       fetcher: this.#fetcher,
     };
-    this.#receiver = new BatchReceiver(options, dependencies, parts);
+    this.receiver = new BatchReceiver(options, dependencies, parts);
   }
 
   /** The batch with this digest, if it is stored here. */
@@ -90,7 +90,7 @@ export class PayloadStage {
 
   /** Journals an own batch, sends it to all orderers and reports it as ready. */
   publish(batch: Batch): void {
-    this.#broadcast(this.#receiver.storeBatch(batch));
+    this.#broadcast(this.receiver.storeBatch(batch));
   }
 
   #broadcast(stored: StoredBatch): void {
@@ -99,14 +99,9 @@ export class PayloadStage {
     this.#validator.markValid(stored);
   }
 
-  /** Receives a batch that its origin pushed. False if no correct origin would send it. */
-  onPush(peer: PeerId, record: PayloadRecord): boolean {
-    return this.#receiver.onPush(peer, record);
-  }
-
   /** Receives a request for a batch, or a response. False if no correct replica would send it. */
   onFrame(peer: PeerId, kind: number, bytes: Uint8Array): boolean {
-    if (kind !== frameKinds.payloadRequest) return this.#receiver.onResponse(peer, bytes);
+    if (kind !== frameKinds.payloadRequest) return this.receiver.onResponse(peer, bytes);
     const reader = new ByteReader(bytes);
     const digest = reader.digest();
     if (!reader.isComplete()) return false;
@@ -230,11 +225,6 @@ export class PayloadStage {
       stored.journalled = port.highWatermark();
       journal.append(recordKinds.batch, stored.journalled, 0, [stored.batch.bytes]);
     }
-  }
-
-  /** Restores a batch from the journal. */
-  replay(bytes: Uint8Array, journalled: number): void {
-    this.#receiver.replay(bytes, journalled);
   }
 
   /** Ends the replay: reports valid batches as ready, and sends own ones to all orderers again. */

@@ -28,9 +28,9 @@ t.test(
     );
 
     const request = new ByteWriter(8).u64(1).finish();
-    const frames = await readSignatures(request, async (number) =>
-      number === 1 ? { kind: 'block', bytes } : { kind: 'missing' },
-    );
+    const frames = await readSignatures(request, {
+      block: async (number) => (number === 1 ? { kind: 'block', bytes } : { kind: 'missing' }),
+    });
     const dependencies = {
       signer: signers[3]!,
       signatories: config.consenters,

@@ -145,7 +145,7 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M20',
     bug: 'leaves the duplicate window empty after a start or a state transfer',
     file: 'orderer/blocks/blocks',
-    was: 'this.#duplicates.addBlocks(newest);',
+    was: 'this.duplicates.addBlocks(newest);',
     becomes: '',
   },
   {

@@ -137,7 +137,7 @@ t.test(
   async (t) => {
     const { payload, ready } = createReplica();
     const { record, digest, attestation } = createBatch();
-    t.ok(payload.onPush(3, record));
+    t.ok(payload.receiver.onPush(3, record));
     t.strictSame(ready, [], 'the origin alone is not enough');
     payload.onAttestation(0, attestation);
     t.strictSame(ready, [digest]);
@@ -163,7 +163,7 @@ t.test('payload: a lone envelope is verified by every replica, and attested late
       isOriginSigned: true,
     });
     const { record, digest } = createBatch({ origin, count: 1 });
-    t.ok(payload.onPush(origin, record));
+    t.ok(payload.receiver.onPush(origin, record));
     await nextTurn();
     t.strictSame({ ready, attested }, { ready: [digest], attested: [] });
     for (let tick = 0; tick < 5; tick++) payload.tick();
@@ -174,7 +174,7 @@ t.test('payload: a lone envelope is verified by every replica, and attested late
 t.test('payload: a lone envelope with an invalid signature gets its origin banned', async (t) => {
   let verdict: number | undefined;
   const { payload, ready, banned } = createReplica({ getVerdict: () => verdict });
-  t.ok(payload.onPush(3, createBatch({ count: 1 }).record));
+  t.ok(payload.receiver.onPush(3, createBatch({ count: 1 }).record));
   verdict = 0;
   payload.tick();
   await nextTurn();
@@ -183,7 +183,7 @@ t.test('payload: a lone envelope with an invalid signature gets its origin banne
 
 t.test('payload: a lone envelope needs the signature of its origin', async (t) => {
   const { payload, ready, banned } = createReplica({ getVerdict: () => 1 });
-  t.ok(payload.onPush(3, createBatch({ count: 1 }).record));
+  t.ok(payload.receiver.onPush(3, createBatch({ count: 1 }).record));
   await nextTurn();
   t.strictSame({ ready, banned }, { ready: [], banned: [3] }, 'it could not be forwarded');
 });
@@ -202,7 +202,7 @@ t.test('payload: config validations are rate-limited, however often one is attes
     createBatch({ number, count: 1, envelopes: encodeEnvelope(config, Uint8Array.of(number)) }),
   );
   for (const { record, attestation } of batches) {
-    t.ok(payload.onPush(3, record));
+    t.ok(payload.receiver.onPush(3, record));
     for (let times = 0; times < 10; times++) payload.onAttestation(3, attestation);
   }
   t.equal(validations, 1);
@@ -213,7 +213,7 @@ t.test('payload: config validations are rate-limited, however often one is attes
 t.test('payload: a batch sealed under another config is ignored (M19)', async (t) => {
   const { payload } = createReplica();
   const { record, digest } = createBatch({ configSequence: 1 });
-  t.ok(payload.onPush(3, record));
+  t.ok(payload.receiver.onPush(3, record));
   t.equal(payload.get(digest), undefined);
 });
 
@@ -238,7 +238,7 @@ t.test('payload: a batch that waits for long is attested by every holder', async
 t.test('payload: a batch without room is requested again when there is room', async (t) => {
   const { payload, requests } = createReplica();
   const before = Array.from({ length: 15 }, (_, i) => createBatch({ number: 2 + i }));
-  for (const { record } of before) t.ok(payload.onPush(3, record));
+  for (const { record } of before) t.ok(payload.receiver.onPush(3, record));
   const { batch, digest, attestation } = createBatch({ envelopes: Buffer.alloc(5000, 'envelope') });
   /** Answers every request, and returns their number. */
   const runTicks = (ticks: number): number => {
@@ -293,9 +293,9 @@ t.test('payload: the debug log says why a batch is not ready, or ignored', async
   const { payload, log } = createReplica();
   const { record, batch, attestation } = createBatch();
   payload.onFrame(2, frameKinds.payloadResponse, batch.bytes);
-  payload.onPush(3, record);
-  payload.onPush(3, record);
-  payload.onPush(3, createBatch({ configSequence: 1 }).record);
+  payload.receiver.onPush(3, record);
+  payload.receiver.onPush(3, record);
+  payload.receiver.onPush(3, createBatch({ configSequence: 1 }).record);
   payload.onAttestation(0, attestation);
   t.strictSame(log, [
     'batch ignored: it was not requested, or is no longer needed',
