@@ -40,7 +40,7 @@ export class SignatureCheck {
       rule.fabricConfig === undefined
         ? findWriterKey(rule.writers)
         : findKeyByPolicy(readFabricConfig(fastestCrypto, rule.channel, rule.fabricConfig));
-    this.#verified = rule.fabricConfig && new VerifiedEnvelopes(fastestCrypto.sha256);
+    this.#verified = rule.fabricConfig && new VerifiedEnvelopes();
   }
 
   /**
@@ -69,7 +69,8 @@ export class SignatureCheck {
     const signatures: Uint8Array[] = [];
     for (let row = 0; row < count; row++) {
       if (columns.code[row] !== validationCodes.valid) continue;
-      const digest = this.#verified?.digest(view(columns.offset, columns.length, row));
+      const digest =
+        this.#verified && fastestCrypto.sha256(view(columns.offset, columns.length, row));
       if (digest !== undefined && this.#verified?.has(digest)) {
         validity[row] = 1;
         continue;

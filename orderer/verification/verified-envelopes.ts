@@ -3,7 +3,6 @@
  * so an orderer verifies its own copy, and receives others in the batches of its peers. A hash takes
  * 3 % of the time of a verification.
  */
-import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 
 const digestBytes = 32;
@@ -11,19 +10,9 @@ const digestBytes = 32;
 const placeCount = 16_384;
 
 export class VerifiedEnvelopes {
-  readonly #sha256: Crypto['sha256'];
   readonly #digests = new Uint8Array(placeCount * digestBytes);
 
-  constructor(sha256: Crypto['sha256']) {
-    this.#sha256 = sha256;
-  }
-
-  /** The digest of an envelope, which the other functions take. */
-  digest(envelope: Uint8Array): Uint8Array {
-    return this.#sha256(envelope);
-  }
-
-  /** True if `add` was called for the same bytes, and not for too many others since then. */
+  /** True if `add` was called for this SHA-256 of an envelope, and not for too many others since then. */
   has(digest: Uint8Array): boolean {
     return equalBytes(this.#place(digest), digest);
   }
