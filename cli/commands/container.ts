@@ -1,3 +1,4 @@
+/** `verbatim seed` and `verbatim probe`: prepare and check the orderer of a container. */
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
