@@ -59,9 +59,13 @@ export type Restart = {
 const lastRestartField = 1001;
 
 export function encodeConsenters(consenters: readonly ConsenterEntry[]): Uint8Array {
-  return encodeItems(
-    consenters.map((each) => concat([encodeConsenter(each), encodeRestart(each.lastRestart)])),
-  );
+  const withoutTls = { clientTlsCertificate: '', serverTlsCertificate: '' };
+  const encode = (consenter: ConsenterEntry) =>
+    concat([
+      encodeConsenter({ ...consenter, ...withoutTls }),
+      encodeRestart(consenter.lastRestart),
+    ]);
+  return encodeItems(consenters.map(encode));
 }
 
 /** The time is omitted in the block that contains the restart: there it is the block's own time. */

@@ -4,18 +4,16 @@ import { proto } from '../protobuf-fields.ts';
 import type { RaftConsenter } from './raft.ts';
 import type { FabricConsenter } from './values.ts';
 
-/** common.Consenter. Under Verbatim's own rules, it has no TLS certificates. */
-export function encodeConsenter(
-  consenter: Omit<FabricConsenter, `${string}TlsCertificate`> & Partial<RaftConsenter>,
-): Uint8Array {
+/** common.Consenter, an item of common.Orderers in BFT channels. */
+export function encodeConsenter(consenter: FabricConsenter): Uint8Array {
   return concat([
     uintField(proto.Consenter.id, consenter.id),
     textField(proto.Consenter.host, consenter.host),
     uintField(proto.Consenter.port, consenter.port),
     textField(proto.Consenter.mspId, consenter.mspId),
     textField(proto.Consenter.identity, consenter.identity),
-    textField(proto.Consenter.clientTlsCert, consenter.clientTlsCertificate ?? ''),
-    textField(proto.Consenter.serverTlsCert, consenter.serverTlsCertificate ?? ''),
+    textField(proto.Consenter.clientTlsCert, consenter.clientTlsCertificate),
+    textField(proto.Consenter.serverTlsCert, consenter.serverTlsCertificate),
   ]);
 }
 
