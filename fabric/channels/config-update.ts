@@ -25,7 +25,7 @@ import {
   readHeaders,
 } from './envelope-headers.ts';
 import { accepted, noLeader, toSubmissionResult } from './order-result.ts';
-import { findIdentityMismatch, findQuorumLoss } from './quorum-loss.ts';
+import { findIdentityMismatch, findQuorumLoss, type IsListening } from './quorum-loss.ts';
 
 const nonceBytes = 24;
 const prefix = 'config update for existing channel did not pass';
@@ -41,6 +41,8 @@ const watchedCounts = new WeakMap<Channel, number>();
 export type UpdateOptions = FilterOptions & {
   readonly crypto: Crypto;
   readonly log?: Log;
+  /** By default, a connection to the address is tried. */
+  readonly isListening?: IsListening;
 };
 
 /** One update on its way. */
@@ -167,7 +169,7 @@ async function orderUpdate(options: Update): Promise<Attempt> {
   const hazard =
     findWrappedHazard(options.crypto, config.bytes, configEnvelope) ??
     findIdentityMismatch(channel, proposal.next, identity) ??
-    (await findQuorumLoss(channel, proposal.next));
+    (await findQuorumLoss(channel, proposal.next, options.isListening));
   const context = `error applying config update to existing channel '${channel.name}'`;
   if (hazard !== undefined) return { status: 400, info: `${context}: ${hazard}` };
   return resultOfConfig(await channel.order(configEnvelope, true));
