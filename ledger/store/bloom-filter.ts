@@ -1,10 +1,14 @@
 /**
  * A split-block Bloom filter: tells whether a key is certainly absent. Each key sets one bit in
  * each of the eight words of one block, which is half a cache line. A key is 40 bits of a hash, in
- * two parts.
+ * two parts. The addon has the loops over many keys (`index-operations.ts`).
  */
 
-const wordsPerBlock = 8;
+/** Each word of a block has its own odd factor, which makes the eight bits independent. */
+const factors = [
+  0x9e3779b1, 0x7feb352d, 0x846ca68b, 0xc2b2ae35, 0x27d4eb2f, 0x165667b1, 0xd3a2646d, 0xfd7046c5,
+];
+const wordsPerBlock = factors.length;
 
 export class BloomFilter {
   readonly words: Uint32Array;
@@ -27,37 +31,15 @@ export class BloomFilter {
   }
 
   add(high: number, low: number): void {
-    const { words } = this;
     const key = mix(high, low);
     const at = this.#blockOf(high);
-    // Unrolled, here and below: a loop takes four times as long.
-    words[at] = words[at]! | (1 << bitIndex(key, 0x9e3779b1));
-    words[at + 1] = words[at + 1]! | (1 << bitIndex(key, 0x7feb352d));
-    words[at + 2] = words[at + 2]! | (1 << bitIndex(key, 0x846ca68b));
-    words[at + 3] = words[at + 3]! | (1 << bitIndex(key, 0xc2b2ae35));
-    words[at + 4] = words[at + 4]! | (1 << bitIndex(key, 0x27d4eb2f));
-    words[at + 5] = words[at + 5]! | (1 << bitIndex(key, 0x165667b1));
-    words[at + 6] = words[at + 6]! | (1 << bitIndex(key, 0xd3a2646d));
-    words[at + 7] = words[at + 7]! | (1 << bitIndex(key, 0xfd7046c5));
+    for (let word = 0; word < wordsPerBlock; word += 1) this.words[at + word]! |= bitOf(key, word);
   }
 
   has(high: number, low: number): boolean {
-    const { words } = this;
     const key = mix(high, low);
     const at = this.#blockOf(high);
-    // Nine of ten absent keys fail one of the first four words, so this branch is well predicted.
-    const first =
-      (words[at]! >>> bitIndex(key, 0x9e3779b1)) &
-      (words[at + 1]! >>> bitIndex(key, 0x7feb352d)) &
-      (words[at + 2]! >>> bitIndex(key, 0x846ca68b)) &
-      (words[at + 3]! >>> bitIndex(key, 0xc2b2ae35));
-    if ((first & 1) === 0) return false;
-    const second =
-      (words[at + 4]! >>> bitIndex(key, 0x27d4eb2f)) &
-      (words[at + 5]! >>> bitIndex(key, 0x165667b1)) &
-      (words[at + 6]! >>> bitIndex(key, 0xd3a2646d)) &
-      (words[at + 7]! >>> bitIndex(key, 0xfd7046c5));
-    return (second & 1) === 1;
+    return factors.every((_, word) => (this.words[at + word]! & bitOf(key, word)) !== 0);
   }
 
   /** Sorted keys fall into ascending blocks, so building a filter writes memory sequentially. */
@@ -75,10 +57,7 @@ function mix(high: number, low: number): number {
   return key ^ (key >>> 15);
 }
 
-/**
- * The bit that a key sets in one word. Each word has its own odd `factor`, which makes the eight
- * bits independent.
- */
-function bitIndex(key: number, factor: number): number {
-  return Math.imul(key, factor) >>> 27;
+/** The bit that a key sets in one word of its block. */
+function bitOf(key: number, word: number): number {
+  return 1 << (Math.imul(key, factors[word]!) >>> 27);
 }

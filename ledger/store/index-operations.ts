@@ -1,7 +1,7 @@
 /**
  * The loops of the index over all envelopes of a block or a run. Entries are pairs of words
- * (`index-entry.ts`), filters the words of a `BloomFilter`. The addon does the same in a fifth of the
- * time.
+ * (`index-entry.ts`), filters the words of a `BloomFilter`. The addon does the same in a fraction of
+ * the time.
  */
 import { type NativeStorage, nativeStorage } from '../bulk/native.ts';
 import { BloomFilter } from './bloom-filter.ts';
