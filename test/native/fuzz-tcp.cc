@@ -9,7 +9,6 @@
 #include "../../rdma-binding/native/providers/tcp/endpoint.h"
 
 using namespace rdma;
-using tcp::Bytes;
 
 namespace {
 
