@@ -109,7 +109,8 @@ export async function appendAll(
   for (const block of blocks) {
     store.append(block);
     onBlock?.(block);
-    if (store.waitingBytes > pendingBytesMax) await whenDurable(store);
+    // Waiting for all blocks would include the delay before the last, small write.
+    while (store.waitingBytes > pendingBytesMax) await whenDurable(store, store.durableHeight + 1);
   }
   await whenDurable(store);
 }

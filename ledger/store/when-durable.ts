@@ -1,11 +1,11 @@
 /** Waits for the background writes of a store. */
 import type { Store } from './store.ts';
 
-/** Resolves when all blocks that were appended before the call are durable. */
+/** Resolves when the blocks below `height` are durable: by default all that were appended. */
 export function whenDurable(
   store: Pick<Store, 'height' | 'durableHeight' | 'onDurable'>,
+  height = store.height,
 ): Promise<void> {
-  const { height } = store;
   if (store.durableHeight >= height) return Promise.resolve();
   return new Promise((resolve) => {
     const unsubscribe = store.onDurable((durableHeight) => {
