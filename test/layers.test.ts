@@ -107,7 +107,13 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/host/channels/': { imports: ofHost },
   'orderer/host/operations/': { imports: [...ofHost, 'prom-client'] },
   'orderer/api-adapter/': {
-    imports: [...base, 'ledger/crypto/', 'orderer/observability/', 'orderer/runtime/'],
+    imports: [
+      ...base,
+      'ledger/crypto/',
+      'orderer/observability/',
+      'orderer/runtime/',
+      'api/metrics/',
+    ],
     types: ['orderer/', 'ledger/', 'api'],
   },
   'orderer/reconfiguration/': { imports: ['orderer/', 'ledger/', 'node:assert'] },
@@ -126,7 +132,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/evidence/': { imports: [...base, 'ledger/io/'] },
   // It chooses the protocol of an epoch.
   'orderer/epoch/': { imports: [...base, 'orderer/consensus/'], types: services },
-  'orderer/observability/': { imports: [...base, 'node:'] },
+  'orderer/observability/': { imports: [...base, 'api/metrics/', 'node:'] },
   'orderer/consensus/pbft/': { imports: ['orderer/consensus', 'orderer/encoding/'] },
   'orderer/consensus': { imports: [...pureLedger, 'orderer/encoding/'] },
   'orderer/encoding/': { imports: [] },
@@ -135,7 +141,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/runtime/': { imports: ['node:'] },
 
   'coordination/client/': { imports: ['coordination/wire/', 'node:'] },
-  'coordination/gateway/': { imports: ['coordination/', 'api/limits/', 'node:'] },
+  'coordination/gateway/': { imports: ['coordination/', 'api/limits/', 'api/metrics/', 'node:'] },
   'coordination/import/': { imports: ['coordination/', 'ledger/io/', 'node:'] },
   'coordination/chain/': {
     imports: [...pureCoordination, 'ledger/io/', 'node:'],
@@ -148,6 +154,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'api/rest/': { imports: ['api/', ...pureLedger, 'fastify', '@fastify/swagger', 'ajv', 'node:'] },
   'api/access/': { imports: ['api/', 'ledger', 'node:'] },
   'api/http/': { imports: ['api/', 'node:'] },
+  'api/metrics/': { imports: [] },
   'api/limits/': { imports: ['node:'] },
   'api/dashboard/browser/': { imports: ['api/dashboard/', 'api', ...pureLedger, 'ledger/crypto/'] },
   'api/dashboard/': { imports: ['api', 'node:'] },

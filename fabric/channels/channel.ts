@@ -3,11 +3,11 @@
  * `registrar.ts` implement them with the channels of the host (`orderer/host/channels/`).
  */
 
+import type { Metric } from '../../api/metrics/metric.ts';
 import type { ChannelStatus } from '../../api/port.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { BlockNumber, ChannelId } from '../../ledger/types.ts';
 import type { ChannelHealth } from '../../orderer/host/channels/channel-health.ts';
-import type { Metric } from '../../orderer/observability/metric.ts';
 import type { RestartAnswer, RestartStep } from './restart-steps.ts';
 
 export type OrderResult =

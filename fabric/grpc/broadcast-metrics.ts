@@ -1,6 +1,7 @@
 /** Metrics of Broadcast, with Fabric's names. */
+
+import type { CounterSeries, HistogramSeries } from '../../api/metrics/series.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
-import type { CounterSeries, HistogramSeries } from '../../orderer/host/operations/series.ts';
 import { type Status, statusName } from './responses.ts';
 
 type Series = {

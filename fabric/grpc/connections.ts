@@ -3,8 +3,8 @@ import type { Socket } from 'node:net';
 import { type PeerCertificate, TLSSocket } from 'node:tls';
 import { type TlsCredentials, TlsHandshakes } from '../../api/http/tls-handshakes.ts';
 import { ConnectionLimit } from '../../api/limits/connection-limit.ts';
+import type { CounterSeries } from '../../api/metrics/series.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
-import type { CounterSeries } from '../../orderer/host/operations/series.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 
 export type ConnectionOptions = {

@@ -1,6 +1,7 @@
 /** Counts the calls and messages of gRPC methods, with Fabric's names. */
+
+import type { CounterSeries, HistogramSeries } from '../../api/metrics/series.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
-import type { CounterSeries, HistogramSeries } from '../../orderer/host/operations/series.ts';
 import type { Call, CallHandler, Method } from './http2/call.ts';
 
 const labelNames = ['service', 'method'];

@@ -1,7 +1,7 @@
 /** Metrics of the channels, with the names that dashboards for Fabric's orderers use. */
 
+import { counter, gauge } from '../../api/metrics/metric.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
-import { counter, gauge } from '../../orderer/observability/metric.ts';
 import type { DurationName } from '../../orderer/observability/metrics.ts';
 import type { Channel, Registrar } from '../channels/channel.ts';
 

@@ -1,7 +1,7 @@
 /** Metrics of the process that only Fabric's orderers have. */
 import { PerformanceObserver } from 'node:perf_hooks';
+import { gauge } from '../../api/metrics/metric.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
-import { gauge } from '../../orderer/observability/metric.ts';
 import type { Version } from './version.ts';
 
 export function addVersionMetric(metrics: MetricRegistry, { version }: Version): void {

@@ -1,5 +1,5 @@
 /** Collects the metrics of one channel, in its thread. Their names are a public interface. */
-import { counter, gauge, histogram, type Metric } from '../observability/metric.ts';
+import { counter, gauge, histogram, type Metric } from '../../api/metrics/metric.ts';
 import { latencyBoundsSeconds } from '../observability/statistics.ts';
 import type { ApiDependencies } from './dependencies.ts';
 

@@ -2,7 +2,7 @@
  * The last ten minutes of a channel, one sample for each second, and the histogram of its latency.
  * It has no timer: the ticks and the certificates of the channel end a second.
  */
-import type { Distribution } from './metric.ts';
+import type { Distribution } from '../../api/metrics/metric.ts';
 
 export type Gauges = {
   readonly height: number;

@@ -1,7 +1,7 @@
 import t from 'tap';
+import { gauge, type Metric } from '../../api/metrics/metric.ts';
 import { channelMetrics } from '../../orderer/host/operations/host-metrics.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
-import { gauge, type Metric } from '../../orderer/observability/metric.ts';
 
 t.test('metrics: counters, gauges and histograms have the text format of Prometheus', async (t) => {
   const metrics = new MetricRegistry();

@@ -1,12 +1,12 @@
 /** Tests the operations server: its table of routes, and `GET /metrics`. */
 import t from 'tap';
+import { gauge } from '../../api/metrics/metric.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import {
   createOperationsServer,
   metricsRoute,
 } from '../../orderer/host/operations/operations-server.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
-import { gauge } from '../../orderer/observability/metric.ts';
 import { listen } from '../fabric/support/http.ts';
 
 t.test('operations server: serves the routes of its table, and no others', async (t) => {

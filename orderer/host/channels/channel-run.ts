@@ -4,6 +4,7 @@
  * orderer (`../rest/channel-kind.ts`) and those of Fabric (`fabric/channels/channel-kind.ts`).
  */
 import type { MessagePort } from 'node:worker_threads';
+import type { Metric } from '../../../api/metrics/metric.ts';
 import type { ChannelPort, Check } from '../../../api/port.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { ChannelApi } from '../../api-adapter/api-adapter.ts';
@@ -12,7 +13,6 @@ import { collectMetrics } from '../../api-adapter/prometheus-metrics.ts';
 import { readinessChecks } from '../../api-adapter/readiness-checks.ts';
 import { ReadinessMonitor } from '../../api-adapter/readiness-monitor.ts';
 import type { Log } from '../../observability/log.ts';
-import type { Metric } from '../../observability/metric.ts';
 import { version } from '../../runtime/version.ts';
 import {
   type ChannelConnections,

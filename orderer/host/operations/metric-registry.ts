@@ -3,8 +3,8 @@
  * until Prometheus or statsd asks: the registry then reads its sources, and prom-client writes the text.
  */
 import { type Metric as Collector, prometheusContentType, Registry } from 'prom-client';
-import { counter, histogram, type Metric, type MetricValue } from '../../observability/metric.ts';
-import { CounterSeries, HistogramSeries, SeriesTable } from './series.ts';
+import { counter, histogram, type Metric, type MetricValue } from '../../../api/metrics/metric.ts';
+import { CounterSeries, HistogramSeries, SeriesTable } from '../../../api/metrics/series.ts';
 
 export type MetricSource = () => readonly Metric[] | Promise<readonly Metric[]>;
 

@@ -1,7 +1,7 @@
 import t from 'tap';
+import { gauge } from '../../../api/metrics/metric.ts';
 import { StatsdReporter } from '../../../fabric/operations/statsd-report.ts';
 import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
-import { gauge } from '../../../orderer/observability/metric.ts';
 
 t.test('statsd report: lines have the names and formats of Fabric’s orderers', async (t) => {
   const metrics = new MetricRegistry();

@@ -3,7 +3,7 @@
  * update changes only numbers, in 10 ns. prom-client's own classes build a key from the labels in each
  * update, which was measured at 600 ns, and gRPC makes five updates for a transaction.
  */
-import type { Distribution, Labels, MetricValue } from '../../observability/metric.ts';
+import type { Distribution, Labels, MetricValue } from './metric.ts';
 
 /**
  * Series of one metric. Label values can come from clients: all beyond this number share the series
