@@ -17,7 +17,7 @@ import { submitConfigUpdate } from './channels/config-update.ts';
 import type { Credentials } from './channels/own-credentials.ts';
 import type { RegistrarOptions } from './channels/registrar.ts';
 import { GrpcServer } from './grpc/server.ts';
-import { addChannelMetrics, addDurations } from './operations/channel-metrics.ts';
+import { fabricMetrics } from './operations/channel-metrics.ts';
 import type { LogLevels } from './operations/log-levels.ts';
 import { addCollectionCount, addVersionMetric } from './operations/process-metrics.ts';
 import { createFabricOperations } from './operations/routes.ts';
@@ -145,10 +145,9 @@ async function open(
     clientTls: credentials.clientTls,
     log: logs('orderer.consensus'),
     logs,
-    onDurations: addDurations(metrics, (name) => serving?.find(name)),
   });
   closers.push(() => registrar.close());
-  addChannelMetrics(metrics, registrar);
+  metrics.add(() => fabricMetrics(registrar.channels));
   metrics.add(() => channelMetrics(registrar.joined));
   if (settings.statsd !== undefined) {
     closers.push(addCollectionCount(metrics));

@@ -11,6 +11,8 @@ export type MetricValue = {
   readonly labels?: Labels;
   /** Of a histogram: the name with `_bucket`, `_sum` or `_count`. */
   readonly metricName?: string;
+  /** With the `_count` of a histogram: values since the last reading, and their part of all those. */
+  readonly sample?: { readonly values: readonly number[]; readonly rate: number };
 };
 
 export type Metric = {
@@ -24,14 +26,6 @@ export type Metric = {
 /** One value without labels, several with labels, or undefined for none. */
 type Values = number | boolean | readonly MetricValue[] | undefined;
 
-/** The observations of one series of a histogram. */
-export type Distribution = {
-  readonly labels?: Labels;
-  /** Observations in each bucket alone; the last count is of those above all bounds. */
-  readonly counts: ArrayLike<number>;
-  readonly sum: number;
-};
-
 const metricOf =
   (type: Metric['type']) =>
   (name: string, help: string, values: Values = []): Metric => ({
@@ -44,24 +38,15 @@ const metricOf =
 export const gauge = metricOf('gauge');
 export const counter = metricOf('counter');
 
-/** `bounds`: the upper bound of each bucket, without the last one, which is infinite. */
-export function histogram(
+export const histogram = (
   name: string,
   help: string,
-  bounds: readonly number[],
-  series: readonly Distribution[],
-): Metric {
-  const values = series.flatMap(({ labels = {}, counts, sum }) => {
-    let count = 0;
-    const buckets = [...bounds, '+Inf'].map((le, index) => {
-      count += counts[index] ?? 0;
-      return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: count };
-    });
-    return [
-      ...buckets,
-      { metricName: `${name}_sum`, labels, value: sum },
-      { metricName: `${name}_count`, labels, value: count },
-    ];
-  });
-  return { name, help, type: 'histogram', values };
-}
+  series: readonly { read(name: string): readonly MetricValue[] }[],
+): Metric => ({ name, help, type: 'histogram', values: series.flatMap((each) => each.read(name)) });
+
+/** Puts labels before those that the values have. */
+export const withLabels = (metrics: readonly Metric[], added: Labels): Metric[] =>
+  metrics.map(({ values, ...metric }) => ({
+    ...metric,
+    values: values.map((value) => ({ ...value, labels: { ...added, ...value.labels } })),
+  }));

@@ -1,9 +1,9 @@
 /**
- * Counters and histograms that are updated for each transaction. A series is looked up once, and an
- * update changes only numbers, in 10 ns. prom-client's own classes build a key from the labels in each
- * update, which was measured at 600 ns, and gRPC makes five updates for a transaction.
+ * Counters and histograms that are updated for each transaction. A series is found by one map for each
+ * label, and an update changes only numbers, in 10 ns. prom-client's own classes build a key from the
+ * labels in each update, which was measured at 600 ns, and gRPC makes five updates for a transaction.
  */
-import type { Distribution, Labels, MetricValue } from './metric.ts';
+import type { Labels, MetricValue } from './metric.ts';
 
 /**
  * Series of one metric. Label values can come from clients: all beyond this number share the series
@@ -12,6 +12,8 @@ import type { Distribution, Labels, MetricValue } from './metric.ts';
 const seriesMax = 1_000;
 /** Values in the sample of a histogram. */
 const sampleSizeMax = 100;
+/** In seconds, the default of Prometheus clients. */
+const defaultBounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 export class CounterSeries implements MetricValue {
   readonly labels: Labels;
@@ -26,27 +28,30 @@ export class CounterSeries implements MetricValue {
   }
 }
 
-export class HistogramSeries implements Distribution {
-  readonly labels: Labels;
+export class HistogramSeries {
+  /** Observations in each bucket alone; the last count is of those above all bounds. */
   readonly counts: number[];
   sum = 0;
   readonly #bounds: readonly number[];
+  readonly #labels: Labels;
   readonly #sampling: { readonly isOn: boolean };
   #sample: number[] = [];
   #sampledCount = 0;
 
-  constructor(labels: Labels, bounds: readonly number[], sampling: { readonly isOn: boolean }) {
-    this.labels = labels;
+  /** `bounds`: the upper bound of each bucket, without the last one, which is infinite. */
+  constructor(bounds = defaultBounds, sampling = { isOn: false }, labels: Labels = {}) {
     this.#bounds = bounds;
+    this.#labels = labels;
     this.#sampling = sampling;
     this.counts = new Array(bounds.length + 1).fill(0);
   }
 
-  observe(value: number): void {
+  /** The sample gets the value once, whatever the count. */
+  observe(value: number, count = 1): void {
     let bucket = 0;
     while (value > (this.#bounds[bucket] ?? Number.POSITIVE_INFINITY)) bucket++;
-    this.counts[bucket] = (this.counts[bucket] ?? 0) + 1;
-    this.sum += value;
+    this.counts[bucket]! += count;
+    this.sum += value * count;
     if (!this.#sampling.isOn) return;
     // Reservoir sampling: each value has the same chance to be in the sample.
     const seen = this.#sampledCount++;
@@ -54,20 +59,33 @@ export class HistogramSeries implements Distribution {
     if (index < sampleSizeMax) this.#sample[index] = value;
   }
 
-  /** Returns the sample and its part of all values since the last call, and begins a new one. */
-  takeSample(): { readonly values: readonly number[]; readonly rate: number } {
-    const values = this.#sample;
-    const rate = values.length === 0 ? 1 : values.length / this.#sampledCount;
+  /** Returns the values for a metric of this name, and begins a new sample. */
+  read(name: string): MetricValue[] {
+    const labels = this.#labels;
+    const sample = { values: this.#sample, rate: this.#sample.length / this.#sampledCount || 1 };
     this.#sample = [];
     this.#sampledCount = 0;
-    return { values, rate };
+    let count = 0;
+    const buckets = [...this.#bounds, '+Inf'].map((le, index) => {
+      count += this.counts[index]!;
+      return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: count };
+    });
+    return [
+      ...buckets,
+      { metricName: `${name}_sum`, labels, value: this.sum },
+      { metricName: `${name}_count`, labels, value: count, sample },
+    ];
   }
 }
 
+/** Has a child for each value of the next label, or the series if no label is left. */
+type LabelNode<Series> = { readonly children: Map<string, LabelNode<Series>>; series?: Series };
+
 export class SeriesTable<Series> {
+  readonly all: Series[] = [];
   readonly #labelNames: readonly string[];
   readonly #create: (labels: Labels) => Series;
-  readonly #series = new Map<string, Series>();
+  readonly #root: LabelNode<Series> = { children: new Map() };
 
   constructor(labelNames: readonly string[], create: (labels: Labels) => Series) {
     this.#labelNames = labelNames;
@@ -77,18 +95,22 @@ export class SeriesTable<Series> {
 
   /** The series with these label values, in the order of the names. Callers may keep it. */
   with(...values: readonly string[]): Series {
-    const key = JSON.stringify(values);
-    const known = this.#series.get(key);
-    if (known !== undefined) return known;
-    if (this.#series.size >= seriesMax && values.some((value) => value !== 'other'))
-      return this.with(...values.map(() => 'other'));
-    const labels = this.#labelNames.map((name, index) => [name, values[index] ?? '']);
-    const series = this.#create(Object.fromEntries(labels));
-    this.#series.set(key, series);
-    return series;
+    let node: LabelNode<Series> | undefined = this.#root;
+    for (const value of values) node = node?.children.get(value);
+    return node?.series ?? this.#add(...values);
   }
 
-  all(): readonly Series[] {
-    return [...this.#series.values()];
+  #add(...values: readonly string[]): Series {
+    if (this.all.length >= seriesMax && values.some((value) => value !== 'other'))
+      return this.with(...values.map(() => 'other'));
+    let node = this.#root;
+    for (const value of values) {
+      if (!node.children.has(value)) node.children.set(value, { children: new Map() });
+      node = node.children.get(value)!;
+    }
+    const labels = this.#labelNames.map((name, index) => [name, values[index] ?? '']);
+    node.series = this.#create(Object.fromEntries(labels));
+    this.all.push(node.series);
+    return node.series;
   }
 }

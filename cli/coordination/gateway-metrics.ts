@@ -1,7 +1,6 @@
 /** The metrics of a gateway. */
 
 import { counter, gauge, histogram, type Metric } from '../../api/metrics/metric.ts';
-import { latencyBoundsMs, type Totals } from '../../coordination/gateway/statistics.ts';
 import { type GatewayView, outstandingOf } from '../../coordination/gateway/view.ts';
 import { earliestExpiryMs } from '../../orderer/files/certificate-check.ts';
 import { fileReloadMetric } from '../../orderer/host/operations/host-metrics.ts';
@@ -64,7 +63,11 @@ function clientMetrics(view: GatewayView): Metric[] {
       outstandingOf(view),
     ),
     counter('verbatim_gateway_requests_total', 'Requests of clients, with pings.', totals.requests),
-    durationMetric(totals),
+    histogram(
+      'verbatim_gateway_request_duration_seconds',
+      'Time from a request to its reply, without pings.',
+      [totals.replySeconds],
+    ),
     counter(
       'verbatim_gateway_limit_reached_total',
       'Connections and requests that a limit has ended.',
@@ -76,15 +79,6 @@ function clientMetrics(view: GatewayView): Metric[] {
       totals.authenticationFailures,
     ),
   ];
-}
-
-function durationMetric({ replies: counts, latencyMs }: Totals): Metric {
-  return histogram(
-    'verbatim_gateway_request_duration_seconds',
-    'Time from a request to its reply, without pings.',
-    latencyBoundsMs.map((boundMs) => boundMs / 1000),
-    [{ counts, sum: latencyMs / 1000 }],
-  );
 }
 
 function chainMetrics({ follower, readiness }: GatewayView): Metric[] {

@@ -1,23 +1,18 @@
 /** Counts of frames and times of replies. */
+import { HistogramSeries } from '../../api/metrics/series.ts';
 
-/** The upper bounds of the buckets of `Totals`. */
-export const latencyBoundsMs = [0.25, 1, 2.5, 5, 10, 25, 50, 100, 250, 1_000, 5_000] as const;
+const latencyBoundsMs = [0.25, 1, 2.5, 5, 10, 25, 50, 100, 250, 1_000, 5_000];
 
 /** Of all clients. The counts are for metrics, and no client can reset them. */
 export class Totals {
   requests = 0;
   authenticationFailures = 0;
-  latencyMs = 0;
+  readonly replySeconds = new HistogramSeries(latencyBoundsMs.map((boundMs) => boundMs / 1000));
   /** Since the last word `srst`. */
   statistics = new Statistics();
-  /** Replies by the first bound that their latency does not exceed; the last entry is for the rest. */
-  readonly replies = new Float64Array(latencyBoundsMs.length + 1);
 
   addReply(latencyMs: number): void {
-    let bucket = 0;
-    while (bucket < latencyBoundsMs.length && latencyMs > latencyBoundsMs[bucket]!) bucket++;
-    this.replies[bucket]!++;
-    this.latencyMs += latencyMs;
+    this.replySeconds.observe(latencyMs / 1000);
     this.statistics.addReply(latencyMs);
   }
 }

@@ -12,14 +12,12 @@ import type { RunContext } from '../../orderer/host/channels/channel-run.ts';
 import type { ChannelConnections } from '../../orderer/host/channels/open-channel.ts';
 import { oneOfMany } from '../../orderer/host/channels/open-storage.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
-import type { DurationName } from '../../orderer/observability/metrics.ts';
-import { version } from '../../orderer/runtime/version.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import { transportOpener } from '../../orderer/transport/open-transport.ts';
 import { BatchHold } from './batch-hold.ts';
 import { journalOwner, readGenesisBlock, readJoinBlock } from './channel-folder.ts';
 import { createClientRules } from './client-rules.ts';
-import { DurationBuffer } from './duration-buffer.ts';
+import { measureDurations } from './durations.ts';
 import { copyChain } from './onboarding.ts';
 import { OrderQueue } from './order-queue.ts';
 import { OtherOrderers } from './other-orderers.ts';
@@ -27,7 +25,6 @@ import { type Credentials, OwnCredentials } from './own-credentials.ts';
 import { copyForPeers } from './peer-signature.ts';
 import { raftIds } from './raft-ids.ts';
 import { type RestartStep, takeRestartStep } from './restart-steps.ts';
-import { StorageTimes } from './storage-times.ts';
 import { findStandbyCause } from './takeover.ts';
 
 export type FabricSetup = {
@@ -43,7 +40,6 @@ export type FabricSetup = {
 export type FabricEvent =
   /** The number of blocks that clients may read. */
   | { readonly kind: 'height'; readonly height: number }
-  | { readonly kind: 'durations'; readonly name: DurationName; readonly seconds: readonly number[] }
   /** Another config is in force. */
   | {
       readonly kind: 'config';
@@ -73,6 +69,7 @@ export async function openKind(context: Context) {
   const { settings, honoursBatchTimeout, hasExpirationChecks } = setup();
   const batchHold = honoursBatchTimeout ? new BatchHold(() => others.config) : undefined;
   const isBatchHeld = batchHold?.isHeld.bind(batchHold);
+  let isRaft = false;
   let reportHeight: (() => void) | undefined;
   /** Held back until the main thread knows the height, which it logs with them. */
   let earlyReports: ClusterReport[] | undefined = [];
@@ -88,22 +85,23 @@ export async function openKind(context: Context) {
       onClusterReport,
       onEpoch({ configBlock, config }, position, configs) {
         others.setConfig(configBlock);
-        const isRaft =
-          fabricConfigOfBlock(fastestCrypto, configBlock).consensus.type === 'etcdraft';
+        isRaft = fabricConfigOfBlock(fastestCrypto, configBlock).consensus.type === 'etcdraft';
         const ids = isRaft ? raftIds(configs) : config.consenters.map(({ id }) => id);
         emit({ kind: 'config', block: configBlock, ids, self: ids[position] ?? 0 });
         reportHeight?.();
       },
     },
   );
-  reportHeight = reportProgress(opened, emit);
+  reportHeight = reportHeights(opened, emit);
+  const readDurations = measureDurations(opened);
   for (const report of earlyReports) emit({ kind: 'cluster-report', report });
   earlyReports = undefined;
   const currentConfig = () => opened.epochs.channel.config;
   const clientRules = createClientRules(fastestCrypto, currentConfig, hasExpirationChecks);
   return {
-    dependencies: { ...opened, version, clientRules },
+    dependencies: { ...opened, clientRules },
     calls: createCalls(opened, credentials),
+    metrics: () => readDurations(isRaft),
   };
 }
 
@@ -151,13 +149,8 @@ function createConnections(
   };
 }
 
-/** Reports new blocks and durations from now on. The returned function reports the height. */
-function reportProgress({ epochs, store, metrics }: ApiDependencies, emit: Context['emit']) {
-  const durations = new DurationBuffer((name, seconds) =>
-    emit({ kind: 'durations', name, seconds }),
-  );
-  metrics.onDuration = (name, ms) => durations.add(name, ms / 1000);
-  const storageTimes = new StorageTimes(store.durableHeight);
+/** Reports new blocks from now on. The returned function reports the height. */
+function reportHeights({ epochs, store }: ApiDependencies, emit: Context['emit']) {
   // Clients that see a config block expect its config to be in force.
   const reportHeight = (): void => {
     const { state, config } = epochs.channel;
@@ -168,16 +161,8 @@ function reportProgress({ epochs, store, metrics }: ApiDependencies, emit: Conte
       height: isPending ? Math.min(store.height, lastConfigBlock) : store.height,
     });
   };
-  const onCertified = (height: number): void => {
-    storageTimes.onCertified(height, performance.now());
-    reportHeight();
-  };
-  epochs.channel.deliver.subscribe(onCertified);
-  onCertified(store.height);
-  store.onDurable((height) => {
-    for (const seconds of storageTimes.onDurable(height, performance.now()))
-      durations.add('blockStorage', seconds);
-  });
+  epochs.channel.deliver.subscribe(reportHeight);
+  reportHeight();
   return reportHeight;
 }
 

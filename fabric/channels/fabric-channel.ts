@@ -15,7 +15,6 @@ import {
   type HostedChannelOptions,
 } from '../../orderer/host/channels/hosted-channel.ts';
 import type { Log } from '../../orderer/observability/log.ts';
-import type { DurationName } from '../../orderer/observability/metrics.ts';
 import type { Channel, OrderResult } from './channel.ts';
 import type { FabricCalls, FabricEvent } from './channel-kind.ts';
 import { ClusterLog } from './cluster-log.ts';
@@ -31,7 +30,6 @@ export type CommonOptions = {
   readonly log: Log;
   /** The logs of Fabric's components. Default: `log`. */
   readonly logs?: (component: string) => Log;
-  readonly onDurations?: (channel: string, name: DurationName, seconds: readonly number[]) => void;
 };
 
 type FabricChannelOptions = CommonOptions &
@@ -170,9 +168,6 @@ export class FabricChannel implements Channel {
         if (this.consenters.leader !== 0) this.#clusterLog.onBlock(event.height - 1);
         this.height = event.height;
         for (const listener of [...this.#listeners]) listener(event.height);
-        break;
-      case 'durations':
-        this.#options.onDurations?.(this.name, event.name, event.seconds);
         break;
       case 'config':
         this.#setConfig(event.block, event.self > 0);

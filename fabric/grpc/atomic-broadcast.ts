@@ -3,7 +3,7 @@
 import { isDuplicateAnswer } from '../channels/order-result.ts';
 import { BlockFeeds } from './block-feeds.ts';
 import { BroadcastCall } from './broadcast.ts';
-import { BroadcastMetrics } from './broadcast-metrics.ts';
+import { createBroadcastMetrics } from './broadcast-metrics.ts';
 import { ClientRates } from './client-rates.ts';
 import { clientCertificate } from './connections.ts';
 import { type DeliverDependencies, serveDeliver } from './deliver.ts';
@@ -31,7 +31,7 @@ export class AtomicBroadcast {
     this.#isTlsMutual = getTls?.().clientAuthRequired === true;
     const common = { ...options, ...settings, now };
     const recent = new RecentEnvelopes();
-    this.#submission = { ...common, recent, metrics: new BroadcastMetrics(metrics) };
+    this.#submission = { ...common, recent, metrics: createBroadcastMetrics(metrics) };
     this.#delivery = {
       ...common,
       feeds: new BlockFeeds(registrar),

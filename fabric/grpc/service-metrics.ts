@@ -1,6 +1,5 @@
 /** Counts the calls and messages of gRPC methods, with Fabric's names. */
 
-import type { CounterSeries, HistogramSeries } from '../../api/metrics/series.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Call, CallHandler, Method } from './http2/call.ts';
 
@@ -34,10 +33,6 @@ export function countedMethods(metrics: MetricRegistry) {
     const started = received.with(...labels);
     const messagesReceived = allReceived.with(...labels);
     const messagesSent = allSent.with(...labels);
-    const ended = new Map<
-      string,
-      { readonly count: CounterSeries; readonly seconds: HistogramSeries }
-    >();
     const isStream = kind === 'stream';
     const method: Method = {
       serve,
@@ -48,17 +43,8 @@ export function countedMethods(metrics: MetricRegistry) {
         started.add();
         const startedAt = performance.now();
         return (code) => {
-          let series = ended.get(code);
-          if (series === undefined) {
-            const codeLabels = [...labels, code];
-            series = {
-              count: completed.with(...codeLabels),
-              seconds: duration.with(...codeLabels),
-            };
-            ended.set(code, series);
-          }
-          series.count.add();
-          series.seconds.observe((performance.now() - startedAt) / 1000);
+          completed.with(...labels, code).add();
+          duration.with(...labels, code).observe((performance.now() - startedAt) / 1000);
         };
       },
     };

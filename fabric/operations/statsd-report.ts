@@ -57,11 +57,10 @@ export class StatsdReporter {
             lines.push(`${nameWith(labels)}:${Math.max(0, value).toFixed(6)}|g`);
           break;
         case 'histogram':
-          for (const series of this.#metrics.seriesOf(metric.name)) {
-            const { values, rate } = series.takeSample();
-            const suffix = rate < 1 ? `|@${rate.toFixed(9)}` : '';
-            for (const value of values)
-              lines.push(`${nameWith(series.labels)}:${value.toFixed(6)}|ms${suffix}`);
+          for (const { labels, sample } of metric.values) {
+            const suffix = sample && sample.rate < 1 ? `|@${sample.rate.toFixed(9)}` : '';
+            for (const value of sample?.values ?? [])
+              lines.push(`${nameWith(labels)}:${value.toFixed(6)}|ms${suffix}`);
           }
           break;
         default:

@@ -1,6 +1,5 @@
 /** Collects the metrics of one channel, in its thread. Their names are a public interface. */
 import { counter, gauge, histogram, type Metric } from '../../api/metrics/metric.ts';
-import { latencyBoundsSeconds } from '../observability/statistics.ts';
 import type { ApiDependencies } from './dependencies.ts';
 
 /** Reasons for disconnects without a violation. */
@@ -15,17 +14,12 @@ export function collectMetrics(sources: ApiDependencies): Metric[] {
     ...consensusMetrics(sources),
     ...peerMetrics(sources),
     ...transportMetrics(sources),
-    latencyMetric(sources),
+    histogram(
+      'verbatim_certify_seconds',
+      'Time from the admission of a transaction at this orderer to its certificate.',
+      [sources.metrics.statistics.histogram],
+    ),
   ];
-}
-
-function latencyMetric({ metrics }: ApiDependencies): Metric {
-  return histogram(
-    'verbatim_certify_seconds',
-    'Time from the admission of a transaction at this orderer to its certificate.',
-    latencyBoundsSeconds,
-    [metrics.statistics.histogram],
-  );
 }
 
 function consensusMetrics({

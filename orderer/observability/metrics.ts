@@ -3,10 +3,9 @@ import { Statistics } from './statistics.ts';
 
 /**
  * `batchFill`: from the first envelope of an own batch until it is sealed. `journalWrite`: one durable
- * write of the journal. `blockStorage`: from the certificate of a block until it is on disk.
+ * write of the journal.
  */
-export type DurationName = 'batchFill' | 'journalWrite' | 'blockStorage';
-export type OnDuration = (name: DurationName, ms: number) => void;
+type OnDuration = (name: 'batchFill' | 'journalWrite', ms: number) => void;
 
 export class Metrics {
   /** Set by a host that keeps histograms of these durations. */

@@ -2,7 +2,7 @@
  * The last ten minutes of a channel, one sample for each second, and the histogram of its latency.
  * It has no timer: the ticks and the certificates of the channel end a second.
  */
-import type { Distribution } from '../../api/metrics/metric.ts';
+import { HistogramSeries } from '../../api/metrics/series.ts';
 
 export type Gauges = {
   readonly height: number;
@@ -27,11 +27,13 @@ const samplesMax = 600;
 const latenciesMax = 10_000;
 /** Time window of the rate. */
 const rateSeconds = 10;
-export const latencyBoundsSeconds = [
+const latencyBoundsSeconds = [
   0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30,
 ];
 
 export class Statistics {
+  /** Of the transactions that this orderer admitted, so that a sum over all orderers counts each once. */
+  readonly histogram = new HistogramSeries(latencyBoundsSeconds);
   readonly #wallClockMs: () => number;
   #samples: Sample[] = [];
   /** The current second, since 1970; undefined before the first call of `advance`. */
@@ -39,7 +41,6 @@ export class Statistics {
   #transactions = 0;
   #latencies: BatchLatency[] = [];
   readonly #gauges = { height: 0, view: 0, poolTransactions: 0 };
-  readonly #histogram = { counts: new Float64Array(latencyBoundsSeconds.length + 1), sum: 0 };
 
   constructor(wallClockMs: () => number = Date.now) {
     this.#wallClockMs = wallClockMs;
@@ -48,14 +49,6 @@ export class Statistics {
   /** Completed seconds, oldest first. */
   get samples(): readonly Sample[] {
     return this.#samples;
-  }
-
-  /**
-   * Latency of the transactions that this orderer admitted, so that a sum over all orderers counts
-   * each once.
-   */
-  get histogram(): Distribution {
-    return this.#histogram;
   }
 
   /** Mean rate over the current second, as far as it has passed, and the nine before it. */
@@ -89,11 +82,7 @@ export class Statistics {
 
   addLatency(latency: BatchLatency): void {
     if (this.#latencies.length < latenciesMax) this.#latencies.push(latency);
-    if (!latency.isOwn) return;
-    const seconds = latency.ms / 1000;
-    const bucket = latencyBoundsSeconds.findLastIndex((bound) => seconds > bound) + 1;
-    this.#histogram.counts[bucket]! += latency.count;
-    this.#histogram.sum += seconds * latency.count;
+    if (latency.isOwn) this.histogram.observe(latency.ms / 1000, latency.count);
   }
 
   #complete(second: number): void {

@@ -6,6 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
+import { histogram } from '../../api/metrics/metric.ts';
+import { HistogramSeries } from '../../api/metrics/series.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import type { Credentials } from '../../fabric/channels/own-credentials.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
@@ -139,7 +141,11 @@ t.test('orderer: serves clients, administrators and monitoring until it is close
   const chain = '/channels/mychannel/v1/chain';
   t.match(await askRest('GET', chain, { tls }), { status: 503, text: /is not running/ });
 
-  channels.opened[0]!.onDurations('mychannel', 'blockStorage', [0.25, 0.5]);
+  const storage = new HistogramSeries();
+  for (const seconds of [0.25, 0.5]) storage.observe(seconds);
+  Object.assign(channels.registrar.find('mychannel')!, {
+    metrics: async () => [histogram('ledger_blockstorage_commit_time', 'Help.', [storage])],
+  });
   const askOperations = createHttpClient(addresses.operations.port);
   t.equal((await askOperations('GET', '/healthz')).status, 200);
   const metrics = (await askOperations('GET', '/metrics')).text;

@@ -51,10 +51,17 @@ export type RunContext<Setup, Event> = {
  */
 export type ChannelCalls = Readonly<Record<string, (...args: never[]) => Promise<unknown>>>;
 
+type OpenedKind<Calls> = {
+  readonly dependencies: ApiDependencies;
+  readonly calls: Calls;
+  /** Besides those that every channel has. */
+  readonly metrics?: () => readonly Metric[];
+};
+
 /** Opens a channel. Resolves to undefined if the run ends before it is open. */
 export type ChannelKind<Setup, Event, Calls extends ChannelCalls> = (
   context: RunContext<Setup, Event>,
-) => Promise<{ readonly dependencies: ApiDependencies; readonly calls: Calls } | undefined>;
+) => Promise<OpenedKind<Calls> | undefined>;
 
 export type RunningChannel<Calls, Port extends ChannelPort = ChannelPort> = {
   readonly port: Port;
@@ -144,7 +151,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
       onReport: (checks) =>
         onEvent({ kind: 'checks', checks, isRebuilding: epochs.backlog.isStarting }),
     });
-    const metrics = async () => collectMetrics(dependencies);
+    const metrics = async () => [...collectMetrics(dependencies), ...(result.metrics?.() ?? [])];
     const port = new ChannelApi(dependencies);
     onEvent({ kind: 'open', channel: { port, calls, metrics, checks } });
   }

@@ -1,6 +1,6 @@
 /** The metrics that every orderer has, besides those that a channel collects itself. */
 import { readdirSync } from 'node:fs';
-import { counter, gauge, type Labels, type Metric } from '../../../api/metrics/metric.ts';
+import { counter, gauge, type Metric, withLabels } from '../../../api/metrics/metric.ts';
 import type { Check } from '../../../api/port.ts';
 import type { LocalStatus } from '../../api-adapter/local-status.ts';
 
@@ -33,8 +33,7 @@ export async function channelMetrics(
       channel.relation === 'follower'
         ? own.filter(({ name }) => !name.startsWith('verbatim_peer_'))
         : [...own, ...healthMetrics(channel.health)];
-    const labels = channel.name === unlabelled ? {} : { channel: channel.name };
-    return metrics.map((metric) => withLabels(metric, labels));
+    return withLabels(metrics, channel.name === unlabelled ? {} : { channel: channel.name });
   };
   return (await Promise.all(channels.map(collect))).flat();
 }
@@ -56,13 +55,6 @@ function askChannel(channel: MonitoredChannel): Promise<readonly Metric[]> {
   });
   requests.set(channel, request);
   return request;
-}
-
-function withLabels({ values, ...metric }: Metric, added: Labels): Metric {
-  return {
-    ...metric,
-    values: values.map((value) => ({ ...value, labels: { ...added, ...value.labels } })),
-  };
 }
 
 function healthMetrics({ checks, standstillMs }: MonitoredChannel['health']): Metric[] {

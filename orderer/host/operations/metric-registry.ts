@@ -3,19 +3,21 @@
  * until Prometheus or statsd asks: the registry then reads its sources, and prom-client writes the text.
  */
 import { type Metric as Collector, prometheusContentType, Registry } from 'prom-client';
-import { counter, histogram, type Metric, type MetricValue } from '../../../api/metrics/metric.ts';
+import {
+  counter,
+  histogram,
+  type Labels,
+  type Metric,
+  type MetricValue,
+} from '../../../api/metrics/metric.ts';
 import { CounterSeries, HistogramSeries, SeriesTable } from '../../../api/metrics/series.ts';
 
 export type MetricSource = () => readonly Metric[] | Promise<readonly Metric[]>;
 
 export const metricsContentType = prometheusContentType;
 
-/** Upper bounds in seconds, the default of Prometheus clients. */
-const defaultBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
-
 export class MetricRegistry {
   readonly #sources: MetricSource[] = [];
-  readonly #histograms = new Map<string, SeriesTable<HistogramSeries>>();
   readonly #sampling = { isOn: false };
 
   /** Several sources may have a metric of the same name, with other labels. */
@@ -25,33 +27,20 @@ export class MetricRegistry {
 
   counter(name: string, help: string, labelNames: readonly string[] = []) {
     const table = new SeriesTable(labelNames, (labels) => new CounterSeries(labels));
-    this.add(() => [counter(name, help, table.all())]);
+    this.add(() => [counter(name, help, table.all)]);
     return table;
   }
 
-  histogram(
-    name: string,
-    help: string,
-    labelNames: readonly string[] = [],
-    bounds: readonly number[] = defaultBounds,
-  ) {
-    const table = new SeriesTable(
-      labelNames,
-      (labels) => new HistogramSeries(labels, bounds, this.#sampling),
-    );
-    this.add(() => [histogram(name, help, bounds, table.all())]);
-    this.#histograms.set(name, table);
+  histogram(name: string, help: string, labelNames: readonly string[] = [], bounds?: number[]) {
+    const create = (labels: Labels) => new HistogramSeries(bounds, this.#sampling, labels);
+    const table = new SeriesTable(labelNames, create);
+    this.add(() => [histogram(name, help, table.all)]);
     return table;
   }
 
   /** Histograms keep a sample of their single values from now on, which statsd needs. */
   keepSamples(): void {
     this.#sampling.isOn = true;
-  }
-
-  /** The series of a histogram that was created here; none for one of another source. */
-  seriesOf(name: string): readonly HistogramSeries[] {
-    return this.#histograms.get(name)?.all() ?? [];
   }
 
   /** The present values of all sources, with one entry for each name, sorted by name. */

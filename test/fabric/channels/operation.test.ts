@@ -1,8 +1,7 @@
 /** Four orderers of a Raft channel with the settings and metrics that Fabric's operators use. */
 import t from 'tap';
-import type { Channel } from '../../../fabric/channels/channel.ts';
 import { submitConfigUpdate } from '../../../fabric/channels/config-update.ts';
-import { addChannelMetrics, addDurations } from '../../../fabric/operations/channel-metrics.ts';
+import { fabricMetrics } from '../../../fabric/operations/channel-metrics.ts';
 import { isReady } from '../../../fabric/operations/health.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
@@ -19,14 +18,12 @@ t.test(
   { timeout: 120_000 },
   async (t) => {
     const metrics = new MetricRegistry();
-    const channels: Channel[] = [];
-    const onDurations = addDurations(metrics, () => channels[0]);
-    const options = { honoursBatchTimeout: true, standstillMs: 3_000, onDurations };
+    const options = { honoursBatchTimeout: true, standstillMs: 3_000 };
     const network = await FabricOrderers.start(t, 'raft', options);
     const joining = network.orderers.map(({ registrar }) => registrar.join(network.configBlock));
-    channels.push(...(await Promise.all(joining)));
+    const channels = await Promise.all(joining);
     const channel = channels[0]!;
-    addChannelMetrics(metrics, { channels: [channel] });
+    metrics.add(() => fabricMetrics([channel]));
     const update = async (path: string, bytes: Uint8Array): Promise<void> => {
       await until(() => channels.every(isReady) && !channel.consenters.active.includes(false));
       const { height } = channel;
@@ -70,6 +67,7 @@ t.test(
       /^consensus_etcdraft_proposal_failures\{channel="mychannel"\} 1$/m,
       /^consensus_etcdraft_data_persist_duration_count\{channel="mychannel"\} [1-9]/m,
       /^blockcutter_block_fill_duration_count\{channel="mychannel"\} [1-9]/m,
+      /^ledger_blockstorage_commit_time_count\{channel="mychannel"\} [1-9]/m,
       /^verbatim_channel_ready\{channel="mychannel"\} 0$/m,
     ])
       t.match(text, line);

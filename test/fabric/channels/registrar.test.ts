@@ -87,10 +87,15 @@ async function orderFirstBlock(t: Test, kind: ChannelKind) {
     t.equal(verifyBlockSignatures(config, block, kind === '3' ? 'v3' : 'v2.5'), undefined);
   }
   t.match(await channel!.order(envelope), { kind: 'ordered' });
-  const storageTimes = (id: number): readonly number[] => network.storageTimes.get(id) ?? [];
-  while (![1, 2, 3, 4].every((id) => storageTimes(id).length > 0))
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  t.ok([1, 2, 3, 4].every((id) => storageTimes(id).every((seconds) => seconds > 0)));
+  for (const each of channels) {
+    let seconds: readonly number[] = [];
+    while (seconds.length === 0) {
+      await new Promise((resolve) => setTimeout(resolve, 50));
+      const metric = (await each.metrics()).find(({ name }) => name.endsWith('_commit_time'));
+      seconds = metric!.values.at(-1)!.sample!.values;
+    }
+    t.ok(seconds.every((value) => value > 0));
+  }
   return { network, channels };
 }
 

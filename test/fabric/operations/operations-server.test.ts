@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap';
-import { addChannelMetrics } from '../../../fabric/operations/channel-metrics.ts';
+import { fabricMetrics } from '../../../fabric/operations/channel-metrics.ts';
 import { LogLevels } from '../../../fabric/operations/log-levels.ts';
 import { createFabricOperations, type RoutesOptions } from '../../../fabric/operations/routes.ts';
 import type { Host } from '../../../orderer/host/host.ts';
@@ -140,7 +140,7 @@ t.test('operations: /metrics has Fabric’s names for each channel, if metrics a
     new MemoryChannel({ config: raft, relation: 'follower', status: 'onboarding' }),
   ]);
   const host = await createHost(t);
-  addChannelMetrics(host.metrics, registrar);
+  host.metrics.add(() => fabricMetrics(registrar.channels));
   const send = await startServer(t, await operations(t, { hasMetrics: true }, host));
   const { status, headers, text } = await send('GET', '/metrics');
   t.equal(status, 200);

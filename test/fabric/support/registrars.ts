@@ -60,8 +60,6 @@ export class FabricOrderers {
   readonly orderers: Orderer[] = [];
   /** Log lines of all orderers. */
   readonly lines: LogEntry[] = [];
-  /** Seconds that the blocks of each orderer took to reach its disk, by its id. */
-  readonly storageTimes = new Map<number, number[]>();
   readonly #basePort: number;
   #client: LocalIdentity | undefined;
 
@@ -109,10 +107,6 @@ export class FabricOrderers {
       folder: join(this.home, `ledger-${id}`),
       identity: this.identity(id),
       log: (entry) => this.lines.push(entry),
-      onDurations: (_, name, seconds) => {
-        if (name === 'blockStorage')
-          this.storageTimes.set(id, [...(this.storageTimes.get(id) ?? []), ...seconds]);
-      },
       ...options,
     });
     // An orderer that misses the last block of an epoch gets it from Deliver only.
