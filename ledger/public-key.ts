@@ -4,6 +4,7 @@
  * a certificate, only the key is used: the channel config decides which keys are trusted.
  */
 
+import { attempt } from './attempt.ts';
 import { elementAt } from './der.ts';
 import { toHex } from './text.ts';
 
@@ -75,9 +76,5 @@ function certificateKey(der: Uint8Array): Uint8Array | undefined {
 
 /** Empty if the text is not valid base64. */
 function fromBase64(text: string): Uint8Array {
-  try {
-    return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
-  } catch {
-    return new Uint8Array(0);
-  }
+  return Uint8Array.from(attempt(() => atob(text)) ?? '', (character) => character.charCodeAt(0));
 }

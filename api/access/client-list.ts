@@ -4,6 +4,7 @@
  * removing one needs no quorum. Signed tokens would need no file, but could not be revoked without one.
  */
 import { createHash } from 'node:crypto';
+import { attempt } from '../../ledger/attempt.ts';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
 import { type Client, type Role, roles } from './roles.ts';
 
@@ -84,10 +85,8 @@ export function formatClients(entries: ClientEntries): string {
 
 /** Returns the reason as a text if the content is invalid. */
 export function parseClients(json: string): ClientEntries | string {
-  let value: unknown;
-  try {
-    value = JSON.parse(json);
-  } catch {
+  const value: unknown = attempt(() => JSON.parse(json));
+  if (value === undefined) {
     const isEdited = json.includes('{');
     return `it is not valid JSON${isEdited ? ` at ${locateJsonFault(json)}` : ''}`;
   }

@@ -4,6 +4,7 @@
  */
 import * as http from 'node:http';
 import * as https from 'node:https';
+import { attempt } from '../../ledger/attempt.ts';
 import { readVarint } from '../../ledger/protobuf.ts';
 import type { ChainJson } from '../json-types.ts';
 import { type Credentials, createFetch, tlsOptionsOf } from './credentials.ts';
@@ -148,13 +149,9 @@ async function readFailure(response: http.IncomingMessage): Promise<Error> {
 }
 
 function toFailure(status: number, text: string): Error {
-  try {
-    const problem = JSON.parse(text);
-    if (typeof problem.code === 'string' && typeof problem.detail === 'string')
-      return new ProblemError(problem);
-  } catch {
-    // Not a problem document.
-  }
+  const problem = attempt(() => JSON.parse(text));
+  if (typeof problem?.code === 'string' && typeof problem.detail === 'string')
+    return new ProblemError(problem);
   return new ResponseError(`the response has status ${status}`);
 }
 

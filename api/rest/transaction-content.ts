@@ -1,5 +1,6 @@
 /** What the envelope of a transaction says, as JSON: type, creator, time, and its data. */
 import { isUtf8 } from 'node:buffer';
+import { succeeds } from '../../ledger/attempt.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
@@ -62,11 +63,8 @@ export function decodeData(data: Uint8Array, decoding: Decoding): DecodedData {
     };
   }
   const json = text.replace(/^\ufeff/, '');
-  try {
-    JSON.parse(json);
-  } catch {
+  if (!succeeds(() => JSON.parse(json)))
     return { kind: 'undecodable', why: 'The data is not JSON.' };
-  }
   // The text itself, since the parsed value has rounded numbers. Its line breaks are outside strings.
   return { kind: 'decoded', json: json.replace(/[\r\n]+/g, '') };
 }

@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { Client } from '../../api/client/client.ts';
 import { isTlsFailure, ProblemError, ResponseError } from '../../api/client/request.ts';
+import { attempt, succeeds } from '../../ledger/attempt.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
@@ -110,9 +111,7 @@ export function createClient(urls = networkUrls()): Client {
  */
 export function readTrustedGenesis(file?: string): Uint8Array {
   const genesis = file === undefined ? findLocalGenesis() : readStoredFile(file);
-  try {
-    if (genesis) readGenesis(nodeCrypto, genesis);
-  } catch {
+  if (genesis && !succeeds(() => readGenesis(nodeCrypto, genesis))) {
     throw new Failure(
       'configuration',
       `${file ?? findGenesisFile()} is not a block 0 in stored form. Copy it again, as a binary file.`,
@@ -142,11 +141,8 @@ function findLocalGenesis(): Uint8Array | undefined {
 }
 
 function readFirstChannel(home: string): string | undefined {
-  try {
-    return readGenesis(nodeCrypto, readGenesisFile(home)).config.channel;
-  } catch {
-    return selectedChannel; // The caller reports a missing or damaged file.
-  }
+  const genesis = attempt(() => readGenesis(nodeCrypto, readGenesisFile(home)));
+  return genesis?.config.channel ?? selectedChannel; // The caller reports a missing or damaged file.
 }
 
 /**
@@ -193,11 +189,7 @@ function startAdvice(): string {
 
 /** A URL needs no network.json, so a damaged one is no error. */
 function readNetwork(): Network | undefined {
-  try {
-    return findNetwork(networkHome());
-  } catch {
-    return undefined;
-  }
+  return attempt(() => findNetwork(networkHome()));
 }
 
 /** The reason why `fetch` failed is in the cause of its error. */

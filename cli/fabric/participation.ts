@@ -6,6 +6,7 @@ import { request as requestHttps } from 'node:https';
 import { join } from 'node:path';
 import type { Check } from '../../api/port.ts';
 import type { RestartState } from '../../fabric/channels/restart-steps.ts';
+import { attempt } from '../../ledger/attempt.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 
@@ -101,12 +102,8 @@ export class ParticipationClient {
   /** Throws a Failure with the orderer's reason unless the request succeeded. */
   #bodyOf({ status, body }: Response): Buffer {
     if (status === 200 || status === 201) return body;
-    let reason = body.toString('utf8', 0, 200);
-    try {
-      reason = JSON.parse(body.toString()).error;
-    } catch {
-      // The beginning of the text is the reason.
-    }
+    const json = attempt(() => JSON.parse(body.toString()));
+    const reason = json ? json.error : body.toString('utf8', 0, 200);
     throw new Failure('rejected', `${this.address} answered: ${reason || `HTTP status ${status}`}`);
   }
 

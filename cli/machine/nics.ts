@@ -3,6 +3,7 @@ import { accessSync, constants, existsSync, readdirSync, readFileSync } from 'no
 import { isIPv6, SocketAddress } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
+import { attempt, succeeds } from '../../ledger/attempt.ts';
 import type { NicReport } from '../../rdma-binding/nic.ts';
 import { Failure } from '../terminal/failure.ts';
 
@@ -98,7 +99,7 @@ export function findNicProblems(
   if (typeof report === 'string') problems.push(`The device cannot be used: ${report}.`);
   const portProblem = findPortProblem(ports);
   if (portProblem !== undefined) problems.push(portProblem);
-  if (!isAccessible(connectionManager)) {
+  if (!succeeds(() => accessSync(connectionManager, constants.R_OK | constants.W_OK))) {
     problems.push(
       `${connectionManager} cannot be opened: load the kernel module rdma_ucm, and give this user read and write access.`,
     );
@@ -179,18 +180,6 @@ function list(folder: string): string[] {
 }
 
 function read(...path: string[]): string {
-  try {
-    return readFileSync(join(...path), 'utf8').trim();
-  } catch {
-    return ''; // reading an unset attribute fails
-  }
-}
-
-function isAccessible(file: string): boolean {
-  try {
-    accessSync(file, constants.R_OK | constants.W_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  // Reading an unset attribute fails.
+  return attempt(() => readFileSync(join(...path), 'utf8').trim()) ?? '';
 }

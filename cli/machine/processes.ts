@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { attempt, succeeds } from '../../ledger/attempt.ts';
 
 /**
  * Returns the fields of `/proc/<pid>/stat` after the process name, which is in parentheses and may
@@ -19,15 +20,11 @@ export function readProcessStat(pid: number | string): string[] {
 
 /** Start time of a process in clock ticks since boot; undefined if it has exited. */
 function readStartTime(pid: number): string | undefined {
-  try {
-    const fields = readProcessStat(pid);
-    const [state, threads, startTime] = [fields[0], Number(fields[17]), fields[19]];
-    // The main thread of a killed process is a zombie while other threads still hold its ports and
-    // files.
-    return state === 'Z' && threads <= 1 ? undefined : startTime;
-  } catch {
-    return undefined;
-  }
+  const fields = attempt(() => readProcessStat(pid)) ?? [];
+  const [state, threads, startTime] = [fields[0], Number(fields[17]), fields[19]];
+  // The main thread of a killed process is a zombie while other threads still hold its ports and
+  // files.
+  return state === 'Z' && threads <= 1 ? undefined : startTime;
 }
 
 /** Writes the pid and the start time of a process to a file. */
@@ -38,12 +35,7 @@ export function writePidFile(file: string, pid: number): void {
 
 /** Returns the pid in the file if that process is still running. */
 export function findRunningPid(file: string): number | undefined {
-  let text: string;
-  try {
-    text = readFileSync(file, 'utf8');
-  } catch {
-    return undefined;
-  }
+  const text = attempt(() => readFileSync(file, 'utf8')) ?? '';
   const [pid, startTime] = text.trim().split(' ');
   return startTime !== undefined && readStartTime(Number(pid)) === startTime
     ? Number(pid)
@@ -64,11 +56,8 @@ export async function stopProcess(
   while (findRunningPid(file) !== undefined && performance.now() < deadline) await sleep(20);
   const wasKilled = signalProcess(file, 'SIGKILL');
   while (findRunningPid(file) !== undefined) await sleep(20);
-  try {
-    rmSync(file, { force: true });
-  } catch {
-    // A read-only disk. The file holds the start time, so it names no other process later.
-  }
+  // It fails on a read-only disk. The file holds the start time, so it names no other process later.
+  attempt(() => rmSync(file, { force: true }));
   return wasKilled;
 }
 
@@ -80,12 +69,7 @@ export function signalProcess(file: string, signal: NodeJS.Signals): boolean {
 
 /** Returns false if the process has exited. */
 export function signalPid(pid: number, signal: NodeJS.Signals): boolean {
-  try {
-    process.kill(pid, signal);
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() => process.kill(pid, signal));
 }
 
 /**
@@ -96,18 +80,11 @@ export function findNodeProcesses(home: string): number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
     .filter((pid) => {
-      const [program, ...args] = readArguments(pid);
+      const commandLine = attempt(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8'));
+      const [program, ...args] = commandLine?.split('\0') ?? []; // It may have exited.
       return program === process.execPath && args.some((word) => word.includes(home));
     })
     .map(Number);
-}
-
-function readArguments(pid: string): string[] {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
-  } catch {
-    return []; // it has exited
-  }
 }
 
 /**

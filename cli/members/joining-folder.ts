@@ -1,5 +1,6 @@
 /** The folder of a new orderer of a REST network, from its creation until the orderer has joined. */
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { attempt } from '../../ledger/attempt.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
@@ -176,11 +177,7 @@ export function readJoining(folder: string, id: number): JoiningOrderer | undefi
 }
 
 function readRecord(file: string): JoiningRecord {
-  try {
-    return JSON.parse(readFileSync(file, 'utf8'));
-  } catch {
-    return {};
-  }
+  return attempt(() => JSON.parse(readFileSync(file, 'utf8'))) ?? {};
 }
 
 export function endJoining({ folder }: JoiningOrderer): void {

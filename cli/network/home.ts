@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { homedir, networkInterfaces, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { succeeds } from '../../ledger/attempt.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { packageFolder } from '../../orderer/runtime/version.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
@@ -180,12 +181,8 @@ const socketPathBytesMax = 107;
 /** True if orderers can create this folder or use it, and its path is short enough for sockets. */
 export function canHoldSockets(folder: string): boolean {
   if (Buffer.byteLength(join(folder, '00')) > socketPathBytesMax) return false;
-  try {
-    accessSync(existsSync(folder) ? folder : dirname(folder), constants.W_OK | constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  const existing = existsSync(folder) ? folder : dirname(folder);
+  return succeeds(() => accessSync(existing, constants.W_OK | constants.X_OK));
 }
 
 const networkRemedy =

@@ -1,6 +1,7 @@
 /** Creates, reads and changes the `orderer.json` of the orderers of a network. */
 
 import { dirname, join } from 'node:path';
+import { attempt } from '../../ledger/attempt.ts';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
@@ -106,11 +107,7 @@ export const readSettings = ({ home }: Network, id: number): OrdererSettings =>
 
 /** Undefined if they cannot be read. The orderer reports that at its start, and the others run. */
 export function findSettings(network: Network, id: number): OrdererSettings | undefined {
-  try {
-    return readSettings(network, id);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => readSettings(network, id));
 }
 
 export function readSettingsFile(file: string): OrdererSettings {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { attempt } from '../../ledger/attempt.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 
@@ -53,11 +54,7 @@ export function kubernetesRecords(environment: NodeJS.ProcessEnv): SeedRecords {
 
 /** Empty if the response is not from Kubernetes, such as that of a proxy. */
 function parseStatus(body: string): { readonly reason?: string; readonly message?: string } {
-  try {
-    return JSON.parse(body) ?? {};
-  } catch {
-    return {};
-  }
+  return attempt(() => JSON.parse(body)) ?? {};
 }
 
 function createConfigMap(

@@ -4,6 +4,7 @@
  */
 
 import { X509Certificate } from 'node:crypto';
+import { attempt } from '../../ledger/attempt.ts';
 import { hasMaintenanceMode } from '../../ledger/fabric/capabilities.ts';
 import { accessPolicy, type FabricConfig } from '../../ledger/fabric/config.ts';
 import { fromUtf8, getBytes } from '../../ledger/protobuf.ts';
@@ -78,12 +79,7 @@ export function expirationMs(config: FabricConfig, creator: Uint8Array): number 
   const identity = config.msps.identity(creator);
   if (identity !== undefined) return identity.notAfterMs;
   // The certificate of an unknown organisation.
-  try {
-    const { validTo } = new X509Certificate(
-      fromUtf8(getBytes(creator, proto.SerializedIdentity.idBytes)),
-    );
-    return Date.parse(validTo);
-  } catch {
-    return Number.POSITIVE_INFINITY;
-  }
+  const pem = getBytes(creator, proto.SerializedIdentity.idBytes);
+  const certificate = attempt(() => new X509Certificate(fromUtf8(pem)));
+  return certificate ? Date.parse(certificate.validTo) : Number.POSITIVE_INFINITY;
 }

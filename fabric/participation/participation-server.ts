@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { BrowserAccess } from '../../api/http/browser-access.ts';
+import { attempt } from '../../ledger/attempt.ts';
 import {
   createManagementServer,
   type ManagementOptions,
@@ -106,9 +107,5 @@ function sendAnswer(response: ServerResponse, { status, headers = {}, body }: An
 
 /** Decodes `%` sequences. Malformed ones stay, and make the name invalid. */
 function decodeText(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+  return attempt(() => decodeURIComponent(text)) ?? text;
 }

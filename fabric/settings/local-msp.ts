@@ -1,6 +1,7 @@
 /** Loads an identity from its MSP folder: the certificate in `signcerts`, and the key that belongs to it. */
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
+import { attempt } from '../../ledger/attempt.ts';
 import { identitySignerFromKey, nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { readMsp } from '../../ledger/msp/msp.ts';
@@ -74,12 +75,9 @@ function createSigner(key: KeyObject, keystore: string): Signer {
 function findPrivateKey(keystore: string, certificate: X509Certificate): string {
   const publicKey = certificate.publicKey.export({ type: 'spki', format: 'der' });
   const found = readPemFiles(keystore).find((pem) => {
-    try {
-      const key = createPublicKey(createPrivateKey(pem));
-      return key.export({ type: 'spki', format: 'der' }).equals(publicKey);
-    } catch {
-      return false; // not a key, or encrypted
-    }
+    // A file may hold no key, or an encrypted one.
+    const key = attempt(() => createPublicKey(createPrivateKey(pem)));
+    return key?.export({ type: 'spki', format: 'der' }).equals(publicKey);
   });
   if (found === undefined)
     throw new SettingsError(

@@ -4,6 +4,7 @@
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { attempt } from '../../ledger/attempt.ts';
 import {
   type CertificateUse,
   earliestExpiryMs,
@@ -109,11 +110,8 @@ function pathsOf(settings: OrdererSettings): string[] {
 }
 
 function listFolder(folder: string): string[] {
-  try {
-    return readdirSync(folder).map((name) => join(folder, name));
-  } catch {
-    return []; // the reading reports it
-  }
+  const names = attempt(() => readdirSync(folder)) ?? []; // The reading reports a failure.
+  return names.map((name) => join(folder, name));
 }
 
 /** One reading of all files. A fault is a warning at the start, and an error if there are previous files. */

@@ -1,6 +1,7 @@
 /** Reads the certificates and the key of a TLS server, and those for connections to other orderers. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { succeeds } from '../../ledger/attempt.ts';
 import { readKeyPair } from '../../orderer/files/tls-files.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import type { OrdererSettings } from './orderer-settings.ts';
@@ -68,11 +69,7 @@ function readRoots(key: string, files: readonly string[]): string[] {
 }
 
 function isCertificate(pem: string): boolean {
-  try {
-    return new X509Certificate(pem).raw.length > 0;
-  } catch {
-    return false;
-  }
+  return succeeds(() => new X509Certificate(pem));
 }
 
 function readPem(key: string, file: string): string {

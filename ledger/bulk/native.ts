@@ -3,6 +3,7 @@
  * compiled from `native/`; the addon validates all arguments itself.
  */
 import { createRequire } from 'node:module';
+import { attempt } from '../attempt.ts';
 import type { EnvelopeRule } from '../envelope-rule.ts';
 import {
   type BulkOperations,
@@ -160,20 +161,12 @@ export function nativeBulk(): BulkOperations | string {
 
 /** Undefined if the addon cannot be loaded. */
 export function nativeStorage(): NativeStorage | undefined {
-  try {
-    return loadAddon().storage;
-  } catch {
-    return undefined;
-  }
+  return attempt(() => loadAddon().storage);
 }
 
 /** Starts a thread. Undefined if the addon cannot be loaded. */
 export function nativeWriteThread(): WriteThread | undefined {
-  try {
-    return new (loadAddon().WriteThread)();
-  } catch {
-    return undefined;
-  }
+  return attempt(() => new (loadAddon().WriteThread)());
 }
 
 /**

@@ -8,6 +8,7 @@ import {
   sign,
   verify,
 } from 'node:crypto';
+import { attempt } from '../attempt.ts';
 import { createBlockDataReader } from '../bulk/block-data-reader.ts';
 import type {
   CertificateCrypto,
@@ -58,7 +59,9 @@ function certificateKey(algorithm: KeyAlgorithm, bytes: Uint8Array): Certificate
   // OpenSSL would ignore bytes behind the key, and accept a compressed point.
   if (bytes.length !== length || (algorithm !== 'ed25519' && bytes[0] !== 4)) return undefined;
   if (algorithm === 'ed25519' && !isStrictPoint(bytes)) return undefined;
-  const key = importSpki(Buffer.concat([Buffer.from(prefix, 'hex'), bytes]));
+  const spki = Buffer.concat([Buffer.from(prefix, 'hex'), bytes]);
+  // It fails if the point is not on the curve.
+  const key = attempt(() => createPublicKey({ key: spki, format: 'der', type: 'spki' }));
   if (key === undefined) return undefined;
   if (algorithm === 'ed25519') {
     return ed25519Key({
@@ -71,15 +74,6 @@ function certificateKey(algorithm: KeyAlgorithm, bytes: Uint8Array): Certificate
   return ecdsaKey(algorithm, (hash, message, compact) =>
     verify(hash, message, { key, dsaEncoding }, compact),
   );
-}
-
-/** Undefined if the point is not on the curve. */
-function importSpki(spki: Uint8Array): KeyObject | undefined {
-  try {
-    return createPublicKey({ key: Buffer.from(spki), format: 'der', type: 'spki' });
-  } catch {
-    return undefined;
-  }
 }
 
 /**

@@ -6,6 +6,7 @@
 import { type ECDSA, ecdsa, weierstrass } from '@noble/curves/abstract/weierstrass.js';
 import { p256, p384, p521 } from '@noble/curves/nist.js';
 import { Point } from '@noble/ed25519';
+import { attempt } from '../attempt.ts';
 import { createBlockDataReader } from '../bulk/block-data-reader.ts';
 import type {
   CertificateKey,
@@ -79,12 +80,8 @@ function strictEd25519Key(key: Uint8Array): PublicKey | undefined {
 
 /** True if R = S·B − k·A, compared as bytes and without cofactor. */
 function verifyEquation(key: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean {
-  let a: Point;
-  try {
-    a = Point.fromBytes(key);
-  } catch {
-    return false; // not on the curve
-  }
+  const a = attempt(() => Point.fromBytes(key));
+  if (a === undefined) return false; // not on the curve
   const r = signature.subarray(0, 32);
   const k = littleEndian(hashWith('sha512', r, key, message)) % order;
   const s = littleEndian(signature.subarray(32));

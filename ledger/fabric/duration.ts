@@ -2,6 +2,8 @@
  * Durations such as `2s` and `1m30.5s`, as Go's package `time` parses and prints them. Peers refuse
  * a config with an invalid one, so the grammar and the rounding are exactly the same.
  */
+
+import { attempt } from '../attempt.ts';
 import { toUtf8 } from '../protobuf.ts';
 import { ConfigError } from './message.ts';
 
@@ -22,11 +24,7 @@ const charactersMax = 100;
 
 /** Nanoseconds; undefined if the text is no duration. */
 export function parseDuration(text: string): bigint | undefined {
-  try {
-    return readDuration(text);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => readDuration(text));
 }
 
 /** Nanoseconds. Throws an error with Go's text if the text is no duration. */

@@ -7,6 +7,7 @@
  * orderers and peers must reach the same verdict, so the evaluation here follows the same order.
  */
 
+import { attempt } from '../attempt.ts';
 import type { Identity, MspManager } from '../msp/msp.ts';
 import { principalKinds } from '../msp/principal.ts';
 import { empty, equalBytes } from '../protobuf.ts';
@@ -146,9 +147,6 @@ class Principal {
 
 /** The MSP ID, which MSPRole, OrganizationUnit and SerializedIdentity all have in the same field. */
 function readMspId(principal: Uint8Array): string | undefined {
-  try {
-    return new Message(principal).text(proto.MSPRole.mspIdentifier);
-  } catch {
-    return undefined; // nothing satisfies it
-  }
+  // Nothing satisfies a malformed principal.
+  return attempt(() => new Message(principal).text(proto.MSPRole.mspIdentifier));
 }

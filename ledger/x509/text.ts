@@ -1,14 +1,11 @@
 /** Decodes the character sets of certificates. */
+import { attempt } from '../attempt.ts';
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Undefined if the bytes are not valid UTF-8. */
 export function decodeUtf8(bytes: Uint8Array): string | undefined {
-  try {
-    return utf8.decode(bytes);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => utf8.decode(bytes));
 }
 
 /** One character for each byte. `TextDecoder` would decode 0x80 to 0x9f as Windows-1252. */

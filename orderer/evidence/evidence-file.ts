@@ -2,6 +2,8 @@
  * Stores evidence against other orderers in the file `evidence`, one JSON object per line. It stays
  * small: one item is kept for each orderer, kind and config.
  */
+
+import { attempt } from '../../ledger/attempt.ts';
 import { type DiskFile, type Folder, readUnlessDamaged } from '../../ledger/io/disk.ts';
 import { fromUtf8, toUtf8 } from '../../ledger/protobuf.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
@@ -86,10 +88,6 @@ async function readExisting(home: Folder): Promise<{ file: DiskFile; bytes: Uint
 
 /** Ignores an incomplete or damaged line. */
 function parse(line: string): Evidence[] {
-  try {
-    const evidence: Evidence | null = JSON.parse(line);
-    return evidence?.members === undefined ? [] : [evidence];
-  } catch {
-    return [];
-  }
+  const evidence = attempt((): Evidence | null => JSON.parse(line));
+  return evidence?.members === undefined ? [] : [evidence];
 }

@@ -1,5 +1,6 @@
 /** Loads the private key of an orderer, or of a client of the command line. */
 import { existsSync, statSync } from 'node:fs';
+import { attempt } from '../../ledger/attempt.ts';
 import { fastestSigner } from '../../ledger/crypto/sodium.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { FileError } from './stored-file.ts';
@@ -11,12 +12,9 @@ import { readTextFile } from './text-file.ts';
  */
 export function loadIdentity(keyFile: string, remedy = 'restore it from a backup'): Signer {
   const pem = readTextFile(keyFile, remedy);
-  let signer: Signer;
-  try {
-    signer = fastestSigner(pem);
-  } catch {
+  const signer = attempt(() => fastestSigner(pem));
+  if (signer === undefined)
     throw new FileError(`${keyFile} has no Ed25519 or P-256 private key in PEM format: ${remedy}`);
-  }
   if ((statSync(keyFile).mode & 0o077) === 0) return signer;
   throw new FileError(
     `other users can read the key in ${keyFile}: run chmod 600, or create a new key`,

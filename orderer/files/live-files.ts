@@ -4,6 +4,7 @@
  * miss the swap of a symbolic link, with which Kubernetes and certbot renew files.
  */
 import { statSync } from 'node:fs';
+import { attempt } from '../../ledger/attempt.ts';
 
 /** The command line waits this long after it has changed a file. */
 export const liveFilesAgeMaxMs = 100;
@@ -83,12 +84,8 @@ export class LiveFiles<T> {
 
 function stampOf(files: LiveFilesOptions<unknown>['files']): string {
   const stamps = (typeof files === 'function' ? files() : files).map((file) => {
-    try {
-      const { ino, size, ctimeMs } = statSync(file);
-      return `${ino} ${size} ${ctimeMs}`;
-    } catch {
-      return 'missing';
-    }
+    const stats = attempt(() => statSync(file));
+    return stats ? `${stats.ino} ${stats.size} ${stats.ctimeMs}` : 'missing';
   });
   return stamps.join();
 }

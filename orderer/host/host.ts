@@ -12,6 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { AccessControl } from '../../api/access/access-control.ts';
 import type { ClientList } from '../../api/access/client-list.ts';
 import type { Check, Warning } from '../../api/port.ts';
+import { attempt } from '../../ledger/attempt.ts';
 import type { LocalStatus } from '../api-adapter/local-status.ts';
 import { LiveFiles } from '../files/live-files.ts';
 import type { Log } from '../observability/log.ts';
@@ -227,10 +228,6 @@ function settingWarning({ name, why }: IgnoredSetting): Warning {
 
 /** Undefined if the disk fails. */
 function readDiskSpace(folder: string): LocalStatus['disk'] {
-  try {
-    const { bavail, blocks, bsize } = statfsSync(folder);
-    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
-  } catch {
-    return undefined;
-  }
+  const disk = attempt(() => statfsSync(folder));
+  return disk && { freeBytes: disk.bavail * disk.bsize, totalBytes: disk.blocks * disk.bsize };
 }

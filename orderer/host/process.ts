@@ -4,6 +4,7 @@
  */
 import { closeSync, openSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
+import { succeeds } from '../../ledger/attempt.ts';
 import { FileError } from '../files/stored-file.ts';
 import type { Log } from '../observability/log.ts';
 import { describeError, type LogOutput } from '../observability/log-output.ts';
@@ -98,12 +99,7 @@ function fail({ output, errorPrefix }: Program, code: number, error: unknown): n
 
 /** False after the terminal was closed. */
 function hasTerminal(): boolean {
-  try {
-    closeSync(openSync('/dev/tty', 'r'));
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() => closeSync(openSync('/dev/tty', 'r')));
 }
 
 /** For logrotate, after it has renamed the log. */

@@ -3,6 +3,7 @@
  * under its name after logrotate has renamed it.
  */
 import { closeSync, fstatSync, ftruncateSync, openSync, readlinkSync, writeSync } from 'node:fs';
+import { attempt } from '../../ledger/attempt.ts';
 
 export class LogOutput {
   readonly #firstFd: number;
@@ -20,11 +21,7 @@ export class LogOutput {
 
   /** Drops the line if the disk is full, or the reader of the pipe is slow or gone. */
   write(line: string): void {
-    try {
-      writeSync(this.#fd, line);
-    } catch {
-      // Dropped.
-    }
+    attempt(() => writeSync(this.#fd, line));
   }
 
   writeError(text: string): void {
@@ -54,11 +51,8 @@ export class LogOutput {
 }
 
 function findFile(fd: number): string | undefined {
-  try {
-    return fstatSync(fd).isFile() ? readlinkSync(`/proc/self/fd/${fd}`) : undefined;
-  } catch {
-    return undefined; // closed, or /proc is not available
-  }
+  // It fails if the descriptor is closed, or /proc is not available.
+  return attempt(() => (fstatSync(fd).isFile() ? readlinkSync(`/proc/self/fd/${fd}`) : undefined));
 }
 
 /** The messages of an error and its causes, without repetitions. */

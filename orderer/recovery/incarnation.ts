@@ -10,6 +10,7 @@
  * - It names the start of the machine. After another one, the disk may be a restored snapshot.
  */
 import { readFileSync } from 'node:fs';
+import { attempt } from '../../ledger/attempt.ts';
 import type { Folder } from '../../ledger/io/disk.ts';
 import { DualSlotFile } from '../../ledger/io/dual-slot-file.ts';
 
@@ -21,12 +22,8 @@ const timeBytes = 8;
 
 /** Identifies the last start of the machine. Undefined if the system does not provide it. */
 export function readMachineStart(): Uint8Array | undefined {
-  try {
-    const text = readFileSync('/proc/sys/kernel/random/boot_id', 'latin1');
-    return Buffer.from(text.replaceAll('-', '').trim(), 'hex');
-  } catch {
-    return undefined;
-  }
+  const text = attempt(() => readFileSync('/proc/sys/kernel/random/boot_id', 'latin1'));
+  return text === undefined ? undefined : Buffer.from(text.replaceAll('-', '').trim(), 'hex');
 }
 
 /** Creates the file for a new orderer. Until the first start, its folder may be copied. */

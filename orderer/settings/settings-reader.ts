@@ -1,5 +1,6 @@
 /** Reads each setting from the flags, the environment or `orderer.json`, and rejects unknown ones. */
 import { resolve } from 'node:path';
+import { attempt } from '../../ledger/attempt.ts';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
 import { isObject, nonEmptyString, type Parser } from './parsers.ts';
 
@@ -84,10 +85,8 @@ function environmentVariableOf(name: string): string {
 }
 
 function parseObject(json: string): object {
-  let value: unknown;
-  try {
-    value = JSON.parse(json);
-  } catch {
+  const value: unknown = attempt(() => JSON.parse(json));
+  if (value === undefined) {
     const fault = `orderer.json is not valid JSON at ${locateJsonFault(json)}`;
     throw new SettingsError(`${fault}: correct it, or ${settingsRemedy}`);
   }

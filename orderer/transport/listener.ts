@@ -1,4 +1,6 @@
 /** Lets peers connect to a device: at an address of its own, or through a shared port. */
+
+import { succeeds } from '../../ledger/attempt.ts';
 import type { Device } from '../../rdma-binding/interface.ts';
 import type { RdmaSettings } from './rdma-options.ts';
 import { isTls } from './tls-tunnels.ts';
@@ -32,11 +34,7 @@ export class Listener {
     const endpoint = provider === 'verbs' ? 'RDMA device' : 'listening socket';
     if (!this.#isUnreachable) log(`${endpoint} lost`, undefined);
     this.#isUnreachable = true;
-    try {
-      this.#listen();
-    } catch {
-      return; // Not available yet: the next heartbeat tries again.
-    }
+    if (!succeeds(() => this.#listen())) return; // Not available yet: the next heartbeat tries again.
     this.#isUnreachable = false;
     log(`${endpoint} available again`, undefined);
   }

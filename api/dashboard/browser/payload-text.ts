@@ -1,4 +1,5 @@
 /** Turns the bytes of a payload into text, indented JSON or a hex dump. */
+import { attempt, succeeds } from '../../../ledger/attempt.ts';
 
 export type PayloadForm = 'JSON' | 'Text' | 'Hex';
 
@@ -9,29 +10,16 @@ const indentsMax = 20;
 
 /** Undefined unless the bytes are UTF-8. A byte order mark is kept, so that the page shows it. */
 export function decodeText(bytes: Uint8Array): string | undefined {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes));
 }
 
 /** The forms that suit the bytes, the best one first. */
 export function findForms(bytes: Uint8Array): readonly PayloadForm[] {
   const text = decodeText(bytes);
   if (text === undefined) return ['Hex'];
-  if (/^\s*[[{]/.test(text) && isJson(text)) return ['JSON', 'Text', 'Hex'];
+  if (/^\s*[[{]/.test(text) && succeeds(() => JSON.parse(text))) return ['JSON', 'Text', 'Hex'];
   const controls = text.match(/(?![\t\n\r])\p{Cc}/gu)?.length ?? 0;
   return 10 * controls > text.length ? ['Hex', 'Text'] : ['Text', 'Hex'];
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 export function formatPayload(

@@ -1,4 +1,6 @@
 /** Maps the fragment of the URL to a page. The path stays the same, so that any proxy prefix works. */
+
+import { attempt } from '../../../ledger/attempt.ts';
 import { h, link } from '../markup.ts';
 import { isBlockNumber, isDigest, readTime } from './format.ts';
 import { emptyState, type Page, type PageContext } from './page.ts';
@@ -31,11 +33,7 @@ export function createPage(path: string, context: PageContext): Page {
 }
 
 function decode(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+  return attempt(() => decodeURIComponent(text)) ?? text;
 }
 
 const unknownPage: Page = {

@@ -1,4 +1,5 @@
 /** Values that the browser keeps. It may refuse to: a value then lasts until the page is reloaded. */
+import { attempt } from '../../../ledger/attempt.ts';
 
 type Area = 'localStorage' | 'sessionStorage';
 
@@ -6,11 +7,7 @@ const unstored = new Map<string, string | undefined>();
 
 export function readStored(area: Area, name: string): string | undefined {
   if (unstored.has(name)) return unstored.get(name);
-  try {
-    return window[area].getItem(`verbatim.${name}`) ?? undefined;
-  } catch {
-    return undefined;
-  }
+  return attempt(() => window[area].getItem(`verbatim.${name}`)) ?? undefined;
 }
 
 /** `undefined` removes the value. */

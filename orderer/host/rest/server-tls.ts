@@ -1,5 +1,6 @@
 /** The certificate of a REST orderer's ports. It follows its files while the orderer runs. */
 import type { TlsCredentials } from '../../../api/http/tls-handshakes.ts';
+import { attempt } from '../../../ledger/attempt.ts';
 import {
   type CertificateUse,
   earliestExpiryMs,
@@ -31,7 +32,9 @@ export function openServerTls(
   const read = (previous?: ServerTls): ServerTls => {
     const { certificate, key } = readKeyPair(certificateFile, keyFile);
     const clientCa = clientCaFile === undefined ? undefined : readCertificates(clientCaFile);
-    const ca = caFile === undefined ? undefined : readCaOr(caFile, previous?.ca);
+    // `openPeerCredentials` reports the errors of this file.
+    const ca =
+      caFile === undefined ? undefined : (attempt(() => readCertificates(caFile)) ?? previous?.ca);
     const use = { ...serverUse(settings.get(), ca), previous: previous?.certificate };
     const fault = previous && findCertificateFault(certificate, use);
     if (fault !== undefined)
@@ -57,15 +60,6 @@ export function openServerTls(
   });
   report(files.get());
   return files;
-}
-
-/** `openPeerCredentials` reports the errors of this file. */
-function readCaOr(file: string, previous: string | undefined): string | undefined {
-  try {
-    return readCertificates(file);
-  } catch {
-    return previous;
-  }
 }
 
 function serverUse({ id, api }: OrdererConfig, ca: string | undefined): CertificateUse {
