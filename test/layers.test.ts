@@ -94,7 +94,7 @@ const layers: Readonly<Record<string, Rule>> = {
 
   fabric: { imports: forFabric },
   'fabric/participation/': { imports: forFabric },
-  'fabric/grpc/': { imports: [...forFabric, '@grpc/grpc-js'] },
+  'fabric/grpc/': { imports: [...forFabric, '@grpc/grpc-js', 'lru-cache', 'p-limit'] },
   'fabric/grpc/http2/': { imports: ['api/limits/', 'node:'] },
   'fabric/operations/': { imports: forFabric },
   'fabric/channels/': { imports: [...forFabric, '@grpc/grpc-js'] },
@@ -151,7 +151,18 @@ const layers: Readonly<Record<string, Rule>> = {
   'coordination/wire/': { imports: [] },
 
   'api/client/': { imports: ['api', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'] },
-  'api/rest/': { imports: ['api/', ...pureLedger, 'fastify', '@fastify/swagger', 'ajv', 'node:'] },
+  'api/rest/': {
+    imports: [
+      'api/',
+      ...pureLedger,
+      'fastify',
+      '@fastify/swagger',
+      'ajv',
+      'lru-cache',
+      'p-limit',
+      'node:',
+    ],
+  },
   'api/access/': { imports: ['api/', 'ledger', 'node:'] },
   'api/http/': { imports: ['api/', 'node:'] },
   'api/metrics/': { imports: [] },

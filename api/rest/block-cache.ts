@@ -2,6 +2,7 @@
  * Caches the heads of blocks, parsed blocks and their JSON for all routes that read blocks. A certified
  * block never changes, so a thousand streams that follow the chain read and parse each block once.
  */
+import { LRUCache } from 'lru-cache';
 import { parseBlock } from '../../ledger/block.ts';
 import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
@@ -10,7 +11,6 @@ import type { BlockNumber } from '../../ledger/types.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { ChannelPort } from '../port.ts';
 import { type BlockHead, blockText, toBlockHead } from './block-head.ts';
-import { type CacheLimit, ReadCache } from './read-cache.ts';
 import { base64, formatNumber, hex } from './text.ts';
 
 /** How much of its transactions the JSON of a block contains. */
@@ -75,35 +75,51 @@ export type BlockView = {
 const headBytes = 1_000;
 const signatureBytes = 400;
 
+type Entry = BlockHead | ParsedBlock | Problem;
+
+/** The entries of all channels, which share one limit of memory. */
+export type SharedCache = LRUCache<string, Entry, () => Promise<Entry>>;
+
+/** Reads of the same entry at the same time share one load. */
+export const createSharedCache = (bytesMax: number): SharedCache =>
+  new LRUCache({
+    maxSize: Math.max(1, bytesMax),
+    sizeCalculation: bytesOf,
+    fetchMethod: (_key, _stale, { context: load }) => load(),
+    // Readers get the result of a load also if its entry was evicted meanwhile.
+    ignoreFetchAbort: true,
+  });
+
+/** A problem counts as too large, so that it is not kept. */
+function bytesOf(entry: Entry): number {
+  if (isProblem(entry)) return Number.MAX_SAFE_INTEGER;
+  if (entry instanceof ParsedBlock) return entry.bytes.length;
+  return headBytes + signatureBytes * entry.header.certificate.signatures.length;
+}
+
+let cacheCount = 0;
+
 /** The blocks of one channel. */
 export class BlockCache {
   readonly #port: ChannelPort;
   readonly #sha256: Crypto['sha256'];
-  readonly #heads: ReadCache<BlockHead>;
-  readonly #blocks: ReadCache<ParsedBlock>;
+  readonly #cache: SharedCache;
+  /** Not the name of the channel: after its removal, another chain may get that name. */
+  readonly #keyPrefix = `${cacheCount++} `;
 
-  constructor(port: ChannelPort, sha256: Crypto['sha256'], limit: CacheLimit) {
+  constructor(port: ChannelPort, sha256: Crypto['sha256'], cache: SharedCache) {
     this.#port = port;
     this.#sha256 = sha256;
-    this.#heads = new ReadCache(
-      limit,
-      (number) => this.#loadHead(number),
-      ({ header }) => headBytes + signatureBytes * header.certificate.signatures.length,
-    );
-    this.#blocks = new ReadCache(
-      limit,
-      (number) => this.#loadBlock(number),
-      ({ bytes }) => bytes.length,
-    );
+    this.#cache = cache;
   }
 
   /** From the ledger's database: the block is not read. */
   readHead(number: BlockNumber): Promise<BlockHead | Problem> {
-    return this.#heads.read(number);
+    return this.#fetch(`head ${number}`, () => this.#loadHead(number));
   }
 
   read(number: BlockNumber): Promise<ParsedBlock | Problem> {
-    return this.#blocks.read(number);
+    return this.#fetch(`block ${number}`, () => this.#loadBlock(number));
   }
 
   /** Reads the block only if its transactions are needed. */
@@ -121,8 +137,12 @@ export class BlockCache {
   }
 
   clear(): void {
-    this.#heads.clear();
-    this.#blocks.clear();
+    for (const key of [...this.#cache.keys()])
+      if (key.startsWith(this.#keyPrefix)) this.#cache.delete(key);
+  }
+
+  #fetch<T extends Entry>(name: string, load: () => Promise<T>): Promise<T> {
+    return this.#cache.fetch(this.#keyPrefix + name, { context: load }) as Promise<T>;
   }
 
   async #loadHead(number: BlockNumber): Promise<BlockHead | Problem> {

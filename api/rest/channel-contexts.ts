@@ -2,9 +2,8 @@
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { ClientSignal } from '../http/client-signal.ts';
 import type { ChannelPort, Port } from '../port.ts';
-import { BlockCache } from './block-cache.ts';
+import { BlockCache, createSharedCache, type SharedCache } from './block-cache.ts';
 import { HeightWaiters } from './height-waiters.ts';
-import { type CacheLimit, createCacheLimit } from './read-cache.ts';
 
 export type ChannelContext = {
   readonly port: ChannelPort;
@@ -15,7 +14,7 @@ export type ChannelContext = {
 export class ChannelContexts {
   readonly #port: Port;
   readonly #sha256: Crypto['sha256'];
-  readonly #cacheLimit: CacheLimit;
+  readonly #cache: SharedCache;
   readonly #contexts = new Map<ChannelPort, ChannelContext>();
   /** One for each request that waits for a block or a transaction. */
   readonly #waits = new Map<ClientSignal, ChannelPort>();
@@ -24,7 +23,7 @@ export class ChannelContexts {
   constructor(port: Port, sha256: Crypto['sha256'], cachedBytesMax: number) {
     this.#port = port;
     this.#sha256 = sha256;
-    this.#cacheLimit = createCacheLimit(cachedBytesMax);
+    this.#cache = createSharedCache(cachedBytesMax);
   }
 
   get isStopping(): boolean {
@@ -55,7 +54,7 @@ export class ChannelContexts {
   }
 
   #create(port: ChannelPort): ChannelContext {
-    const blockCache = new BlockCache(port, this.#sha256, this.#cacheLimit);
+    const blockCache = new BlockCache(port, this.#sha256, this.#cache);
     const context = { port, heightWaiters: new HeightWaiters(port), blockCache };
     this.#contexts.set(port, context);
     port.stopped.addEventListener('abort', () => {

@@ -2,12 +2,13 @@
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { FastifyBaseLogger, FastifyInstance, FastifyTypeProvider } from 'fastify';
+import type { LimitFunction } from 'p-limit';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { AccessControl } from '../access/access-control.ts';
 import type { Client, Role } from '../access/roles.ts';
 import type { BrowserAccess } from '../http/browser-access.ts';
 import type { Limits } from '../http/limits.ts';
-import type { ConcurrencyLimit, ResponseBufferLimit } from '../http/response-buffers.ts';
+import type { ResponseBufferLimit } from '../http/response-buffers.ts';
 import type { HandlerResult, StreamResponse } from '../http/responses.ts';
 import type { ValueOf } from '../json-schema.ts';
 import type { CancelSignal, Port } from '../port.ts';
@@ -28,7 +29,7 @@ export type Api = {
   readonly channels: ChannelContexts;
   /** Unread responses of all connections. */
   readonly responseBuffers: ResponseBufferLimit;
-  readonly largeResponses: ConcurrencyLimit;
+  readonly largeResponses: LimitFunction;
   /** The streams that are being sent. */
   readonly streams: Set<StreamResponse>;
   readonly retryAfter: RetryAfterScheduler;

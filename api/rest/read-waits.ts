@@ -39,10 +39,7 @@ export function addReadWaits(app: App): void {
     const handler = route.handler as (request: FastifyRequest) => Promise<HandlerResult>;
     route.handler = (request) => {
       const read = () => (request.response.destroyed ? undefined : handler(request));
-      return readWithoutFalseDenial(
-        request,
-        isLarge ? () => app.api.largeResponses.run(read) : read,
-      );
+      return readWithoutFalseDenial(request, isLarge ? () => app.api.largeResponses(read) : read);
     };
   });
 }

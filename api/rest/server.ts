@@ -4,6 +4,7 @@
  * (`replies.ts`). Only simple submissions bypass fastify (`submission-server.ts`).
  */
 import { type FastifyInstance, fastify } from 'fastify';
+import pLimit from 'p-limit';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { AccessControl } from '../access/access-control.ts';
 import { BrowserAccess, type BrowserAccessOptions } from '../http/browser-access.ts';
@@ -11,7 +12,7 @@ import { problem } from '../http/errors.ts';
 import { createHttpServer, type HttpServerOptions, rejectOnSocket } from '../http/http-server.ts';
 import { defaultLimits, type Limits } from '../http/limits.ts';
 import { sendProblem } from '../http/respond.ts';
-import { ConcurrencyLimit, ResponseBufferLimit } from '../http/response-buffers.ts';
+import { ResponseBufferLimit } from '../http/response-buffers.ts';
 import type { Port } from '../port.ts';
 import { ChannelContexts } from './channel-contexts.ts';
 import { withoutBaseUrl } from './channel-urls.ts';
@@ -97,7 +98,7 @@ function createApi(port: Port, options: ServerOptions): Api {
     browsers: new BrowserAccess(browsers),
     channels,
     responseBuffers: new ResponseBufferLimit(limits.unreadResponseBytesMax),
-    largeResponses: new ConcurrencyLimit(limits.largeResponsesMax),
+    largeResponses: pLimit(limits.largeResponsesMax),
     streams: new Set(),
     retryAfter: new RetryAfterScheduler(),
     isClosing: () => channels.isStopping || isDraining?.() === true,

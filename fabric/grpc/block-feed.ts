@@ -2,9 +2,8 @@
  * The blocks of one channel as encoded responses, for all its Deliver streams: most of them request
  * the same newest blocks at the same time.
  */
-
-import { ConcurrencyLimit } from '../../api/http/response-buffers.ts';
-import { ByteBudget } from '../../api/limits/byte-budget.ts';
+import { LRUCache } from 'lru-cache';
+import pLimit from 'p-limit';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { FieldReader, getBytes, messageField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
@@ -61,10 +60,12 @@ export class BlockFeed {
   /** Called at the next block, or change of the channel. The callback removes itself. */
   readonly waiting = new Set<() => void>();
   readonly #unsubscribe: () => void;
-  readonly #cache = new Map<number, BlockResponse>();
-  readonly #budget = new ByteBudget<number>(cachedBytesMax, (number) => this.#cache.delete(number));
+  readonly #cache = new LRUCache<number, BlockResponse>({
+    maxSize: cachedBytesMax,
+    sizeCalculation: ({ full }) => full.length,
+  });
   readonly #reads = new Map<number, Promise<readonly BlockResponse[]>>();
-  readonly #limit = new ConcurrencyLimit(readsMax);
+  readonly #limit = pLimit(readsMax);
 
   constructor(channel: Channel) {
     this.channel = channel;
@@ -84,13 +85,10 @@ export class BlockFeed {
   /** This block and possibly some that follow it. Empty if the channel cannot read the block. */
   async read(number: number): Promise<readonly BlockResponse[]> {
     const cached = this.#cache.get(number);
-    if (cached !== undefined) {
-      this.#store(number, cached);
-      return [cached];
-    }
+    if (cached !== undefined) return [cached];
     let read = this.#reads.get(number);
     if (read === undefined) {
-      read = this.#limit.run(() => this.#load(number)).finally(() => this.#reads.delete(number));
+      read = this.#limit(() => this.#load(number)).finally(() => this.#reads.delete(number));
       this.#reads.set(number, read);
     }
     return read;
@@ -99,14 +97,7 @@ export class BlockFeed {
   async #load(from: number): Promise<readonly BlockResponse[]> {
     const blocks = await this.channel.blocks(from, readBlocksMax, readBytesMax);
     const responses = blocks.map((block) => new BlockResponse(block));
-    for (const [index, response] of responses.entries()) this.#store(from + index, response);
+    for (const [index, response] of responses.entries()) this.#cache.set(from + index, response);
     return responses;
-  }
-
-  /** The block that was used least recently is evicted first. */
-  #store(number: number, response: BlockResponse): void {
-    this.#cache.set(number, response);
-    this.#budget.delete(number);
-    this.#budget.set(number, response.full.length);
   }
 }

@@ -1,9 +1,8 @@
 import t from 'tap';
 import { defaultLimits } from '../../api/http/limits.ts';
-import { BlockCache } from '../../api/rest/block-cache.ts';
+import { BlockCache, createSharedCache } from '../../api/rest/block-cache.ts';
 import { streamChain } from '../../api/rest/chain-stream.ts';
 import { HeightWaiters } from '../../api/rest/height-waiters.ts';
-import { createCacheLimit } from '../../api/rest/read-cache.ts';
 import { blockEvents } from '../../api/rest/routes/stream.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { FakeChannel, Writer } from '../support/fake-port.ts';
@@ -110,7 +109,7 @@ t.test('stream: follows the chain, with heartbeats while there is no new block',
 t.test('stream: a slow client gets the number of the next block', async (t) => {
   const port = new FakeChannel({});
   port.extend(writer.envelope('a'));
-  const blockCache = new BlockCache(port, nodeCrypto.sha256, createCacheLimit(0));
+  const blockCache = new BlockCache(port, nodeCrypto.sha256, createSharedCache(0));
   const channel = { port, blockCache, heightWaiters: new HeightWaiters(port) };
   const never = new AbortController().signal;
   const chunks = streamChain(
