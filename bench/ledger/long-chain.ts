@@ -21,7 +21,7 @@ import type { Signer } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId, splitList } from '../../ledger/envelope.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
-import { concat, empty } from '../../ledger/protobuf.ts';
+import { concat } from '../../ledger/protobuf.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
@@ -64,9 +64,7 @@ export async function writeLongChain(
   ids: readonly number[],
   shape: ChainShape,
 ): Promise<readonly NewBlock[]> {
-  const genesisBlock = readGenesisFile(network.home);
-  const { config, hash } = readGenesis(nodeCrypto, genesisBlock);
-  const genesis = { number: 0, headerHash: hash, parts: [genesisBlock], envelopeIds: empty };
+  const { config, newBlock: genesis } = readGenesis(nodeCrypto, readGenesisFile(network.home));
   const homes = ids.map((id) => ordererHome(network.home, id));
   const signers = homes.map((home) => signerFromPem(readFileSync(join(home, 'key.pem'), 'utf8')));
   const [firstHome = '', ...otherHomes] = homes;

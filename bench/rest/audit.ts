@@ -3,14 +3,13 @@
  * certified transaction exactly once.
  */
 
-import { readChain } from '../../cli/client/block-source.ts';
+import { verifyChain } from '../../cli/client/block-source.ts';
 import { apiUrl, type Network, readGenesisFile } from '../../cli/network/home.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';
-import { Auditor } from '../../ledger/verify/audit.ts';
 import { waitUntil } from '../harness/servers.ts';
 import { clientOf } from './network.ts';
 
@@ -70,15 +69,11 @@ async function auditChain(
   genesis: Uint8Array,
   transactionIds: Set<string> | undefined,
 ): Promise<string> {
-  const auditor = new Auditor(nodeCrypto, genesis);
-  let isGenesis = true;
-  for await (const block of readChain(url, auditor)) {
-    const problem = isGenesis ? undefined : auditor.check(block);
-    if (problem !== undefined) throw new Failure('unverified', `${url}: ${problem}.`);
-    if (!isGenesis && transactionIds !== undefined) addTransactionIds(transactionIds, block);
-    isGenesis = false;
-  }
-  return toHex(auditor.tip);
+  const verified = await verifyChain(url, genesis, (block) => {
+    if (transactionIds !== undefined) addTransactionIds(transactionIds, block);
+  });
+  if (typeof verified === 'string') throw new Failure('unverified', `${url}: ${verified}.`);
+  return toHex(verified.head.tip);
 }
 
 function addTransactionIds(transactionIds: Set<string>, blockBytes: Uint8Array): void {

@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename, isAbsolute, join, relative, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import { empty } from '../../ledger/protobuf.ts';
 import {
   type LedgerReader,
   openLedgerReader,
@@ -14,7 +15,7 @@ import { ordererHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import type { ArchiveWriter, ChannelEntry, Contents } from './archive.ts';
-import { ChainCheck } from './chain-check.ts';
+import { checkChain } from './chain-check.ts';
 import {
   findDefaultHome,
   findLocalNetwork,
@@ -140,17 +141,22 @@ async function copyBlocks(
   console.error(
     `Copying and verifying ${height - oldest} blocks of channel "${name}" from ${folder} …`,
   );
-  const check = new ChainCheck(channel);
   const progress = new Progress(Number.POSITIVE_INFINITY);
-  await inLedger(folder, async () => {
-    for await (const bytes of ledger.blocks()) {
-      const checked = check.add(bytes);
-      if (typeof checked === 'string') throw ledgerFailure(folder, checked);
-      await archive.add('block', bytes);
-      const copied = `  block ${check.height} of ${height}, ${formatBytes(archive.bytes)} so far`;
-      progress.update(check.height, copied);
+  const blocks = ledger.blocks();
+  const copyNext = async (): Promise<Uint8Array> => {
+    const { value = empty } = await inLedger(folder, () => blocks.next());
+    await archive.add('block', value);
+    return value;
+  };
+  const failure = (why: string): Failure => ledgerFailure(folder, why);
+  try {
+    for await (const { block } of checkChain(channel, copyNext, failure)) {
+      const count = block.number + 1;
+      progress.update(count, `  block ${count} of ${height}, ${formatBytes(archive.bytes)} so far`);
     }
-  });
+  } finally {
+    await blocks.return(undefined); // closes its file
+  }
 }
 
 export const formatBytes = (bytes: number): string =>

@@ -4,80 +4,66 @@
  */
 
 import { parseRawDataBlock } from '../../ledger/block.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
-import { empty } from '../../ledger/protobuf.ts';
 import type { ChainStart, NewBlock } from '../../ledger/store/store.ts';
 import { toHex } from '../../ledger/text.ts';
-import { auditNextBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { auditNextBlock, type Genesis, readGenesis } from '../../ledger/verify/audit.ts';
 import { verifyChainStart } from '../../ledger/verify/chain-start.ts';
 import type { ChannelEntry } from './archive.ts';
 
 /** What a ledger has to do for a block: continue at `start`, and then append `block`. */
-export type CheckedBlock = { readonly start?: ChainStart; readonly block?: NewBlock };
+export type CheckedBlock = { readonly start?: ChainStart | undefined; readonly block: NewBlock };
 
-export class ChainCheck {
-  readonly #channel: ChannelEntry;
-  /** The blocks below the oldest of a pruned chain. They are verified when the oldest follows. */
-  readonly #kept = new Map<number, Uint8Array>();
-  #genesis: NewBlock | undefined;
-  #config: ChannelConfig | undefined;
-  #tip: Uint8Array = empty;
-  /** The number after that of the last block. */
-  height = 0;
-
-  constructor(channel: ChannelEntry) {
-    this.#channel = channel;
+/**
+ * Yields block 0 and all blocks from the oldest on. `read` returns the next block of the backup. Throws
+ * the `failure` of the first error.
+ */
+export async function* checkChain(
+  channel: ChannelEntry,
+  read: () => Promise<Uint8Array>,
+  failure: (why: string) => Error,
+): AsyncGenerator<CheckedBlock> {
+  const valid = <T extends object>(result: T | string): T => {
+    if (typeof result === 'string') throw failure(result);
+    return result;
+  };
+  const { oldest, height } = channel;
+  let { head, newBlock: genesis } = valid(checkGenesis(channel, await read()));
+  yield { block: genesis };
+  if (oldest > 1) {
+    const kept = valid(await readKeptBlocks(oldest, read));
+    const context = { crypto, config: head.config };
+    const start = valid(await verifyChainStart(context, 1, oldest, async (n) => kept.get(n)));
+    const first = valid(auditNextBlock(crypto, start.head, kept.get(oldest)!));
+    head = first.head;
+    yield { start: { ...start, kept: [genesis, ...start.kept] }, block: first.newBlock };
   }
-
-  get isComplete(): boolean {
-    return this.height === this.#channel.height;
+  while (head.height < height) {
+    const next = valid(auditNextBlock(crypto, head, await read()));
+    head = next.head;
+    yield { block: next.newBlock };
   }
+}
 
-  /** Returns the first error as a string. */
-  add(bytes: Uint8Array): CheckedBlock | string {
-    if (this.#config === undefined) return this.#addGenesis(bytes);
-    const { oldest } = this.#channel;
-    if (this.height >= oldest && this.#kept.size === 0) return this.#addNext(this.#config, bytes);
+function checkGenesis({ name, genesis }: ChannelEntry, bytes: Uint8Array): Genesis | string {
+  try {
+    const found = readGenesis(crypto, bytes);
+    const isSame = found.config.channel === name && toHex(found.hash) === genesis;
+    return isSame ? found : 'block 0 is of another chain';
+  } catch (error) {
+    return `block 0 is invalid (${(error as Error).message})`;
+  }
+}
+
+/** The blocks of a pruned chain up to the oldest, by their numbers. They are verified together. */
+async function readKeptBlocks(oldest: number, read: () => Promise<Uint8Array>) {
+  const kept = new Map<number, Uint8Array>();
+  for (let last = 0; last < oldest; ) {
+    const bytes = await read();
     const number = parseRawDataBlock(bytes)?.header.number ?? -1;
-    if (number < this.height || number > oldest) return `block ${oldest} is missing`;
-    this.#kept.set(number, bytes);
-    this.height = Math.min(number + 1, oldest);
-    return number < oldest ? {} : this.#addOldest(this.#config, bytes);
+    if (number <= last || number > oldest) return `block ${oldest} is missing`;
+    kept.set(number, bytes);
+    last = number;
   }
-
-  #addGenesis(bytes: Uint8Array): CheckedBlock | string {
-    try {
-      const { config, hash } = readGenesis(crypto, bytes);
-      const { name, genesis } = this.#channel;
-      if (config.channel !== name || toHex(hash) !== genesis) return 'block 0 is of another chain';
-      [this.#config, this.#tip, this.height] = [config, hash, 1];
-      this.#genesis = { number: 0, headerHash: hash, parts: [bytes], envelopeIds: empty };
-      return { block: this.#genesis };
-    } catch (error) {
-      return `block 0 is invalid (${(error as Error).message})`;
-    }
-  }
-
-  #addOldest(config: ChannelConfig, bytes: Uint8Array): CheckedBlock | string {
-    const reader = verifyChainStart({ crypto, config }, 1, this.#channel.oldest);
-    let step = reader.next();
-    while (!step.done) step = reader.next(this.#kept.get(step.value));
-    if (typeof step.value === 'string') return step.value;
-    const { oldest, previousHash, kept, configs } = step.value;
-    this.#kept.clear();
-    [this.#tip, this.height] = [previousHash, oldest];
-    const next = this.#addNext(configs.at(-1) ?? config, bytes);
-    const start = { oldest, previousHash, kept: [this.#genesis!, ...kept] };
-    return typeof next === 'string' ? next : { ...next, start };
-  }
-
-  #addNext(config: ChannelConfig, bytes: Uint8Array): CheckedBlock | string {
-    const { height: number } = this;
-    const next = auditNextBlock(crypto, { height: number, tip: this.#tip, config }, bytes);
-    if (typeof next === 'string') return next;
-    const { head, envelopeIds } = next;
-    [this.#config, this.#tip, this.height] = [head.config, head.tip, head.height];
-    return { block: { number, headerHash: head.tip, parts: [bytes], envelopeIds } };
-  }
+  return kept;
 }

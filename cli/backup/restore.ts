@@ -19,7 +19,7 @@ import { findRunningPid } from '../machine/processes.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import type { ArchiveReader, ChannelEntry, Contents } from './archive.ts';
-import { ChainCheck } from './chain-check.ts';
+import { checkChain } from './chain-check.ts';
 import { listNames } from './location.ts';
 import { writeMissingFiles } from './small-files.ts';
 import {
@@ -58,15 +58,13 @@ export async function readChannel(
   console.error(`Verifying ${height - oldest} blocks of channel "${name}" …`);
   const progress = new Progress(Number.POSITIVE_INFINITY);
   let genesisBlock: Uint8Array | undefined;
-  for (const check = new ChainCheck(channel); !check.isComplete; ) {
-    const bytes = await archive.read('block');
-    genesisBlock ??= bytes;
-    const checked = check.add(bytes);
-    if (typeof checked === 'string') throw archive.damage(checked);
-    if (checked.start) await store?.prune(checked.start);
-    if (checked.block) store?.append(checked.block);
+  const read = () => archive.read('block');
+  for await (const { start, block } of checkChain(channel, read, (why) => archive.damage(why))) {
+    genesisBlock ??= block.parts[0];
+    if (start) await store?.prune(start);
+    store?.append(block);
     if (store && store.waitingBytes > waitingBytesMax) await whenDurable(store);
-    progress.update(check.height, `  block ${check.height} of ${height}`);
+    progress.update(block.number + 1, `  block ${block.number + 1} of ${height}`);
   }
   if (store) await whenDurable(store);
   return genesisBlock!;

@@ -1,33 +1,52 @@
-/**
- * Reads the blocks of a chain in order, from a folder or from orderers, for `verbatim verify
- * chain`.
- */
+/** Reads and verifies a chain, from a folder or from orderers, for `verbatim verify chain`. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '../../api/client/client.ts';
 import { parseBlock } from '../../ledger/block.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import type { Auditor } from '../../ledger/verify/audit.ts';
-import { type VerifiedChainStart, verifyChainStart } from '../../ledger/verify/chain-start.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
+import { type ReadBlock, verifyChainStart } from '../../ledger/verify/chain-start.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { Failure } from '../terminal/failure.ts';
 import { createClient, parseUrl } from './connection.ts';
 
+/** The stored blocks from `oldest` on. `start`: the verified chain before them, if it was pruned. */
+type StoredChain = { readonly blocks: AsyncIterable<Uint8Array>; readonly start?: ChainHead };
+
 /**
  * `source`: a folder with one block per file, or an orderer's address. Default: the local network.
- * If the orderers have pruned the first blocks, `auditor` is moved to the oldest one.
+ * Calls `onBlock` with each valid block after block 0. Returns the first error as a string.
  */
-export function readChain(source: string | undefined, auditor: Auditor): AsyncIterable<Uint8Array> {
-  if (source === undefined) return readOrderers(createClient(), auditor);
+export async function verifyChain(
+  source: string | undefined,
+  genesis: Uint8Array,
+  onBlock: (bytes: Uint8Array, number: number) => void,
+): Promise<{ readonly head: ChainHead; readonly oldest: number } | string> {
+  let { head } = readGenesis(nodeCrypto, genesis);
+  const { blocks, start } = await openChain(source, head);
+  head = start ?? head;
+  let count = 0;
+  for await (const bytes of blocks) {
+    if (count++ === 0 && equalBytes(bytes, genesis)) continue;
+    const audited = auditNextBlock(nodeCrypto, head, bytes);
+    if (typeof audited === 'string') return audited;
+    onBlock(bytes, head.height);
+    head = audited.head;
+  }
+  return { head, oldest: start?.height ?? 0 };
+}
+
+async function openChain(source: string | undefined, genesis: ChainHead): Promise<StoredChain> {
+  if (source === undefined) return openOrderers(createClient(), genesis);
   const stats = statSync(source, { throwIfNoEntry: false });
-  if (stats?.isDirectory()) return readFolder(source);
+  if (stats?.isDirectory()) return { blocks: readFolder(source) };
   if (stats)
     throw new Failure(
       'usage',
       `${source} is a file, not a folder. Use \`verbatim verify block\` for a single block.`,
     );
-  return readOrderers(createClient([parseUrl(source)]), auditor);
+  return openOrderers(createClient([parseUrl(source)]), genesis);
 }
 
 async function* readFolder(folder: string): AsyncGenerator<Uint8Array> {
@@ -42,14 +61,15 @@ async function* readFolder(folder: string): AsyncGenerator<Uint8Array> {
   for (const { name } of files) yield readStoredFile(join(folder, name));
 }
 
-async function* readOrderers(client: Client, auditor: Auditor): AsyncGenerator<Uint8Array> {
+async function openOrderers(client: Client, genesis: ChainHead): Promise<StoredChain> {
   const chain = await client.chain();
-  const [oldest, height] = [Number(chain.oldest), Number(chain.height)];
-  if (oldest > 0) {
-    const start = await verifyStart(auditor.config, oldest, (number) => client.blockBytes(number));
-    const config = start.configs.at(-1) ?? auditor.config;
-    auditor.skipTo({ height: oldest, tip: start.previousHash, config });
-  }
+  const oldest = Number(chain.oldest);
+  const blocks = readOrderers(client, oldest, Number(chain.height));
+  if (!(oldest > 0)) return { blocks };
+  return { blocks, start: await verifyStart(genesis.config, oldest, (n) => client.blockBytes(n)) };
+}
+
+async function* readOrderers(client: Client, oldest: number, height: number) {
   for (let number = oldest; number < height; ) {
     const blocks = await client.storedBlocks(number);
     yield* blocks.slice(0, height - number);
@@ -57,15 +77,16 @@ async function* readOrderers(client: Client, auditor: Auditor): AsyncGenerator<U
   }
 }
 
-/** Verifies block `number` by the config blocks before it. `config`: that of the trusted block 0. */
+/** Verifies block `number` by the config blocks before it. Returns the chain before that block. */
 export async function verifyStart(
-  config: ChannelConfig,
+  config: ChainHead['config'],
   number: number,
-  fetchBlock: (number: number) => Promise<Uint8Array>,
-): Promise<VerifiedChainStart> {
-  const verification = verifyChainStart({ crypto: nodeCrypto, config }, 1, number);
-  let step = verification.next();
-  while (!step.done) step = verification.next(await fetchBlock(step.value));
-  if (typeof step.value !== 'string') return step.value;
-  throw new Failure('unverified', `Verification failed: ${step.value}.`);
+  read: ReadBlock,
+): Promise<ChainHead> {
+  const start = await verifyChainStart({ crypto: nodeCrypto, config }, 1, number, read);
+  if (typeof start !== 'string') return start.head;
+  throw verificationFailure(start);
 }
+
+export const verificationFailure = (why: string): Failure =>
+  new Failure('unverified', `Verification failed: ${why}.`);

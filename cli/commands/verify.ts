@@ -7,13 +7,12 @@ import { Command } from 'commander';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
 import { toHex } from '../../ledger/text.ts';
-import { Auditor, auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { verifyEvidence } from '../../ledger/verify/evidence.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
-import { readChain } from '../client/block-source.ts';
+import { verificationFailure, verifyChain } from '../client/block-source.ts';
 import { channelOption, readTrustedGenesis } from '../client/connection.ts';
 import { openInput } from '../client/envelopes.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -33,7 +32,7 @@ const receipt = verifyCommand('receipt')
   .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
   .action(async (file: string | undefined, { genesis }: TrustFlags) => {
     const verdict = verifyReceipt(nodeCrypto, await readJson(file), readTrustedGenesis(genesis));
-    if (!verdict.ok) throw new Failure('unverified', `Verification failed: ${verdict.why}.`);
+    if (!verdict.ok) throw verificationFailure(verdict.why);
     const { signatures, n, block, index, writers } = verdict;
     console.log(`block ${block}, index ${index}: ${signatures} of ${n} signatures valid`);
     if (writers === 'anyone') {
@@ -48,7 +47,7 @@ async function readJson(file: string | undefined): Promise<unknown> {
   try {
     return JSON.parse(json);
   } catch {
-    throw new Failure('unverified', 'Verification failed: the input is not JSON.');
+    throw verificationFailure('the input is not JSON');
   }
 }
 
@@ -60,7 +59,7 @@ const evidence = verifyCommand('evidence')
     const items = [await readJson(file)].flat();
     for (const item of items) {
       const verdict = verifyEvidence(nodeCrypto, item, readTrustedGenesis(genesis));
-      if (!verdict.ok) throw new Failure('unverified', `Verification failed: ${verdict.why}.`);
+      if (!verdict.ok) throw verificationFailure(verdict.why);
       console.log(
         `consenter ${verdict.consenter} signed two contradictory messages (${verdict.kind})`,
       );
@@ -78,20 +77,20 @@ const block = verifyCommand('block')
   .action(async (files: readonly string[], { genesis }: TrustFlags) => {
     let { config } = readGenesis(nodeCrypto, readTrustedGenesis(genesis));
     for (const file of files.length > 0 ? files : [undefined]) {
-      const storedBlock = parseRawDataBlock(await buffer(openInput(file)));
+      const bytes = await buffer(openInput(file));
+      const storedBlock = parseRawDataBlock(bytes);
       if (!storedBlock) {
         throw new Failure(
           'unverified',
           'The input is not a block in stored form. `verbatim get block <number> --raw` prints one.',
         );
       }
-      const audited = auditBlock(nodeCrypto, config, storedBlock);
-      if (typeof audited === 'string')
-        throw new Failure('unverified', `Verification failed: ${audited}.`);
+      const audited = auditBlock(nodeCrypto, config, bytes);
+      if (typeof audited === 'string') throw verificationFailure(audited);
       const signatures = parseCertificate(storedBlock.metadata)?.signatures.length;
       const n = config.consenters.length;
       console.log(`block ${storedBlock.header.number}: ${signatures} of ${n} signatures valid`);
-      config = audited.config;
+      config = audited.head.config;
     }
   });
 
@@ -103,19 +102,15 @@ const chain = verifyCommand('chain')
   )
   .addHelpText('after', exampleHelp('verbatim verify chain --from localhost:8003'))
   .action(async ({ genesis, from }: TrustFlags & { readonly from?: string }) => {
-    const trusted = readTrustedGenesis(genesis);
-    const auditor = new Auditor(nodeCrypto, trusted);
-    let count = 0;
-    for await (const bytes of readChain(from, auditor)) {
-      const isFirst = count++ === 0;
-      const error = isFirst && equalBytes(bytes, trusted) ? undefined : auditor.check(bytes);
-      if (error !== undefined) throw new Failure('unverified', `Verification failed: ${error}.`);
-      if (process.stderr.isTTY && count % 1_000 === 0) process.stderr.write(`\r${count} blocks `);
-    }
-    const { height, oldest, tip, config } = auditor;
+    const verified = await verifyChain(from, readTrustedGenesis(genesis), (_, number) => {
+      if (process.stderr.isTTY && number % 1_000 === 0) process.stderr.write(`\r${number} blocks `);
+    });
+    if (typeof verified === 'string') throw verificationFailure(verified);
+    const { head, oldest } = verified;
+    const { height, tip, config } = head;
     if (oldest > 0 && config.settings.pruning !== 'allowed') {
       const why = `the blocks below ${oldest} are missing, and the channel forbids pruning`;
-      throw new Failure('unverified', `Verification failed: ${why}.`);
+      throw verificationFailure(why);
     }
     console.log(`${height - oldest} blocks valid; hash of the newest: ${toHex(tip)}`);
     if (oldest > 0)

@@ -24,8 +24,7 @@ export class AppliedChain {
 
   /** Throws an Error if `genesis` is not a block 0. */
   static initial(crypto: Crypto, genesis: Uint8Array): AppliedChain {
-    const { config, hash } = readGenesis(crypto, genesis);
-    return new AppliedChain(crypto, { height: 1, tip: hash, config }, [], createState());
+    return new AppliedChain(crypto, readGenesis(crypto, genesis).head, [], createState());
   }
 
   /**

@@ -13,13 +13,12 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
-import { parseRawDataBlock } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { replaceFile } from '../../ledger/io/durable-write.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { auditBlocks, readGenesis } from '../../ledger/verify/audit.ts';
 import { isOrdererIdentity } from '../state/apply.ts';
 import { areDefaultLimits } from '../state/limits.ts';
 import { addNodes, decodeState, encodeState } from '../state/snapshot.ts';
@@ -117,15 +116,11 @@ function readPosition(chunk: Uint8Array, { crypto, genesis }: Credentials) {
   const [genesisHash, height, tip] = [reader.buffer(), reader.long(), reader.buffer()];
   const configBlocks: Uint8Array[] = reader.list(() => reader.buffer());
   if (!reader.isValid) throw new Error(damaged);
-  let { config, hash } = readGenesis(crypto, genesis);
+  const { head, hash } = readGenesis(crypto, genesis);
   if (!equalBytes(hash, genesisHash)) throw new Error('the snapshot is of another chain');
-  for (const bytes of configBlocks) {
-    const block = parseRawDataBlock(bytes);
-    const audited = block && auditBlock(crypto, config, block);
-    if (typeof audited !== 'object') throw new Error(damaged);
-    config = audited.config;
-  }
-  return { head: { height, tip, config }, configBlocks };
+  const audited = auditBlocks(crypto, head, configBlocks);
+  if (typeof audited === 'string') throw new Error(damaged);
+  return { head: { height, tip, config: audited.config }, configBlocks };
 }
 
 class ChunkReader {

@@ -8,13 +8,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import type { Store } from '../../ledger/store/store.ts';
-import type { BlockHeader } from '../../ledger/types.ts';
 import { type BlockSource, Download } from '../../orderer/catch-up/download.ts';
 import type { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { BlockVerifier } from '../../orderer/verification/block-verifier-pool.ts';
 import { appendRun } from '../../orderer/verification/received-blocks.ts';
-import { ChainHashes, type HeaderSource } from './chain-hashes.ts';
+import type { ChainHashes, HeaderSource } from './chain-hashes.ts';
 
 /** Another orderer, also one of Fabric. */
 export type ChainSource = BlockSource & HeaderSource & { readonly name: string };
@@ -58,21 +57,6 @@ export async function trySources<Result>(
     await sleep(pauseMs, undefined, { signal }).catch(() => {});
     pauseMs = Math.min(2 * pauseMs, retryMs.longest);
   }
-  return undefined;
-}
-
-/** The hashes of the blocks from `from` to the trusted one. Undefined if the channel is closed. */
-export async function readHashes(
-  context: CopyContext,
-  path: string,
-  trusted: BlockHeader,
-  from: number,
-): Promise<ChainHashes | undefined> {
-  const hashes = await ChainHashes.create(path, trusted);
-  while (hashes.from > from && !context.signal.aborted)
-    await trySources(context, (source) => hashes.extend(source, from));
-  if (!context.signal.aborted) return hashes;
-  await hashes.close();
   return undefined;
 }
 

@@ -18,14 +18,8 @@ import { genesisFile } from '../../orderer/host/channels/channel-folders.ts';
 import { oneOfMany } from '../../orderer/host/channels/open-storage.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
 import { sharedBlockVerifier } from '../../orderer/verification/block-verifier-pool.ts';
-import {
-  blockBytesMax,
-  type CopyContext,
-  downloadBlocks,
-  readHashes,
-  trySources,
-} from './chain-download.ts';
-import type { ChainHashes } from './chain-hashes.ts';
+import { blockBytesMax, type CopyContext, downloadBlocks, trySources } from './chain-download.ts';
+import { ChainHashes } from './chain-hashes.ts';
 import { joinFile, journalOwner } from './channel-folder.ts';
 
 const hashesFile = 'join.hashes';
@@ -52,14 +46,15 @@ export async function copyChain(options: OnboardingOptions): Promise<void> {
   const unsubscribe = store.onDurable(onHeight);
   try {
     onHeight(store.height);
-    const hashes = await readHashes(options, join(folder, hashesFile), header, store.height);
-    if (hashes === undefined) return;
+    const hashes = await ChainHashes.create(join(folder, hashesFile), header);
     try {
+      while (hashes.from > store.height && !signal.aborted)
+        await trySources(options, (source) => hashes.extend(source, store.height));
+      if (signal.aborted) return;
       const genesisBlock = await findGenesisBlock(options, hashes);
       if (genesisBlock === undefined) return;
-      const { config, hash: genesis } = readGenesis(crypto, genesisBlock);
-      const envelopeIds = new Uint8Array(0);
-      store.append({ number: 0, headerHash: genesis, parts: [genesisBlock], envelopeIds });
+      const { config, hash: genesis, newBlock } = readGenesis(crypto, genesisBlock);
+      store.append(newBlock);
       const configs = new ConfigHistory(config);
       await configs.load(crypto, store);
       await downloadBlocks(options, header.number + 1, hashes, store, configs, sharedBlockVerifier);

@@ -2,7 +2,7 @@
  * Verifies a chain offline, from block 0 and the blocks alone: block numbers, hash links, data
  * hashes, canonical encoding, and for each block a quorum of signatures by the consenters that were
  * configured before it. Blocks that Fabric's Raft orderers wrote have the signatures that its peers
- * require. `Auditor` follows a whole chain; `auditBlock` checks a single block.
+ * require. `auditNextBlock` follows a chain; `auditBlock` checks a single block.
  */
 import {
   type Block,
@@ -12,7 +12,6 @@ import {
   headerHash,
   parseBlock,
   parseRawDataBlock,
-  type RawDataBlock,
   splitBlockData,
 } from '../block.ts';
 import {
@@ -30,6 +29,7 @@ import type { Crypto } from '../crypto-interface.ts';
 import { isConfigEnvelope } from '../envelope.ts';
 import { isRaftConfig, verifyRaftBlock } from '../fabric/block-signatures.ts';
 import { empty, equalBytes } from '../protobuf.ts';
+import type { NewBlock } from '../store/store.ts';
 
 /** The newest verified block of a chain, and the config for the block after it. */
 export type ChainHead = {
@@ -41,92 +41,32 @@ export type ChainHead = {
   readonly config: ChannelConfig;
 };
 
-/** Verifies the blocks of a chain in order, starting after block 0. */
-export class Auditor {
-  readonly #crypto: Crypto;
-  /** Header hash of block 0, which identifies the chain. */
-  readonly genesisHash: Uint8Array;
-  #head: ChainHead;
-  #oldest = 0;
+/** A valid block: the head of the chain that ends with it, and the block as a ledger appends it. */
+export type AuditedBlock = { readonly head: ChainHead; readonly newBlock: NewBlock };
 
-  /** The caller must trust this genesis block. Throws an Error if it is not a valid one. */
-  constructor(crypto: Crypto, genesisBlockBytes: Uint8Array) {
-    const { config, hash } = readGenesis(crypto, genesisBlockBytes);
-    this.#crypto = crypto;
-    this.genesisHash = hash;
-    this.#head = { height: 1, tip: hash, config };
-  }
+/** `hash`: the header hash of block 0, which identifies the chain. */
+export type Genesis = AuditedBlock & { readonly config: ChannelConfig; readonly hash: Uint8Array };
 
-  get height(): number {
-    return this.#head.height;
-  }
-
-  /** The blocks below this one were skipped. */
-  get oldest(): number {
-    return this.#oldest;
-  }
-
-  get tip(): Uint8Array {
-    return this.#head.tip;
-  }
-
-  get config(): ChannelConfig {
-    return this.#head.config;
-  }
-
-  /** Continues at the oldest block of a pruned chain, which `verifyChainStart` has verified. */
-  skipTo(head: ChainHead): void {
-    this.#head = head;
-    this.#oldest = head.height;
-  }
-
-  /**
-   * Verifies the next block. Returns undefined if it is valid, else the first error; an invalid
-   * block does not change the state.
-   */
-  check(blockBytes: Uint8Array): string | undefined {
-    const next = auditNextBlock(this.#crypto, this.#head, blockBytes);
-    if (typeof next === 'string') return next;
-    this.#head = next.head;
-    return undefined;
-  }
-}
-
-/** The results of verifying a block. */
-export type AuditedBlock = {
-  /** The config that applies to the next block. */
-  readonly config: ChannelConfig;
-  readonly headerHash: Uint8Array;
-  /** The envelope IDs, 32 bytes each. */
-  readonly envelopeIds: Uint8Array;
-};
-
-/** Verifies the next block of a chain. Returns the new head, or the first error. */
+/** Verifies the next block of a chain. Returns the first error as a string. */
 export function auditNextBlock(
   crypto: Crypto,
   { height, tip, config }: ChainHead,
   blockBytes: Uint8Array,
-): { readonly head: ChainHead; readonly envelopeIds: Uint8Array } | string {
+): AuditedBlock | string {
   const name = `block ${height}`;
   const block = parseRawDataBlock(blockBytes);
   if (block === undefined) return `${name} is not a canonically encoded block`;
   const { header } = block;
   if (header.number !== height) return `expected ${name}, got block ${header.number}`;
   if (!equalBytes(header.previousHash, tip)) return `${name} has a wrong previous hash`;
-  const audited = auditBlock(crypto, config, block);
-  if (typeof audited === 'string') return audited;
-  const head = { height: height + 1, tip: audited.headerHash, config: audited.config };
-  return { head, envelopeIds: audited.envelopeIds };
+  return auditBlock(crypto, config, blockBytes, block);
 }
 
 /**
  * Reads block 0. Nothing proves its contents: the caller must trust it. Throws an Error
  * if it is not a valid genesis block.
  */
-export function readGenesis(
-  crypto: Crypto,
-  blockBytes: Uint8Array,
-): { readonly config: ChannelConfig; readonly hash: Uint8Array } {
+export function readGenesis(crypto: Crypto, blockBytes: Uint8Array): Genesis {
   const block = parseBlock(blockBytes);
   const slots = certificateMetadata(metadataValue(0, empty), [], 0);
   if (
@@ -136,11 +76,28 @@ export function readGenesis(
   ) {
     throw new Error('not a valid genesis block');
   }
-  const config = channelConfig(crypto, blockBytes);
-  return {
-    config: isRaftConfig(crypto, config) ? { ...config, acceptsRaftBlocks: true } : config,
-    hash: headerHash(crypto.sha256, block.header),
-  };
+  const read = channelConfig(crypto, blockBytes);
+  const config = isRaftConfig(crypto, read) ? { ...read, acceptsRaftBlocks: true } : read;
+  const hash = headerHash(crypto.sha256, block.header);
+  const newBlock = { number: 0, headerHash: hash, parts: [blockBytes], envelopeIds: empty };
+  return { config, hash, head: { height: 1, tip: hash, config }, newBlock };
+}
+
+/**
+ * Verifies each block under the config that the one before it leaves. They need not be consecutive:
+ * the sequence numbers of the configs show if one was left out. Returns the first error as a string.
+ */
+export function auditBlocks(
+  crypto: Crypto,
+  head: ChainHead,
+  blocks: readonly Uint8Array[],
+): ChainHead | string {
+  for (const bytes of blocks) {
+    const audited = auditBlock(crypto, head.config, bytes);
+    if (typeof audited === 'string') return audited;
+    head = audited.head;
+  }
+  return head;
 }
 
 /**
@@ -150,8 +107,11 @@ export function readGenesis(
 export function auditBlock(
   crypto: Crypto,
   config: ChannelConfig,
-  { header, data, metadata }: RawDataBlock,
+  blockBytes: Uint8Array,
+  parsed = parseRawDataBlock(blockBytes),
 ): AuditedBlock | string {
+  if (parsed === undefined) return 'a block is not canonically encoded';
+  const { header, data, metadata } = parsed;
   const name = `block ${header.number}`;
   const hash = crypto.dataHash(data);
   if (hash === undefined) return `${name} is not a canonically encoded block`;
@@ -184,10 +144,11 @@ export function auditBlock(
   if (typeof next === 'string') return next;
   // Only the first blocks of a chain can be of Fabric's orderers.
   const isAccepting = next.acceptsRaftBlocks === true;
+  const inForce = isRaftBlock === isAccepting ? next : { ...next, acceptsRaftBlocks: isRaftBlock };
+  const tip = crypto.sha256(der);
   return {
-    config: isRaftBlock === isAccepting ? next : { ...next, acceptsRaftBlocks: isRaftBlock },
-    headerHash: crypto.sha256(der),
-    envelopeIds,
+    head: { height: header.number + 1, tip, config: inForce },
+    newBlock: { number: header.number, headerHash: tip, parts: [blockBytes], envelopeIds },
   };
 }
 

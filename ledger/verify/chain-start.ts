@@ -9,6 +9,7 @@ import { type ChannelConfig, channelConfig } from '../config/config.ts';
 import { empty } from '../protobuf.ts';
 import type { ChainStart, NewBlock } from '../store/store.ts';
 import type { BlockNumber } from '../types.ts';
+import type { ChainHead } from './audit.ts';
 import { type BlockVerificationContext, verifyBlocks } from './verify-blocks.ts';
 
 export type VerifiedChainStart = ChainStart & {
@@ -16,10 +17,12 @@ export type VerifiedChainStart = ChainStart & {
   readonly configBlocks: readonly BlockNumber[];
   /** The configs in the kept blocks, ascending. */
   readonly configs: readonly ChannelConfig[];
+  /** The chain before `oldest`. */
+  readonly head: ChainHead;
 };
 
-/** Yields the number of each block that it needs, and gets the block from a source that is not trusted. */
-export type BlockReader<T> = Generator<BlockNumber, T, Uint8Array | undefined>;
+/** Gets a block from a source that is not trusted. */
+export type ReadBlock = (number: BlockNumber) => Promise<Uint8Array | undefined>;
 
 /** Bounds the requests to a source that makes up config blocks. */
 const keptBlocksMax = 20_000;
@@ -37,35 +40,39 @@ export function keptBlocks(
  * Verifies the block `oldest`, and the kept blocks from `from` on. `context` has the config that
  * applies to block `from`. Returns the first error as a string.
  */
-export function* verifyChainStart(
+export async function verifyChainStart(
   { crypto, config }: BlockVerificationContext,
   from: BlockNumber,
   oldest: BlockNumber,
-): BlockReader<VerifiedChainStart | string> {
-  const configBlocks = yield* findConfigBlocks(from, oldest);
+  read: ReadBlock,
+): Promise<VerifiedChainStart | string> {
+  const configBlocks = await findConfigBlocks(from, oldest, read);
   if (typeof configBlocks === 'string') return configBlocks;
   const kept: NewBlock[] = [];
   const configs: ChannelConfig[] = [];
-  const verify = (number: BlockNumber, bytes: Uint8Array = empty) =>
-    verifyBlocks({ crypto, config: configs.at(-1) ?? config }, number, [bytes]);
+  const verify = async (number: BlockNumber) =>
+    verifyBlocks({ crypto, config }, number, [(await read(number)) ?? empty]);
   for (const number of keptBlocks(configBlocks, oldest).filter((number) => number >= from)) {
-    const run = verify(number, yield number);
+    const run = await verify(number);
     if (run.error !== undefined) return run.error;
     kept.push(...run.blocks);
     configs.push(...run.configBlocks.map((bytes) => channelConfig(crypto, bytes)));
+    config = configs.at(-1) ?? config;
   }
-  const { error, previousHash } = verify(oldest, yield oldest);
-  return error ?? { oldest, previousHash, kept, configBlocks, configs };
+  const { error, previousHash } = await verify(oldest);
+  const head = { height: oldest, tip: previousHash, config };
+  return error ?? { oldest, previousHash, kept, configBlocks, configs, head };
 }
 
 /** The config blocks from `from` to `to`, inclusive, as the unverified blocks name them. */
-function* findConfigBlocks(
+async function findConfigBlocks(
   from: BlockNumber,
   to: BlockNumber,
-): BlockReader<BlockNumber[] | string> {
+  read: ReadBlock,
+): Promise<BlockNumber[] | string> {
   const numbers: BlockNumber[] = [];
   for (let number = to; number >= from; ) {
-    const block = parseRawDataBlock((yield number) ?? empty);
+    const block = parseRawDataBlock((await read(number)) ?? empty);
     const lastConfig = block && parseCertificate(block.metadata)?.lastConfig;
     if (lastConfig === undefined || lastConfig > number)
       return `block ${number} is missing, or names no config block`;

@@ -9,14 +9,14 @@
  * stops signing.
  */
 
-import { headerDer, parseRawDataBlock } from '../block.ts';
+import { headerDer } from '../block.ts';
 import { metadataValue, signedBytes, signerHeader } from '../certificate.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { empty, equalBytes, FieldReader, toUtf8, wireTypes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { fromBase64, toBase64, toHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
-import { auditBlock, readGenesis } from './audit.ts';
+import { auditBlocks, readGenesis } from './audit.ts';
 
 /** Signed bytes, and an orderer's signature of them. */
 export type SignedStatement = { readonly signed: Uint8Array; readonly signature: Uint8Array };
@@ -179,16 +179,10 @@ export function verifyEvidence(
 ): EvidenceVerdict {
   try {
     const { consenter, statements, members } = evidence as Partial<Evidence>;
-    let { config, hash } = readGenesis(crypto, genesisBlockBytes);
-    for (const text of members?.blocks ?? []) {
-      const block = parseRawDataBlock(decodeBytes(text));
-      if (block === undefined) throw new Error('a config block is not canonically encoded');
-      const next = auditBlock(crypto, config, block);
-      if (typeof next === 'string') throw new Error(next);
-      config = next.config;
-      hash = next.headerHash;
-    }
-    const key = config.consenters.find(({ id }) => id === consenter)?.key;
+    const configBlocks = [...(members?.blocks ?? [])].map(decodeBytes);
+    const head = auditBlocks(crypto, readGenesis(crypto, genesisBlockBytes).head, configBlocks);
+    if (typeof head === 'string') throw new Error(head);
+    const key = head.config.consenters.find(({ id }) => id === consenter)?.key;
     if (key === undefined) throw new Error(`consenter ${consenter} is not in the channel config`);
     const [first, second, ...others] = (statements ?? []).map(({ signed, signature }) => {
       const bytes = decodeBytes(signed);
@@ -198,7 +192,7 @@ export function verifyEvidence(
     if (!first || !second || others.length > 0) throw new Error('expected two valid statements');
     const isContradiction = first.subject === second.subject && first.content !== second.content;
     if (!isContradiction) throw new Error('the two statements do not contradict each other');
-    if (first.kind !== 'block' && first.chain !== toHex(hash)) {
+    if (first.kind !== 'block' && first.chain !== toHex(head.tip)) {
       throw new Error('the statements were signed under another config');
     }
     return { ok: true, consenter: consenter as number, kind: first.kind };

@@ -4,7 +4,7 @@
  * so a receipt contains the whole block as JSON. `verifyReceipt` rebuilds the block and audits it.
  */
 
-import { encodeBlock, parseBlock, parseRawDataBlock } from '../block.ts';
+import { encodeBlock, parseBlock } from '../block.ts';
 import { certificateMetadata, parseCertificate } from '../certificate.ts';
 import type { ChannelConfig } from '../config/config.ts';
 import type { Crypto } from '../crypto-interface.ts';
@@ -13,7 +13,7 @@ import { getBytes, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { fromBase64, fromHex, toBase64, toHex } from '../text.ts';
 import type { BlockNumber, ChannelId, Digest } from '../types.ts';
-import { auditBlock, readGenesis } from './audit.ts';
+import { auditBlocks, readGenesis } from './audit.ts';
 
 /**
  * A receipt as JSON. Hashes and IDs are lowercase hex, other bytes base64, block numbers decimal
@@ -125,31 +125,29 @@ export function verifyReceipt(
   genesisBlockBytes: Uint8Array,
 ): ReceiptVerdict {
   try {
-    const { config: genesisConfig, hash } = readGenesis(crypto, genesisBlockBytes);
+    const genesis = readGenesis(crypto, genesisBlockBytes);
     const index = property(receipt, 'index');
     const blockBytes = rebuildBlock(receipt);
     const configBlocks = arrayProperty(property(receipt, 'members'), 'blocks').map(decodeBytes);
-    let config = genesisConfig;
-    for (const bytes of configBlocks) config = configAfter(crypto, config, bytes);
-    configAfter(crypto, config, blockBytes);
+    const before = auditBlocks(crypto, genesis.head, configBlocks);
+    if (typeof before === 'string') throw new Error(before);
+    const after = auditBlocks(crypto, before, [blockBytes]);
+    if (typeof after === 'string') throw new Error(after);
     // The block is valid. All other members of the receipt must match it.
-    const source = {
-      channel: genesisConfig.channel,
-      genesisHash: toHex(hash),
+    const expected = makeReceipt(crypto, {
+      channel: genesis.config.channel,
+      genesisHash: toHex(genesis.hash),
       blockBytes,
       configBlocks,
-    };
-    const expected = makeReceipt(crypto, {
-      ...source,
       index: typeof index === 'number' ? index : -1,
     });
     if (expected === undefined) throw new Error('the block has no envelope at this index');
     const mismatch = findDifference(expected, receipt, 'receipt');
     if (mismatch !== undefined) throw new Error(`${mismatch} does not match the block`);
-    const { n, quorum } = config.faultModel;
+    const { n, quorum } = before.config.faultModel;
     const signatures = expected.signatures.length;
     const block = Number(expected.header.number);
-    const { writers } = config.settings;
+    const { writers } = before.config.settings;
     return {
       ok: true,
       signatures,
@@ -162,15 +160,6 @@ export function verifyReceipt(
   } catch (error) {
     return { ok: false, why: (error as Error).message };
   }
-}
-
-/** Audits a block and returns the config that applies after it. Throws the first error. */
-function configAfter(crypto: Crypto, config: ChannelConfig, blockBytes: Uint8Array): ChannelConfig {
-  const block = parseRawDataBlock(blockBytes);
-  if (block === undefined) throw new Error('a block of the receipt is not canonically encoded');
-  const audited = auditBlock(crypto, config, block);
-  if (typeof audited === 'string') throw new Error(audited);
-  return audited.config;
 }
 
 /** Rebuilds the block from the receipt's JSON. */

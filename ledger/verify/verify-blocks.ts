@@ -40,11 +40,9 @@ export function verifyBlocks(
   for (const bytes of encodedBlocks) {
     const result = auditNextBlock(crypto, head, bytes);
     if (typeof result === 'string') return { previousHash, blocks, configBlocks, error: result };
-    const { height: number } = head;
-    const { head: newHead, envelopeIds } = result;
-    blocks.push({ number, headerHash: newHead.tip, parts: [bytes], envelopeIds });
-    if (newHead.config.block !== head.config.block) configBlocks.push(bytes);
-    head = newHead;
+    blocks.push(result.newBlock);
+    if (result.head.config.block !== head.config.block) configBlocks.push(bytes);
+    head = result.head;
   }
   return { previousHash, blocks, configBlocks, error: undefined };
 }

@@ -4,16 +4,13 @@
  * block; a reader can await its repair with `waitForRepair`.
  */
 import type { BlockNumber } from '../../ledger/types.ts';
+import type { AuditedBlock } from '../../ledger/verify/audit.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteWriter } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Services } from '../services/services.ts';
 import type { Transport } from '../transport/transport.ts';
-import {
-  type VerificationContext,
-  type VerifiedBlock,
-  verifyBlock,
-} from '../verification/received-blocks.ts';
+import { type VerificationContext, verifyBlock } from '../verification/received-blocks.ts';
 import { blocksPerResponseMax, decodeBlocksResponse } from './peer-source.ts';
 
 export type BlockRepairDependencies = VerificationContext &
@@ -131,7 +128,7 @@ export class BlockRepair {
   onBlocksResponse(from: ReplicaId, bytes: Uint8Array): boolean | undefined {
     const response = from === this.#requestedPeer ? decodeBlocksResponse(bytes) : undefined;
     if (response === undefined || response.from !== this.#requestedNumber) return undefined;
-    const verified: VerifiedBlock[] = [];
+    const verified: AuditedBlock[] = [];
     for (const [i, bytes] of response.blocks.entries()) {
       if (!this.#damaged.has(response.from + i)) continue;
       // A copy, because the config in a block keeps views of it.
@@ -157,12 +154,12 @@ export class BlockRepair {
     return true;
   }
 
-  async #restore({ block, config }: VerifiedBlock): Promise<void> {
+  async #restore({ newBlock, head }: AuditedBlock): Promise<void> {
     const { configs, store, log } = this.#dependencies;
-    const { number } = block;
+    const { number } = newBlock;
     try {
-      await store.repair(block);
-      configs.markRepaired(number, config);
+      await store.repair(newBlock);
+      configs.markRepaired(number, head.config);
       log({ level: 'info', message: 'damaged block repaired', number });
     } catch (error) {
       const why = (error as Error).message;

@@ -48,13 +48,10 @@ export class ConfigHistory {
     return this.#unreadableBlocks;
   }
 
-  /**
-   * Removes a repaired block from `unreadableBlocks`. `config`: the config that it contains, if
-   * any.
-   */
-  markRepaired(block: BlockNumber, config: ChannelConfig | undefined): void {
+  /** Removes a repaired block from `unreadableBlocks`. `config`: the one in force after it. */
+  markRepaired(block: BlockNumber, config: ChannelConfig): void {
     this.#unreadableBlocks = this.#unreadableBlocks.filter((number) => number !== block);
-    if (config !== undefined) this.add(config);
+    this.add(config);
   }
 
   /** Reads all configs from the ledger. Returns the newest intact config block, except block 0. */

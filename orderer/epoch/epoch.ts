@@ -8,8 +8,7 @@
 
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
-import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
-import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
+import { type ChannelConfig, channelConfig, orderOf } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { CodecContext, Protocol } from '../consensus/interface.ts';
 import { VoteBoard } from '../consensus/vote-board.ts';
@@ -35,14 +34,11 @@ export function epochFromBlock(
   select: SelectProtocol = selectProtocol,
 ): Epoch {
   const config = channelConfig(crypto, configBlock);
-  const { header, metadata } = parseBlock(configBlock)!;
-  const certificate = parseCertificate(metadata);
-  const consenterMetadata = certificate && parseConsenterMetadata(certificate.consenterMetadata);
-  const id = headerHash(crypto.sha256, header);
+  const block = parseBlock(configBlock)!;
+  const id = headerHash(crypto.sha256, block.header);
   const protocol = select(config);
   const board = new VoteBoard(protocol.votes, config.faultModel.n, config.settings.window);
-  // Block 0 has no sequence and no time.
-  return { id, configBlock, config, protocol, board, sequence: 0, timeMs: 0, ...consenterMetadata };
+  return { id, configBlock, config, protocol, board, ...orderOf(block) };
 }
 
 /** The parameters for encoding and decoding messages of this epoch. */

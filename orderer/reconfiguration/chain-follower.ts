@@ -176,8 +176,8 @@ export class ChainFollower {
       if (typeof verified === 'string') throw new Error(verified);
       // A response of another orderer may have repaired it meanwhile.
       if (this.#isClosed || !configs.unreadableBlocks.includes(number)) continue;
-      await store.repair(verified.block);
-      configs.markRepaired(number, verified.config);
+      await store.repair(verified.newBlock);
+      configs.markRepaired(number, verified.head.config);
     }
   }
 }

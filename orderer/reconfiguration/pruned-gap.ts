@@ -108,14 +108,10 @@ export class PrunedGap {
     const { crypto, configs, store, log } = this.#dependencies;
     if (configs.unreadableBlocks.length > 0) return 'a config block in the ledger is damaged';
     const [from, oldest] = [store.height, source.oldest!];
-    const verification = verifyChainStart({ crypto, config: configs.at(from) }, from, oldest);
-    let step = verification.next();
-    while (!step.done) {
-      const [block] = await source.blocks(step.value, 1, responseBytesMax);
-      if (attempt.isAbandoned) return undefined;
-      step = verification.next(block);
-    }
-    const start = step.value;
+    const config = configs.at(from);
+    const start = await verifyChainStart({ crypto, config }, from, oldest, async (number) =>
+      attempt.isAbandoned ? undefined : (await source.blocks(number, 1, responseBytesMax))[0],
+    );
     if (typeof start === 'string') return start;
     const own = await configs.readBlocksToKeep(crypto, store, from, start.configBlocks);
     if (own === undefined) return 'a block to keep is damaged in the ledger';

@@ -7,16 +7,13 @@
  * this is up to half of the cost of fetching, so worker threads do it.
  */
 
-import { headerHash, parseRawDataBlock, type RawDataBlock } from '../../ledger/block.ts';
-import { readEnvelopeIds } from '../../ledger/bulk/block-envelope-ids.ts';
-import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { type AuditedBlock, auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
-import { toHex } from '../encoding/bytes.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
 
 /** The trusted data by which blocks are verified. */
@@ -55,12 +52,6 @@ export function appendRun(
   return error;
 }
 
-export type VerifiedBlock = {
-  readonly block: NewBlock;
-  /** The config in the block, if any. */
-  readonly config: ChannelConfig | undefined;
-};
-
 /**
  * Verifies a single block anywhere in the chain by its certificate: a quorum signs only one block
  * for each number. Returns an error message if the block is invalid.
@@ -69,37 +60,21 @@ export function verifyBlock(
   context: VerificationContext,
   number: BlockNumber,
   bytes: Uint8Array,
-): VerifiedBlock | string {
-  const { crypto, configs } = context;
-  const rawBlock = parseRawDataBlock(bytes);
-  if (rawBlock === undefined) return 'not a canonically encoded block';
-  const { header } = rawBlock;
-  if (header.number !== number) return `expected block ${number}, received ${header.number}`;
-  const config = number === 0 ? genesisConfig(context, bytes) : configAfter(context, rawBlock);
-  if (typeof config === 'string') return config;
-  const hash = headerHash(crypto.sha256, header);
-  const envelopeIds = readEnvelopeIds(crypto, bytes);
-  const block = { number, headerHash: hash, parts: [bytes], envelopeIds };
-  return { block, config: config === configs.at(number) ? undefined : config };
+): AuditedBlock | string {
+  if (number === 0) return verifyGenesis(context, bytes);
+  const audited = auditBlock(context.crypto, context.configs.at(number), bytes);
+  if (typeof audited === 'string' || audited.newBlock.number === number) return audited;
+  return `expected block ${number}, received ${audited.newBlock.number}`;
 }
 
-/** The config in force after a valid block; an error message if the block is invalid. */
-function configAfter(
-  { crypto, configs }: VerificationContext,
-  block: RawDataBlock,
-): ChannelConfig | string {
-  const audited = auditBlock(crypto, configs.at(block.header.number), block);
-  return typeof audited === 'string' ? audited : audited.config;
-}
-
-/** The config in block 0. This block has no signatures and is identified by its hash. */
-function genesisConfig(
+/** Block 0 has no signatures and is identified by its hash. */
+function verifyGenesis(
   { crypto, genesis }: VerificationContext,
   bytes: Uint8Array,
-): ChannelConfig | string {
+): AuditedBlock | string {
   try {
-    const { hash, config } = readGenesis(crypto, bytes);
-    if (toHex(hash) === toHex(genesis)) return config;
+    const audited = readGenesis(crypto, bytes);
+    if (equalBytes(audited.hash, genesis)) return audited;
   } catch {
     // Handled like the first block of another chain.
   }

@@ -2,8 +2,8 @@ import t from 'tap';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { splitList } from '../../ledger/envelope.ts';
-import { Auditor } from '../../ledger/verify/audit.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
+import { Auditor } from '../support/auditor.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
 import { createTestApi, until } from '../support/test-api.ts';
 

@@ -25,7 +25,7 @@ import { writePidFile } from '../../cli/machine/processes.ts';
 import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { Auditor } from '../../ledger/verify/audit.ts';
+import { Auditor } from '../support/auditor.ts';
 import { verbatim } from '../support/command-line.ts';
 import { openLedger } from '../support/damaged-ledger.ts';
 import { createEarlierLedger } from '../support/earlier-ledger.ts';

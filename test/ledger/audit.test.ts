@@ -4,7 +4,7 @@ import { certificateMetadata, parseCertificate } from '../../ledger/certificate.
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../ledger/crypto/portable.ts';
 import { concat } from '../../ledger/protobuf.ts';
-import { Auditor } from '../../ledger/verify/audit.ts';
+import { Auditor } from '../support/auditor.ts';
 import { fabricChain, fabricConfigBlocks, fabricGenesis, flipped } from './vectors.ts';
 
 /** An auditor that has accepted these blocks. */

@@ -17,10 +17,8 @@ function createChain(): SignedChain {
 const { blocks } = createChain();
 
 function verify(oldest: number, read: (number: number) => Uint8Array | undefined) {
-  const verification = verifyChainStart({ crypto, ...readGenesis(crypto, blocks[0]!) }, 1, oldest);
-  let step = verification.next();
-  while (!step.done) step = verification.next(read(step.value));
-  return step.value;
+  const genesis = readGenesis(crypto, blocks[0]!);
+  return verifyChainStart({ crypto, ...genesis }, 1, oldest, async (number) => read(number));
 }
 
 t.test('chain start: every block can be verified by the kept ones alone', async (t) => {
@@ -29,7 +27,7 @@ t.test('chain start: every block can be verified by the kept ones alone', async 
       [0, 3, 4, 8].filter((number) => number <= oldest),
       oldest,
     );
-    const start = verify(oldest, (number) =>
+    const start = await verify(oldest, (number) =>
       number >= oldest || kept.includes(number) ? blocks[number] : undefined,
     );
     if (typeof start === 'string') throw new Error(start);
@@ -48,12 +46,9 @@ t.test('chain start: a missing, changed or foreign block is an error', async (t)
     const changed = blocks[wrong]!.slice();
     changed[20]! ^= 1;
     for (const block of [undefined, changed, foreign[wrong], blocks[wrong - 1]]) {
-      const start = verify(10, (number) => (number === wrong ? block : blocks[number]));
+      const start = await verify(10, (number) => (number === wrong ? block : blocks[number]));
       t.type(start, 'string', `block ${wrong}`);
     }
   }
-  t.match(
-    verify(10, (number) => foreign[number]),
-    /^block 2 has an invalid signature/,
-  );
+  t.match(await verify(10, (number) => foreign[number]), /^block 2 has an invalid signature/);
 });

@@ -17,8 +17,8 @@ import {
 } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
 import { fromBase64, toBase64, toHex } from '../../ledger/text.ts';
-import { Auditor } from '../../ledger/verify/audit.ts';
 import { makeReceipt, type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
+import { Auditor } from '../support/auditor.ts';
 import { fabricChain, fabricConfigBlocks, fabricGenesis, flipped } from './vectors.ts';
 
 /**

@@ -329,8 +329,8 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M49',
     bug: 'accepts signatures of consenters that were removed',
     file: 'ledger/verify/audit',
-    was: 'config: audited.config }',
-    becomes: 'config: { ...audited.config, consenters: config.consenters } }',
+    was: 'config: inForce }',
+    becomes: 'config: { ...inForce, consenters: config.consenters } }',
     tests: ['ledger/config/update'],
   },
   {

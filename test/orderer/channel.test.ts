@@ -3,9 +3,9 @@
 import t, { type Test } from 'tap';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import { Auditor } from '../../ledger/verify/audit.ts';
 import { Channel } from '../../orderer/channel/channel.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
+import { Auditor } from '../support/auditor.ts';
 import { memoryStore } from '../support/memory-store.ts';
 import { pbftStateOf } from '../support/pbft.ts';
 import { until } from '../support/test-api.ts';

@@ -4,8 +4,8 @@ import t, { type Test } from 'tap';
 import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import { Auditor } from '../../ledger/verify/audit.ts';
 import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
+import { Auditor } from '../support/auditor.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
 

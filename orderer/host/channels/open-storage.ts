@@ -56,7 +56,7 @@ export async function openStorage(
 ) {
   readStoredFormat(settings.home);
   const home = diskFolder(settings.home);
-  const { hash: genesis } = readGenesis(fastestCrypto, genesisBlock);
+  const { hash: genesis, newBlock } = readGenesis(fastestCrypto, genesisBlock);
   let heightMark: HeightMark | undefined;
   onOpened(() => heightMark?.close());
 
@@ -64,10 +64,8 @@ export async function openStorage(
   const store = await openStore({ home, crypto: fastestCrypto, onFatal, onNote });
   onOpened(() => store.close());
   store.opened.notes.forEach(onNote);
-  if (store.conflictsWith({ number: 0, headerHash: genesis }))
-    throw await otherGenesisError(settings, store, genesis);
-  const envelopeIds = new Uint8Array(0);
-  store.append({ number: 0, headerHash: genesis, parts: [genesisBlock], envelopeIds });
+  if (store.conflictsWith(newBlock)) throw await otherGenesisError(settings, store, genesis);
+  store.append(newBlock);
 
   const journalReplay = new JournalReplay();
   const intactHeight = store.opened.notes.length === 0 ? store.opened.height : undefined;

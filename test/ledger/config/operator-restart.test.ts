@@ -3,7 +3,8 @@ import { makeGenesis } from '../../../ledger/config/genesis.ts';
 import { operatorRestartBlock } from '../../../ledger/config/operator-restart.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodeEnvelope, serializedIdentity } from '../../../ledger/envelope.ts';
-import { Auditor, readGenesis } from '../../../ledger/verify/audit.ts';
+import { readGenesis } from '../../../ledger/verify/audit.ts';
+import { Auditor } from '../../support/auditor.ts';
 import { certifiedBlock } from '../../support/certified-block.ts';
 import { flipped } from '../vectors.ts';
 

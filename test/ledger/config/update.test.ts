@@ -21,8 +21,8 @@ import { portableCrypto } from '../../../ledger/crypto/portable.ts';
 import { encodeEnvelope, serializedIdentity } from '../../../ledger/envelope.ts';
 import { concat } from '../../../ledger/protobuf.ts';
 import { toHex } from '../../../ledger/text.ts';
-import { Auditor } from '../../../ledger/verify/audit.ts';
 import { makeReceipt, verifyReceipt } from '../../../ledger/verify/receipt.ts';
+import { Auditor } from '../../support/auditor.ts';
 import { certifiedBlock } from '../../support/certified-block.ts';
 import { fabricGenesis, flipped } from '../vectors.ts';
 

@@ -3,8 +3,8 @@ import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { certificateMetadata, parseCertificate } from '../../../ledger/certificate.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { Auditor } from '../../../ledger/verify/audit.ts';
 import { verifyBlocks } from '../../../ledger/verify/verify-blocks.ts';
+import { Auditor } from '../../support/auditor.ts';
 import { raftChain } from '../../support/raft-chain.ts';
 import { flipped } from '../vectors.ts';
 

@@ -17,10 +17,10 @@ import { type FabricConfig, fabricConfigInUse } from '../../../ledger/fabric/con
 import { encodeConfig, parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { proposeUpdate, wrapConfig } from '../../../ledger/fabric/update.ts';
 import { bytesField, empty, messageField } from '../../../ledger/protobuf.ts';
-import { Auditor } from '../../../ledger/verify/audit.ts';
 import type { TestIdentity } from '../../fabric/support/organisation.ts';
 import { channelName, ordererOrg, org1, org2 } from '../../ledger/fabric/test-channel.ts';
 import { computeUpdate, updateEnvelope } from '../../ledger/fabric/test-update.ts';
+import { Auditor } from '../../support/auditor.ts';
 import { until } from '../../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../../support/test-cluster.ts';
 import { groupOf, type Machine, machines, type Plan } from './fabric-plans.ts';

@@ -1,6 +1,5 @@
 /** Derives the config that applies to a block from block 0, as the verifier of a receipt does. */
 
-import { parseRawDataBlock } from '../../../../ledger/block.ts';
 import type { ChannelConfig } from '../../../../ledger/config/config.ts';
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
 import { auditBlock } from '../../../../ledger/verify/audit.ts';
@@ -33,12 +32,9 @@ export async function followConfigs(
     config = verified.get(keyOf(next));
   }
   for (const blockNumber of missing.reverse()) {
-    const block = parseRawDataBlock(await getBlockBytes(blockNumber, signal));
-    if (block === undefined)
-      throw new Error(`block ${blockNumber} is not a canonically encoded block`);
-    const audited = auditBlock(portableCrypto, config, block);
+    const audited = auditBlock(portableCrypto, config, await getBlockBytes(blockNumber, signal));
     if (typeof audited === 'string') throw new Error(audited);
-    config = audited.config;
+    config = audited.head.config;
     if (config.block !== blockNumber) throw new Error(`block ${blockNumber} is not a config block`);
     verified.set(keyOf(blockNumber), config);
   }

@@ -9,7 +9,6 @@ import {
   hashData,
   headerHash,
   parseBlock,
-  parseRawDataBlock,
 } from '../../../../ledger/block.ts';
 import {
   certificateMetadata,
@@ -182,10 +181,9 @@ function checkCertificate(
   const isGenesis = block.header.number === 0;
   const metadata = metadataOf(json);
   const bytes = encodeBlock({ ...block, metadata });
-  const rawBlock = parseRawDataBlock(bytes);
   const certificate = parseCertificate(metadata);
-  if (!rawBlock || !certificate) throw new Error('the certificate is not canonically encoded');
-  const audited = isGenesis ? readGenesis(crypto, bytes) : auditBlock(crypto, config, rawBlock);
+  if (!certificate) throw new Error('the certificate is not canonically encoded');
+  const audited = isGenesis ? readGenesis(crypto, bytes) : auditBlock(crypto, config, bytes);
   if (typeof audited === 'string') throw new Error(audited);
   const agreed = parseConsenterMetadata(certificate.consenterMetadata);
   const isConfig =
