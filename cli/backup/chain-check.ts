@@ -8,7 +8,7 @@ import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import type { ChainStart, NewBlock } from '../../ledger/store/store.ts';
 import { toHex } from '../../ledger/text.ts';
 import { auditNextBlock, type Genesis, readGenesis } from '../../ledger/verify/audit.ts';
-import { verifyChainStart } from '../../ledger/verify/chain-start.ts';
+import { verifyChainStart } from '../../orderer/epoch/chain-start.ts';
 import type { ChannelEntry } from './archive.ts';
 
 /** What a ledger has to do for a block: continue at `start`, and then append `block`. */

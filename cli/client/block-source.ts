@@ -6,7 +6,7 @@ import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
-import { type ReadBlock, verifyChainStart } from '../../ledger/verify/chain-start.ts';
+import { type ReadBlock, verifyChainStart } from '../../orderer/epoch/chain-start.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { Failure } from '../terminal/failure.ts';
 import { createClient, parseUrl } from './connection.ts';

@@ -10,7 +10,7 @@ import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { keptBlocks } from '../../ledger/verify/chain-start.ts';
+import { keptBlocks } from './chain-start.ts';
 
 export class ConfigHistory {
   /** Ascending. */

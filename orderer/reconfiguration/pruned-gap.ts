@@ -5,8 +5,8 @@
 
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { verifyChainStart } from '../../ledger/verify/chain-start.ts';
 import type { BlockSource } from '../catch-up/download.ts';
+import { verifyChainStart } from '../epoch/chain-start.ts';
 import type { Services } from '../services/services.ts';
 
 export interface PrunedSource extends BlockSource {

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { keptBlocks, verifyChainStart } from '../../ledger/verify/chain-start.ts';
+import { keptBlocks, verifyChainStart } from '../../orderer/epoch/chain-start.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';
 

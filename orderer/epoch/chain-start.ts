@@ -3,14 +3,14 @@
  * block and the block before it. Every block names the newest config block, so that all can be found
  * backwards; each is then verified under the previous config, like the config blocks of a receipt.
  */
-import { parseRawDataBlock } from '../block.ts';
-import { parseCertificate } from '../certificate.ts';
-import { type ChannelConfig, channelConfig } from '../config/config.ts';
-import { empty } from '../protobuf.ts';
-import type { ChainStart, NewBlock } from '../store/store.ts';
-import type { BlockNumber } from '../types.ts';
-import type { ChainHead } from './audit.ts';
-import { type BlockVerificationContext, verifyBlocks } from './verify-blocks.ts';
+import { parseRawDataBlock } from '../../ledger/block.ts';
+import { parseCertificate } from '../../ledger/certificate.ts';
+import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import type { ChainStart, NewBlock } from '../../ledger/store/store.ts';
+import type { BlockNumber } from '../../ledger/types.ts';
+import type { ChainHead } from '../../ledger/verify/audit.ts';
+import { type BlockVerificationContext, verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 
 export type VerifiedChainStart = ChainStart & {
   /** The numbers of the config blocks that were found, `oldest` included if it is one. */
