@@ -6,13 +6,13 @@ import { randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import type { Http2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
-import { ConnectionLimit, isExcessConnection } from '../limits/connection-limit.ts';
+import { createConnectionLimit, isExcessConnection } from '../limits/connection-limit.ts';
 import { type Problem, problem } from './errors.ts';
 import { Http2Sessions } from './http2-sessions.ts';
 import type { Limits } from './limits.ts';
 import { rawProblemResponse, sendProblem } from './respond.ts';
 import { hostPattern } from './simple-head.ts';
-import { type TlsCredentials, TlsHandshakes } from './tls-handshakes.ts';
+import { createTlsAcceptor, type TlsCredentials } from './tls-handshakes.ts';
 
 /** Serves a connection, or gives it to Node's server later. */
 export type AcceptConnection = (socket: Socket, serveByNode: (socket: Socket) => void) => void;
@@ -55,7 +55,7 @@ export function createHttpServer(
   if (getTls === undefined) return server.on('connection', serveHttp1);
 
   const sessions = new Http2Sessions(limits, guard(serve));
-  const handshakes = new TlsHandshakes({
+  const acceptTls = createTlsAcceptor({
     getCredentials: getTls,
     timeoutMs: limits.headersTimeoutMs,
     onConnection(socket) {
@@ -68,7 +68,7 @@ export function createHttpServer(
     sessions.close();
     return close.call(server, callback);
   };
-  return server.on('connection', (socket: Socket) => handshakes.accept(socket));
+  return server.on('connection', acceptTls);
 }
 
 function onRequest(server: Server, serve: RequestListener): void {
@@ -133,12 +133,12 @@ function checkHost({ headers, rawHeaders }: IncomingMessage): Problem | undefine
 
 /** Counts the connections of the server, and lets `closeAllConnections` reach all of them. */
 function limitConnections(server: Server, limits: Limits): void {
-  const limit = new ConnectionLimit({ countMax: limits.connectionsMax });
+  const addConnection = createConnectionLimit({ countMax: limits.connectionsMax });
   const sockets = new Set<Socket>();
   server.prependListener('connection', (socket: Socket) => {
     sockets.add(socket);
     socket.once('close', () => sockets.delete(socket));
-    limit.add(socket);
+    addConnection(socket);
   });
   const { closeAllConnections } = server;
   server.closeAllConnections = () => {

@@ -47,45 +47,15 @@ const plainHttpProblem = problem(
   'This port uses TLS: begin the URL with https.',
 );
 
-export class TlsHandshakes {
-  readonly #options: TlsOptions;
-  #current: { readonly credentials: TlsCredentials; readonly server: Server } | undefined;
-
-  constructor(options: TlsOptions) {
-    this.#options = options;
-  }
-
-  accept(socket: Socket): void {
-    const close = (): void => void socket.destroy();
-    const report = (why: string) => this.#options.getCredentials().rules?.onFailure(socket, why);
-    // Not the timeout of the socket, which a client could put off with a byte now and then.
-    const timer = setTimeout(() => {
-      if (!socket.writableEnded) report('TLS handshake timeout');
-      close();
-    }, this.#options.timeoutMs);
-    socket.on('error', close).once('end', close);
-    socket.once('close', () => clearTimeout(timer));
-    socket.once('data', (chunk: Buffer) => {
-      if (chunk[0] !== handshakeRecord) {
-        report('the client does not use TLS');
-        socket.end(rawProblemResponse(plainHttpProblem, randomUUID()));
-        return;
-      }
-      clearTimeout(timer);
-      socket.off('end', close).pause().unshift(chunk);
-      // Otherwise a client that leaves during the handshake would be noticed only at the timeout.
-      socket.allowHalfOpen = false;
-      this.#getServer().emit('connection', socket);
-    });
-    // A port that was shared with other orderers has paused it.
-    socket.resume();
-  }
+/** Returns the function that accepts a socket. */
+export function createTlsAcceptor(options: TlsOptions): (socket: Socket) => void {
+  const { getCredentials, timeoutMs, onConnection } = options;
+  let current: { readonly credentials: TlsCredentials; readonly server: Server } | undefined;
 
   /** A server that never listens. A new one does not resume the sessions of the previous one. */
-  #getServer(): Server {
-    const { getCredentials, timeoutMs, onConnection } = this.#options;
+  function getServer(): Server {
     const credentials = getCredentials();
-    if (this.#current?.credentials === credentials) return this.#current.server;
+    if (current?.credentials === credentials) return current.server;
     const { certificate: cert, key, clientCa: ca, rules } = credentials;
     const server = createServer(
       {
@@ -111,7 +81,33 @@ export class TlsHandshakes {
       rules?.onFailure(socket, error.reason ?? error.message);
       socket.destroy();
     });
-    this.#current = { credentials, server };
+    current = { credentials, server };
     return server;
   }
+
+  return (socket) => {
+    const close = (): void => void socket.destroy();
+    const report = (why: string) => getCredentials().rules?.onFailure(socket, why);
+    // Not the timeout of the socket, which a client could put off with a byte now and then.
+    const timer = setTimeout(() => {
+      if (!socket.writableEnded) report('TLS handshake timeout');
+      close();
+    }, timeoutMs);
+    socket.on('error', close).once('end', close);
+    socket.once('close', () => clearTimeout(timer));
+    socket.once('data', (chunk: Buffer) => {
+      if (chunk[0] !== handshakeRecord) {
+        report('the client does not use TLS');
+        socket.end(rawProblemResponse(plainHttpProblem, randomUUID()));
+        return;
+      }
+      clearTimeout(timer);
+      socket.off('end', close).pause().unshift(chunk);
+      // Otherwise a client that leaves during the handshake would be noticed only at the timeout.
+      socket.allowHalfOpen = false;
+      getServer().emit('connection', socket);
+    });
+    // A port that was shared with other orderers has paused it.
+    socket.resume();
+  };
 }

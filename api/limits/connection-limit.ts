@@ -45,21 +45,14 @@ type Entry = {
 const processPool = new Pool();
 const entries = new WeakMap<Socket, Entry>();
 
-export class ConnectionLimit {
-  readonly #options: ConnectionLimitOptions;
-  readonly #pool = new Pool();
-
-  constructor(options: ConnectionLimitOptions) {
-    this.#options = options;
-  }
-
-  /**
-   * Counts an accepted connection until it closes, as anonymous. It may close others. A connection that
-   * another server has added moves to this one.
-   */
-  add(socket: Socket): void {
+/**
+ * Returns a function that counts an accepted connection until it closes, as anonymous. It may close
+ * others. A connection that another server has added moves to this one.
+ */
+export function createConnectionLimit(options: ConnectionLimitOptions): (socket: Socket) => void {
+  const server = new Pool();
+  return (socket) => {
     if (socket.destroyed) return;
-    const [server, options] = [this.#pool, this.#options];
     if (entries.has(socket)) remove(socket);
     else socket.once('close', () => remove(socket));
     const entry = { socket, server, options, isKept: false };
@@ -72,7 +65,7 @@ export class ConnectionLimit {
       processPool,
       ({ count, anonymous }) => count > descriptorsMax || anonymous.size > anonymousConnectionsMax,
     );
-  }
+  };
 }
 
 /**

@@ -26,7 +26,7 @@ export function descriptorsForClients(clientDescriptors: number): number {
 }
 
 /**
- * Call before descriptors are opened for a connection that no `ConnectionLimit` counts. False if they
+ * Call before descriptors are opened for a connection that no connection limit counts. False if they
  * would come from the reserve of the ledgers.
  */
 export function takeSpareDescriptors(count: number): boolean {

@@ -6,7 +6,7 @@ import {
   type TLSSocket,
   type Server as TlsServer,
 } from 'node:tls';
-import { ConnectionLimit } from '../../api/limits/connection-limit.ts';
+import { createConnectionLimit } from '../../api/limits/connection-limit.ts';
 import type { Log } from '../chain/log.ts';
 import { addressOf } from './identities.ts';
 import type { LimitLog } from './limit-log.ts';
@@ -42,14 +42,14 @@ export class Listener {
       ? createTlsServer(tlsOptions, onSecureConnection)
       : createServer(onConnection);
     this.#log = log;
-    const limit = new ConnectionLimit({
+    const addConnection = createConnectionLimit({
       countMax: connectionsMax,
       onEvict: (socket) =>
         limitLog.report('connections', { address: addressOf(socket), session: 0 }),
     });
     this.#server.prependListener('connection', (socket: Socket) => {
       this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
-      limit.add(socket);
+      addConnection(socket);
       const current = getTls?.();
       if (current && current !== tls) (this.#server as TlsServer).setSecureContext(current);
       tls = current;

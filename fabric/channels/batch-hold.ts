@@ -5,28 +5,22 @@
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { OpenBatch } from '../../orderer/channel/dependencies.ts';
 
-export class BatchHold {
-  readonly #config: () => Pick<FabricConfig, 'batchSize' | 'batchTimeoutMs'>;
-  readonly #now: () => number;
-  #batch: OpenBatch | undefined;
-  #sinceMs = 0;
-
-  /** `config` returns the one that is in force. */
-  constructor(
-    config: () => Pick<FabricConfig, 'batchSize' | 'batchTimeoutMs'>,
-    now = () => performance.now(),
-  ) {
-    this.#config = config;
-    this.#now = now;
-  }
-
-  /** True if this batch waits for more envelopes. The first call for a batch starts its time. */
-  isHeld(batch: OpenBatch): boolean {
-    const { batchSize, batchTimeoutMs } = this.#config();
-    const nowMs = this.#now();
-    if (batch !== this.#batch) [this.#batch, this.#sinceMs] = [batch, nowMs];
+/**
+ * `config` returns the one that is in force. The result is true if a batch waits for more envelopes.
+ * The first call for a batch starts its time.
+ */
+export function createBatchHold(
+  config: () => Pick<FabricConfig, 'batchSize' | 'batchTimeoutMs'>,
+  now = () => performance.now(),
+): (batch: OpenBatch) => boolean {
+  let current: OpenBatch | undefined;
+  let sinceMs = 0;
+  return (batch) => {
+    const { batchSize, batchTimeoutMs } = config();
+    const nowMs = now();
+    if (batch !== current) [current, sinceMs] = [batch, nowMs];
     const isFull =
       batch.count >= batchSize.maxMessageCount || batch.bytes >= batchSize.preferredMaxBytes;
-    return !isFull && nowMs - this.#sinceMs < batchTimeoutMs;
-  }
+    return !isFull && nowMs - sinceMs < batchTimeoutMs;
+  };
 }

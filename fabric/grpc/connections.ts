@@ -1,8 +1,8 @@
 /** The connections of clients: TLS handshakes, client certificates, and their number. */
 import type { Socket } from 'node:net';
 import { type PeerCertificate, TLSSocket } from 'node:tls';
-import { type TlsCredentials, TlsHandshakes } from '../../api/http/tls-handshakes.ts';
-import { ConnectionLimit } from '../../api/limits/connection-limit.ts';
+import { createTlsAcceptor, type TlsCredentials } from '../../api/http/tls-handshakes.ts';
+import { createConnectionLimit } from '../../api/limits/connection-limit.ts';
 import type { CounterSeries } from '../../api/metrics/series.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
@@ -23,16 +23,16 @@ const tcpKeepaliveMs = 15_000;
 
 export class Connections {
   readonly #options: ConnectionOptions;
-  readonly #handshakes: TlsHandshakes | undefined;
+  readonly #acceptTls: ((socket: Socket) => void) | undefined;
   readonly #accepted = new Set<Socket>();
-  readonly #limit: ConnectionLimit;
+  readonly #addConnection: (socket: Socket) => void;
   readonly #opened: CounterSeries;
   readonly #closed: CounterSeries;
 
   constructor(options: ConnectionOptions) {
     const { getCredentials, connectionTimeoutMs: timeoutMs, metrics, log } = options;
     this.#options = options;
-    this.#limit = new ConnectionLimit({
+    this.#addConnection = createConnectionLimit({
       countMax: options.connectionsMax,
       onEvict: ({ remoteAddress: client }) => {
         const why = 'there are too many connections, and this client has shown no credentials';
@@ -55,20 +55,20 @@ export class Connections {
       socket.allowHalfOpen = false;
       this.#open(socket, socket.authorized);
     };
-    this.#handshakes =
-      getCredentials && new TlsHandshakes({ getCredentials, timeoutMs, onConnection });
+    this.#acceptTls =
+      getCredentials && createTlsAcceptor({ getCredentials, timeoutMs, onConnection });
   }
 
   accept(socket: Socket): void {
     if (socket.destroyed) return;
-    this.#limit.add(socket);
+    this.#addConnection(socket);
     socket.setNoDelay(true);
     socket.setKeepAlive(true, tcpKeepaliveMs);
     this.#accepted.add(socket);
     socket.once('close', () => this.#accepted.delete(socket));
     socket.on('error', () => socket.destroy());
-    if (this.#handshakes === undefined) this.#open(socket, false);
-    else this.#handshakes.accept(socket);
+    if (this.#acceptTls === undefined) this.#open(socket, false);
+    else this.#acceptTls(socket);
   }
 
   /** Resolves when all connections are closed. */

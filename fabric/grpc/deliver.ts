@@ -20,7 +20,7 @@ import { DeliverCall, requestBytesMax } from './deliver-call.ts';
 import type { DeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import type { ServiceOptions } from './options.ts';
-import { ReaderAccess } from './reader-access.ts';
+import { createReaderCheck } from './reader-access.ts';
 import { encodeDeliverStatus, malformedMessage, type Status } from './responses.ts';
 import { hasFailed, isServed } from './served-channel.ts';
 import { type SignerDetails, signerDetails } from './signer-details.ts';
@@ -146,9 +146,9 @@ async function deliver(
   if (info === undefined) return refuse(dependencies, call, 400, 'SeekInfo is malformed');
   if (isUnavailable(feed, info)) return 503;
   const request = { data: payload, identity, signature };
-  const access = new ReaderAccess(channel.config, request, hasExpirationChecks);
+  const checkReader = createReaderCheck(channel.config, request, hasExpirationChecks);
   const isDenied = (): boolean => {
-    const why = access.check(channel.config, now());
+    const why = checkReader(channel.config, now());
     if (why !== undefined)
       refuse(dependencies, call, 403, why, { channel: channel.name, ...signerDetails(identity) });
     return why !== undefined;

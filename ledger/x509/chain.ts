@@ -42,44 +42,38 @@ export function findChains(
   const reason = invalidity(certificate, [], timeMs, false);
   if (reason !== undefined) return reason;
   const isRoot = authorities.roots.some((root) => equalBytes(root.der, certificate.der));
-  const search = new ChainSearch(crypto, authorities, timeMs);
   const candidates: readonly Chain[] | string = isRoot
     ? [[certificate]]
-    : search.extend([certificate]);
+    : searchChains(crypto, certificate, authorities, timeMs);
   if (typeof candidates === 'string') return candidates;
   const reasons = candidates.map((chain) => chainError(chain, purpose));
   const chains = candidates.filter((_, index) => reasons[index] === undefined);
   return chains.length > 0 ? chains : (reasons[0] as string);
 }
 
-class ChainSearch {
-  readonly #crypto: CertificateCrypto;
-  readonly #authorities: Authorities;
-  readonly #timeMs: number;
-  #signatureChecks = 0;
-
-  constructor(crypto: CertificateCrypto, authorities: Authorities, timeMs: number) {
-    this.#crypto = crypto;
-    this.#authorities = authorities;
-    this.#timeMs = timeMs;
-  }
-
+function searchChains(
+  crypto: CertificateCrypto,
+  certificate: X509Certificate,
+  authorities: Authorities,
+  timeMs: number,
+): readonly Chain[] | string {
+  let signatureChecks = 0;
   /** All chains to a root that begin with `chain`, or why there is none. */
-  extend(chain: Chain): readonly Chain[] | string {
+  function extend(chain: Chain): readonly Chain[] | string {
     const child = chain.at(-1) as X509Certificate;
     const found: Chain[] = [];
     let hint = '';
     let failure: string | undefined;
-    const { roots, intermediates } = this.#authorities;
+    const { roots, intermediates } = authorities;
     for (const isIntermediate of [false, true]) {
       for (const parent of parentsOf(child, isIntermediate ? intermediates : roots)) {
-        if (++this.#signatureChecks > signatureChecksMax)
+        if (++signatureChecks > signatureChecksMax)
           return found.length > 0
             ? found
             : 'x509: signature check attempts limit reached while verifying certificate chain';
         if (isInChain(parent, chain)) continue;
-        const signature = signedByError(this.#crypto, child, parent);
-        const reason = signature ?? invalidity(parent, chain, this.#timeMs, isIntermediate);
+        const signature = signedByError(crypto, child, parent);
+        const reason = signature ?? invalidity(parent, chain, timeMs, isIntermediate);
         // The last reason that is not about a signature is reported itself, others as a hint.
         if (signature === undefined) failure = reason;
         if (reason !== undefined) {
@@ -87,7 +81,7 @@ class ChainSearch {
           continue;
         }
         const longer: Chain = [...chain, parent];
-        const chains = isIntermediate ? this.extend(longer) : [longer];
+        const chains = isIntermediate ? extend(longer) : [longer];
         if (typeof chains === 'string') failure = chains;
         else found.push(...chains);
       }
@@ -95,6 +89,7 @@ class ChainSearch {
     if (found.length > 0) return found;
     return failure ?? `x509: certificate signed by unknown authority${hint}`;
   }
+  return extend([certificate]);
 }
 
 /** Returns why `parent` did not, or may not, sign the certificate. */

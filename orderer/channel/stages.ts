@@ -50,7 +50,7 @@ import { PayloadStage } from '../payload/payload.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import { JournalCompactor } from '../replica/journal-compactor.ts';
 import { ReplicaRunner } from '../replica/replica-runner.ts';
-import { LedgerClock } from '../runtime/ledger-clock.ts';
+import { createLedgerClock } from '../runtime/ledger-clock.ts';
 import { ChainConflict } from './chain-conflict.ts';
 import type { ChannelDependencies, NodeOptions, TurnPort } from './dependencies.ts';
 import { Peers } from './peers.ts';
@@ -77,7 +77,7 @@ export class Stages {
   readonly #options: NodeOptions;
   readonly #dependencies: ChannelDependencies;
   readonly #port: TurnPort;
-  readonly #clock: LedgerClock;
+  readonly #ledgerClock: (agreedMs: number) => number;
   readonly #batchTimer: BatchTimer;
   readonly #heightAtStart: number;
 
@@ -96,7 +96,7 @@ export class Stages {
     this.#options = options;
     this.#dependencies = { ...dependencies, trace, onFatal: port.onFatal };
     this.#port = port;
-    this.#clock = new LedgerClock(dependencies.clock);
+    this.#ledgerClock = createLedgerClock(dependencies.clock);
     this.#batchTimer = new BatchTimer(options.self, dependencies.metrics);
     this.#heightAtStart = store.height;
     this.consensus = epoch.protocol.status(restored.state);
@@ -377,7 +377,7 @@ export class Stages {
 
   /** Why a config envelope must not be ordered `aheadMs` from now; undefined if it may be. */
   #checkProposedConfig(envelope: Uint8Array, aheadMs: number): ProposalRejection | undefined {
-    const timeMs = this.#clock.now(this.blocks.state.timeMs) + aheadMs;
+    const timeMs = this.#ledgerClock(this.blocks.state.timeMs) + aheadMs;
     const { crypto, epoch } = this.#dependencies;
     return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs);
   }

@@ -8,7 +8,7 @@
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
-import { ConnectionLimit } from '../../api/limits/connection-limit.ts';
+import { createConnectionLimit } from '../../api/limits/connection-limit.ts';
 import { takeSpareDescriptors } from '../../api/limits/descriptors.ts';
 import { toHex } from '../../ledger/text.ts';
 import { duplicateSocket } from '../../rdma-binding/sockets.ts';
@@ -163,14 +163,14 @@ function createGreetedServer(
   timeoutMs: number,
   onGreeting: (socket: Socket, first: Buffer, cluster: string | undefined) => void,
 ): Server {
-  const limit = new ConnectionLimit({ countMax: connectionsMax });
+  const addConnection = createConnectionLimit({ countMax: connectionsMax });
   return createServer({ noDelay: true }, (socket) => {
     let first: Buffer = Buffer.alloc(0);
     const end = (): void => void socket.destroy();
     const timer = setTimeout(end, timeoutMs).unref();
     socket.once('close', () => clearTimeout(timer));
     socket.on('error', end);
-    limit.add(socket);
+    addConnection(socket);
     const onData = (bytes: Buffer): void => {
       first = first.length === 0 ? bytes : Buffer.concat([first, bytes]);
       const sender = clusterOf(first);

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import t from 'tap';
 import {
   anonymousConnectionsMax,
-  ConnectionLimit,
+  createConnectionLimit,
   isExcessConnection,
   keepConnection,
 } from '../../api/limits/connection-limit.ts';
@@ -13,7 +13,7 @@ import { descriptorsMax } from '../../api/limits/descriptors.ts';
 import { EvictionOrder } from '../../api/limits/eviction-order.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 
-function connect(limit: ConnectionLimit, remoteAddress: string): Socket {
+function connect(addConnection: (socket: Socket) => void, remoteAddress: string): Socket {
   const socket = Object.assign(new EventEmitter(), {
     remoteAddress,
     destroyed: false,
@@ -22,7 +22,7 @@ function connect(limit: ConnectionLimit, remoteAddress: string): Socket {
       socket.emit('close');
     },
   });
-  limit.add(socket as unknown as Socket);
+  addConnection(socket as unknown as Socket);
   t.teardown(() => socket.destroy());
   return socket as unknown as Socket;
 }
@@ -49,18 +49,23 @@ t.test('eviction order: the first item is the oldest of a largest group', async 
 t.test(
   'connection limit: the address with the most anonymous connections loses them',
   async (t) => {
-    const limit = new ConnectionLimit({ countMax: 50 });
-    const [early, kept] = [connect(limit, '192.0.2.1'), connect(limit, '2001:db8::1')];
+    const addConnection = createConnectionLimit({ countMax: 50 });
+    const [early, kept] = [
+      connect(addConnection, '192.0.2.1'),
+      connect(addConnection, '2001:db8::1'),
+    ];
     t.ok(keepConnection(kept));
-    const flood = Array.from({ length: 200 }, (_, index) => connect(limit, `2001:db8::${index}`));
+    const flood = Array.from({ length: 200 }, (_, index) =>
+      connect(addConnection, `2001:db8::${index}`),
+    );
     t.strictSame([early.destroyed, kept.destroyed], [false, false]);
     t.strictSame([openCount(flood), openCount(flood.slice(-48))], [48, 48], 'the newest stay');
   },
 );
 
 t.test('connection limit: kept connections fill it, and a closed one makes room', async (t) => {
-  const limit = new ConnectionLimit({ countMax: 2 });
-  const [first, second, third] = [1, 2, 3].map(() => connect(limit, '192.0.2.2')) as [
+  const addConnection = createConnectionLimit({ countMax: 2 });
+  const [first, second, third] = [1, 2, 3].map(() => connect(addConnection, '192.0.2.2')) as [
     Socket,
     Socket,
     Socket,
@@ -72,9 +77,9 @@ t.test('connection limit: kept connections fill it, and a closed one makes room'
 });
 
 t.test('connection limit: all servers share the limit of anonymous connections', async (t) => {
-  const limits = [1, 2].map(() => new ConnectionLimit({ countMax: 20_000 }));
-  const sockets = limits.flatMap((limit) =>
-    Array.from({ length: 1_500 }, () => connect(limit, '192.0.2.3')),
+  const limits = [1, 2].map(() => createConnectionLimit({ countMax: 20_000 }));
+  const sockets = limits.flatMap((addConnection) =>
+    Array.from({ length: 1_500 }, () => connect(addConnection, '192.0.2.3')),
   );
   t.ok(openCount(sockets) <= Math.min(anonymousConnectionsMax, descriptorsMax / 2));
 });
@@ -87,11 +92,11 @@ t.test(
     import { once } from 'node:events';
     import { openSync } from 'node:fs';
     import { connect, createServer } from 'node:net';
-    import { ConnectionLimit } from '${new URL('../../api/limits/connection-limit.js', import.meta.url)}';
+    import { createConnectionLimit } from '${new URL('../../api/limits/connection-limit.js', import.meta.url)}';
     import { takeSpareDescriptors } from '${new URL('../../api/limits/descriptors.js', import.meta.url)}';
     for (let count = 0; count < 300; count++) openSync('/dev/null');
-    const limit = new ConnectionLimit({ countMax: 20000 });
-    const server = createServer({ pauseOnConnect: true }, (socket) => limit.add(socket));
+    const addConnection = createConnectionLimit({ countMax: 20000 });
+    const server = createServer({ pauseOnConnect: true }, (socket) => addConnection(socket));
     await once(server.listen(0, '127.0.0.1'), 'listening');
     for (let count = 0; count < 400; count++) {
       const client = connect(server.address().port, '127.0.0.1');

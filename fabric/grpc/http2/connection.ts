@@ -21,7 +21,7 @@ import {
 } from './frames.ts';
 import { HeaderReader } from './header-reader.ts';
 import { headerListBytesMax } from './headers.ts';
-import { OverheadLimit } from './overhead-limit.ts';
+import { type CountOverhead, createOverheadLimit } from './overhead-limit.ts';
 import { PacedInput } from './paced-input.ts';
 import { type Keepalive, PingGuard } from './ping-guard.ts';
 import { encodeSettings, readSettings, settingNumbers } from './settings.ts';
@@ -58,7 +58,7 @@ export class Connection implements StreamPort {
   readonly #writer: FrameWriter;
   readonly #streams: Streams;
   readonly #pings: PingGuard;
-  readonly #overhead: OverheadLimit;
+  readonly #isWithinOverhead: CountOverhead;
   /** Bytes that the client may send now. */
   #receiveWindow = connectionWindowBytes;
   #hasSettings = false;
@@ -69,7 +69,7 @@ export class Connection implements StreamPort {
     this.socket = socket;
     this.#dependencies = dependencies;
     this.#pings = new PingGuard(limits.keepalive, now);
-    this.#overhead = new OverheadLimit(now);
+    this.#isWithinOverhead = createOverheadLimit(now);
     this.#writer = new FrameWriter(this, (call) => this.#streams.remove(call));
     this.#streams = new Streams(this, this.#writer, dependencies);
     this.#writer.push(
@@ -120,7 +120,7 @@ export class Connection implements StreamPort {
   }
 
   addOverhead(count: number): Fault | undefined {
-    if (this.#overhead.add(count, this.isAnonymous)) return undefined;
+    if (this.#isWithinOverhead(count, this.isAnonymous)) return undefined;
     const why = 'the client sends settings, resets or invalid requests too often';
     return { code: errorCodes.enhanceYourCalm, why };
   }

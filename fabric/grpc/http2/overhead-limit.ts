@@ -15,22 +15,18 @@ const rates: Readonly<Record<'anonymous' | 'authenticated', Rate>> = {
   authenticated: { burst: 100_000, perSecond: 50_000 },
 };
 
-export class OverheadLimit {
-  readonly #now: () => number;
-  #used = 0;
-  #usedAtMs = 0;
+/** Counts frames. False if the client is above its rate. */
+export type CountOverhead = (count: number, isAnonymous: boolean) => boolean;
 
-  constructor(now: () => number) {
-    this.#now = now;
-  }
-
-  /** Counts frames. False if the client is above its rate. */
-  add(count: number, isAnonymous: boolean): boolean {
+export function createOverheadLimit(now: () => number): CountOverhead {
+  let used = 0;
+  let usedAtMs = 0;
+  return (count, isAnonymous) => {
     const { burst, perSecond } = isAnonymous ? rates.anonymous : rates.authenticated;
-    const nowMs = this.#now();
-    const seconds = Math.max(0, nowMs - this.#usedAtMs) / 1000;
-    this.#used = Math.max(0, this.#used - seconds * perSecond) + count;
-    this.#usedAtMs = nowMs;
-    return this.#used <= burst;
-  }
+    const nowMs = now();
+    const seconds = Math.max(0, nowMs - usedAtMs) / 1000;
+    used = Math.max(0, used - seconds * perSecond) + count;
+    usedAtMs = nowMs;
+    return used <= burst;
+  };
 }
