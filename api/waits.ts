@@ -35,10 +35,10 @@ const pollIntervalMsMax = 50;
 export async function pollUntil(
   isDone: () => boolean,
   timeoutMs: number,
-  signal: CancelSignal,
+  signal?: CancelSignal,
 ): Promise<boolean> {
   for (let waitedMs = 0; !isDone(); ) {
-    if (signal.aborted || waitedMs >= timeoutMs) return false;
+    if (signal?.aborted || waitedMs >= timeoutMs) return false;
     const pauseMs = Math.min(waitedMs + 2, pollIntervalMsMax);
     await sleep(pauseMs, signal);
     waitedMs += pauseMs;

@@ -2,7 +2,6 @@
  * Serves the `ChannelPort` of a channel to its proxy in the main thread (`channel-proxy.ts`). The
  * members that the API reads at once are sent when they change; the others are calls.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { deserialize, serialize } from 'node:v8';
 import { ClientSignal } from '../../../api/http/client-signal.ts';
 import type {
@@ -12,6 +11,7 @@ import type {
   ListResult,
   SubmitOptions,
 } from '../../../api/port.ts';
+import { pollUntil } from '../../../api/waits.ts';
 import type { ChannelApi, ChannelState } from '../../api-adapter/api-adapter.ts';
 
 /** The methods whose arguments and results are plain data. */
@@ -30,7 +30,6 @@ type SentListResult = Omit<ListResult, 'item'> & { readonly items: readonly Item
 
 /** Longer than a reader waits for the newest blocks. */
 const newestBlocksWaitMs = 2_000;
-const newestBlocksPollMs = 10;
 
 export class ChannelMirror {
   state: ChannelState;
@@ -84,13 +83,7 @@ export class ChannelMirror {
     cancelSubmission: async (number: number): Promise<void> => this.#signals.get(number)?.abort(),
 
     /** True as soon as the test of `watchNewestBlocks` is; false if that takes too long. */
-    waitForNewestBlocks: async (): Promise<boolean> => {
-      const hasNewestBlocks = this.#api.watchNewestBlocks();
-      for (let waitedMs = 0; !hasNewestBlocks(); waitedMs += newestBlocksPollMs) {
-        if (waitedMs >= newestBlocksWaitMs) return false;
-        await sleep(newestBlocksPollMs);
-      }
-      return true;
-    },
+    waitForNewestBlocks: (): Promise<boolean> =>
+      pollUntil(this.#api.watchNewestBlocks(), newestBlocksWaitMs),
   };
 }
