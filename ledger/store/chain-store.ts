@@ -47,12 +47,12 @@ export class ChainStore implements ChainWriter {
   readonly recent: RecentBlocks;
   /** Appended blocks that are not durable yet, in ascending order. */
   readonly waiting = new Map<BlockNumber, Entry>();
+  waitingBytes = 0;
+  height: number;
+  durableHeight: number;
+  tip: Uint8Array;
   readonly #dependencies: ChainStoreDependencies;
   readonly #onDurable = new Set<(height: number) => void>();
-  #waitingBytes = 0;
-  #height: number;
-  #durableHeight: number;
-  #tip: Uint8Array;
   /** Settles when the last call of `prune` has ended. */
   #pruned: Promise<unknown> = Promise.resolve();
   /** Cancels the scheduled write. */
@@ -64,19 +64,11 @@ export class ChainStore implements ChainWriter {
   constructor(dependencies: ChainStoreDependencies) {
     this.#dependencies = dependencies;
     this.opened = dependencies.opened;
-    this.#height = dependencies.opened.height;
-    this.#durableHeight = this.#height;
-    this.#tip = dependencies.opened.tip;
+    this.height = dependencies.opened.height;
+    this.durableHeight = this.height;
+    this.tip = dependencies.opened.tip;
     this.recent = new RecentBlocks(dependencies.recentBytes);
-    this.recent.markDurable(this.#height);
-  }
-
-  get height(): number {
-    return this.#height;
-  }
-
-  get tip(): Uint8Array {
-    return this.#tip;
+    this.recent.markDurable(this.height);
   }
 
   get oldest(): BlockNumber {
@@ -87,14 +79,6 @@ export class ChainStore implements ChainWriter {
     return this.#dependencies.chain.range.kept;
   }
 
-  get durableHeight(): number {
-    return this.#durableHeight;
-  }
-
-  get waitingBytes(): number {
-    return this.#waitingBytes;
-  }
-
   onDurable(callback: (height: number) => void): () => void {
     this.#onDurable.add(callback);
     return () => this.#onDurable.delete(callback);
@@ -102,26 +86,26 @@ export class ChainStore implements ChainWriter {
 
   append(block: NewBlock): void {
     const { number, headerHash, envelopeIds, parts } = block;
-    if (number > this.#height) {
-      throw new Error(`block ${number} leaves a gap: the next block is ${this.#height}`);
+    if (number > this.height) {
+      throw new Error(`block ${number} leaves a gap: the next block is ${this.height}`);
     }
-    if (number < this.#height) {
+    if (number < this.height) {
       if (!this.conflictsWith(block)) return;
       throw new Error(`the ledger has another block ${number}`);
     }
     const bytes = this.recent.add(number, parts);
-    assertFollows(this.#dependencies.crypto, block, bytes, this.#tip);
+    assertFollows(this.#dependencies.crypto, block, bytes, this.tip);
     const entry = { number, bytes, summary: encodeSummary(number, headerHash, bytes, envelopeIds) };
     this.#dependencies.index.add(envelopeIds, 32);
     this.waiting.set(number, entry);
-    this.#waitingBytes += bytes.length;
-    this.#tip = headerHashOf(entry);
-    this.#height += 1;
+    this.waitingBytes += bytes.length;
+    this.tip = headerHashOf(entry);
+    this.height += 1;
     this.#schedule();
   }
 
   conflictsWith({ number, headerHash }: Pick<NewBlock, 'number' | 'headerHash'>): boolean {
-    if (number >= this.#height || this.isPruned(number)) return false;
+    if (number >= this.height || this.isPruned(number)) return false;
     const waiting = this.waiting.get(number);
     const hash = waiting ? toHex(headerHashOf(waiting)) : this.#dependencies.chain.hashSync(number);
     // Without a hash there is nothing to compare. The damage is repaired when the block is read.
@@ -140,7 +124,7 @@ export class ChainStore implements ChainWriter {
   async repair(block: NewBlock): Promise<void> {
     const { crypto, chain, index } = this.#dependencies;
     const { number, envelopeIds } = block;
-    if (number >= this.#height) throw new Error(`block ${number} is not in the ledger yet`);
+    if (number >= this.height) throw new Error(`block ${number} is not in the ledger yet`);
     const entry = verifiedEntry(crypto, block);
     if (this.conflictsWith(block)) throw new Error(`the ledger has another block ${number}`);
     if (this.isPruned(number) || this.waiting.has(number)) return;
@@ -166,9 +150,9 @@ export class ChainStore implements ChainWriter {
     const numbers = [...this.kept, ...kept.map(({ number }) => number)];
     const range = { oldest, previousHash, kept: new Set(numbers) };
     const isWriting = (): boolean => this.waiting.size > 0 || this.#writing !== undefined;
-    while (oldest > this.#durableHeight && isWriting() && !this.#failed) await this.#write();
+    while (oldest > this.durableHeight && isWriting() && !this.#failed) await this.#write();
     if (this.#failed) throw new Error('the ledger is not pruned after a failed write');
-    if (oldest > this.#height) return this.#startWrite(() => this.#continueAt(range));
+    if (oldest > this.height) return this.#startWrite(() => this.#continueAt(range));
     await chain.markPruned(range);
     await Promise.all([index.prune(oldest), chain.removePruned()]);
   }
@@ -180,8 +164,8 @@ export class ChainStore implements ChainWriter {
     await chain.markPruned(range);
     // These blocks were appended since the call, and are pruned already.
     this.#removeWaiting([...this.waiting.values()].filter(({ number }) => number < oldest));
-    if (oldest > this.#height) [this.#height, this.#tip] = [oldest, previousHash];
-    this.#durableHeight = oldest;
+    if (oldest > this.height) [this.height, this.tip] = [oldest, previousHash];
+    this.durableHeight = oldest;
     this.recent.markDurable(oldest);
     await Promise.all([index.prune(oldest), chain.removePruned()]);
   }
@@ -205,7 +189,7 @@ export class ChainStore implements ChainWriter {
 
   #schedule(): void {
     if (this.#writing !== undefined || this.waiting.size === 0) return;
-    if (this.#waitingBytes >= writeBatchBytes) this.#write();
+    if (this.waitingBytes >= writeBatchBytes) this.#write();
     else this.#cancelWrite ??= this.#dependencies.setTimer(() => this.#write(), writeDelayMs);
   }
 
@@ -221,7 +205,7 @@ export class ChainStore implements ChainWriter {
       () => {
         this.#writing = undefined;
         this.#schedule();
-        for (const callback of this.#onDurable) callback(this.#durableHeight);
+        for (const callback of this.#onDurable) callback(this.durableHeight);
       },
       (error: Error) => {
         // The outcome of the write is unknown. `#writing` stays set, so that no other write
@@ -249,7 +233,7 @@ export class ChainStore implements ChainWriter {
     // again, possibly with another block.
     if (height >= tip.value.height) await tip.write({ height, hash });
     this.#removeWaiting(batch);
-    this.#durableHeight = height;
+    this.durableHeight = height;
     this.recent.markDurable(height);
     index.markDurable(height);
   }
@@ -257,7 +241,7 @@ export class ChainStore implements ChainWriter {
   #removeWaiting(entries: readonly Entry[]): void {
     for (const { number, bytes } of entries) {
       this.waiting.delete(number);
-      this.#waitingBytes -= bytes.length;
+      this.waitingBytes -= bytes.length;
     }
   }
 }

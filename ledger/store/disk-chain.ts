@@ -29,7 +29,7 @@ export type DiskChainOptions = RecordSources & {
 
 export class DiskChain implements StoredChain {
   readonly #options: DiskChainOptions;
-  #range: StoredRange;
+  range: StoredRange;
   /** The database that was opened last. During a rebuild it is closed, and keeps its head. */
   #records: RecordDatabase;
   #rebuilding: Promise<void> | undefined;
@@ -39,7 +39,7 @@ export class DiskChain implements StoredChain {
 
   private constructor(options: DiskChainOptions, range: StoredRange, records: RecordDatabase) {
     this.#options = options;
-    this.#range = range;
+    this.range = range;
     this.#records = records;
   }
 
@@ -63,10 +63,6 @@ export class DiskChain implements StoredChain {
 
   get end(): ChainEnd {
     return this.#records.head;
-  }
-
-  get range(): StoredRange {
-    return this.#range;
   }
 
   /** Runs `action`, and runs it again if the database had to be rebuilt meanwhile. */
@@ -104,7 +100,7 @@ export class DiskChain implements StoredChain {
   #values(from: BlockNumber, to: BlockNumber): Promise<(StoredBlockValue | undefined)[]> {
     return this.#use(async (records) =>
       (await records.blocks(from, to)).map((value, i) => {
-        if (value === undefined && isStored(this.#range, from + i))
+        if (value === undefined && isStored(this.range, from + i))
           throw new DamagedDatabaseError(`the record of block ${from + i} is missing`);
         return value?.place && value;
       }),
@@ -184,12 +180,12 @@ export class DiskChain implements StoredChain {
 
   async markPruned(range: StoredRange): Promise<void> {
     await writePruningMarks(this.#options.folder, range);
-    this.#range = range;
+    this.range = range;
   }
 
   async removePruned(): Promise<void> {
-    await this.#use((records) => records.prune(this.#range));
-    await this.#options.files.removeBelow(this.#range.oldest);
+    await this.#use((records) => records.prune(this.range));
+    await this.#options.files.removeBelow(this.range.oldest);
   }
 
   async close(): Promise<void> {
