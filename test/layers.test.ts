@@ -118,7 +118,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'orderer/reconfiguration/': { imports: ['orderer/', 'ledger/', 'node:assert'] },
   'orderer/channel/': { imports: ['orderer/', ...base], types: services },
-  'orderer/admission/': stage,
+  'orderer/admission/': { ...stage, types: [...stage.types!, 'api'] },
   'orderer/replica/': stage,
   'orderer/blocks/': stage,
   'orderer/deliver/': stage,
@@ -132,7 +132,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/evidence/': { imports: [...base, 'ledger/io/'] },
   // It chooses the protocol of an epoch.
   'orderer/epoch/': { imports: [...base, 'orderer/consensus/'], types: services },
-  'orderer/observability/': { imports: [...base, 'api/metrics/', 'node:'] },
+  'orderer/observability/': { imports: [...base, 'api/metrics/', 'node:'], types: ['api'] },
   'orderer/consensus/pbft/': { imports: ['orderer/consensus', 'orderer/encoding/'] },
   'orderer/consensus': { imports: [...pureLedger, 'orderer/encoding/'] },
   'orderer/encoding/': { imports: [] },

@@ -8,6 +8,8 @@
  * the config changes meanwhile. Next step: `own-batches.ts` seals the open batch.
  */
 
+import type { RejectionCode } from '../../api/json-types.ts';
+import type { SubmitOptions } from '../../api/port.ts';
 import type { Columns } from '../../ledger/bulk/bulk.ts';
 import { countItems } from '../../ledger/envelope.ts';
 import { validationCodes } from '../../ledger/envelope-rule.ts';
@@ -17,7 +19,6 @@ import type { AdmissionDependencies } from './dependencies.ts';
 import { Resubmitter } from './resubmission.ts';
 import { SubmissionQueue } from './submission-queue.ts';
 import { type ChainView, SubmissionResult } from './submission-result.ts';
-import type { RejectionCode, WaitOptions } from './types.ts';
 
 /** Submissions that may wait for their result at a time. */
 const waitersMax = 10_000;
@@ -97,7 +98,7 @@ export class Admission {
    * Submits a client's list. The bytes must not change until the promise is settled. Undefined if
    * they cannot be split into envelopes.
    */
-  async submit(list: Uint8Array, options: WaitOptions): Promise<SubmissionResult | undefined> {
+  async submit(list: Uint8Array, options: SubmitOptions): Promise<SubmissionResult | undefined> {
     const result = await this.admit(list, options.wait === 'admitted' ? 0 : 1);
     return result && this.settle(list, result, options);
   }
@@ -153,7 +154,7 @@ export class Admission {
   async settle(
     list: Uint8Array,
     result: SubmissionResult,
-    options: WaitOptions,
+    options: SubmitOptions,
   ): Promise<SubmissionResult> {
     const unresolved = result.takeUnresolved();
     if (unresolved.length > 0)
@@ -221,7 +222,7 @@ export class Admission {
   }
 
   /** Resolves when the admitted envelopes have reached the stage, or after the timeout. */
-  async #wait(result: SubmissionResult, { wait, timeoutMs, signal }: WaitOptions): Promise<void> {
+  async #wait(result: SubmissionResult, { wait, timeoutMs, signal }: SubmitOptions): Promise<void> {
     const pendingBatches = result.pendingBatches();
     if (pendingBatches.length === 0) return;
     if (signal?.aborted) {

@@ -2,13 +2,13 @@
  * The synchronous part of admission: scans a client's list into rows, one for each envelope, and adds
  * the valid rows to the open batch. Consecutive valid rows, a *run*, are added by one copy.
  */
+import type { RejectionCode } from '../../api/json-types.ts';
 import { areAllValid, type Columns } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { type ValidationCode, validationCodes } from '../../ledger/envelope-rule.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
 import type { SubmissionResult } from './submission-result.ts';
-import type { RejectionCode } from './types.ts';
 
 const rejectionCodes: Record<Exclude<ValidationCode, 0>, RejectionCode> = {
   [validationCodes.badEnvelope]: 'bad-envelope',

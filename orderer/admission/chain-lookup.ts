@@ -1,10 +1,10 @@
 /** Finds envelopes of a client's list that are in the chain already. */
+import type { RejectionCode } from '../../api/json-types.ts';
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Place } from '../../ledger/types.ts';
 import type { ChainView } from './submission-result.ts';
-import type { RejectionCode } from './types.ts';
 
 /** The chain as admission needs it. */
 export interface ChainLookup extends ChainView {

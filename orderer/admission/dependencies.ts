@@ -1,10 +1,10 @@
 /** What admission needs of the running epoch. */
+import type { RejectionCode } from '../../api/json-types.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { Services } from '../services/services.ts';
 import type { ChainLookup } from './chain-lookup.ts';
 import type { EnvelopePool } from './envelope-pool.ts';
-import type { RejectionCode } from './types.ts';
 
 export type AdmissionDependencies = Pick<
   Services,

@@ -7,12 +7,12 @@
  * admits about as much as is certified in half a second, because a longer queue adds latency and no
  * throughput. So while nothing is ordered, clients are soon rejected.
  */
+import type { RejectionCode, TransactionStage } from '../../api/json-types.ts';
 import type { BulkOperations, Columns, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import type { Batch, UnsealedBatch } from '../payload/batch.ts';
-import type { Progress, RejectionCode } from './types.ts';
 
-const progressOrder: readonly Progress[] = ['admitted', 'decided', 'certified'];
+const progressOrder: readonly TransactionStage[] = ['admitted', 'decided', 'certified'];
 
 /** An own batch, from its first envelope to the certificate of its block. */
 export class PendingBatch {
@@ -36,24 +36,24 @@ export class PendingBatch {
   hasConfig = false;
   /** Envelopes that were rejected after admission, by transaction id. */
   readonly rejections = new Map<string, RejectionCode>();
-  #progress: Progress = 'admitted';
-  #waiters: { readonly target: Progress; readonly callback: () => void }[] = [];
+  #progress: TransactionStage = 'admitted';
+  #waiters: { readonly target: TransactionStage; readonly callback: () => void }[] = [];
 
   constructor(id: number) {
     this.id = id;
   }
 
-  get progress(): Progress {
+  get progress(): TransactionStage {
     return this.#progress;
   }
 
   /** Calls back once, as soon as the batch has reached `target`; at once if it has. */
-  whenReached(target: Progress, callback: () => void): void {
+  whenReached(target: TransactionStage, callback: () => void): void {
     if (progressOrder.indexOf(this.#progress) >= progressOrder.indexOf(target)) callback();
     else this.#waiters.push({ target, callback });
   }
 
-  advanceTo(progress: Progress): void {
+  advanceTo(progress: TransactionStage): void {
     this.#progress = progress;
     const waiters = this.#waiters;
     this.#waiters = [];

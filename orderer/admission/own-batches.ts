@@ -3,11 +3,11 @@
  * results. The channel calls the `on…` methods as batches are decided and certified. Next step
  * after sealing: `payload/payload.ts` sends the batch to all orderers.
  */
+import type { RejectionCode } from '../../api/json-types.ts';
 import type { Reference, ReplicaId } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { Batch, UnsealedBatch } from '../payload/batch.ts';
 import { type EnvelopePool, largeBatchEnvelopes, type PendingBatch } from './envelope-pool.ts';
-import type { RejectionCode } from './types.ts';
 
 export type OwnBatchesOptions = {
   readonly self: ReplicaId;

@@ -3,9 +3,9 @@
  * config in force validates them. Clients that wait for the old batch get the result of the new
  * ones.
  */
+import type { RejectionCode } from '../../api/json-types.ts';
 import type { EnvelopePool, PendingBatch } from './envelope-pool.ts';
 import type { SubmissionResult } from './submission-result.ts';
-import type { RejectionCode } from './types.ts';
 
 type Resubmission = { readonly pending: PendingBatch; readonly list: Uint8Array };
 

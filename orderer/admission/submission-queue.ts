@@ -4,23 +4,23 @@
  * Queued envelopes count towards the limit of the pool: a separate limit would make clients wait for
  * two full queues.
  */
+import type { SubmitOptions } from '../../api/port.ts';
 import { countExactItems } from '../../ledger/envelope.ts';
 import type { SubmissionResult } from './submission-result.ts';
-import type { WaitOptions } from './types.ts';
 
 type Result = SubmissionResult | undefined;
 /** The methods of `Admission` that the queue calls. */
 type AdmissionSteps = {
-  submit(list: Uint8Array, options: WaitOptions): Promise<Result>;
+  submit(list: Uint8Array, options: SubmitOptions): Promise<Result>;
   admit(list: Uint8Array, waiters: number): Promise<Result>;
-  settle(list: Uint8Array, result: SubmissionResult, options: WaitOptions): Promise<Result>;
+  settle(list: Uint8Array, result: SubmissionResult, options: SubmitOptions): Promise<Result>;
 };
 
 type Submission = {
   readonly list: Uint8Array;
   /** 0 if the list cannot be split into envelopes: admission answers it alone. */
   readonly count: number;
-  readonly options: WaitOptions;
+  readonly options: SubmitOptions;
   readonly resolve: (result: Result | Promise<Result>) => void;
   readonly reject: (error: unknown) => void;
 };
@@ -43,7 +43,7 @@ export class SubmissionQueue {
   }
 
   /** As `Admission.submit`, in one of the next turns. */
-  submit(list: Uint8Array, options: WaitOptions): Promise<Result> {
+  submit(list: Uint8Array, options: SubmitOptions): Promise<Result> {
     return new Promise((resolve, reject) => {
       const count = Math.max(0, countExactItems(list));
       this.envelopes += count;

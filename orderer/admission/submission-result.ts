@@ -3,21 +3,16 @@
  * others are stored as runs of rows that went into one batch. `item` makes the result of a single
  * envelope on demand.
  */
+import type { RejectionCode } from '../../api/json-types.ts';
+import type { ItemResult } from '../../api/port.ts';
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { Place } from '../../ledger/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { PendingBatch } from './envelope-pool.ts';
-import type { Progress, RejectionCode } from './types.ts';
 
 export type EnvelopeResult =
-  | {
-      readonly kind: 'admitted';
-      readonly id: string;
-      readonly duplicate: boolean;
-      readonly status: Progress;
-      readonly place: Place | undefined;
-    }
+  | Extract<ItemResult, { kind: 'admitted' }>
   | {
       readonly kind: 'rejected';
       readonly id: string | undefined;

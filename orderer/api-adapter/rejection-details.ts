@@ -2,7 +2,7 @@
  * Explains to a client why its envelope is rejected: the rule, and what in the envelope violates it.
  * Admission returns a code only, because it validates thousands of envelopes at a time.
  */
-import type { RejectionCode as ApiRejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode as ApiRejectionCode, RejectionCode } from '../../api/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { hasHighS } from '../../ledger/crypto/strict-ecdsa.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
@@ -14,7 +14,6 @@ import {
 } from '../../ledger/envelope.ts';
 import { readVarint } from '../../ledger/protobuf.ts';
 import { parsePublicKey } from '../../ledger/public-key.ts';
-import type { RejectionCode } from '../admission/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import { findWriterDefect } from './writer-defect.ts';
 

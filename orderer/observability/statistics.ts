@@ -3,21 +3,7 @@
  * It has no timer: the ticks and the certificates of the channel end a second.
  */
 import { HistogramSeries } from '../../api/metrics/series.ts';
-
-export type Gauges = {
-  readonly height: number;
-  readonly view: number;
-  readonly poolTransactions: number;
-};
-
-/** One second. The gauges are those at its end. */
-export type Sample = Gauges & {
-  /** Its beginning, in ms since 1970. */
-  readonly timeMs: number;
-  readonly transactions: number;
-  readonly latencyP50Ms: number | undefined;
-  readonly latencyP99Ms: number | undefined;
-};
+import type { Sample } from '../../api/port.ts';
 
 /** A certified batch. `isOwn`: true if this orderer admitted its transactions. */
 export type BatchLatency = { readonly ms: number; readonly count: number; readonly isOwn: boolean };
