@@ -1,7 +1,7 @@
 /**
  * The interface between the API and an orderer, in the sense of ports and adapters. The API calls
  * it, and `orderer/api-adapter/api-adapter.ts` implements it. It exchanges bytes and plain values;
- * JSON exists only in `api/`.
+ * only `api/` reads and writes the text of JSON.
  */
 
 import type { BlockRecord, CreatorName } from '../ledger/block-record.ts';
@@ -11,7 +11,6 @@ import type {
   CheckJson,
   ClusterJson,
   InstallationJson,
-  MemberJson,
   RejectionCode,
   TransactionStage,
   WarningJson,
@@ -80,13 +79,6 @@ export type StoredBlock = {
 export type BlockResult = StoredBlock | { readonly missing: true } | { readonly damaged: string };
 export type RecordResult = BlockRecord | { readonly missing: true } | { readonly damaged: string };
 
-/** Like `MemberJson`, with numbers. */
-export type Member = Omit<MemberJson, 'height' | 'lag' | 'view'> & {
-  readonly height: number;
-  readonly lag: number;
-  readonly view: number;
-};
-
 /** One second of a channel. Height, view and pool are those at its end. */
 export type Sample = {
   /** Its beginning, in ms since 1970. */
@@ -100,19 +92,18 @@ export type Sample = {
   readonly poolTransactions: number;
 };
 
-/** Like `ClusterJson`, with numbers. The optional members are absent where they are unknown. */
-export type ClusterStatus = Omit<
-  ClusterJson,
-  'view' | 'members' | 'disk' | 'certificateExpires' | 'clientsDigest'
-> & {
-  readonly view: number;
-  readonly members: readonly Member[];
-  readonly disk?: { readonly freeBytes: number; readonly totalBytes: number } | undefined;
-  readonly certificateExpiresAtMs?: number | undefined;
-  readonly clientsDigest?: string | undefined;
+/** What an orderer reports about its own files, settings and disk, apart from any channel. */
+export type LocalStatus = {
+  /** Of the ledger; undefined if it cannot be read. */
+  readonly disk: { readonly freeBytes: number; readonly totalBytes: number } | undefined;
+  /** The earliest expiry of the certificates in use; undefined without TLS. */
+  readonly certificateExpiresAtMs: number | undefined;
+  /** Of the clients in force, in hex; undefined unless `api.access` is `clients`. */
+  readonly clientsDigest: string | undefined;
+  /** The files that are read again when they change. */
+  readonly liveFiles: readonly string[];
+  readonly warnings: readonly WarningJson[];
 };
-
-export type Warning = WarningJson;
 
 export type ChainStatus = {
   readonly channel: ChannelId;
@@ -198,7 +189,8 @@ export interface ChannelPort {
    */
   onHeight(callback: (height: number) => void): () => void;
   chain(): ChainStatus;
-  cluster(): Promise<ClusterStatus>;
+  /** Without the members that follow from `LocalStatus`. */
+  cluster(): Promise<ClusterJson>;
   /** The last ten minutes at most, oldest first. */
   statistics(): Promise<readonly Sample[]>;
   /**
@@ -271,4 +263,5 @@ export interface Port {
    * ready if all pass.
    */
   checks(channel?: ChannelId): readonly Check[];
+  localStatus?(): LocalStatus;
 }

@@ -140,7 +140,6 @@ async function open(
     standstillMs: settings.standstillMs,
     honoursBatchTimeout: settings.honoursBatchTimeout,
     hasExpirationChecks: general.hasExpirationChecks,
-    localStatus: () => host.status(),
     identity,
     clientTls: credentials.clientTls,
     log: logs('orderer.consensus'),

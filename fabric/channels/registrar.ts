@@ -8,7 +8,6 @@ import { findJoinHazard } from '../../ledger/config/proposed-update.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { checkJoinedRaftConfig } from '../../ledger/fabric/raft-rules.ts';
-import type { LocalStatus } from '../../orderer/api-adapter/local-status.ts';
 import { deleteChannelFolder } from '../../orderer/host/channels/channel-folders.ts';
 import { ChannelRegistry } from '../../orderer/host/channels/channel-registry.ts';
 import { ChannelThreads } from '../../orderer/host/channels/channel-threads.ts';
@@ -36,8 +35,6 @@ export type RegistrarOptions = Credentials<LocalIdentity> &
     readonly ports: SharedPorts;
     /** True if the channels write lines of the level debug. */
     readonly hasDebugLog?: boolean;
-    /** For `/v1/cluster`. */
-    readonly localStatus?: () => LocalStatus;
   };
 
 /** Opens the channels that were joined before. */
@@ -105,9 +102,9 @@ export class FabricRegistrar implements Registrar {
   }
 
   #createChannel(name: string, config: FabricConfig | undefined): FabricChannel {
-    const { log, ports, hasDebugLog = false, localStatus } = this.#options;
+    const { log, ports, hasDebugLog = false } = this.#options;
     const folder = join(this.#options.folder, name);
-    const start = { name, folder, setup: () => this.#setup, log, hasDebugLog, localStatus };
+    const start = { name, folder, setup: () => this.#setup, log, hasDebugLog };
     return new FabricChannel({
       ...this.#options,
       name,

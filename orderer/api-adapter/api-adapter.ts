@@ -1,11 +1,11 @@
 /** Implements the API's view of a channel (`api/port.ts`), in the thread of the channel. */
+import type { ClusterJson } from '../../api/json-types.ts';
 import type {
   Administration,
   BlockResult,
   CancelSignal,
   ChainStatus,
   ChannelPort,
-  ClusterStatus,
   ListResult,
   RecordResult,
   Sample,
@@ -221,7 +221,7 @@ export class ChannelApi implements ChannelPort {
     return this.#dependencies.evidence.list;
   }
 
-  async cluster(): Promise<ClusterStatus> {
+  async cluster(): Promise<ClusterJson> {
     return clusterStatus(this.#dependencies);
   }
 

@@ -1,5 +1,6 @@
 /** The orderers of the channel, as this one sees them. The status of a peer is not verified. */
-import type { Check, ClusterStatus, Member } from '../../api/port.ts';
+import type { ClusterJson, MemberJson } from '../../api/json-types.ts';
+import type { Check } from '../../api/port.ts';
 import { roleOf } from '../consensus/status.ts';
 import { newestProtocol } from '../encoding/protocol-versions.ts';
 import type { ApiDependencies } from './dependencies.ts';
@@ -8,32 +9,29 @@ import { readinessChecks } from './readiness-checks.ts';
 /** A peer lags if it lacks blocks that this orderer had so long ago. */
 const lagSeconds = 5;
 
-export function clusterStatus(dependencies: ApiDependencies): ClusterStatus {
+export function clusterStatus(dependencies: ApiDependencies): ClusterJson {
   const { epochs, durability, metrics } = dependencies;
   const { channel, self } = epochs;
   const { consensus, config, transport } = channel;
-  const checks = readinessChecks(dependencies);
-  const { liveFiles: _, ...local } = dependencies.localStatus?.() ?? {};
   return {
     self: config.consenters[self]?.id ?? 0,
     ...config.faultModel,
-    view: consensus.view,
+    view: String(consensus.view),
     primary: config.consenters[consensus.primary]?.id ?? 0,
     role: self < 0 ? 'following' : roleOf(consensus, self),
     transactionsPerSecond: Math.round(metrics.statistics.transactionsPerSecond * 10) / 10,
     provider: transport.name,
     durability,
-    members: members(dependencies, checks),
-    ...local,
+    members: members(dependencies),
   };
 }
 
-function members(dependencies: ApiDependencies, checks: readonly Check[]): Member[] {
+function members(dependencies: ApiDependencies): MemberJson[] {
   const { epochs, endpoints, store, metrics, version } = dependencies;
   const { channel, self } = epochs;
   const { consensus, config, transport } = channel;
   const suspicions = metrics.withPrefix('suspicions.');
-  const failed = checks.filter(({ pass }) => !pass);
+  const failed = readinessChecks(dependencies).filter(({ pass }) => !pass);
   return config.consenters.map(({ id, mspId, identity }, peer) => {
     const isSelf = peer === self;
     const status = isSelf ? consensus : consensus.peers[peer]?.status;
@@ -48,9 +46,9 @@ function members(dependencies: ApiDependencies, checks: readonly Check[]): Membe
       connected,
       version: info?.release ?? version,
       protocol: info?.protocol ?? newestProtocol,
-      height,
-      lag: Math.max(0, store.height - height),
-      view: status?.view ?? 0,
+      height: String(height),
+      lag: String(Math.max(0, store.height - height)),
+      view: String(status?.view ?? 0),
       role: connected ? roleOf(consensus, peer) : 'unreachable',
       provider: info?.provider ?? transport.name,
       suspicions: suspicions

@@ -5,7 +5,6 @@ import type { Journal } from '../journal/journal.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
 import type { Services } from '../services/services.ts';
 import type { ClientRules } from './client-check.ts';
-import type { LocalStatus } from './local-status.ts';
 import type { ReadinessMonitor } from './readiness-monitor.ts';
 
 export type ApiDependencies = Pick<Services, 'crypto' | 'store' | 'metrics' | 'log'> & {
@@ -21,8 +20,6 @@ export type ApiDependencies = Pick<Services, 'crypto' | 'store' | 'metrics' | 'l
   readonly signForClients: boolean;
   /** Further rules for the envelopes of clients. */
   readonly clientRules?: ClientRules;
-  /** The state of the orderer's own files, settings and disk. */
-  readonly localStatus?: () => LocalStatus;
   readonly administration?: Administration;
   /** Known API addresses by consenter id. */
   readonly endpoints: () => Readonly<Record<number, string>>;

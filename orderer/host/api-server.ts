@@ -1,4 +1,4 @@
-/** The REST interface of an orderer of either kind, with the host's access control and draining. */
+/** The REST interface of an orderer of either kind, with the host's access control, status and draining. */
 import { hostname } from 'node:os';
 import type { Port } from '../../api/port.ts';
 import { buildServer, type ServerOptions } from '../../api/rest/server.ts';
@@ -18,7 +18,8 @@ export function buildApiServer(
   { host, getTls, log }: ApiServerOptions,
 ): ReturnType<typeof buildServer> {
   const checks: Port['checks'] = (channel) => [...host.checks(), ...port.checks(channel)];
-  return buildServer(Object.create(port, { checks: { value: checks } }), {
+  const ofHost = { checks: { value: checks }, localStatus: { value: () => host.status() } };
+  return buildServer(Object.create(port, ofHost), {
     crypto: fastestCrypto,
     browsers: { names: [hostname(), ...names], hosts: host.settings.get().api.hosts },
     access: host.access,

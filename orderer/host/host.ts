@@ -11,9 +11,9 @@ import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AccessControl } from '../../api/access/access-control.ts';
 import type { ClientList } from '../../api/access/client-list.ts';
-import type { Check, Warning } from '../../api/port.ts';
+import type { WarningJson } from '../../api/json-types.ts';
+import type { Check, LocalStatus } from '../../api/port.ts';
 import { attempt } from '../../ledger/attempt.ts';
-import type { LocalStatus } from '../api-adapter/local-status.ts';
 import { LiveFiles } from '../files/live-files.ts';
 import type { Log } from '../observability/log.ts';
 import type { HostSettings } from '../settings/host-settings.ts';
@@ -142,7 +142,7 @@ export class Host<Settings extends HostSettings = HostSettings> {
   }
 
   /** It also logs each setting without effect, once. */
-  #warnings(): Warning[] {
+  #warnings(): WarningJson[] {
     const { settingsFile, settings, findIgnored, log } = this.#options;
     const changed = findChangedSettings(settings, this.settings.get()).map((name) => ({
       name: this.#spell(name),
@@ -209,8 +209,8 @@ export class Host<Settings extends HostSettings = HostSettings> {
   }
 }
 
-function fileWarnings({ file: subject, rejection, certificate }: FileStatus): Warning[] {
-  const warnings: Warning[] = [];
+function fileWarnings({ file: subject, rejection, certificate }: FileStatus): WarningJson[] {
+  const warnings: WarningJson[] = [];
   if (rejection !== undefined) {
     const detail = `A changed file is rejected, and the previous content stays in force: ${rejection.replace(/(?<![.?])$/, '.')}`;
     warnings.push({ code: 'file-rejected', subject, detail });
@@ -222,7 +222,7 @@ function fileWarnings({ file: subject, rejection, certificate }: FileStatus): Wa
   return warnings;
 }
 
-function settingWarning({ name, why }: IgnoredSetting): Warning {
+function settingWarning({ name, why }: IgnoredSetting): WarningJson {
   return { code: 'setting-ignored', subject: name, detail: `The setting ${name} ${why}.` };
 }
 

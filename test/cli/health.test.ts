@@ -18,7 +18,7 @@ t.test('status: queries every orderer of the channel, even if only one URL is gi
       members: members.map((member, peer) => ({
         ...member,
         endpoint: urls[peer]!,
-        height: 9 - index,
+        height: String(9 - index),
       })),
     };
     if (index > 0)

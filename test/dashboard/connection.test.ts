@@ -93,9 +93,9 @@ t.test(
     const { page, errors } = await openTab(t);
     await page.goto(`${url}/#/blocks/0`);
     await see(page, 'Data hash');
-    port.main.clusterOverrides = { role: 'changing', view: 1, primary: 2 };
+    port.main.clusterOverrides = { role: 'changing', view: '1', primary: 2 };
     await see(page, 'View change under way', '[role=status]');
-    port.main.clusterOverrides = { role: 'backup', view: 1, primary: 2 };
+    port.main.clusterOverrides = { role: 'backup', view: '1', primary: 2 };
     await see(page, 'orderer 2 is the primary, instead of orderer 1', '[role=status]');
     await page.route(/\/v1\/blocks\?/, (route) => route.fulfill({ json: [{ number: {} }] }));
     await page.getByRole('link', { name: 'Overview' }).click();

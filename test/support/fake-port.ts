@@ -5,7 +5,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import type { RejectionCode, TransactionStage } from '../../api/json-types.ts';
+import type { ClusterJson, RejectionCode, TransactionStage } from '../../api/json-types.ts';
 import type {
   Administration,
   BlockResult,
@@ -13,7 +13,6 @@ import type {
   ChannelPort,
   ChannelSummary,
   Check,
-  ClusterStatus,
   ItemResult,
   ListResult,
   Port,
@@ -121,7 +120,7 @@ export class FakeChannel implements ChannelPort {
   /** Results to return instead of blocks, such as damage. */
   readonly blockOverrides = new Map<number, BlockResult>();
   /** Replaces members of the cluster status. */
-  clusterOverrides: Partial<ClusterStatus> = {};
+  clusterOverrides: Partial<ClusterJson> = {};
   /** Number of submissions that are waiting now. */
   waitingSubmissions = 0;
   /** Number of calls of `block`. */
@@ -353,7 +352,7 @@ export class FakeChannel implements ChannelPort {
     return this.samples;
   }
 
-  async cluster(): Promise<ClusterStatus> {
+  async cluster(): Promise<ClusterJson> {
     const members = this.#consenters.map(({ publicKeyPem: publicKey }, index) => ({
       id: index + 1,
       mspId: 'Orderers',
@@ -362,16 +361,16 @@ export class FakeChannel implements ChannelPort {
       connected: true,
       version: '0.0.0-test',
       protocol: 1,
-      height: this.height,
-      lag: 0,
-      view: 0,
+      height: String(this.height),
+      lag: '0',
+      view: '0',
       role: index === 0 ? ('primary' as const) : ('backup' as const),
       provider: 'shm',
       suspicions: [],
       isSuspected: false,
       notReady: [],
     }));
-    const [self, view, primary, role] = [1, 0, 1, 'primary' as const];
+    const [self, view, primary, role] = [1, '0', 1, 'primary' as const];
     const agreement = { n, f: 1, quorum: byzantineFaultModel(n).quorum, view, primary, role };
     const settings = { provider: 'shm', durability: 'sync' } as const;
     return {

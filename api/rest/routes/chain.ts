@@ -10,6 +10,7 @@ import { schemaRef } from '../schemas.ts';
 import { formatTime } from '../text.ts';
 
 export async function chainRoutes(app: App): Promise<void> {
+  const { port } = app.api;
   app.get('/chain', {
     schema: {
       operationId: 'getChain',
@@ -38,17 +39,10 @@ export async function chainRoutes(app: App): Promise<void> {
       response: responses({ [jsonType]: schemaRef('Cluster') }),
     },
     async handler({ channel }) {
-      const { view, members, disk, certificateExpiresAtMs, clientsDigest, ...rest } =
-        await channel.port.cluster();
+      const cluster = await channel.port.cluster();
+      const { disk, certificateExpiresAtMs, clientsDigest, warnings } = port.localStatus?.() ?? {};
       const body: ClusterJson = {
-        ...rest,
-        view: String(view),
-        members: members.map(({ height, lag, view, ...member }) => ({
-          ...member,
-          height: String(height),
-          lag: String(lag),
-          view: String(view),
-        })),
+        ...cluster,
         ...(disk && {
           disk: { freeBytes: String(disk.freeBytes), totalBytes: String(disk.totalBytes) },
         }),
@@ -56,6 +50,7 @@ export async function chainRoutes(app: App): Promise<void> {
           certificateExpires: new Date(certificateExpiresAtMs).toISOString(),
         }),
         ...(clientsDigest !== undefined && { clientsDigest }),
+        ...(warnings && { warnings }),
       };
       return jsonResponse(body, noCache);
     },

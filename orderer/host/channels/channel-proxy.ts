@@ -8,12 +8,10 @@ import type { ChannelPort, ListResult, SubmitOptions } from '../../../api/port.t
 import type { Signer } from '../../../ledger/crypto-interface.ts';
 import type { ChannelState } from '../../api-adapter/api-adapter.ts';
 import { type SigningConsenter, signAs } from '../../api-adapter/client-signer.ts';
-import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import type { ChannelMirror, PlainMethods } from './channel-mirror.ts';
 
 /** What the main thread adds to a channel. */
 export type ProxyOptions = {
-  readonly localStatus?: ApiDependencies['localStatus'] | undefined;
   /** The key of this orderer, if it signs for clients. A list may need thousands of signatures. */
   readonly findSigner?: ((consenter: SigningConsenter) => Signer | undefined) | undefined;
 };
@@ -76,13 +74,9 @@ export class ChannelProxy implements ChannelPort {
   readonly findBlockNumber = this.#forward('findBlockNumber');
   readonly findBlockByTime = this.#forward('findBlockByTime');
   readonly findBlocksByCreator = this.#forward('findBlocksByCreator');
+  readonly cluster = this.#forward('cluster');
   readonly statistics = this.#forward('statistics');
   readonly evidence = this.#forward('evidence');
-
-  async cluster(): ReturnType<ChannelPort['cluster']> {
-    const { liveFiles: _, ...local } = this.#options.localStatus?.() ?? {};
-    return { ...(await this.#forward('cluster')()), ...local };
-  }
 
   get height(): number {
     return this.#state.chain.height;

@@ -1,8 +1,7 @@
 /** The metrics that every orderer has, besides those that a channel collects itself. */
 import { readdirSync } from 'node:fs';
 import { counter, gauge, type Metric, withLabels } from '../../../api/metrics/metric.ts';
-import type { Check } from '../../../api/port.ts';
-import type { LocalStatus } from '../../api-adapter/local-status.ts';
+import type { Check, LocalStatus } from '../../../api/port.ts';
 
 /** A channel, as the main thread sees it. */
 export type MonitoredChannel = {

@@ -62,7 +62,6 @@ export async function openRestChannels(options: RestChannelsOptions): Promise<Re
     return lastSetup;
   };
   let firstRun: (ApiDependencies & { readonly incarnation: number }) | undefined;
-  const localStatus = () => host.status();
 
   const findClientSigner = (consenter: SigningConsenter) => {
     try {
@@ -83,21 +82,20 @@ export async function openRestChannels(options: RestChannelsOptions): Promise<Re
       setup,
       log,
       hasDebugLog: log.debug !== undefined,
+      findSigner: findClientSigner,
     };
-    const proxy = { localStatus, findSigner: findClientSigner };
     const hosted: HostedChannel = new HostedChannel({
       name,
       log,
-      run: (onEvent) =>
-        threads.run({ ...start, ...proxy, sharedPorts: ports.connectChannel() }, onEvent),
+      run: (onEvent) => threads.run({ ...start, sharedPorts: ports.connectChannel() }, onEvent),
     });
     return { hosted };
   };
 
   const openFirst = async (context: RunContext<RestSetup, never>) => {
-    const { dependencies, calls } = await openRestChannel(context, config.genesis, peerFetch);
-    firstRun = { ...dependencies, localStatus };
-    return { dependencies: firstRun, calls };
+    const opened = await openRestChannel(context, config.genesis, peerFetch);
+    firstRun = opened.dependencies;
+    return opened;
   };
   let startError: Error | undefined;
   let isStarted = false;
