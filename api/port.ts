@@ -118,6 +118,12 @@ export type ChainStatus = {
 
 export type Check = Omit<CheckJson, 'status'> & { readonly name: string; readonly pass: boolean };
 
+export const passesAll = (checks: readonly Check[]): boolean => checks.every(({ pass }) => pass);
+
+/** The checks that fail, each with its cause. */
+export const describeFailures = (checks: readonly Check[]): string[] =>
+  checks.flatMap(({ name, pass, hint, observed }) => (pass ? [] : `${name}: ${hint || observed}`));
+
 /** The rejection of a call to a channel that has failed, or was closed or removed. */
 export class ChannelStoppedError extends Error {}
 

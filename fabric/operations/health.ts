@@ -1,4 +1,5 @@
 /** What `/readyz` and Fabric's `/healthz` say about the channels of an orderer. */
+import { describeFailures, passesAll } from '../../api/port.ts';
 import type { Channel } from '../channels/channel.ts';
 
 export type FailedCheck = { readonly component: string; readonly reason: string };
@@ -12,15 +13,11 @@ export type Prober = 'kubelet' | 'other';
  */
 const kubeletStandstillMs = 15 * 60_000;
 
-export function isReady({ health }: Channel): boolean {
-  return health.checks.every(({ pass }) => pass);
-}
+export const isReady = ({ health }: Channel): boolean => passesAll(health.checks);
 
 /** The failed checks with their causes; empty if the orderer is ready. */
-export function describeFailedChecks({ checks }: Pick<Channel['health'], 'checks'>): string {
-  const failed = checks.filter(({ pass }) => !pass);
-  return failed.map(({ name, observed, hint }) => `${name}: ${hint || observed}`).join('; ');
-}
+export const describeFailedChecks = ({ checks }: Pick<Channel['health'], 'checks'>): string =>
+  describeFailures(checks).join('; ');
 
 /** `channels` is undefined while the orderer starts. Followed channels count if it has no others. */
 export function readinessOf(channels: readonly Channel[] | undefined) {

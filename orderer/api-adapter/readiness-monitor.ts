@@ -2,7 +2,7 @@
  * Observes the readiness of a channel once a second: detects that the other orderers have left this
  * one behind, reports the checks, and logs when the channel becomes ready or ceases to be.
  */
-import type { Check } from '../../api/port.ts';
+import { type Check, describeFailures, passesAll } from '../../api/port.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
 import type { Log } from '../observability/log.ts';
 import { msUntilMultiple, repeatAligned } from '../runtime/aligned-timers.ts';
@@ -88,16 +88,12 @@ export class ReadinessMonitor {
   }
 
   #logChange(checks: readonly Check[], log: Log): void {
-    const failed = checks.filter(({ pass }) => !pass);
-    const isReady = failed.length === 0;
+    const isReady = passesAll(checks);
     this.#secondsChanged = isReady === this.#loggedReady ? 0 : this.#secondsChanged + 1;
     if (this.#secondsChanged < logDelaySeconds) return;
     this.#loggedReady = isReady;
     if (isReady) log({ level: 'info', message: 'ready' });
-    else {
-      const why = failed.map(({ name, observed, hint }) => `${name}: ${hint || observed}`);
-      log({ level: 'warn', message: 'not ready', why: why.join('; ') });
-    }
+    else log({ level: 'warn', message: 'not ready', why: describeFailures(checks).join('; ') });
   }
 }
 

@@ -9,7 +9,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { isValid } from '../support/json-schema.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
 import { SeveralChannels } from '../support/several-channels.ts';
-import { until } from '../support/test-api.ts';
+import { createTestApi, until } from '../support/test-api.ts';
 import { bearer, policyOf, testClients } from './guarded-api.ts';
 
 type Test = { teardown(callback: () => unknown): void };
@@ -130,3 +130,13 @@ t.test('channels: only administrators join and remove them', async (t) => {
   port.participation = undefined;
   t.match((await remove('new')).json(), { status: 404, detail: 'osnadmin' });
 });
+
+t.test(
+  'channels: a failed check with an empty hint is listed with its observed value',
+  async (t) => {
+    const { app, port } = createTestApi(t);
+    port.failingChecks = [{ name: 'lag', pass: false, observed: 'catching up', hint: '' }];
+    const { channels } = (await app.inject('/v1/channels')).json();
+    t.strictSame(channels[0].notReady, ['lag: catching up']);
+  },
+);

@@ -5,7 +5,12 @@ import { jsonType, octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noCache, noContent, noStore } from '../../http/responses.ts';
 import { binary } from '../../json-schema.ts';
 import type { ChannelJson, ChannelsJson } from '../../json-types.ts';
-import { type ChannelSummary, ParticipationError } from '../../port.ts';
+import {
+  type ChannelSummary,
+  describeFailures,
+  ParticipationError,
+  passesAll,
+} from '../../port.ts';
 import type { ChannelLocation } from '../channel-urls.ts';
 import type { App } from '../context.ts';
 import { bodyOf, responses } from '../schemas/operations.ts';
@@ -35,18 +40,14 @@ export async function channelListRoutes(app: App): Promise<void> {
   const { port } = app.api;
   const toJson = (channel: ChannelSummary, { proxyPrefix }: ChannelLocation): ChannelJson => {
     const { name, status, height, checks } = channel;
-    const notReady = checks
-      .filter(({ pass }) => !pass)
-      .map(({ name, hint, observed }) => `${name}: ${hint ?? observed}`);
-    const [ready, url] = [notReady.length === 0, `${proxyPrefix}/channels/${name}`];
     return {
       name,
       default: name === port.defaultChannel,
       status,
       height: String(height),
-      ready,
-      notReady,
-      url,
+      ready: passesAll(checks),
+      notReady: describeFailures(checks),
+      url: `${proxyPrefix}/channels/${name}`,
     };
   };
 

@@ -1,7 +1,7 @@
 /** The metrics that every orderer has, besides those that a channel collects itself. */
 import { readdirSync } from 'node:fs';
 import { counter, gauge, type Metric, withLabels } from '../../../api/metrics/metric.ts';
-import type { Check, LocalStatus } from '../../../api/port.ts';
+import { type Check, type LocalStatus, passesAll } from '../../../api/port.ts';
 
 /** A channel, as the main thread sees it. */
 export type MonitoredChannel = {
@@ -66,7 +66,7 @@ function healthMetrics({ checks, standstillMs }: MonitoredChannel['health']): Me
     gauge(
       'verbatim_channel_ready',
       '1 if all readiness checks of the channel pass.',
-      checks.every(({ pass }) => pass),
+      passesAll(checks),
     ),
     gauge(
       'verbatim_channel_standstill_seconds',

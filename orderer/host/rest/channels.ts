@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import type { Fetch } from '../../../api/client/request.ts';
-import type { ChannelSummary, Check, Port } from '../../../api/port.ts';
+import { type ChannelSummary, type Check, type Port, passesAll } from '../../../api/port.ts';
 import type { SigningConsenter } from '../../api-adapter/client-signer.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import type { Log } from '../../observability/log.ts';
@@ -142,8 +142,6 @@ export async function openRestChannels(options: RestChannelsOptions): Promise<Re
   return { port, first, registry, isPruningAllowed, incarnation: firstRun?.incarnation };
 }
 
-const isReady = ({ checks }: ChannelSummary): boolean => checks.every(({ pass }) => pass);
-
 /**
  * Returns a test that is true while one of these channels may still become ready soon. A rolling
  * restart must not stop the next orderer before this one votes in all channels again.
@@ -151,8 +149,8 @@ const isReady = ({ checks }: ChannelSummary): boolean => checks.every(({ pass })
 function watchStart(channels: readonly HostedChannel[]): () => boolean {
   const startMs = performance.now();
   let starting = channels;
-  const isOver = (summary: ChannelSummary): boolean =>
-    isReady(summary) || summary.status === 'failed' || summary.checks[0]?.name === 'consenter';
+  const isOver = ({ status, checks }: ChannelSummary): boolean =>
+    passesAll(checks) || status === 'failed' || checks[0]?.name === 'consenter';
   return () => {
     if (performance.now() - startMs > startMsMax) return false;
     starting = starting.filter(({ summary }) => !isOver(summary));
@@ -165,7 +163,7 @@ function watchStart(channels: readonly HostedChannel[]): () => boolean {
  * otherwise take the orderer away from the clients of all other channels.
  */
 function channelsCheck(channels: readonly ChannelSummary[], isStarting: boolean): Check {
-  const unready = channels.filter((channel) => !isReady(channel)).map(({ name }) => name);
+  const unready = channels.filter(({ checks }) => !passesAll(checks)).map(({ name }) => name);
   return {
     name: 'channels',
     pass: !isStarting,

@@ -1,6 +1,6 @@
 /** Opens the two ports of a REST orderer: its API, and its operations port. */
 import { hostname } from 'node:os';
-import type { Port } from '../../../api/port.ts';
+import { type Port, passesAll } from '../../../api/port.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { isLoopback } from '../../settings/host-settings.ts';
@@ -35,7 +35,7 @@ export async function openApiServers(
     },
     () => {
       const checks = port.checks();
-      return { ready: checks.every(({ pass }) => pass), checks };
+      return { ready: passesAll(checks), checks };
     },
   );
   if (config.operations.listen)
