@@ -10,10 +10,7 @@ import {
   earliestExpiryMs,
   findCertificateFault,
 } from '../../orderer/files/certificate-check.ts';
-import { LiveFiles } from '../../orderer/files/live-files.ts';
 import { readKeyPair } from '../../orderer/files/tls-files.ts';
-import type { FileStatus } from '../../orderer/host/host.ts';
-import type { Log } from '../../orderer/observability/log.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { type LocalIdentity, loadLocalMsp } from './local-msp.ts';
 import type { OrdererSettings } from './orderer-settings.ts';
@@ -39,55 +36,6 @@ export type Files = {
   readonly warnings: readonly string[];
 };
 
-/** The files at `file` are not used. */
-class Rejection extends SettingsError {
-  readonly file: string;
-
-  constructor(file: string, message: string) {
-    super(message);
-    this.file = file;
-  }
-}
-
-export type OrdererFilesOptions = {
-  /** The TLS authorities in the channel configs, which peers trust, in PEM. */
-  readonly channelRoots: () => readonly string[];
-  readonly onChange: (files: Files) => void;
-  readonly log: Log;
-};
-
-/** Throws a `SettingsError` if a file cannot be used. Later, a worse file changes nothing. */
-export function openOrdererFiles(
-  settings: OrdererSettings,
-  { channelRoots, onChange, log }: OrdererFilesOptions,
-) {
-  let blamed = '';
-  const live = new LiveFiles<Files>({
-    files: () => pathsOf(settings),
-    read(previous) {
-      try {
-        return new Reading(settings, previous, channelRoots()).read();
-      } catch (error) {
-        if (error instanceof Rejection) blamed = error.file;
-        throw error;
-      }
-    },
-    onChange(files) {
-      onChange(files);
-      log({ level: 'info', message: 'identity and TLS files read again' });
-    },
-    onError: (why) => log({ level: 'error', message: 'identity and TLS files not changed', why }),
-  });
-  const status = (): FileStatus[] => {
-    const { rejection } = live;
-    const used = live.get().certificates.map(({ file, ...certificate }) => {
-      return { file, certificate, rejection: undefined };
-    });
-    return rejection === undefined ? used : [...used, { file: blamed, rejection }];
-  };
-  return { live, status };
-}
-
 function serversOf({ general, cluster, admin, operations, rest }: OrdererSettings) {
   return [
     ['general', 'General.TLS', general.tls],
@@ -99,7 +47,7 @@ function serversOf({ general, cluster, admin, operations, rest }: OrdererSetting
 }
 
 /** The files whose change causes a reading. */
-function pathsOf(settings: OrdererSettings): string[] {
+export function pathsOf(settings: OrdererSettings): string[] {
   const { msp, cluster } = settings;
   const ofServers = serversOf(settings).flatMap(([, , tls]) =>
     tls?.enabled ? [tls.certificate, tls.privateKey, ...tls.clientRootCas] : [],
@@ -115,13 +63,16 @@ function listFolder(folder: string): string[] {
 }
 
 /** One reading of all files. A fault is a warning at the start, and an error if there are previous files. */
-class Reading {
+export class FileReading {
+  /** The file or folder that was read last: after an error, the one at fault. */
+  file = '';
   readonly #settings: OrdererSettings;
   readonly #previous: Files | undefined;
   readonly #channelRoots: string | undefined;
   readonly #certificates: UsedCertificate[] = [];
   readonly #warnings = new Set<string>();
 
+  /** `channelRoots`: the TLS authorities in the channel configs, which peers trust, in PEM. */
   constructor(
     settings: OrdererSettings,
     previous: Files | undefined,
@@ -132,18 +83,30 @@ class Reading {
     this.#previous = previous;
   }
 
+  /** Throws a `SettingsError` if a file cannot be used. */
   read(): Files {
     const { msp, general, cluster } = this.#settings;
-    const identity = blame(msp.folder, () => this.#readIdentity());
+    const identity = this.#at(msp.folder, () => this.#readIdentity());
     const clientFile = cluster.clientCertificate || general.tls.certificate;
     const servers: Partial<Record<ServerName, TlsFiles>> = {};
     for (const [name, section, tls] of serversOf(this.#settings)) {
-      const files = tls && blame(tls.certificate, () => this.#readServer(name, section, tls));
+      const files = tls && this.#at(tls.certificate, () => this.#readServer(name, section, tls));
       if (files !== undefined) servers[name] = files;
     }
-    const clientTls = blame(clientFile, () => this.#readClient(clientFile));
+    const clientTls = this.#at(clientFile, () => this.#readClient(clientFile));
     const warnings = [...this.#warnings];
     return { identity, servers, clientTls, certificates: this.#certificates, warnings };
+  }
+
+  /** Runs a step that concerns this file. An error names the file, unless it names its setting. */
+  #at<Result>(file: string, step: () => Result): Result {
+    this.file = file;
+    try {
+      return step();
+    } catch (error) {
+      if (error instanceof SettingsError) throw error;
+      throw new SettingsError(`${file}: ${(error as Error).message}`);
+    }
   }
 
   #readIdentity(): LocalIdentity {
@@ -231,15 +194,5 @@ class Reading {
     if (fault === undefined) return;
     if (this.#previous !== undefined) throw new SettingsError(fault);
     this.#warnings.add(fault);
-  }
-}
-
-/** Turns an error of `read` into a rejection of this file. */
-function blame<Result>(file: string, read: () => Result): Result {
-  try {
-    return read();
-  } catch (error) {
-    const { message } = error as Error;
-    throw new Rejection(file, error instanceof SettingsError ? message : `${file}: ${message}`);
   }
 }

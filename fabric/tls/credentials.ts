@@ -1,9 +1,10 @@
 /** Passes the identity and the TLS files of an orderer to its servers and channels, and their renewals. */
+import { LiveFiles } from '../../orderer/files/live-files.ts';
 import type { Host } from '../../orderer/host/host.ts';
 import { certificateExpiryMetric } from '../../orderer/host/operations/host-metrics.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import { describeError } from '../../orderer/observability/log-output.ts';
-import { type Files, openOrdererFiles, type ServerName } from '../settings/orderer-files.ts';
+import { FileReading, type Files, pathsOf, type ServerName } from '../settings/orderer-files.ts';
 import type { OrdererSettings } from '../settings/orderer-settings.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
 import { type ChannelWithRoots, channelRootsOf, serverCredentials } from './server-credentials.ts';
@@ -35,14 +36,29 @@ export function openCredentials(
         }),
       );
   };
-  const channelRoots = () => channelRootsOf(getChannels()?.channels ?? []);
-  const { live, status } = openOrdererFiles(settings, { channelRoots, onChange: renew, log });
+  let reading: FileReading;
+  const live = new LiveFiles<Files>({
+    files: () => pathsOf(settings),
+    read(previous) {
+      reading = new FileReading(settings, previous, channelRootsOf(getChannels()?.channels ?? []));
+      return reading.read();
+    },
+    onChange(files) {
+      renew(files);
+      log({ level: 'info', message: 'identity and TLS files read again' });
+    },
+    onError: (why) => log({ level: 'error', message: 'identity and TLS files not changed', why }),
+  });
   // Not `live.get()`, which could call `renew` before there is an identity.
   const first = live.current;
   /** The servers keep this object, and a renewal changes its members. */
   const identity = { ...first.identity };
   for (const message of first.warnings) log({ level: 'warn', message });
-  host.watch(live, status);
+  host.watch(live, () => {
+    const { rejection } = live;
+    const used = live.get().certificates.map(({ file, ...certificate }) => ({ file, certificate }));
+    return rejection === undefined ? used : [...used, { file: reading.file, rejection }];
+  });
   host.metrics.add(() => {
     const values = live.get().certificates.map(({ file, expiresAtMs }) => ({
       labels: { file },

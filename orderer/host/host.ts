@@ -48,7 +48,7 @@ export type HostOptions<Settings> = {
 export type FileStatus = {
   readonly file: string;
   /** Why the file is not used as it is now. */
-  readonly rejection: string | undefined;
+  readonly rejection?: string | undefined;
   /** If it has a certificate chain. `name` identifies it in the log. */
   readonly certificate?: {
     readonly name: string;
