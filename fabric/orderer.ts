@@ -1,7 +1,6 @@
 /** Connects the settings, the channels and the servers of an orderer. `main.ts` runs it as a process. */
-import type { AddressInfo, Server, Socket } from 'node:net';
+import type { AddressInfo, Server } from 'node:net';
 import { hostname } from 'node:os';
-import type { Port } from '../api/port.ts';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
 import { buildApiServer } from '../orderer/host/api-server.ts';
 import { Host } from '../orderer/host/host.ts';
@@ -14,8 +13,7 @@ import type { Log } from '../orderer/observability/log.ts';
 import { type HostSettings, isLoopback } from '../orderer/settings/host-settings.ts';
 import type { Channel, Registrar } from './channels/channel.ts';
 import { submitConfigUpdate } from './channels/config-update.ts';
-import type { Credentials } from './channels/own-credentials.ts';
-import type { RegistrarOptions } from './channels/registrar.ts';
+import type { FabricRegistrar, RegistrarOptions } from './channels/registrar.ts';
 import { GrpcServer } from './grpc/server.ts';
 import { fabricMetrics } from './operations/channel-metrics.ts';
 import type { LogLevels } from './operations/log-levels.ts';
@@ -24,24 +22,16 @@ import { createFabricOperations } from './operations/routes.ts';
 import { startStatsd } from './operations/statsd.ts';
 import type { Version } from './operations/version.ts';
 import { createParticipationServer } from './participation/participation-server.ts';
-import type { LocalIdentity } from './settings/local-msp.ts';
 import type { OrdererSettings } from './settings/orderer-settings.ts';
 import type { Address } from './settings/settings-file.ts';
 import { spellKey } from './settings/verbatim-settings.ts';
 import { openCredentials } from './tls/credentials.ts';
 
 /** The channels of this orderer, and the port that they share with the clients. */
-export interface OrdererChannels extends Registrar {
-  /** `onClient` takes over the connections of clients. They must greet within `timeoutMs`. */
-  createPort(onClient: (socket: Socket) => void, timeoutMs: number): Server;
-  /** Adds renewed credentials. The previous ones stay valid in configs that list them. */
-  addCredentials(credentials: Credentials<LocalIdentity>): Promise<void>;
-  /** As `channels`, with the failed ones whose config cannot be read. */
-  readonly joined: readonly Channel[];
-  /** For the REST interface. */
-  readonly port: Port;
-  close(): Promise<void>;
-}
+export type OrdererChannels = Registrar &
+  Pick<FabricRegistrar, 'createPort' | 'addCredentials' | 'port' | 'close'> & {
+    readonly joined: readonly Channel[];
+  };
 
 export type OpenChannels = (
   options: Required<Omit<RegistrarOptions, 'ports' | 'hasDebugLog'>>,

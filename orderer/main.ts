@@ -1,6 +1,7 @@
 /** The process of an orderer in a REST network: reads `orderer.json`, and logs to standard output. */
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { explainStartError } from './files/start-error.ts';
 import { readStoredFormat } from './files/stored-format.ts';
 import { readTextFile } from './files/text-file.ts';
 import { runProcess } from './host/process.ts';
@@ -38,6 +39,9 @@ await runProcess({
     const config = readConfig();
     const log = jsonLog(config.logLevel, (line) => output.write(line));
     log({ level: 'info', message: 'starting', home: config.home });
-    return { log, starting: openOrderer(config, log, onFatal, readConfig) };
+    const starting = openOrderer(config, log, onFatal, readConfig).catch((error) => {
+      throw explainStartError(error, config.home);
+    });
+    return { log, starting };
   },
 });

@@ -90,6 +90,7 @@ export class FabricRegistrar implements Registrar {
     return channel?.hasConfig ? channel : undefined;
   }
 
+  /** `onClient` takes over the connections of clients. They must greet within `timeoutMs`. */
   createPort(onClient: (socket: Socket) => void, timeoutMs: number): Server {
     return this.#options.ports.createServer(onClient, timeoutMs);
   }

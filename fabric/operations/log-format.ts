@@ -38,9 +38,8 @@ const timePattern = /2006|01|02|15|04|05|\.0{6}|\.000|\.999|Z07:00|-0700|MST/g;
 
 /** An empty text selects the default. Throws if an option of `%{color}` is unknown. */
 export function createLogFormat(format: string): LogFormat {
-  if (format === 'json') return formatJson;
-  if (format === 'logfmt')
-    return ({ details, ...record }) => formatPairs(baseFields(record, details));
+  if (format === 'json') return (record) => JSON.stringify(fieldsOf(record));
+  if (format === 'logfmt') return (record) => formatPairs(fieldsOf(record));
   const parts = (format || defaultFormat).split(
     /(%\{(?:color|id|level|message|module|shortfunc|time)(?::[^}]*)?\})/,
   );
@@ -94,15 +93,8 @@ function formatTime(time: Date, layout: string): string {
   return layout.replace(timePattern, (element) => timeElements[element]?.(iso) ?? element);
 }
 
-function baseFields(
-  { time, level, component, message }: Omit<LogRecord, 'details'>,
-  details: LogRecord['details'],
-) {
+function fieldsOf({ time, level, component, message, details }: LogRecord) {
   return { level, ts: time.getTime() / 1_000, name: component, msg: message, ...details };
-}
-
-function formatJson({ details, ...record }: LogRecord): string {
-  return JSON.stringify(baseFields(record, details));
 }
 
 function formatPairs(fields: Readonly<Record<string, unknown>>): string {

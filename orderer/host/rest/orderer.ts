@@ -1,5 +1,4 @@
 /** The composition root of a REST orderer: its files, its channels, and its servers. */
-import { explainStartError } from '../../files/start-error.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { channelMetrics } from '../operations/host-metrics.ts';
@@ -18,22 +17,11 @@ export interface Orderer extends RunningOrderer {
  * Creates and starts an orderer. After a call of `onFatal` the process must exit. `reloadConfig`
  * reads the settings again: other orderers may have new addresses, and `api.access` may have changed.
  */
-export function openOrderer(
+export async function openOrderer(
   config: OrdererConfig,
   log: Log,
   onFatal: (error: Error) => void,
   reloadConfig = () => config,
-): Promise<Orderer> {
-  return startOrderer(config, log, onFatal, reloadConfig).catch((error) => {
-    throw explainStartError(error, config.home);
-  });
-}
-
-async function startOrderer(
-  config: OrdererConfig,
-  log: Log,
-  onFatal: (error: Error) => void,
-  reloadConfig: () => OrdererConfig,
 ): Promise<Orderer> {
   const firstChannel = readGenesisFile(config.genesis).config.channel;
   let channels: RestChannels | undefined;
