@@ -1,9 +1,9 @@
 /**
- * The numbers of the protobuf fields that this project reads or writes, under the names of Fabric's
- * `.proto` files. A test compares them with `@hyperledger/fabric-protos`. The generated code of that
- * package is not used, because it writes maps in the order of insertion, and what orderers encode
- * must have one form. Fields that Verbatim adds to Fabric's messages have numbers from 1001, and are
- * defined in the files that use them.
+ * The numbers of the protobuf fields that are read or written one by one, under the names of Fabric's
+ * `.proto` files; `protobuf-layouts.ts` has the others. A test compares both with
+ * `@hyperledger/fabric-protos`. The generated code of that package is not used, because it writes maps
+ * in the order of insertion, and what orderers encode must have one form. Fields that Verbatim adds to
+ * Fabric's messages have numbers from 1001, and are defined in the files that use them.
  */
 export const proto = {
   // Envelopes and blocks (package common)
@@ -32,124 +32,24 @@ export const proto = {
 
   // Configs and policies (package common)
   ConfigEnvelope: { config: 1, lastUpdate: 2 },
-  Config: { sequence: 1, channelGroup: 2 },
-  ConfigGroup: { version: 1, groups: 2, values: 3, policies: 4, modPolicy: 5 },
-  ConfigValue: { version: 1, value: 2, modPolicy: 3 },
-  ConfigPolicy: { version: 1, policy: 2, modPolicy: 3 },
-  ConfigUpdateEnvelope: { configUpdate: 1, signatures: 2 },
-  ConfigUpdate: { channelId: 1, readSet: 2, writeSet: 3, isolatedData: 5 },
-  ConfigSignature: { signatureHeader: 1, signature: 2 },
-  HashingAlgorithm: { name: 1 },
-  BlockDataHashingStructure: { width: 1 },
-  OrdererAddresses: { addresses: 1 },
-  Consortium: { name: 1 },
-  Capabilities: { capabilities: 1 },
-  Orderers: { consenterMapping: 1 },
-  Consenter: { id: 1, host: 2, port: 3, mspId: 4, identity: 5, clientTlsCert: 6, serverTlsCert: 7 },
-  Policy: { type: 1, value: 2 },
-  ImplicitMetaPolicy: { subPolicy: 1, rule: 2 },
   SignaturePolicyEnvelope: { version: 1, rule: 2, identities: 3 },
   SignaturePolicy: { signedBy: 1, nOutOf: 2 },
   NOutOf: { n: 1, rules: 2 },
 
   // Organisations and identities (package msp)
   SerializedIdentity: { mspid: 1, idBytes: 2 },
-  MSPConfig: { type: 1, config: 2 },
-  FabricMSPConfig: {
-    name: 1,
-    rootCerts: 2,
-    intermediateCerts: 3,
-    admins: 4,
-    revocationList: 5,
-    signingIdentity: 6,
-    organizationalUnitIdentifiers: 7,
-    cryptoConfig: 8,
-    tlsRootCerts: 9,
-    tlsIntermediateCerts: 10,
-    fabricNodeOus: 11,
-  },
-  FabricCryptoConfig: { signatureHashFamily: 1, identityIdentifierHashFunction: 2 },
-  FabricOUIdentifier: { certificate: 1, organizationalUnitIdentifier: 2 },
-  FabricNodeOUs: {
-    enable: 1,
-    clientOuIdentifier: 2,
-    peerOuIdentifier: 3,
-    adminOuIdentifier: 4,
-    ordererOuIdentifier: 5,
-  },
-  SigningIdentityInfo: { publicSigner: 1, privateSigner: 2 },
-  KeyInfo: { keyIdentifier: 1 },
   MSPPrincipal: { principalClassification: 1, principal: 2 },
   MSPRole: { mspIdentifier: 1, role: 2 },
   OrganizationUnit: { organizationalUnitIdentifier: 2, certifiersIdentifier: 3 },
   MSPIdentityAnonymity: { anonymityType: 1 },
   CombinedPrincipal: { principals: 1 },
 
-  // The ordering service (packages orderer, etcdraft and smartbft)
+  // The ordering service (package orderer)
   BroadcastResponse: { status: 1, info: 2 },
   DeliverResponse: { status: 1, block: 2 },
   SeekInfo: { start: 1, stop: 2, behavior: 3, errorResponse: 4, contentType: 5 },
   SeekPosition: { newest: 1, oldest: 2, specified: 3, nextCommit: 4 },
   SeekSpecified: { number: 1 },
-  ConsensusType: { type: 1, metadata: 2, state: 3 },
-  BatchSize: { maxMessageCount: 1, absoluteMaxBytes: 2, preferredMaxBytes: 3 },
-  BatchTimeout: { timeout: 1 },
-  ChannelRestrictions: { maxCount: 1 },
-  RaftMetadata: { consenters: 1, options: 2 },
-  RaftConsenter: { host: 1, port: 2, clientTlsCert: 3, serverTlsCert: 4 },
-  RaftOptions: {
-    tickInterval: 1,
-    electionTick: 2,
-    heartbeatTick: 3,
-    maxInflightBlocks: 4,
-    snapshotIntervalSize: 5,
-  },
-  BftOptions: {
-    requestBatchMaxCount: 1,
-    requestBatchMaxBytes: 2,
-    requestBatchMaxInterval: 3,
-    incomingMessageBufferSize: 4,
-    requestPoolSize: 5,
-    requestForwardTimeout: 6,
-    requestComplainTimeout: 7,
-    requestAutoRemoveTimeout: 8,
-    requestMaxBytes: 9,
-    viewChangeResendInterval: 10,
-    viewChangeTimeout: 11,
-    leaderHeartbeatTimeout: 12,
-    leaderHeartbeatCount: 13,
-    collectTimeout: 14,
-    syncOnStart: 15,
-    speedUpViewChange: 16,
-    leaderRotation: 17,
-    decisionsPerLeader: 18,
-  },
-
-  // Peers and their transactions (packages peer, rwset and kvrwset)
-  AnchorPeers: { anchorPeers: 1 },
-  AnchorPeer: { host: 1, port: 2 },
-  ACLs: { acls: 1 },
-  APIResource: { policyRef: 1 },
-  Transaction: { actions: 1 },
-  TransactionAction: { payload: 2 },
-  ChaincodeActionPayload: { chaincodeProposalPayload: 1, action: 2 },
-  ChaincodeProposalPayload: { input: 1 },
-  ChaincodeInvocationSpec: { chaincodeSpec: 1 },
-  ChaincodeSpec: { chaincodeId: 2, input: 3 },
-  ChaincodeID: { name: 2 },
-  ChaincodeInput: { args: 1 },
-  ChaincodeEndorsedAction: { proposalResponsePayload: 1, endorsements: 2 },
-  Endorsement: { endorser: 1 },
-  ProposalResponsePayload: { extension: 2 },
-  ChaincodeAction: { results: 1, events: 2, response: 3, chaincodeId: 4 },
-  ChaincodeEvent: { eventName: 3 },
-  Response: { status: 1, payload: 3 },
-  TxReadWriteSet: { nsRwset: 2 },
-  NsReadWriteSet: { namespace: 1, rwset: 2 },
-  KVRWSet: { reads: 1, writes: 3 },
-  KVRead: { key: 1, version: 2 },
-  KVWrite: { key: 1, isDelete: 2, value: 3 },
-  Version: { blockNum: 1, txNum: 2 },
 
   // Protobuf and gRPC themselves
   MapEntry: { key: 1, value: 2 },
@@ -159,5 +59,4 @@ export const proto = {
 
   // Verbatim's own messages
   ConsenterMetadata: { version: 1, sequence: 2, timeMs: 3 },
-  Restart: { nonce: 1, timeMs: 2 },
 } as const;

@@ -5,19 +5,10 @@
 import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
 import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
 import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
-import {
-  encodeBatchSize,
-  encodeConsensusType,
-  encodeConsenter,
-  encodeEndpoints,
-  encodeItems,
-  encodeRaftConsenter,
-  encodeRaftType,
-} from '../../ledger/fabric/encode-values.ts';
 import { capability, newChannelGroup, newGroup } from '../../ledger/fabric/new-group.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
-import { concat, empty, messageField, textField, uintField } from '../../ledger/protobuf.ts';
-import { proto } from '../../ledger/protobuf-fields.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 import { formatAddress } from '../machine/addresses.ts';
 import { metaPolicy, rolePolicy } from './config-group.ts';
 
@@ -70,15 +61,9 @@ function channelGroup(options: ChannelOptions): ConfigGroup {
 
 function applicationGroup({ peerOrganisations }: ChannelOptions): ConfigGroup {
   const groups = peerOrganisations.map(({ name, mspId, msp, anchorPeers }) => {
-    const peers = anchorPeers.map(({ host, port }) =>
-      messageField(
-        proto.AnchorPeers.anchorPeers,
-        textField(proto.AnchorPeer.host, host),
-        uintField(proto.AnchorPeer.port, port),
-      ),
-    );
+    const AnchorPeers = encodeMessage('AnchorPeers', { anchorPeers });
     const group = newGroup({
-      values: { MSP: msp, ...(peers.length > 0 && { AnchorPeers: concat(peers) }) },
+      values: { MSP: msp, ...(anchorPeers.length > 0 && { AnchorPeers }) },
       policies: {
         Readers: rolePolicy(mspId, 'admin', 'peer', 'client'),
         Writers: rolePolicy(mspId, 'admin', 'client'),
@@ -101,55 +86,62 @@ function applicationGroup({ peerOrganisations }: ChannelOptions): ConfigGroup {
 
 function ordererGroup({ peers, ordererOrganisation, consenters }: ChannelOptions): ConfigGroup {
   const { name, mspId, msp } = ordererOrganisation;
-  const endpoints = consenters.map(({ host, port }) => formatAddress(host, port));
+  const addresses = consenters.map(({ host, port }) => formatAddress(host, port));
   const organisation = newGroup({
-    values: { MSP: msp, Endpoints: encodeEndpoints(endpoints) },
+    values: { MSP: msp, Endpoints: encodeMessage('OrdererAddresses', { addresses }) },
     policies: {
       Readers: rolePolicy(mspId, 'member'),
       Writers: rolePolicy(mspId, 'member'),
       Admins: rolePolicy(mspId, 'admin'),
     },
   });
+  const consensus =
+    peers === '3'
+      ? { type: 'BFT', metadata: encodeMessage('BftOptions', bftOptions) }
+      : {
+          type: 'etcdraft',
+          metadata: encodeMessage('RaftMetadata', { consenters, options: raftOptions }),
+        };
   return newGroup({
     groups: { [name]: organisation },
     values: {
-      BatchSize: encodeBatchSize(500, 10 << 20, 2 << 20),
-      BatchTimeout: textField(proto.BatchTimeout.timeout, '2s'),
+      BatchSize: encodeMessage('BatchSize', batchSize),
+      BatchTimeout: encodeMessage('BatchTimeout', { timeout: '2s' }),
       Capabilities: capability('V2_0'),
       ChannelRestrictions: empty,
-      ...(peers === '3'
-        ? {
-            ConsensusType: encodeConsensusType('BFT', bftOptions),
-            Orderers: encodeItems(consenters.map(encodeConsenter)),
-          }
-        : { ConsensusType: encodeRaftType(consenters.map(encodeRaftConsenter), raftOptions) }),
+      ConsensusType: encodeMessage('ConsensusType', consensus),
+      ...(peers === '3' && {
+        Orderers: encodeMessage('Orderers', { consenterMapping: consenters }),
+      }),
     },
     policies: { ...metaPolicies, BlockValidation: blockValidationPolicy(consenters) },
   });
 }
 
+const batchSize = { maxMessageCount: 500, absoluteMaxBytes: 10 << 20, preferredMaxBytes: 2 << 20 };
+
 /** smartbft.Options with the defaults of Fabric's tools. */
-const bftOptions = concat([
-  uintField(proto.BftOptions.requestBatchMaxCount, 100),
-  uintField(proto.BftOptions.requestBatchMaxBytes, 10 << 20),
-  textField(proto.BftOptions.requestBatchMaxInterval, '50ms'),
-  uintField(proto.BftOptions.incomingMessageBufferSize, 200),
-  uintField(proto.BftOptions.requestPoolSize, 400),
-  textField(proto.BftOptions.requestForwardTimeout, '2s'),
-  textField(proto.BftOptions.requestComplainTimeout, '20s'),
-  textField(proto.BftOptions.requestAutoRemoveTimeout, '3m0s'),
-  textField(proto.BftOptions.viewChangeResendInterval, '5s'),
-  textField(proto.BftOptions.viewChangeTimeout, '20s'),
-  textField(proto.BftOptions.leaderHeartbeatTimeout, '1m0s'),
-  uintField(proto.BftOptions.leaderHeartbeatCount, 10),
-  textField(proto.BftOptions.collectTimeout, '1s'),
-]);
+const bftOptions = {
+  requestBatchMaxCount: 100,
+  requestBatchMaxBytes: 10 << 20,
+  requestBatchMaxInterval: '50ms',
+  incomingMessageBufferSize: 200,
+  requestPoolSize: 400,
+  requestForwardTimeout: '2s',
+  requestComplainTimeout: '20s',
+  requestAutoRemoveTimeout: '3m0s',
+  viewChangeResendInterval: '5s',
+  viewChangeTimeout: '20s',
+  leaderHeartbeatTimeout: '1m0s',
+  leaderHeartbeatCount: 10,
+  collectTimeout: '1s',
+};
 
 /** etcdraft.Options with the defaults of Fabric's tools. */
-const raftOptions = concat([
-  textField(proto.RaftOptions.tickInterval, '500ms'),
-  uintField(proto.RaftOptions.electionTick, 10),
-  uintField(proto.RaftOptions.heartbeatTick, 1),
-  uintField(proto.RaftOptions.maxInflightBlocks, 5),
-  uintField(proto.RaftOptions.snapshotIntervalSize, 16 << 20),
-]);
+const raftOptions = {
+  tickInterval: '500ms',
+  electionTick: 10,
+  heartbeatTick: 1,
+  maxInflightBlocks: 5,
+  snapshotIntervalSize: 16 << 20,
+};

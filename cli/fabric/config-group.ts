@@ -5,15 +5,13 @@ import { encodeThreshold } from '../../ledger/fabric/encode-policy.ts';
 import { mspRoles } from '../../ledger/msp/principal.ts';
 import { concat, textField, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
+import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 
 const metaRules = { ANY: 0, ALL: 1, MAJORITY: 2 } as const;
 
 /** Combines the policies with the name `subPolicy` of all groups below. */
 export function metaPolicy(rule: keyof typeof metaRules, subPolicy: string): Policy {
-  const value = concat([
-    textField(proto.ImplicitMetaPolicy.subPolicy, subPolicy),
-    uintField(proto.ImplicitMetaPolicy.rule, metaRules[rule]),
-  ]);
+  const value = encodeMessage('ImplicitMetaPolicy', { subPolicy, rule: metaRules[rule] });
   return { type: policyTypes.implicitMeta, value };
 }
 

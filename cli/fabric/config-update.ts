@@ -18,24 +18,10 @@ import {
   encodeOrdererUpdate,
   stub,
 } from '../../ledger/fabric/config-tree.ts';
-import {
-  encodeConsenter,
-  encodeEndpoints,
-  encodeItems,
-  encodeRaftConsenter,
-  encodeRaftType,
-} from '../../ledger/fabric/encode-values.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
-import {
-  bytesField,
-  concat,
-  empty,
-  equalBytes,
-  getBytes,
-  getRepeatedBytes,
-  messageField,
-} from '../../ledger/protobuf.ts';
-import { proto } from '../../ledger/protobuf-fields.ts';
+import { concat, empty, equalBytes, getBytes, getRepeatedBytes } from '../../ledger/protobuf.ts';
+import { layouts } from '../../ledger/protobuf-layouts.ts';
+import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 import { Failure } from '../terminal/failure.ts';
 
 export type ConsenterChange = {
@@ -103,11 +89,13 @@ function consentersValue(
   const { type, metadata } = config.consensus;
   const isRaft = type === 'etcdraft';
   const list = isRaft ? metadata : (orderer.values.get('Orderers')?.value ?? empty);
-  const present = getRepeatedBytes(list, proto.Orderers.consenterMapping);
-  const encode = isRaft ? encodeRaftConsenter : encodeConsenter;
-  const items = consenters.map((each) => present[config.consenters.indexOf(each)] ?? encode(each));
-  if (!isRaft) return { Orderers: encodeItems(items) };
-  return { ConsensusType: encodeRaftType(items, getBytes(metadata, proto.RaftMetadata.options)) };
+  // The list is the first field of both messages.
+  const present = getRepeatedBytes(list, layouts.Orderers.consenterMapping.number);
+  const items = consenters.map((each) => present[config.consenters.indexOf(each)] ?? each);
+  if (!isRaft) return { Orderers: encodeMessage('Orderers', { consenterMapping: items }) };
+  const options = getBytes(metadata, layouts.RaftMetadata.options.number);
+  const next = encodeMessage('RaftMetadata', { consenters: items, options });
+  return { ConsensusType: encodeMessage('ConsensusType', { type, metadata: next }) };
 }
 
 /** The organisations whose endpoints differ, by the names of their groups. */
@@ -120,7 +108,8 @@ function changedOrganisations(
     const organisation = config.values.orderer.organizations.get(name);
     const addresses = endpoints.find(({ mspId }) => mspId === organisation?.msp.id);
     if (addresses === undefined) return [];
-    const values = changedValues(group, { Endpoints: encodeEndpoints(addresses.endpoints) });
+    const Endpoints = encodeMessage('OrdererAddresses', { addresses: addresses.endpoints });
+    const values = changedValues(group, { Endpoints });
     return values.size === 0 ? [] : [[name, stub(group, { values })] as const];
   });
   return new Map(changed);
@@ -137,14 +126,10 @@ export function signConfigUpdate(
 ): Uint8Array {
   const signatures = administrators.map((administrator) => {
     const creator = serializedIdentity(administrator.mspId, administrator.certificate);
-    const header = signerHeader({ id: 0, creator }, randomBytes(24));
-    const signature = administrator.signer.sign(concat([header, update]));
-    return messageField(
-      proto.ConfigUpdateEnvelope.signatures,
-      bytesField(proto.ConfigSignature.signatureHeader, header),
-      bytesField(proto.ConfigSignature.signature, signature),
-    );
+    const signatureHeader = signerHeader({ id: 0, creator }, randomBytes(24));
+    const signature = administrator.signer.sign(concat([signatureHeader, update]));
+    return encodeMessage('ConfigSignature', { signatureHeader, signature });
   });
-  const data = concat([bytesField(proto.ConfigUpdateEnvelope.configUpdate, update), ...signatures]);
+  const data = encodeMessage('ConfigUpdateEnvelope', { configUpdate: update, signatures });
   return signEnvelope(administrators[0], { type: headerTypes.configUpdate, channel, data });
 }

@@ -9,7 +9,7 @@
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type NodeRole, roleFields, roleKey } from '../../ledger/msp/msp-config.ts';
+import { type NodeRole, nodeRoles, roleKey } from '../../ledger/msp/msp-config.ts';
 import type { KeyPair } from './certificate.ts';
 
 export type Organisation = {
@@ -116,7 +116,7 @@ async function readAuthority(
 /** The files of an MSP folder that all members of the organisation share. */
 function authorityFiles(domain: string, ca: KeyPair, tlsca: KeyPair): Record<string, string> {
   const certificate = `cacerts/ca.${domain}-cert.pem`;
-  const identifiers = roleFields.flatMap(([role]) => [
+  const identifiers = nodeRoles.flatMap((role) => [
     `  ${roleKey(role)}:`,
     `    Certificate: ${certificate}`,
     `    OrganizationalUnitIdentifier: ${role}`,

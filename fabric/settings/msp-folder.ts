@@ -2,20 +2,12 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { roleFields, roleKey } from '../../ledger/msp/msp-config.ts';
-import { bytesField, concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
-import { proto } from '../../ledger/protobuf-fields.ts';
+import { nodeRoles, type OuIdentifier, roleField, roleKey } from '../../ledger/msp/msp-config.ts';
+import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 import { readPem } from '../../ledger/x509/pem.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { isSection, readYaml, type Section } from './yaml-file.ts';
 
-/** Fields of msp.FabricMSPConfig, with their folders. */
-const folders = [
-  [proto.FabricMSPConfig.rootCerts, 'cacerts'],
-  [proto.FabricMSPConfig.intermediateCerts, 'intermediatecerts'],
-  [proto.FabricMSPConfig.admins, 'admincerts'],
-  [proto.FabricMSPConfig.revocationList, 'crls'],
-] as const;
 /** What the YAML reader of Fabric takes for true in `config.yaml`. */
 const truePattern = /^(true|yes|y|on)$/i;
 
@@ -25,24 +17,22 @@ export function readMspFolder(folder: string, id: string): Uint8Array {
   const configFile = join(folder, 'config.yaml');
   const config = existsSync(configFile) ? readYaml(configFile) : undefined;
   const rules = isSection(config) ? config : {};
-  const hashes = concat([
-    textField(proto.FabricCryptoConfig.signatureHashFamily, 'SHA2'),
-    textField(proto.FabricCryptoConfig.identityIdentifierHashFunction, 'SHA256'),
-  ]);
-  const tlsRoots = pemFields(proto.FabricMSPConfig.tlsRootCerts, join(folder, 'tlscacerts'));
-  const fabricConfig = concat([
-    textField(proto.FabricMSPConfig.name, id),
-    ...folders.flatMap(([field, name]) => pemFields(field, join(folder, name))),
-    ...organizationalUnits(folder, rules),
-    messageField(proto.FabricMSPConfig.cryptoConfig, hashes),
-    ...tlsRoots,
+  const pems = (name: string) => readPemFiles(join(folder, name));
+  const tlsRootCerts = pems('tlscacerts');
+  const fabricConfig = encodeMessage('FabricMSPConfig', {
+    name: id,
+    rootCerts: pems('cacerts'),
+    intermediateCerts: pems('intermediatecerts'),
+    admins: pems('admincerts'),
+    revocationList: pems('crls'),
+    organizationalUnitIdentifiers: organizationalUnits(folder, rules),
+    cryptoConfig: { signatureHashFamily: 'SHA2', identityIdentifierHashFunction: 'SHA256' },
+    tlsRootCerts,
     // Fabric ignores intermediate authorities without a root.
-    ...(tlsRoots.length > 0
-      ? pemFields(proto.FabricMSPConfig.tlsIntermediateCerts, join(folder, 'tlsintermediatecerts'))
-      : []),
-    ...nodeOuField(folder, rules),
-  ]);
-  return bytesField(proto.MSPConfig.config, fabricConfig);
+    tlsIntermediateCerts: tlsRootCerts.length > 0 ? pems('tlsintermediatecerts') : [],
+    fabricNodeOus: nodeOus(folder, rules),
+  });
+  return encodeMessage('MSPConfig', { config: fabricConfig });
 }
 
 /**
@@ -66,44 +56,27 @@ function readIfPossible(file: string): Buffer {
   }
 }
 
-function pemFields(field: number, folder: string): Uint8Array[] {
-  return readPemFiles(folder).map((pem) => messageField(field, pem));
-}
-
 /** Units of which each member must have one. */
-function organizationalUnits(folder: string, rules: Section): Uint8Array[] {
+function organizationalUnits(folder: string, rules: Section): OuIdentifier[] {
   const units = rules['OrganizationalUnitIdentifiers'];
-  return (Array.isArray(units) ? units : []).map((unit) =>
-    messageField(proto.FabricMSPConfig.organizationalUnitIdentifiers, ouIdentifier(folder, unit)),
-  );
+  return (Array.isArray(units) ? units : []).map((unit) => ouIdentifier(folder, unit));
 }
 
 /** Units that tell clients, peers, administrators and orderers apart. */
-function nodeOuField(folder: string, rules: Section): Uint8Array[] {
+function nodeOus(folder: string, rules: Section) {
   const section = rules['NodeOUs'];
-  if (!isSection(section) || !truePattern.test(String(section['Enable']))) return [];
-  const units = roleFields.flatMap(([role, field]) => {
+  if (!isSection(section) || !truePattern.test(String(section['Enable']))) return undefined;
+  const units = nodeRoles.flatMap((role) => {
     const unit = section[roleKey(role)];
     const isNamed = isSection(unit) && Boolean(unit['OrganizationalUnitIdentifier']);
-    return isNamed ? [messageField(field, ouIdentifier(folder, unit))] : [];
+    return isNamed ? [[roleField(role), ouIdentifier(folder, unit)] as const] : [];
   });
-  return [
-    messageField(
-      proto.FabricMSPConfig.fabricNodeOus,
-      uintField(proto.FabricNodeOUs.enable, 1),
-      ...units,
-    ),
-  ];
+  return { enable: 1, ...Object.fromEntries(units) };
 }
 
-/** msp.FabricOUIdentifier. Without its certificate, any authority may assign the unit. */
-function ouIdentifier(folder: string, unit: unknown): Uint8Array {
-  const { Certificate: certificate, OrganizationalUnitIdentifier: name } = isSection(unit)
-    ? unit
-    : {};
-  const pem = readIfPossible(join(folder, String(certificate ?? '')));
-  return concat([
-    bytesField(proto.FabricOUIdentifier.certificate, pem),
-    textField(proto.FabricOUIdentifier.organizationalUnitIdentifier, String(name ?? '')),
-  ]);
+/** Without its certificate, any authority may assign the unit. */
+function ouIdentifier(folder: string, unit: unknown): OuIdentifier {
+  const { Certificate: file, OrganizationalUnitIdentifier: name } = isSection(unit) ? unit : {};
+  const certificate = readIfPossible(join(folder, String(file ?? '')));
+  return { certificate, organizationalUnitIdentifier: String(name ?? '') };
 }

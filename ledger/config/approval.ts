@@ -5,16 +5,10 @@
 
 import type { Crypto, Signer } from '../crypto-interface.ts';
 import { parseSerializedIdentity } from '../envelope.ts';
-import {
-  bytesField,
-  concat,
-  empty,
-  equalBytes,
-  FieldReader,
-  messageField,
-  textField,
-} from '../protobuf.ts';
+import { bytesField, concat, empty, equalBytes, FieldReader, getBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import { layouts } from '../protobuf-layouts.ts';
+import { encodeMessage, readMessage } from '../protobuf-messages.ts';
 import { publicKeyId } from '../public-key.ts';
 
 /** An identity that signs approvals, as msp.SerializedIdentity. */
@@ -34,14 +28,8 @@ export type Purpose = 'config' | 'restart';
 
 /** A common.ConfigUpdate whose only content is one entry of isolated data. */
 export function encodeStatement(channel: string, purpose: Purpose, value: Uint8Array): Uint8Array {
-  return concat([
-    textField(proto.ConfigUpdate.channelId, channel),
-    messageField(
-      proto.ConfigUpdate.isolatedData,
-      textField(proto.MapEntry.key, purpose),
-      bytesField(proto.MapEntry.value, value),
-    ),
-  ]);
+  const isolatedData = new Map([[purpose, value]]);
+  return encodeMessage('ConfigUpdate', { channelId: channel, isolatedData });
 }
 
 export function approve(statement: Uint8Array, approvers: readonly Approver[]): ApprovedStatement {
@@ -59,16 +47,12 @@ function signedBytes(identity: Uint8Array, statement: Uint8Array): Uint8Array {
 
 export function encodeApprovals({ statement, approvals }: ApprovedStatement): Uint8Array {
   const signatures = approvals.map(({ identity, signature }) =>
-    messageField(
-      proto.ConfigUpdateEnvelope.signatures,
-      bytesField(
-        proto.ConfigSignature.signatureHeader,
-        bytesField(proto.SignatureHeader.creator, identity),
-      ),
-      bytesField(proto.ConfigSignature.signature, signature),
-    ),
+    encodeMessage('ConfigSignature', {
+      signatureHeader: bytesField(proto.SignatureHeader.creator, identity),
+      signature,
+    }),
   );
-  return concat([bytesField(proto.ConfigUpdateEnvelope.configUpdate, statement), ...signatures]);
+  return encodeMessage('ConfigUpdateEnvelope', { configUpdate: statement, signatures });
 }
 
 /** Maximum number of approvals in an update. Bounds the cost of verifying them. */
@@ -77,16 +61,12 @@ const approvalsMax = 100;
 /** Undefined unless the bytes are encoded exactly as `encodeApprovals` encodes them. */
 export function parseApprovals(bytes: Uint8Array): ApprovedStatement | undefined {
   const reader = new FieldReader(bytes);
-  const statement = reader.bytes(proto.ConfigUpdateEnvelope.configUpdate);
-  const approvals = reader
-    .items(proto.ConfigUpdateEnvelope.signatures, approvalsMax)
-    .map((item) => {
-      const approval = new FieldReader(item);
-      const identity = new FieldReader(approval.bytes(proto.ConfigSignature.signatureHeader)).bytes(
-        proto.SignatureHeader.creator,
-      );
-      return { identity, signature: approval.bytes(proto.ConfigSignature.signature) };
-    });
+  const { configUpdate, signatures } = layouts.ConfigUpdateEnvelope;
+  const statement = reader.bytes(configUpdate.number);
+  const approvals = reader.items(signatures.number, approvalsMax).map((item) => {
+    const { signatureHeader, signature } = readMessage('ConfigSignature', item);
+    return { identity: getBytes(signatureHeader, proto.SignatureHeader.creator), signature };
+  });
   const approved = { statement, approvals };
   return equalBytes(encodeApprovals(approved), bytes) ? approved : undefined;
 }

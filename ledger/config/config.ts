@@ -30,6 +30,8 @@ import {
   getUint,
 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import { layouts } from '../protobuf-layouts.ts';
+import { type Field, readMessage } from '../protobuf-messages.ts';
 import type { BlockNumber, ChannelId } from '../types.ts';
 import {
   type Consenter,
@@ -96,7 +98,10 @@ export function checkSequence(
   current: ChannelConfig,
   next: Uint8Array,
 ): ConfigRejection | undefined {
-  const [sequence, expected] = [getUint(next, proto.Config.sequence), current.sequence + 1];
+  const [sequence, expected] = [
+    getUint(next, layouts.Config.sequence.number),
+    current.sequence + 1,
+  ];
   if (sequence === expected) return undefined;
   return rejection('config-outdated', `it has sequence ${sequence}, expected ${expected}`);
 }
@@ -151,32 +156,26 @@ export function readConfig(crypto: Crypto, payload: Uint8Array, timeMs: number):
     throw new Error(`invalid channel name "${headers.channel}"`);
   }
   const config = getMessage(headers.data, proto.ConfigEnvelope.config) ?? empty;
-  const channelGroup = getMessage(config, proto.Config.channelGroup) ?? empty;
-  const ordererGroup = mapEntry(channelGroup, proto.ConfigGroup.groups, 'Orderer');
-  const hasOrganisations = getRepeatedBytes(ordererGroup, proto.ConfigGroup.groups).length > 0;
+  const { sequence, channelGroup = empty } = readMessage('Config', config);
+  const { groups, values, policies } = layouts.ConfigGroup;
+  const ordererGroup = mapEntry(channelGroup, groups, 'Orderer');
+  const hasOrganisations = getRepeatedBytes(ordererGroup, groups.number).length > 0;
   if (hasOrganisations) return readFabricChannel(crypto, headers, timeMs);
   const value = (name: string) =>
-    getBytes(mapEntry(ordererGroup, proto.ConfigGroup.values, name), proto.ConfigValue.value);
+    readMessage('ConfigValue', mapEntry(ordererGroup, values, name)).value;
   const policy = (name: string) =>
-    getMessage(
-      mapEntry(channelGroup, proto.ConfigGroup.policies, name),
-      proto.ConfigPolicy.policy,
-    ) ?? empty;
-  const consensusType = value('ConsensusType');
-  const type = fromUtf8(getBytes(consensusType, proto.ConsensusType.type));
+    getMessage(mapEntry(channelGroup, policies, name), layouts.ConfigPolicy.policy.number) ?? empty;
+  const { type, metadata } = readMessage('ConsensusType', value('ConsensusType'));
   if (type !== 'BFT') throw new Error(`consensus type is "${type}", expected "BFT"`);
   const writers = singleSigners(policy('Writers'));
   const consenters = readConsenters(crypto, value('Orderers'), timeMs);
-  const settings = readSettings(
-    value('BatchSize'),
-    getBytes(consensusType, proto.ConsensusType.metadata),
-    writers === 'anyone' ? 'anyone' : 'listed',
-  );
+  const batchSize = readMessage('BatchSize', value('BatchSize'));
+  const settings = readSettings(batchSize, metadata, writers === 'anyone' ? 'anyone' : 'listed');
   checkWindow(settings, consenters);
   return {
     kind: 'verbatim',
     channel: headers.channel,
-    sequence: getUint(config, proto.Config.sequence),
+    sequence,
     consenters,
     faultModel: byzantineFaultModel(consenters.length),
     settings,
@@ -230,10 +229,8 @@ function readFabricChannel(crypto: Crypto, headers: Headers, timeMs: number): Ne
   };
 }
 
-/**
- * Looks up a key in a protobuf map with text keys, which is field `number` of a common.ConfigGroup.
- */
-function mapEntry(group: Uint8Array, number: number, key: string): Uint8Array {
+/** Looks up a key in one of the maps of a common.ConfigGroup. */
+function mapEntry(group: Uint8Array, { number }: Field, key: string): Uint8Array {
   const found = getRepeatedBytes(group, number).filter(
     (item) => fromUtf8(getBytes(item, proto.MapEntry.key)) === key,
   );

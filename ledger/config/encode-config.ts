@@ -10,11 +10,10 @@ import {
   encodeConfig as encodeTree,
   type Policy,
 } from '../fabric/config-tree.ts';
-import { encodeBatchSize, encodeConsensusType } from '../fabric/encode-values.ts';
 import { capability, newChannelGroup, newGroup } from '../fabric/new-group.ts';
 import { byzantineFaultModel } from '../fault-model.ts';
-import { empty, textField } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+import { empty } from '../protobuf.ts';
+import { encodeMessage } from '../protobuf-messages.ts';
 import type { ChannelConfig } from './config.ts';
 import { type ConsenterEntry, encodeConsenters } from './membership.ts';
 import { anyonePolicy, majorityPolicy, signaturePolicy } from './policy.ts';
@@ -43,15 +42,19 @@ function ordererGroup(
   { consenters, settings }: ConfigContent,
   policies: Record<string, Policy>,
 ): ConfigGroup {
-  const { blockEnvelopesMax, blockBytesMax, blockBytesPreferred } = settings;
+  const metadata = encodeConsensusMetadata(settings);
   const identities = consenters.map(({ mspId, identity }) => serializedIdentity(mspId, identity));
   return newGroup({
     values: {
-      BatchSize: encodeBatchSize(blockEnvelopesMax, blockBytesMax, blockBytesPreferred),
-      BatchTimeout: textField(proto.BatchTimeout.timeout, '200ms'),
+      BatchSize: encodeMessage('BatchSize', {
+        maxMessageCount: settings.blockEnvelopesMax,
+        absoluteMaxBytes: settings.blockBytesMax,
+        preferredMaxBytes: settings.blockBytesPreferred,
+      }),
+      BatchTimeout: encodeMessage('BatchTimeout', { timeout: '200ms' }),
       Capabilities: capability('V2_0'),
       ChannelRestrictions: empty,
-      ConsensusType: encodeConsensusType('BFT', encodeConsensusMetadata(settings)),
+      ConsensusType: encodeMessage('ConsensusType', { type: 'BFT', metadata }),
       Orderers: encodeConsenters(consenters),
     },
     policies: {

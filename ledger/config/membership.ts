@@ -1,19 +1,9 @@
 /** Encodes and reads the consenters of a channel config (common.Orderers). */
 
 import type { Crypto, PublicKey } from '../crypto-interface.ts';
-import { encodeConsenter, encodeItems } from '../fabric/encode-values.ts';
-import {
-  bytesField,
-  concat,
-  empty,
-  fromUtf8,
-  getBytes,
-  getRepeatedBytes,
-  getUint,
-  messageField,
-  uintField,
-} from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+import { concat, empty, getBytes, getRepeatedBytes, messageField } from '../protobuf.ts';
+import { layouts } from '../protobuf-layouts.ts';
+import { encodeMessage, readMessage } from '../protobuf-messages.ts';
 import { publicKeyId } from '../public-key.ts';
 
 export type Consenter = {
@@ -59,35 +49,24 @@ export type Restart = {
 const lastRestartField = 1001;
 
 export function encodeConsenters(consenters: readonly ConsenterEntry[]): Uint8Array {
-  const withoutTls = { clientTlsCertificate: '', serverTlsCertificate: '' };
-  const encode = (consenter: ConsenterEntry) =>
-    concat([
-      encodeConsenter({ ...consenter, ...withoutTls }),
-      encodeRestart(consenter.lastRestart),
-    ]);
-  return encodeItems(consenters.map(encode));
+  // Only these fields: orderers refuse a config of Verbatim's rules with TLS certificates.
+  const consenterMapping = consenters.map(({ id, host, port, mspId, identity, lastRestart }) => {
+    const consenter = encodeMessage('Consenter', { id, host, port, mspId, identity });
+    return concat([consenter, encodeRestart(lastRestart)]);
+  });
+  return encodeMessage('Orderers', { consenterMapping });
 }
 
 /** The time is omitted in the block that contains the restart: there it is the block's own time. */
 function encodeRestart(restart: Restart | undefined): Uint8Array {
-  if (restart === undefined) return empty;
-  const { nonce, timeMs } = restart;
-  return messageField(
-    lastRestartField,
-    bytesField(proto.Restart.nonce, nonce),
-    uintField(proto.Restart.timeMs, timeMs),
-  );
+  return restart ? messageField(lastRestartField, encodeMessage('Restart', restart)) : empty;
 }
 
 function readRestart(consenter: Uint8Array, blockTimeMs: number): { lastRestart?: Restart } {
   const restart = getBytes(consenter, lastRestartField);
   if (restart.length === 0) return {};
-  return {
-    lastRestart: {
-      nonce: getBytes(restart, proto.Restart.nonce),
-      timeMs: getUint(restart, proto.Restart.timeMs) || blockTimeMs,
-    },
-  };
+  const { nonce, timeMs } = readMessage('Restart', restart);
+  return { lastRestart: { nonce, timeMs: timeMs || blockTimeMs } };
 }
 
 /** An orderer sends a record to at most 32 others. */
@@ -99,16 +78,10 @@ export function readConsenters(
   orderers: Uint8Array,
   blockTimeMs: number,
 ): Consenter[] {
-  const entries = getRepeatedBytes(orderers, proto.Orderers.consenterMapping).map((consenter) => {
-    const text = (number: number) => fromUtf8(getBytes(consenter, number));
-    return {
-      id: getUint(consenter, proto.Consenter.id),
-      host: text(proto.Consenter.host),
-      port: getUint(consenter, proto.Consenter.port),
-      mspId: text(proto.Consenter.mspId),
-      identity: text(proto.Consenter.identity),
-      ...readRestart(consenter, blockTimeMs),
-    };
+  const items = getRepeatedBytes(orderers, layouts.Orderers.consenterMapping.number);
+  const entries = items.map((consenter) => {
+    const { id, host, port, mspId, identity } = readMessage('Consenter', consenter);
+    return { id, host, port, mspId, identity, ...readRestart(consenter, blockTimeMs) };
   });
   return checkConsenters(crypto, entries);
 }

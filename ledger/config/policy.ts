@@ -7,6 +7,7 @@ import { encodePolicy, type Policy, policyTypes } from '../fabric/config-tree.ts
 import { encodeThreshold } from '../fabric/encode-policy.ts';
 import { equalBytes, getBytes, getRepeatedBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import { readMessage } from '../protobuf-messages.ts';
 
 /** Requires signatures of at least `threshold` of the identities (msp.SerializedIdentity). */
 export function signaturePolicy(threshold: number, identities: readonly Uint8Array[]): Policy {
@@ -41,8 +42,7 @@ const isPolicy = (bytes: Uint8Array, policy: Policy): boolean =>
   equalBytes(bytes, encodePolicy(policy));
 
 function policyIdentities(policy: Uint8Array): Uint8Array[] {
-  return getRepeatedBytes(
-    getBytes(policy, proto.Policy.value),
-    proto.SignaturePolicyEnvelope.identities,
-  ).map((principal) => getBytes(principal, proto.MSPPrincipal.principal));
+  const { value } = readMessage('Policy', policy);
+  const principals = getRepeatedBytes(value, proto.SignaturePolicyEnvelope.identities);
+  return principals.map((principal) => getBytes(principal, proto.MSPPrincipal.principal));
 }

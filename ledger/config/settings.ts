@@ -1,9 +1,8 @@
 /** The channel settings: limits and intervals that all orderers of a channel share. */
 
 import { blockEnvelopesLimit } from '../block.ts';
-import type { FabricConfig } from '../fabric/config.ts';
 import { concat, getUint, uintField } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+import type { Fields } from '../protobuf-messages.ts';
 
 export type ChannelSettings = {
   /**
@@ -108,17 +107,14 @@ export function encodeConsensusMetadata(settings: ChannelSettings): Uint8Array {
 
 /** Reads the settings in orderer.BatchSize and ConsensusType.metadata. */
 export function readSettings(
-  batchSize: Uint8Array,
+  { maxMessageCount, absoluteMaxBytes, preferredMaxBytes }: Fields<'BatchSize'>,
   metadata: Uint8Array,
   writers: ChannelSettings['writers'],
 ): ChannelSettings {
   return completeSettings({
-    blockEnvelopesMax: Math.min(
-      getUint(batchSize, proto.BatchSize.maxMessageCount),
-      blockEnvelopesLimit,
-    ),
-    blockBytesMax: getUint(batchSize, proto.BatchSize.absoluteMaxBytes),
-    blockBytesPreferred: getUint(batchSize, proto.BatchSize.preferredMaxBytes),
+    blockEnvelopesMax: Math.min(maxMessageCount, blockEnvelopesLimit),
+    blockBytesMax: absoluteMaxBytes,
+    blockBytesPreferred: preferredMaxBytes,
     ...readMetadata(metadata),
     writers,
   });
@@ -144,10 +140,9 @@ const blockBytesLimit = 16 * mebibyte;
  * forward, but never raised.
  */
 export function fabricSettings(
-  batchSize: FabricConfig['batchSize'],
+  { maxMessageCount, absoluteMaxBytes, preferredMaxBytes }: Fields<'BatchSize'>,
   metadata: Uint8Array,
 ): ChannelSettings {
-  const { maxMessageCount, absoluteMaxBytes, preferredMaxBytes } = batchSize;
   const largestBatch = absoluteMaxBytes + envelopeFramingBytes + batchHeaderBytes;
   const batchBytesMax = Math.min(largestBatch, frameContentBytesMax);
   const blockBytesMax = Math.min(Math.max(absoluteMaxBytes, batchBytesMax), blockBytesLimit);

@@ -4,12 +4,12 @@
  */
 import type { Crypto } from '../crypto-interface.ts';
 import { equalBytes } from '../protobuf.ts';
-import { checkBftOptions, readBftOptions } from './bft-options.ts';
+import { checkBftOptions, leaderRotationOn } from './bft-options.ts';
 import { blockValidationPolicy, listedIdentities } from './block-validation.ts';
 import { readCertificate } from './certificates.ts';
 import type { FabricConfig } from './config.ts';
 import { encodePolicy, type Policy } from './config-tree.ts';
-import { ConfigError, inContext } from './message.ts';
+import { ConfigError, inContext, parseMessage } from './message.ts';
 import { formatPolicy } from './policy-text.ts';
 import type { FabricConsenter } from './values.ts';
 
@@ -30,9 +30,9 @@ export function checkBftConfig({ channelGroup, consensus, consenters }: FabricCo
     throw new ConfigError(`${error}; ${describeDifference(consenters, actual)}`);
   }
   const options = inContext('invalid options encoded in consensus metadata', () =>
-    readBftOptions(consensus.metadata),
+    parseMessage('BftOptions', consensus.metadata),
   );
-  if (options.hasLeaderRotation) {
+  if (options.leaderRotation === leaderRotationOn) {
     const error = 'leader rotation must be turned off for this version or be unspecified';
     throw new ConfigError(error);
   }
@@ -90,9 +90,9 @@ export function checkBftOperation(crypto: Crypto, current: FabricConfig, next: F
 function optionsError({ consensus, batchSize }: FabricConfig): string | undefined {
   try {
     checkBftOptions({
-      ...readBftOptions(consensus.metadata),
-      RequestBatchMaxCount: batchSize.maxMessageCount,
-      RequestBatchMaxBytes: batchSize.absoluteMaxBytes,
+      ...parseMessage('BftOptions', consensus.metadata),
+      requestBatchMaxCount: batchSize.maxMessageCount,
+      requestBatchMaxBytes: batchSize.absoluteMaxBytes,
     });
     return undefined;
   } catch (error) {

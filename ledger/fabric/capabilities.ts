@@ -4,17 +4,12 @@
  */
 
 import type { MspLevel } from '../msp/msp.ts';
-import { proto } from '../protobuf-fields.ts';
-import { Message } from './message.ts';
+import { parseMessage } from './message.ts';
 
 export type Capabilities = ReadonlySet<string>;
 
 export function readCapabilities(value: Uint8Array): Capabilities {
-  return new Set(
-    new Message(value)
-      .map(proto.Capabilities.capabilities, (capability) => new Message(capability))
-      .keys(),
-  );
+  return new Set(parseMessage('Capabilities', value).capabilities.keys());
 }
 
 const supported = {

@@ -9,8 +9,9 @@ import { headerTypes } from '../envelope.ts';
 import type { SignedData } from '../msp/msp.ts';
 import { concat } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import { layouts } from '../protobuf-layouts.ts';
 import { type ConfigGroup, parseGroup } from './config-tree.ts';
-import { ConfigError, inContext, Message } from './message.ts';
+import { ConfigError, inContext, Message, parseMessage } from './message.ts';
 
 /** The parts of a common.Envelope, as views. */
 export type OpenedEnvelope = {
@@ -107,8 +108,8 @@ export function openConfigUpdate(envelope: Uint8Array): ConfigUpdateEnvelope {
   const message = parseData(data, headerTypes.configUpdate);
   return {
     channel,
-    update: message.bytes(proto.ConfigUpdateEnvelope.configUpdate),
-    signatures: message.repeated(proto.ConfigUpdateEnvelope.signatures),
+    update: message.read(layouts.ConfigUpdateEnvelope.configUpdate),
+    signatures: message.read(layouts.ConfigUpdateEnvelope.signatures),
   };
 }
 
@@ -121,14 +122,9 @@ export type ConfigUpdate = {
 
 /** Parses common.ConfigUpdate. */
 export function parseConfigUpdate(bytes: Uint8Array): ConfigUpdate {
-  const message = new Message(bytes);
-  const [readSet, writeSet] = [
-    message.message(proto.ConfigUpdate.readSet),
-    message.message(proto.ConfigUpdate.writeSet),
-  ];
-  message.map(proto.ConfigUpdate.isolatedData, (isolatedData) => isolatedData); // without effect on the config
+  const { channelId, readSet, writeSet } = parseMessage('ConfigUpdate', bytes);
   return {
-    channel: message.text(proto.ConfigUpdate.channelId),
+    channel: channelId,
     readSet: readSet && parseGroup(readSet),
     writeSet: writeSet && parseGroup(writeSet),
   };
@@ -143,12 +139,11 @@ export function signedUpdate({ update, signatures }: ConfigUpdateEnvelope): Sign
     throw new ConfigError(`a config update has at most ${signaturesMax} signatures`);
   }
   return signatures.map((bytes) => {
-    const message = new Message(bytes);
-    const signatureHeader = message.bytes(proto.ConfigSignature.signatureHeader);
+    const { signatureHeader, signature } = parseMessage('ConfigSignature', bytes);
     return {
       data: concat([signatureHeader, update]),
       identity: new Message(signatureHeader).bytes(proto.SignatureHeader.creator),
-      signature: message.bytes(proto.ConfigSignature.signature),
+      signature,
     };
   });
 }

@@ -4,11 +4,11 @@
  */
 
 import { equalBytes } from '../protobuf.ts';
-import { checkBftOptions, readBftOptions } from './bft-options.ts';
+import { checkBftOptions } from './bft-options.ts';
 import { hasMaintenanceMode } from './capabilities.ts';
 import type { FabricConfig } from './config.ts';
 import { openConfigUpdate, parseConfigUpdate } from './envelopes.ts';
-import { ConfigError, inContext } from './message.ts';
+import { ConfigError, inContext, parseMessage } from './message.ts';
 import { parseRaftMetadata } from './raft.ts';
 
 const stateNames = { normal: 'STATE_NORMAL', maintenance: 'STATE_MAINTENANCE' } as const;
@@ -80,7 +80,7 @@ function checkSingleChange(updateEnvelope: Uint8Array): void {
 /** From Raft to BFT: the same consenters, and valid options. */
 function checkMigration(current: FabricConfig, next: FabricConfig): void {
   const options = inContext('failed to unmarshal BFT metadata configuration', () =>
-    readBftOptions(next.consensus.metadata),
+    parseMessage('BftOptions', next.consensus.metadata),
   );
   try {
     checkBftOptions(options);

@@ -7,6 +7,14 @@
 
 import { concat, empty, FieldReader, wireTypes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import {
+  type Field,
+  type Fields,
+  fieldsOf,
+  type MessageName,
+  readFields,
+  type ValueOf,
+} from '../protobuf-messages.ts';
 import { decodeUtf8 } from '../x509/text.ts';
 
 /** An invalid config or config update. The message is Fabric's own, as clients see it. */
@@ -35,6 +43,31 @@ export const malformedText = 'proto: cannot parse invalid wire-format data';
 const int32Max = 2 ** 31 - 1;
 const uint32Max = 2 ** 32 - 1;
 
+/** The messages of the config tree, which is encoded again. They must have no unknown fields. */
+const closedMessages: readonly MessageName[] = [
+  'Config',
+  'ConfigGroup',
+  'ConfigValue',
+  'ConfigPolicy',
+  'Policy',
+];
+
+/** Reads all fields of a message by its layout. */
+export function parseMessage<Name extends MessageName>(
+  name: Name,
+  bytes: Uint8Array,
+): Fields<Name> {
+  const message = openMessage(name, bytes);
+  return readFields(name, (field) => message.read(field));
+}
+
+export function openMessage(name: MessageName, bytes: Uint8Array): Message {
+  const message = new Message(bytes);
+  if (!closedMessages.includes(name)) return message;
+  const numbers = fieldsOf(name).map(([, { number }]) => number);
+  return message.allow(`common.${name}`, numbers);
+}
+
 /** The fields of one message, in any order. Byte arrays are views of the message. */
 export class Message {
   readonly #fields = new Map<number, (number | Uint8Array)[]>();
@@ -55,12 +88,22 @@ export class Message {
   }
 
   /** Throws if the message has other fields than these, which would get lost in a new encoding. */
-  allow(name: string, fields: Readonly<Record<string, number>>): this {
-    const numbers = Object.values(fields);
+  allow(name: string, numbers: readonly number[]): this {
     for (const number of this.#fields.keys()) {
       if (!numbers.includes(number)) throw new ConfigError(`unknown field ${number} in ${name}`);
     }
     return this;
+  }
+
+  /** A field of a layout, with the messages in it. */
+  read<Of extends Field>(field: Of): ValueOf<Of>;
+  read({ kind, number, content }: Field): unknown {
+    if (kind === 'unread') return undefined;
+    const parse = (bytes: Uint8Array) => (content ? parseMessage(content, bytes) : bytes);
+    if (kind === 'map') return this.map(number, parse);
+    if (kind === 'repeated') return this.repeated(number).map(parse);
+    const value = this[kind](number);
+    return value instanceof Uint8Array ? parse(value) : value;
   }
 
   /** An unsigned number; 0 if absent. A uint64 is limited to 2^53−1. */
@@ -111,7 +154,7 @@ export class Message {
   /** A map with strings as keys, in the order of the keys. */
   map<Value>(number: number, readValue: (bytes: Uint8Array) => Value): ReadonlyMap<string, Value> {
     const entries = this.repeated(number).map((bytes) => {
-      const entry = new Message(bytes).allow('a map entry', proto.MapEntry);
+      const entry = new Message(bytes).allow('a map entry', Object.values(proto.MapEntry));
       return [
         entry.text(proto.MapEntry.key),
         readValue(entry.message(proto.MapEntry.value) ?? empty),

@@ -5,10 +5,8 @@
 
 import type { Crypto } from '../crypto-interface.ts';
 import { type Msp, type MspLevel, readMsp } from '../msp/msp.ts';
-import { roleFields } from '../msp/msp-config.ts';
 import { equalBytes } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
-import { ConfigError, inContext, Message } from './message.ts';
+import { ConfigError, inContext, parseMessage } from './message.ts';
 
 type Definition = { readonly bytes: Uint8Array; readonly msp: Msp };
 
@@ -46,10 +44,11 @@ export class MspReader {
   }
 
   #define(bytes: Uint8Array): Msp {
-    const config = new Message(bytes);
-    if (config.int32(proto.MSPConfig.type) === 0) {
+    const { type, config } = parseMessage('MSPConfig', bytes);
+    if (type === 0) {
+      // Peers read all fields, also those that have no effect here.
       const context = 'setting up the MSP manager failed: failed unmarshalling fabric msp config';
-      inContext(context, () => checkEncoding(config.bytes(proto.MSPConfig.config)));
+      inContext(context, () => parseMessage('FabricMSPConfig', config));
     }
     try {
       return readMsp(this.#crypto, bytes, this.level);
@@ -57,30 +56,4 @@ export class MspReader {
       throw new ConfigError((error as Error).message);
     }
   }
-}
-
-/** Reads all fields of msp.FabricMSPConfig, also those that have no effect here. */
-function checkEncoding(bytes: Uint8Array): void {
-  const config = new Message(bytes);
-  const inner = (message: Message, number: number) =>
-    new Message(message.message(number) ?? new Uint8Array());
-  const checkUnit = (unit: Message) => [
-    unit.bytes(proto.FabricOUIdentifier.certificate),
-    unit.text(proto.FabricOUIdentifier.organizationalUnitIdentifier),
-  ];
-  config.text(proto.FabricMSPConfig.name);
-  const { rootCerts, intermediateCerts, admins, revocationList } = proto.FabricMSPConfig;
-  for (const list of [rootCerts, intermediateCerts, admins, revocationList]) config.repeated(list);
-  config.repeated(proto.FabricMSPConfig.tlsRootCerts);
-  config.repeated(proto.FabricMSPConfig.tlsIntermediateCerts);
-  for (const unit of config.repeated(proto.FabricMSPConfig.organizationalUnitIdentifiers))
-    checkUnit(new Message(unit));
-  const signer = inner(config, proto.FabricMSPConfig.signingIdentity);
-  signer.bytes(proto.SigningIdentityInfo.publicSigner);
-  inner(signer, proto.SigningIdentityInfo.privateSigner).text(proto.KeyInfo.keyIdentifier);
-  const hashes = inner(config, proto.FabricMSPConfig.cryptoConfig);
-  for (const hash of Object.values(proto.FabricCryptoConfig)) hashes.text(hash);
-  const nodeOus = inner(config, proto.FabricMSPConfig.fabricNodeOus);
-  nodeOus.uint(proto.FabricNodeOUs.enable);
-  for (const [, field] of roleFields) checkUnit(inner(nodeOus, field));
 }

@@ -1,6 +1,6 @@
 /** Builds the groups of a new config: all versions are 0, and administrators may change everything. */
-import { empty, messageField, textField, uintField } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+
+import { encodeMessage } from '../protobuf-messages.ts';
 import { type ConfigGroup, emptyGroup, type Policy } from './config-tree.ts';
 
 /** The policy that changes an element. */
@@ -27,9 +27,9 @@ export function newGroup({ groups = {}, values, policies }: Content): ConfigGrou
 /** The root of a config. `version`: the capability that it requires of orderers and peers. */
 export function newChannelGroup(version: string, content: Omit<Content, 'values'>): ConfigGroup {
   const values = {
-    BlockDataHashingStructure: uintField(proto.BlockDataHashingStructure.width, 2 ** 32 - 1),
+    BlockDataHashingStructure: encodeMessage('BlockDataHashingStructure', { width: 2 ** 32 - 1 }),
     Capabilities: capability(version),
-    HashingAlgorithm: textField(proto.HashingAlgorithm.name, 'SHA256'),
+    HashingAlgorithm: encodeMessage('HashingAlgorithm', { name: 'SHA256' }),
   };
   return newGroup({ ...content, values });
 }
@@ -45,9 +45,5 @@ function sortedMap<Content, Element>(
 
 /** common.Capabilities with one entry. */
 export function capability(name: string): Uint8Array {
-  return messageField(
-    proto.Capabilities.capabilities,
-    textField(proto.MapEntry.key, name),
-    messageField(proto.MapEntry.value, empty),
-  );
+  return encodeMessage('Capabilities', { capabilities: new Map([[name, {}]]) });
 }

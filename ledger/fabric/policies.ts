@@ -5,11 +5,10 @@
 
 import type { Crypto } from '../crypto-interface.ts';
 import type { Identity, MspManager, SignedData } from '../msp/msp.ts';
-import { proto } from '../protobuf-fields.ts';
 import { toHex } from '../text.ts';
 import { rootGroup } from './config-map.ts';
 import { type ConfigGroup, type Policy, policyTypes } from './config-tree.ts';
-import { ConfigError, inContext, isMalformed, Message } from './message.ts';
+import { ConfigError, inContext, isMalformed, parseMessage } from './message.ts';
 import { SignaturePolicy } from './signature-policy.ts';
 
 /** Different identities whose signatures are valid, and the verdicts of policies about them. */
@@ -92,13 +91,10 @@ export class GroupPolicies {
 
   /** `value`: common.ImplicitMetaPolicy */
   #implicitMeta(value: Uint8Array): Evaluator {
-    const message = new Message(value);
-    const name = message.text(proto.ImplicitMetaPolicy.subPolicy);
+    const { subPolicy: name, rule } = parseMessage('ImplicitMetaPolicy', value);
     const total = this.groups.size;
     // Rules: ANY 0, ALL 1, MAJORITY 2.
-    const threshold = [1, total, Math.floor(total / 2) + 1][
-      message.int32(proto.ImplicitMetaPolicy.rule)
-    ];
+    const threshold = [1, total, Math.floor(total / 2) + 1][rule];
     if (threshold === undefined) throw new ConfigError('the rule is none of ANY, ALL and MAJORITY');
     const required = total === 0 ? 0 : threshold;
     // A child group that lacks the policy adds to the total, and never satisfies the policy.

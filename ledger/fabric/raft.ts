@@ -4,56 +4,17 @@
  */
 
 import { equalBytes } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+import type { Fields } from '../protobuf-messages.ts';
 import { blockValidationPolicy, listedIdentities } from './block-validation.ts';
 import type { ConfigGroup } from './config-tree.ts';
-import { Message } from './message.ts';
+import { parseMessage } from './message.ts';
 import type { FabricConsenter } from './values.ts';
 
-export type RaftMetadata = {
-  readonly consenters: readonly RaftConsenter[];
-  readonly options: RaftOptions | undefined;
-};
-
-export type RaftConsenter = Pick<
-  FabricConsenter,
-  'host' | 'port' | 'clientTlsCertificate' | 'serverTlsCertificate'
->;
-
-type RaftOptions = {
-  readonly tickInterval: string;
-  readonly electionTick: number;
-  readonly heartbeatTick: number;
-  readonly maxInflightBlocks: number;
-};
+export type RaftMetadata = Fields<'RaftMetadata'>;
+export type RaftConsenter = Fields<'RaftConsenter'>;
 
 /** Parses etcdraft.ConfigMetadata. */
-export function parseRaftMetadata(metadata: Uint8Array): RaftMetadata {
-  const message = new Message(metadata);
-  const options = message.message(proto.RaftMetadata.options);
-  return {
-    consenters: message.repeated(proto.RaftMetadata.consenters).map((bytes) => {
-      const consenter = new Message(bytes);
-      return {
-        host: consenter.text(proto.RaftConsenter.host),
-        port: consenter.uint32(proto.RaftConsenter.port),
-        clientTlsCertificate: consenter.text(proto.RaftConsenter.clientTlsCert),
-        serverTlsCertificate: consenter.text(proto.RaftConsenter.serverTlsCert),
-      };
-    }),
-    options: options && parseOptions(options),
-  };
-}
-
-function parseOptions(bytes: Uint8Array): RaftOptions {
-  const message = new Message(bytes);
-  return {
-    tickInterval: message.text(proto.RaftOptions.tickInterval),
-    electionTick: message.uint32(proto.RaftOptions.electionTick),
-    heartbeatTick: message.uint32(proto.RaftOptions.heartbeatTick),
-    maxInflightBlocks: message.uint32(proto.RaftOptions.maxInflightBlocks),
-  };
-}
+export const parseRaftMetadata = (metadata: Uint8Array) => parseMessage('RaftMetadata', metadata);
 
 /**
  * The consenters of the metadata, with the identities of the policy BlockValidation if it requires a

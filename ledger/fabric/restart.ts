@@ -11,8 +11,8 @@
 
 import type { PublicKey, Signer } from '../crypto-interface.ts';
 import { encodeEnvelope, encodePayload, headerTypes, parseHeaders } from '../envelope.ts';
-import { bytesField, empty, equalBytes, toUtf8 } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+import { empty, equalBytes, toUtf8 } from '../protobuf.ts';
+import { encodeMessage } from '../protobuf-messages.ts';
 import { fromHex, toHex } from '../text.ts';
 import type { FabricConfig } from './config.ts';
 import { encodeOrdererUpdate } from './config-tree.ts';
@@ -52,7 +52,7 @@ export function restartUpdate(
     timestampMs: 0,
     creator: empty,
     nonce: tlsSigner ? sequenceNonce(sequence + 1) : empty,
-    data: bytesField(proto.ConfigUpdateEnvelope.configUpdate, update),
+    data: encodeMessage('ConfigUpdateEnvelope', { configUpdate: update }),
   });
   return encodeEnvelope(payload, tlsSigner?.sign(payload) ?? empty);
 }

@@ -2,10 +2,11 @@
  * Reads the values of a channel config. Peers refuse a config if they cannot parse one of them,
  * whether they use it or not, so all known values are read completely.
  */
-import { proto } from '../protobuf-fields.ts';
+
+import type { Fields } from '../protobuf-messages.ts';
 import { readCapabilities } from './capabilities.ts';
 import type { ConfigGroup } from './config-tree.ts';
-import { ConfigError, inContext, Message } from './message.ts';
+import { ConfigError, inContext, parseMessage } from './message.ts';
 
 type Readers = Readonly<Record<string, (value: Uint8Array) => unknown>>;
 type Values<Known extends Readers> = { readonly [Key in keyof Known]: ReturnType<Known[Key]> };
@@ -26,102 +27,52 @@ export function readValues<Known extends Readers>(
   });
 }
 
-const textIn = (field: number) => (value: Uint8Array) => new Message(value).text(field);
 /** common.OrdererAddresses, orderer.KafkaBrokers */
-const readTexts = (value: Uint8Array) => new Message(value).texts(proto.OrdererAddresses.addresses);
+const readAddresses = (value: Uint8Array) => parseMessage('OrdererAddresses', value).addresses;
+const readConsenters = (value: Uint8Array) => parseMessage('Orderers', value).consenterMapping;
+
+export type FabricConsenter = Fields<'Consenter'>;
 
 export const channelValues = {
-  HashingAlgorithm: textIn(proto.HashingAlgorithm.name),
-  BlockDataHashingStructure: (value: Uint8Array) =>
-    new Message(value).uint32(proto.BlockDataHashingStructure.width),
-  OrdererAddresses: readTexts,
+  HashingAlgorithm: (value) => parseMessage('HashingAlgorithm', value).name,
+  BlockDataHashingStructure: (value) => parseMessage('BlockDataHashingStructure', value).width,
+  OrdererAddresses: readAddresses,
   Orderers: readConsenters,
-  Consortium: textIn(proto.Consortium.name),
+  Consortium: (value) => parseMessage('Consortium', value),
   Capabilities: readCapabilities,
-} as const;
+} satisfies Readers;
 
 export const ordererValues = {
   ConsensusType: readConsensusType,
-  BatchSize: readBatchSize,
-  BatchTimeout: textIn(proto.BatchTimeout.timeout),
-  KafkaBrokers: readTexts,
-  ChannelRestrictions: (value: Uint8Array) =>
-    new Message(value).uint(proto.ChannelRestrictions.maxCount),
+  BatchSize: (value) => parseMessage('BatchSize', value),
+  BatchTimeout: (value) => parseMessage('BatchTimeout', value).timeout,
+  KafkaBrokers: readAddresses,
+  ChannelRestrictions: (value) => parseMessage('ChannelRestrictions', value),
   Orderers: readConsenters,
   Capabilities: readCapabilities,
-} as const;
+} satisfies Readers;
 
 /** msp.MSPConfig, whose content `msp/` reads. */
 function readMspConfig(value: Uint8Array): Uint8Array {
-  const message = new Message(value);
-  message.int32(proto.MSPConfig.type);
-  message.bytes(proto.MSPConfig.config);
+  parseMessage('MSPConfig', value);
   return value;
 }
 
-export const ordererOrganizationValues = { MSP: readMspConfig, Endpoints: readTexts } as const;
+export const ordererOrganizationValues = { MSP: readMspConfig, Endpoints: readAddresses };
 
 export const applicationValues = {
-  ACLs: (value: Uint8Array) =>
-    new Message(value).map(proto.ACLs.acls, textIn(proto.APIResource.policyRef)),
+  ACLs: (value) => parseMessage('ACLs', value),
   Capabilities: readCapabilities,
-} as const;
+} satisfies Readers;
 
 export const applicationOrganizationValues = {
   MSP: readMspConfig,
-  AnchorPeers: readAnchorPeers,
-} as const;
-
-function readAnchorPeers(value: Uint8Array) {
-  return new Message(value).repeated(proto.Orderers.consenterMapping).map((bytes) => {
-    const peer = new Message(bytes);
-    return { host: peer.text(proto.AnchorPeer.host), port: peer.int32(proto.AnchorPeer.port) };
-  });
-}
-
-function readBatchSize(value: Uint8Array) {
-  const message = new Message(value);
-  return {
-    maxMessageCount: message.uint32(proto.BatchSize.maxMessageCount),
-    absoluteMaxBytes: message.uint32(proto.BatchSize.absoluteMaxBytes),
-    preferredMaxBytes: message.uint32(proto.BatchSize.preferredMaxBytes),
-  };
-}
+  AnchorPeers: (value) => parseMessage('AnchorPeers', value),
+} satisfies Readers;
 
 function readConsensusType(value: Uint8Array) {
-  const message = new Message(value);
-  const state = (['normal', 'maintenance'] as const)[message.int32(proto.ConsensusType.state)];
+  const consensus = parseMessage('ConsensusType', value);
+  const state = (['normal', 'maintenance'] as const)[consensus.state];
   if (state === undefined) throw new ConfigError('the state of ConsensusType is unknown');
-  return {
-    type: message.text(proto.ConsensusType.type),
-    metadata: message.bytes(proto.ConsensusType.metadata),
-    state,
-  };
-}
-
-export type FabricConsenter = {
-  readonly id: number;
-  readonly host: string;
-  readonly port: number;
-  readonly mspId: string;
-  /** PEM, as are the TLS certificates. */
-  readonly identity: string;
-  readonly clientTlsCertificate: string;
-  readonly serverTlsCertificate: string;
-};
-
-/** common.Orderers */
-function readConsenters(value: Uint8Array): readonly FabricConsenter[] {
-  return new Message(value).repeated(proto.Orderers.consenterMapping).map((bytes) => {
-    const message = new Message(bytes);
-    return {
-      id: message.uint32(proto.Consenter.id),
-      host: message.text(proto.Consenter.host),
-      port: message.uint32(proto.Consenter.port),
-      mspId: message.text(proto.Consenter.mspId),
-      identity: message.text(proto.Consenter.identity),
-      clientTlsCertificate: message.text(proto.Consenter.clientTlsCert),
-      serverTlsCertificate: message.text(proto.Consenter.serverTlsCert),
-    };
-  });
+  return { ...consensus, state };
 }

@@ -60,12 +60,12 @@ export class FabricMsp implements Organization {
     if (config === undefined) throw new Error('failed unmarshalling fabric msp config');
     this.#crypto = crypto;
     this.id = config.name;
-    this.tlsRoots = config.tlsRoots;
-    this.tlsIntermediates = config.tlsIntermediates;
-    this.#signatureHashFamily = config.signatureHashFamily;
+    this.tlsRoots = config.tlsRootCerts;
+    this.tlsIntermediates = config.tlsIntermediateCerts;
+    this.#signatureHashFamily = config.cryptoConfig?.signatureHashFamily || 'SHA2';
     this.authorities = readAuthorities(crypto, config);
-    if (config.hasSigningIdentity) throw new Error('KeyMaterial not found in SigningIdentityInfo');
-    this.authorities.checkTlsAuthorities(config.tlsRoots, config.tlsIntermediates);
+    if (config.signingIdentity) throw new Error('KeyMaterial not found in SigningIdentityInfo');
+    this.authorities.checkTlsAuthorities(this.tlsRoots, this.tlsIntermediates);
     this.organizationalUnits = new OrganizationalUnits(config, rules.nodeOus, this.authorities);
     this.hasAllRoles = rules.nodeOus === 'all' && this.organizationalUnits.hasRoles;
     this.isLimited = !rules.combinesPrincipals;
@@ -142,25 +142,18 @@ export class FabricMsp implements Organization {
 
 function readAuthorities(
   crypto: CertificateCrypto,
-  config: FabricMspConfig,
+  { cryptoConfig, revocationList, rootCerts, intermediateCerts }: FabricMspConfig,
 ): CertificateAuthorities {
-  const hash = hashFunctions.get(config.identityHashFunction);
+  const name = cryptoConfig?.identityIdentifierHashFunction || 'SHA256';
+  const hash = hashFunctions.get(name);
   if (hash === undefined)
-    throw new Error(
-      `failed getting hash function options: hash function not recognized [${config.identityHashFunction}]`,
-    );
-  const revocationLists = config.revocationLists.map((bytes) => {
+    throw new Error(`failed getting hash function options: hash function not recognized [${name}]`);
+  const revocationLists = revocationList.map((bytes) => {
     const list = parseRevocationList(bytes);
     if (list === undefined) throw new Error('could not parse RevocationList');
     return list;
   });
-  return new CertificateAuthorities(
-    crypto,
-    hash,
-    config.roots,
-    config.intermediates,
-    revocationLists,
-  );
+  return new CertificateAuthorities(crypto, hash, rootCerts, intermediateCerts, revocationLists);
 }
 
 /** With NodeOUs, an administrator must be a client, or have the administrators' unit. */

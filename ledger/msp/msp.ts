@@ -4,8 +4,10 @@
  */
 
 import type { Crypto, VerificationKey } from '../crypto-interface.ts';
-import { getBytes, getUint } from '../protobuf.ts';
+import { getBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import { layouts } from '../protobuf-layouts.ts';
+import { readMessage } from '../protobuf-messages.ts';
 import { decodeUtf8 } from '../x509/text.ts';
 import { ByteCache } from './byte-cache.ts';
 import { FabricMsp, type MspRules } from './fabric-msp.ts';
@@ -56,8 +58,8 @@ const types = { fabric: 0, idemix: 1 };
 
 /** Reads a msp.MSPConfig. Throws an Error in Fabric's words if it is invalid. */
 export function readMsp(crypto: Crypto, mspConfig: Uint8Array, level: MspLevel): Msp {
-  const type = getUint(mspConfig, proto.MSPConfig.type) | 0;
-  const config = getBytes(mspConfig, proto.MSPConfig.config);
+  const { type: number, config } = readMessage('MSPConfig', mspConfig);
+  const type = number | 0;
   if (!isWellFormed(mspConfig)) throw new Error('failed unmarshalling msp config');
   if (type === types.idemix) return idemixMsp(config, level);
   if (type !== types.fabric) throw new Error(`Setup error: unsupported msp type ${type}`);
@@ -80,7 +82,7 @@ function idemixMsp(config: Uint8Array, level: MspLevel): Msp {
     throw new Error(
       'creating the MSP manager failed: Invalid *IdemixNewOpts. Version not recognized',
     );
-  const id = decodeUtf8(getBytes(config, proto.FabricMSPConfig.name)) ?? '';
+  const id = decodeUtf8(getBytes(config, layouts.FabricMSPConfig.name.number)) ?? '';
   return { id, tlsRoots: [], tlsIntermediates: [], member: () => undefined };
 }
 

@@ -5,7 +5,13 @@
 import { equalBytes } from '../protobuf.ts';
 import { toHex } from '../text.ts';
 import type { CertificateAuthorities } from './certificate-authorities.ts';
-import type { FabricMspConfig, NodeRole, OuIdentifier } from './msp-config.ts';
+import {
+  type FabricMspConfig,
+  type NodeRole,
+  nodeRoles,
+  type OuIdentifier,
+  roleField,
+} from './msp-config.ts';
 
 /** The NodeOUs that an MSP level supports. */
 export type NodeOuRules = 'none' | 'client and peer' | 'all';
@@ -26,34 +32,33 @@ export class OrganizationalUnits {
 
   /** Throws if an authority is unknown. */
   constructor(
-    { name, organizationalUnits, nodeOus }: FabricMspConfig,
+    { name, organizationalUnitIdentifiers, fabricNodeOus: nodeOus }: FabricMspConfig,
     rules: NodeOuRules,
     authorities: CertificateAuthorities,
   ) {
-    const require = ({ name, certificate }: OuIdentifier): RequiredOu => ({
-      name,
+    const require = ({ organizationalUnitIdentifier, certificate }: OuIdentifier): RequiredOu => ({
+      name: organizationalUnitIdentifier,
       certifiersId: certificate.length === 0 ? undefined : authorities.certifiersIdOf(certificate),
     });
     this.#mspId = name;
     this.#rules = rules;
-    this.#required = organizationalUnits.map((ou) => ({
-      name: ou.name,
+    this.#required = organizationalUnitIdentifiers.map((ou) => ({
+      name: ou.organizationalUnitIdentifier,
       certifiersId: authorities.certifiersIdOf(ou.certificate),
     }));
-    const roles = rules === 'none' ? {} : (nodeOus?.roles ?? {});
     if (rules === 'client and peer' && nodeOus !== undefined) {
-      if (!roles.client?.name)
+      if (!nodeOus.clientOuIdentifier?.organizationalUnitIdentifier)
         throw new Error('Failed setting up NodeOUs. ClientOU must be different from nil.');
-      if (!roles.peer?.name)
+      if (!nodeOus.peerOuIdentifier?.organizationalUnitIdentifier)
         throw new Error('Failed setting up NodeOUs. PeerOU must be different from nil.');
     }
     this.#roles = new Map(
       knownRoles[rules].flatMap((role) => {
-        const ou = roles[role];
+        const ou = nodeOus?.[roleField(role)];
         return ou === undefined ? [] : [[role, require(ou)] as const];
       }),
     );
-    this.hasRoles = nodeOus?.isEnabled === true && this.#roles.size > 0;
+    this.hasRoles = Boolean(nodeOus?.enable) && this.#roles.size > 0;
   }
 
   hasRoleOu(role: NodeRole): boolean {
@@ -106,7 +111,7 @@ export class OrganizationalUnits {
 const knownRoles: Readonly<Record<NodeOuRules, readonly NodeRole[]>> = {
   none: [],
   'client and peer': ['client', 'peer'],
-  all: ['client', 'peer', 'admin', 'orderer'],
+  all: nodeRoles,
 };
 
 const allRoleErrors = [

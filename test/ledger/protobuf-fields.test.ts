@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import protos from '@hyperledger/fabric-protos';
 import t from 'tap';
 import { proto } from '../../ledger/protobuf-fields.ts';
+import { layouts } from '../../ledger/protobuf-layouts.ts';
+import { fieldsOf, type MessageName } from '../../ledger/protobuf-messages.ts';
 
 type Generated = { readonly prototype: Record<string, unknown> };
 
@@ -23,13 +25,32 @@ const notFabric = /^(MapEntry|Timestamp|HealthCheck.*|ConsenterMetadata|Restart)
 function generatedNumber(message: string, field: string): number {
   const owner = [renamed, ...packages].find((each) => message in each) ?? {};
   const { prototype } = Reflect.get(owner, message) as Generated;
-  const getter = new RegExp(`^get${field}(List|Map|[$])?$`, 'i');
+  const getter = new RegExp(
+    `^get${field.replace('TlsCertificate', 'TlsCert')}(List|Map|[$])?$`,
+    'i',
+  );
   const name = Object.keys(prototype).find((each) => getter.test(each)) ?? '';
   return Number(/\(this, (?:[\w.]+, )??(\d+)/.exec(String(prototype[name]))?.[1]);
 }
 
+const layoutNumbers = (Object.keys(layouts) as MessageName[]).map((name) => {
+  const numbers = fieldsOf(name).map(([field, { number }]) => [field, number] as const);
+  return [name, Object.fromEntries(numbers)] as const;
+});
+
+t.test('protobuf fields: those of a layout are in ascending order', async (t) => {
+  for (const [message, fields] of layoutNumbers) {
+    const numbers = Object.values(fields);
+    t.strictSame(
+      numbers,
+      [...new Set(numbers)].sort((a, b) => a - b),
+      message,
+    );
+  }
+});
+
 t.test('protobuf fields: names and numbers are those of @hyperledger/fabric-protos', async (t) => {
-  for (const [message, fields] of Object.entries(proto)) {
+  for (const [message, fields] of [...Object.entries(proto), ...layoutNumbers]) {
     if (notFabric.test(message)) continue;
     const expected = Object.keys(fields).map((field) => [field, generatedNumber(message, field)]);
     t.strictSame(fields, Object.fromEntries(expected), message);

@@ -3,13 +3,9 @@
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
 import type { ConfigGroup } from '../../../ledger/fabric/config-tree.ts';
-import {
-  encodeConsenter,
-  encodeItems,
-  encodeRaftConsenter,
-} from '../../../ledger/fabric/encode-values.ts';
 import { proposeUpdate } from '../../../ledger/fabric/update.ts';
 import { concat, messageField, textField, uintField } from '../../../ledger/protobuf.ts';
+import { encodeMessage } from '../../../ledger/protobuf-messages.ts';
 import {
   changed,
   consensusType,
@@ -39,7 +35,7 @@ export function withConsenters(root: ConfigGroup, list: readonly TestConsenter[]
   const withValue = changed(
     root,
     'Orderer/values/Orderers',
-    value(encodeItems(entries(list).map(encodeConsenter))),
+    value(encodeMessage('Orderers', { consenterMapping: entries(list) })),
   );
   const validation = policy(blockValidationPolicy(entries(listed)));
   return changed(withValue, 'Orderer/policies/BlockValidation', validation);
@@ -58,7 +54,7 @@ const raftOptions = messageField(
 
 /** etcdraft.ConfigMetadata */
 export const raftMetadata = (list: readonly TestConsenter[], options = raftOptions) =>
-  concat([encodeItems(list.map(({ entry }) => encodeRaftConsenter(entry))), options]);
+  concat([encodeMessage('RaftMetadata', { consenters: list.map(({ entry }) => entry) }), options]);
 
 export const bft = testChannelGroup();
 

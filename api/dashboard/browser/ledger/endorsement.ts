@@ -2,8 +2,7 @@
 
 import { type Creator, describeCreator } from '../../../../ledger/creator.ts';
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
-import { fromUtf8, getBytes, getRepeatedBytes, getUint } from '../../../../ledger/protobuf.ts';
-import { proto } from '../../../../ledger/protobuf-fields.ts';
+import { type Fields, readMessage } from '../../../../ledger/protobuf-messages.ts';
 
 export type KeyAccess = {
   readonly namespace: string;
@@ -24,70 +23,38 @@ export type ChaincodeAction = {
   readonly keys: readonly KeyAccess[];
 };
 
-/** The field at the end of a path of field numbers. */
-const descend = (message: Uint8Array, ...path: readonly number[]): Uint8Array =>
-  path.reduce((parent, number) => getBytes(parent, number), message);
-
 /** Empty if the data is something else: orderers do not check it. */
 export function readChaincodeActions(data: Uint8Array): ChaincodeAction[] {
-  return getRepeatedBytes(data, proto.Transaction.actions)
-    .map((action) => readAction(getBytes(action, proto.TransactionAction.payload)))
+  const { actions } = readMessage('Transaction', data);
+  return actions
+    .map(({ payload }) => readAction(payload))
     .filter(({ chaincode }) => chaincode !== '');
 }
 
-/** peer.ChaincodeActionPayload */
-function readAction(payload: Uint8Array): ChaincodeAction {
-  const chaincodeSpec = descend(
-    payload,
-    proto.ChaincodeActionPayload.chaincodeProposalPayload,
-    proto.ChaincodeProposalPayload.input,
-    proto.ChaincodeInvocationSpec.chaincodeSpec,
-  );
-  const endorsedAction = getBytes(payload, proto.ChaincodeActionPayload.action);
-  const chaincodeAction = descend(
-    endorsedAction,
-    proto.ChaincodeEndorsedAction.proposalResponsePayload,
-    proto.ProposalResponsePayload.extension,
-  );
-  const response = getBytes(chaincodeAction, proto.ChaincodeAction.response);
+function readAction(payload: Fields<'ChaincodeActionPayload'>): ChaincodeAction {
+  const { chaincodeSpec } = payload.chaincodeProposalPayload.input;
+  const { proposalResponsePayload, endorsements } = payload.action;
+  const { results, events, response, chaincodeId } = proposalResponsePayload.extension;
   return {
-    chaincode:
-      fromUtf8(descend(chaincodeSpec, proto.ChaincodeSpec.chaincodeId, proto.ChaincodeID.name)) ||
-      fromUtf8(descend(chaincodeAction, proto.ChaincodeAction.chaincodeId, proto.ChaincodeID.name)),
-    inputs: getRepeatedBytes(
-      getBytes(chaincodeSpec, proto.ChaincodeSpec.input),
-      proto.ChaincodeInput.args,
-    ),
-    status: getUint(response, proto.Response.status),
-    result: getBytes(response, proto.Response.payload),
-    event: fromUtf8(
-      descend(chaincodeAction, proto.ChaincodeAction.events, proto.ChaincodeEvent.eventName),
-    ),
-    endorsers: getRepeatedBytes(endorsedAction, proto.ChaincodeEndorsedAction.endorsements).map(
-      (item) => describeCreator(portableCrypto.sha256, getBytes(item, proto.Endorsement.endorser)),
-    ),
-    keys: getRepeatedBytes(
-      getBytes(chaincodeAction, proto.ChaincodeAction.results),
-      proto.TxReadWriteSet.nsRwset,
-    ).flatMap(readKeys),
+    chaincode: chaincodeSpec.chaincodeId.name || chaincodeId.name,
+    inputs: chaincodeSpec.input.args,
+    status: response.status,
+    result: response.payload,
+    event: events.eventName,
+    endorsers: endorsements.map(({ endorser }) => describeCreator(portableCrypto.sha256, endorser)),
+    keys: results.nsRwset.flatMap(readKeys),
   };
 }
 
-/** rwset.NsReadWriteSet, without range queries and private data. */
-function readKeys(namespaceSet: Uint8Array): KeyAccess[] {
-  const namespace = fromUtf8(getBytes(namespaceSet, proto.NsReadWriteSet.namespace));
-  const set = getBytes(namespaceSet, proto.NsReadWriteSet.rwset);
-  const reads = getRepeatedBytes(set, proto.KVRWSet.reads).map((read): KeyAccess => {
-    const [version] = getRepeatedBytes(read, proto.KVRead.version);
-    const value = version
-      ? `of block ${getUint(version, proto.Version.blockNum)}, index ${getUint(version, proto.Version.txNum)}`
-      : 'absent';
-    return { namespace, key: fromUtf8(getBytes(read, proto.KVRead.key)), kind: 'read', value };
+/** Without range queries and private data. */
+function readKeys({ namespace, rwset }: Fields<'NsReadWriteSet'>): KeyAccess[] {
+  const reads = rwset.reads.map(({ key, version: [version] }): KeyAccess => {
+    const value = version ? `of block ${version.blockNum}, index ${version.txNum}` : 'absent';
+    return { namespace, key, kind: 'read', value };
   });
-  const writes = getRepeatedBytes(set, proto.KVRWSet.writes).map((write): KeyAccess => {
-    const kind = getUint(write, proto.KVWrite.isDelete) === 0 ? 'write' : 'delete';
-    const key = fromUtf8(getBytes(write, proto.KVWrite.key));
-    return { namespace, key, kind, value: getBytes(write, proto.KVWrite.value) };
+  const writes = rwset.writes.map(({ key, isDelete, value }): KeyAccess => {
+    const kind = isDelete === 0 ? 'write' : 'delete';
+    return { namespace, key, kind, value };
   });
   return [...reads, ...writes];
 }
