@@ -137,7 +137,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/consensus/pbft/': { imports: ['orderer/consensus', 'orderer/encoding/'] },
   'orderer/consensus': { imports: [...pureLedger, 'orderer/encoding/'] },
   'orderer/encoding/': { imports: [] },
-  'orderer/settings/': { imports: ['ledger', 'node:'] },
+  'orderer/settings/': { imports: ['ledger', 'fastest-levenshtein', 'node:'] },
   'orderer/files/': { imports: ['ledger/', 'node:'] },
   'orderer/runtime/': { imports: ['node:'] },
 

@@ -1,4 +1,5 @@
 /** Finds settings that are valid, and yet do not do what the operator expects. */
+import { isDeepStrictEqual } from 'node:util';
 import type { OrdererConfig } from './config.ts';
 import type { HostSettings } from './host-settings.ts';
 import { flatten } from './settings-reader.ts';
@@ -45,13 +46,9 @@ export function findIgnoredSettings(
 
 /** The names of the settings whose new value applies only after a restart. */
 export function findChangedSettings(atStart: HostSettings, current: HostSettings): string[] {
-  const before = valuesByName(atStart);
-  return [...valuesByName(current)]
-    .filter(([name, value]) => value !== before.get(name) && !liveSettings.includes(name))
-    .map(([name]) => name);
-}
-
-/** The values are in JSON, for comparison. */
-function valuesByName(settings: HostSettings): Map<string, string | undefined> {
-  return new Map(flatten(settings).map(([name, value]) => [name, JSON.stringify(value)]));
+  const before = new Map(flatten(atStart));
+  return flatten(current)
+    .filter(([name, value]) => !isDeepStrictEqual(value, before.get(name)))
+    .map(([name]) => name)
+    .filter((name) => !liveSettings.includes(name));
 }

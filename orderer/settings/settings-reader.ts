@@ -1,5 +1,6 @@
 /** Reads each setting from the flags, the environment or `orderer.json`, and rejects unknown ones. */
 import { resolve } from 'node:path';
+import { closest } from 'fastest-levenshtein';
 import { attempt } from '../../ledger/attempt.ts';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
 import { isObject, nonEmptyString, type Parser } from './parsers.ts';
@@ -73,7 +74,7 @@ export class SettingsReader {
     for (const name of [...Object.keys(this.#sources.flags), ...this.#file.keys()]) {
       if (this.#knownNames.has(name)) continue;
       throw new SettingsError(
-        `unknown setting "${name}"; did you mean "${closestName(name, this.#knownNames)}"?`,
+        `unknown setting "${name}"; did you mean "${closest(name, [...this.#knownNames])}"?`,
       );
     }
   }
@@ -101,24 +102,4 @@ export function flatten(settings: object): [string, unknown][] {
       ? Object.entries(value).map(([key, inner]) => [`${name}.${key}`, inner])
       : [[name, value]],
   );
-}
-
-/** The known name with the smallest edit distance. */
-function closestName(name: string, known: Iterable<string>): string {
-  const distances = [...known].map(
-    (candidate) => [editDistance(name, candidate), candidate] as const,
-  );
-  return distances.sort(([a], [b]) => a - b)[0]?.[1] ?? '';
-}
-
-function editDistance(from: string, to: string): number {
-  let row = Array.from({ length: to.length + 1 }, (_, i) => i);
-  for (const [i, a] of [...from].entries()) {
-    const next = [i + 1];
-    for (const [j, b] of [...to].entries()) {
-      next.push(Math.min(next[j]! + 1, row[j + 1]! + 1, row[j]! + (a === b ? 0 : 1)));
-    }
-    row = next;
-  }
-  return row[to.length]!;
 }
