@@ -2,11 +2,12 @@
  * Sends lines to a statsd server. Each call has a socket of its own, so that it reaches a server that
  * was restarted or has another address.
  */
-import { createSocket, type Socket } from 'node:dgram';
+import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setImmediate, setTimeout } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import type { Address } from '../settings/settings-file.ts';
 
 /** Fits a frame of Ethernet. */
@@ -52,7 +53,8 @@ export const sendByUdp: SendLines = async ({ host, port }, lines, options) => {
   const send = async (): Promise<void> => {
     socket.connect(port, address);
     await once(socket, 'connect');
-    for (const datagram of packDatagrams(lines)) await sendDatagram(socket, datagram);
+    const sendDatagram = promisify<string, number>(socket.send).bind(socket);
+    for (const datagram of packDatagrams(lines)) await sendDatagram(datagram);
     await waitForRefusal(options);
   };
   try {
@@ -65,12 +67,6 @@ export const sendByUdp: SendLines = async ({ host, port }, lines, options) => {
 async function waitForRefusal({ refusalMs, signal }: SendOptions): Promise<void> {
   await setTimeout(refusalMs, undefined, { signal });
   await setImmediate(); // a busy process has not read yet what arrived in that time
-}
-
-function sendDatagram(socket: Socket, datagram: string): Promise<void> {
-  return new Promise((resolve, reject) =>
-    socket.send(datagram, (error) => (error ? reject(error) : resolve())),
-  );
 }
 
 function packDatagrams(lines: readonly string[]): readonly string[] {

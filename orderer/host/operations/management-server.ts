@@ -54,12 +54,8 @@ export function sendText(response: ServerResponse, status: number, line: string)
 }
 
 /** Resolves when the running requests are answered, or have taken too long. */
-export function closeHttpServer(server: Server, timeoutMs = closeTimeoutMs): Promise<void> {
-  return new Promise((resolve) => {
-    const timeout = setTimeout(() => server.closeAllConnections(), timeoutMs);
-    server.close(() => {
-      clearTimeout(timeout);
-      resolve();
-    });
-  });
+export async function closeHttpServer(server: Server, timeoutMs = closeTimeoutMs): Promise<void> {
+  const timeout = setTimeout(() => server.closeAllConnections(), timeoutMs);
+  await new Promise((resolve) => server.close(resolve));
+  clearTimeout(timeout);
 }
