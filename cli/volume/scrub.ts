@@ -81,7 +81,7 @@ async function scrubStore(
     crypto: nodeCrypto,
     onNote: onMessage,
   });
-  for (const note of store.opened.notes) onMessage(note);
+  for (const note of store.notes) onMessage(note);
   const scrubbed = await store.scrub((number, damage) => {
     if (damage !== undefined) onMessage(`block ${number}: ${damage}`);
   });

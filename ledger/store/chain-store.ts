@@ -4,14 +4,14 @@
  */
 import type { Crypto } from '../crypto-interface.ts';
 import type { DualSlotFile } from '../io/dual-slot-file.ts';
-import { toHex } from '../text.ts';
+import { fromHex, toHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 import { assertFollows, verifiedEntry } from './block-integrity.ts';
 import type { HashIndex } from './hash-index.ts';
 import { isStored, type StoredRange } from './pruning-marks.ts';
 import { RecentBlocks } from './recent-blocks.ts';
 import { type Entry, encodeSummary, headerHashOf } from './segment-entry.ts';
-import type { ChainStart, ChainWriter, NewBlock, OpenReport, PruningPoint } from './store.ts';
+import type { ChainStart, ChainWriter, NewBlock, PruningPoint } from './store.ts';
 import type { StoredChain } from './stored-chain.ts';
 
 /**
@@ -39,11 +39,11 @@ export type ChainStoreDependencies = {
   /** Called for each problem that was handled while the store is open. */
   readonly onNote: (note: string) => void;
   readonly setTimer: SetTimer;
-  readonly opened: OpenReport;
+  readonly notes: readonly string[];
 };
 
 export class ChainStore implements ChainWriter {
-  readonly opened: OpenReport;
+  readonly notes: readonly string[];
   readonly recent: RecentBlocks;
   /** Appended blocks that are not durable yet, in ascending order. */
   readonly waiting = new Map<BlockNumber, Entry>();
@@ -63,10 +63,10 @@ export class ChainStore implements ChainWriter {
 
   constructor(dependencies: ChainStoreDependencies) {
     this.#dependencies = dependencies;
-    this.opened = dependencies.opened;
-    this.height = dependencies.opened.height;
+    this.notes = dependencies.notes;
+    this.height = dependencies.chain.end.height;
     this.durableHeight = this.height;
-    this.tip = dependencies.opened.tip;
+    this.tip = fromHex(dependencies.chain.end.hash)!;
     this.recent = new RecentBlocks(dependencies.recentBytes);
     this.recent.markDurable(this.height);
   }

@@ -16,10 +16,7 @@ import type { StoredChain } from './stored-chain.ts';
 
 export const emptyTip: SlotValue = { height: 0, hash: new Uint8Array(32) };
 
-export type OpenChainOptions = Omit<
-  ChainStoreDependencies,
-  'chain' | 'tip' | 'index' | 'opened'
-> & {
+export type OpenChainOptions = Omit<ChainStoreDependencies, 'chain' | 'tip' | 'index' | 'notes'> & {
   /** The orderer's folder, which contains the ledger. */
   readonly home: Folder;
 };
@@ -49,7 +46,7 @@ export async function openChain(
     );
     index.onDamage = (why) => onNote(`${why}: rebuilding this part of the index`);
     await index.addStoredBlocks(height);
-    const dependencies = { ...options, chain, tip, index, opened: { height, tip: hash, notes } };
+    const dependencies = { ...options, chain, tip, index, notes };
     const store = new ChainStore(dependencies);
     const reader = createBlockReader(dependencies, store);
     index.onMissingBlock = (number) => void reader.block(number).catch(onFatal); // reports the damage

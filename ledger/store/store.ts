@@ -42,19 +42,11 @@ export type PruningPoint = {
   readonly bytes: number;
 };
 
-/** The state of the store when it was opened. */
-export type OpenReport = {
-  readonly height: number;
-  /** Header hash of the newest block; empty if the height is 0. */
-  readonly tip: Uint8Array;
-  /** One message for each problem that was found and handled. */
-  readonly notes: readonly string[];
-};
-
 export type Store = ChainWriter & BlockReader & Lookups;
 
 export interface ChainWriter {
-  readonly opened: OpenReport;
+  /** One message for each problem that was found and handled when the store was opened. */
+  readonly notes: readonly string[];
   /** Number of appended blocks, durable or not. */
   readonly height: number;
   /** Header hash of the newest appended block; empty if there is none. */

@@ -35,7 +35,7 @@ const fingerprint = (folder: string): string =>
 /** Compares the ledger of a folder with the blocks and transactions of a released network. */
 async function findDifferences(folder: string, { blocks, transactions }: ReleasedContents) {
   const store = await open(folder);
-  const differences = [...store.opened.notes];
+  const differences = [...store.notes];
   for (const [number, expected] of blocks.slice(0, store.height).entries()) {
     const found = await store.block(number);
     const header = found.kind === 'block' ? parseBlock(found.bytes)?.header : undefined;

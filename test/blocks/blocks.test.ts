@@ -25,7 +25,7 @@ function slowLedger(count: number) {
   const read: number[] = [];
   const height = count + 1;
   const store = {
-    opened: { height, tip: new Uint8Array(32), notes: [] },
+    notes: [],
     height,
     durableHeight: height,
     onDurable: () => undefined,

@@ -35,7 +35,7 @@ async function checkBlocks(t: Test, store: Store, chain: readonly NewBlock[]): P
 export function storeSuite(t: Test, createSubject: (t: Test) => Promise<StoreUnderTest>): void {
   t.test('store: a new store is empty', async (t) => {
     const store = await (await createSubject(t)).open();
-    t.match(store.opened, { height: 0, tip: new Uint8Array(0) });
+    t.match(store, { height: 0, tip: new Uint8Array(0) });
     t.equal(store.height, 0);
     t.strictSame(await store.block(0), { kind: 'missing' });
     t.equal(await store.transaction(envelopeIdOfName('0/0')), undefined);
@@ -68,8 +68,8 @@ export function storeSuite(t: Test, createSubject: (t: Test) => Promise<StoreUnd
       await untilDurable(first, 6);
       await subject.crash();
       const second = await subject.open();
-      t.match(second.opened, { height: 6 });
-      t.equal(hex(second.opened.tip), hex(chain[5]!.headerHash));
+      t.match(second, { height: 6 });
+      t.equal(hex(second.tip), hex(chain[5]!.headerHash));
       t.equal(second.durableHeight, 6);
       for (const block of chain.slice(6)) second.append(block);
       await checkBlocks(t, second, chain);
@@ -136,7 +136,7 @@ export function storeSuite(t: Test, createSubject: (t: Test) => Promise<StoreUnd
     for (const block of chain) first.append(block);
     await first.close();
     const second = await subject.open();
-    t.equal(second.opened.height, 4);
+    t.equal(second.height, 4);
     await checkBlocks(t, second, chain);
     await second.close();
   });

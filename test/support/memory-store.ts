@@ -76,11 +76,7 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
   };
 
   return {
-    opened: {
-      height: chain.length,
-      tip: chain.at(-1)?.headerHash ?? new Uint8Array(0),
-      notes: [],
-    },
+    notes: [],
     get height() {
       return chain.length;
     },

@@ -63,12 +63,12 @@ export async function openStorage(
   const onNote = (note: string): void => log({ level: 'warn', message: 'ledger', note });
   const store = await openStore({ home, crypto: fastestCrypto, onFatal, onNote });
   onOpened(() => store.close());
-  store.opened.notes.forEach(onNote);
+  store.notes.forEach(onNote);
+  const intactHeight = store.notes.length === 0 ? store.height : undefined;
   if (store.conflictsWith(newBlock)) throw await otherGenesisError(settings, store, genesis);
   store.append(newBlock);
 
   const journalReplay = new JournalReplay();
-  const intactHeight = store.opened.notes.length === 0 ? store.opened.height : undefined;
   const isCopy =
     settings.copiedFolder === 'recover' &&
     ((await isCopiedFolder(home)) || (await isOverwrittenFolder(home, intactHeight)));

@@ -12,7 +12,11 @@ t.test('chain store: updates the tip file only after the blocks are durable (M35
   const none = (): void => undefined;
   const store = new ChainStore({
     crypto: nodeCrypto,
-    chain: { close, append: async (rows: Entry[]) => written.push(`blocks ${rows.length}`) },
+    chain: {
+      close,
+      end: { height: 0, hash: '' },
+      append: async (rows: Entry[]) => written.push(`blocks ${rows.length}`),
+    },
     tip: {
       close,
       value: { height: 0 },
@@ -20,7 +24,6 @@ t.test('chain store: updates the tip file only after the blocks are durable (M35
     },
     index: { close, height: 0, add: none, markDurable: none },
     setTimer: () => none,
-    opened: { height: 0, tip: new Uint8Array(0) },
   } as unknown as ChainStoreDependencies);
   for (const block of makeChain(3)) store.append(block);
   await store.close();

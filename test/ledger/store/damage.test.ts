@@ -112,14 +112,14 @@ t.test('damage: lost blocks at the end are detected, and can be appended again',
     const home = await createLedger(t);
     const height = await damage(home);
     const store = await openLedger(home);
-    t.equal(store.opened.height, height, name);
-    t.match(store.opened.notes.at(-1), new RegExp(`blocks ${height} to 59 are lost`));
-    t.equal(store.opened.notes.length, name === 'folder missing' ? 2 : 1);
+    t.equal(store.height, height, name);
+    t.match(store.notes.at(-1), new RegExp(`blocks ${height} to 59 are lost`));
+    t.equal(store.notes.length, name === 'folder missing' ? 2 : 1);
     for (const block of chain) store.append(block);
     t.strictSame(await findDamagedBlocks(t, store, chain), []);
     await store.close();
     const again = await openLedger(home);
-    t.strictSame(again.opened.notes, []);
+    t.strictSame(again.notes, []);
     t.strictSame(await findDamagedBlocks(t, again, chain), []);
     await again.close();
   }
@@ -152,14 +152,14 @@ t.test(
     const tip = join(home, 'tip');
     await changeFile(tip, (bytes) => (bytes[30]! ^= 1));
     const torn = await openLedger(home);
-    t.match(torn.opened, { height: 60, notes: [/one of two copies/] });
+    t.match(torn, { height: 60, notes: [/one of two copies/] });
     await torn.close();
     await writeFile(tip, 'garbage');
     const lost = await openLedger(home);
-    t.match(lost.opened, { height: 60, notes: [/missing or damaged/] });
+    t.match(lost, { height: 60, notes: [/missing or damaged/] });
     await lost.close();
     const restored = await openLedger(home);
-    t.strictSame(restored.opened.notes, []);
+    t.strictSame(restored.notes, []);
     await restored.close();
   },
 );

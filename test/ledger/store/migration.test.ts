@@ -55,7 +55,7 @@ t.test('migration: blocks in LevelDB are written into segments, with progress', 
     const progress: string[] = [];
     const onNote = (step: string) => progress.push(step);
     const store = await openStore({ home: diskFolder(home), crypto: nodeCrypto, onNote });
-    t.strictSame([store.opened.height, store.opened.notes], [height, []]);
+    t.strictSame([store.height, store.notes], [height, []]);
     const steps = /^migrating .* to stored format 9.*\nconverting: 40 of 40 blocks$/;
     t.match(progress.join('\n'), height === 40 ? steps : /^$/);
     for (const block of chain.slice(0, height + 10)) store.append(block);

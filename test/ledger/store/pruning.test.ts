@@ -115,7 +115,7 @@ t.test('pruning: deletes segments, and keeps the named blocks across starts', as
     t.notOk(keys.some((key) => key.startsWith('msp/') && Number(key.slice(-16)) < 30));
     if (when === 'after a start') rmSync(join(home, 'ledger/database'), { recursive: true });
     store = await open(home);
-    t.strictSame(store.opened.notes, []);
+    t.strictSame(store.notes, []);
   }
   await store.close();
 });
