@@ -142,7 +142,7 @@ export class Download<S extends BlockSource> {
     this.#advance();
   }
 
-  /** Stops all requests, and appends nothing more. */
+  /** Stops all requests, and appends nothing more until `updateHeight` adds a source. */
   close(): void {
     this.#holders.clear();
     this.#pieces = [];

@@ -50,7 +50,7 @@ type PolledChain = {
 
 export class ChainFollower {
   readonly #dependencies: ChainFollowerDependencies;
-  #download: Download<RemoteChain>;
+  readonly #download: Download<RemoteChain>;
   readonly #prunedGap: PrunedGap;
   readonly #polledChains = new Map<string, PolledChain>();
   #isClosed = false;
@@ -58,15 +58,9 @@ export class ChainFollower {
   /** Starts at the ledger's height. */
   constructor(dependencies: ChainFollowerDependencies) {
     this.#dependencies = dependencies;
-    this.#download = this.#createDownload();
-    this.#prunedGap = new PrunedGap(dependencies, () => this.#onSkipped());
-    this.#addChains();
-  }
-
-  #createDownload(): Download<RemoteChain> {
-    const { port, log } = this.#dependencies;
-    const ledger = ledgerPort(this.#dependencies, port);
-    return new Download({
+    const { port, log } = dependencies;
+    const ledger = ledgerPort(dependencies, port);
+    this.#download = new Download<RemoteChain>({
       ...ledger,
       append: (run) => {
         const { config } = this;
@@ -79,13 +73,14 @@ export class ChainFollower {
       onUnusedResponse: ({ name }, reason, block) =>
         log.debug?.('blocks not used', { reason, from: name, block }),
     });
+    this.#prunedGap = new PrunedGap(dependencies, () => this.#onSkipped());
+    this.#addChains();
   }
 
   /** Begins the download again, at the new height of the ledger. */
   #onSkipped(): void {
     if (this.#isClosed) return;
     this.#download.close();
-    this.#download = this.#createDownload();
     for (const { chain, height } of this.#polledChains.values())
       this.#download.updateHeight(chain, height);
     this.#addChains();
