@@ -4,7 +4,8 @@
  * only `api/` reads and writes the text of JSON.
  */
 
-import type { BlockRecord, CreatorName } from '../ledger/block-record.ts';
+import type { BlockRecord } from '../ledger/block-record.ts';
+import type { BlockReadResult, Store } from '../ledger/store/store.ts';
 import type { BlockNumber, ChannelId, Digest, Place } from '../ledger/types.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
 import type {
@@ -70,14 +71,14 @@ export type SignedForClient =
   | { readonly kind: 'pending'; readonly id: Digest; readonly envelope: Uint8Array }
   | { readonly kind: 'ordered'; readonly id: Digest; readonly place: Place };
 
-/** A certified block: the stored bytes of common.Block, with its number and hash. */
-export type StoredBlock = {
-  readonly number: BlockNumber;
-  readonly hash: Digest;
-  readonly bytes: Uint8Array;
-};
-export type BlockResult = StoredBlock | { readonly missing: true } | { readonly damaged: string };
-export type RecordResult = BlockRecord | { readonly missing: true } | { readonly damaged: string };
+/** The reads that go to the ledger as they are. */
+export type LedgerReads = Pick<
+  Store,
+  'block' | 'blocks' | 'numberOf' | 'findBlockByTime' | 'findBlocksByCreator'
+>;
+
+/** Why a block or its record cannot be read. */
+export type Unreadable = Exclude<BlockReadResult, { readonly kind: 'block' }>;
 
 /** One second of a channel. Height, view and pool are those at its end. */
 export type Sample = {
@@ -165,31 +166,14 @@ export interface ChannelPort {
    */
   findSignedForClient(nonce: Uint8Array): Promise<SignedForClient | undefined>;
   transaction(id: Digest): Promise<TransactionStatus | undefined>;
-  block(number: BlockNumber): Promise<BlockResult>;
-  /**
-   * Consecutive encoded common.Blocks: at most `countMax`, ending with the block that reaches
-   * `bytesMax`, or before one that is missing or damaged.
-   */
-  blocks(from: BlockNumber, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]>;
+  readonly ledger: LedgerReads;
   /**
    * The writers of the channel when this block was made. With `anyone`, orderers do not verify the
    * signatures of transactions.
    */
   writersAt(number: BlockNumber): 'listed' | 'anyone';
   /** The record of a block, from the ledger's database. The block itself is not read. */
-  record(number: BlockNumber): Promise<RecordResult>;
-  findBlockNumber(hash: Digest): Promise<BlockNumber | undefined>;
-  /** The first stored block whose ledger time is `timeMs` or later; undefined if there is none yet. */
-  findBlockByTime(timeMs: number): Promise<BlockNumber | undefined>;
-  /**
-   * The first `countMax` blocks from `from` on that may hold a transaction of this creator, ascending.
-   * No such block is left out. A block with very many creators is returned for every name.
-   */
-  findBlocksByCreator(
-    name: CreatorName,
-    from: BlockNumber,
-    countMax: number,
-  ): Promise<readonly BlockNumber[]>;
+  record(number: BlockNumber): Promise<BlockRecord | Unreadable>;
   /**
    * Calls back with the new height after each certified block. Returns the unsubscribe function.
    */

@@ -170,7 +170,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'api/limits/': { imports: ['node:'] },
   'api/dashboard/browser/': { imports: ['api/dashboard/', 'api', ...pureLedger, 'ledger/crypto/'] },
   'api/dashboard/': { imports: ['api', 'node:'] },
-  api: { imports: pureLedger },
+  api: { imports: pureLedger, types: ['ledger/store/'] },
 
   'ledger/verify/': { imports: pureLedger, types: ['ledger/store/'] },
   'ledger/store/': { imports: ['ledger/', 'level', 'node:'] },

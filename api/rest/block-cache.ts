@@ -3,13 +3,13 @@
  * block never changes, so a thousand streams that follow the chain read and parse each block once.
  */
 import { LRUCache } from 'lru-cache';
-import { parseBlock } from '../../ledger/block.ts';
+import { headerHash, parseBlock } from '../../ledger/block.ts';
 import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
-import type { ChannelPort } from '../port.ts';
+import type { ChannelPort, Unreadable } from '../port.ts';
 import { type BlockHead, blockText, toBlockHead } from './block-head.ts';
 import { base64, formatNumber, hex } from './text.ts';
 
@@ -147,22 +147,21 @@ export class BlockCache {
 
   async #loadHead(number: BlockNumber): Promise<BlockHead | Problem> {
     const record = number < this.#port.height ? await this.#port.record(number) : undefined;
-    if (record === undefined || 'missing' in record) return this.#missingProblem(number);
-    if ('damaged' in record) return damagedProblem(number, record.damaged);
-    return this.#toHead(record);
+    return record === undefined || 'kind' in record
+      ? this.#problemOf(number, record)
+      : this.#toHead(record);
   }
 
   async #loadBlock(number: BlockNumber): Promise<ParsedBlock | Problem> {
-    const stored = number < this.#port.height ? await this.#port.block(number) : undefined;
-    if (stored === undefined || 'missing' in stored) return this.#missingProblem(number);
-    if ('damaged' in stored) return damagedProblem(number, stored.damaged);
-    const { hash, bytes } = stored;
+    const stored = number < this.#port.height ? await this.#port.ledger.block(number) : undefined;
+    if (stored?.kind !== 'block') return this.#problemOf(number, stored);
+    const { bytes } = stored;
     const block = parseBlock(bytes);
     if (block === undefined) return damagedProblem(number, 'it cannot be parsed');
     const { header, metadata, data } = block;
     const head = this.#toHead({
       number,
-      hash,
+      hash: hex(headerHash(this.#sha256, header)),
       header,
       metadata,
       count: data.length,
@@ -176,7 +175,8 @@ export class BlockCache {
     return head ?? damagedProblem(record.number, 'its certificate cannot be parsed');
   }
 
-  #missingProblem(number: BlockNumber): Problem {
+  #problemOf(number: BlockNumber, found: Unreadable | undefined): Problem {
+    if (found?.kind === 'damaged') return damagedProblem(number, found.why);
     const { height, oldest } = this.#port.chain();
     const extensions = { height: String(height), oldest: String(oldest) };
     if (number >= height) {

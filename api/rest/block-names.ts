@@ -14,7 +14,7 @@ export async function resolveBlock(
   parameterName = 'block',
 ): Promise<BlockNumber | Problem> {
   const number = isHash(name)
-    ? await port.findBlockNumber(name)
+    ? await port.ledger.numberOf(name)
     : await resolveStart(port, name, parameterName);
   const missing = isHash(name) ? `the hash ${name}` : `the time ${name} or a later one`;
   return number ?? problem('no-such-block', `No block has ${missing}.`);
@@ -34,7 +34,7 @@ export async function resolveStart(
   if (!isTime(start)) return Number(start);
   const timeMs = parseTime(start);
   if (timeMs === undefined) return schemaProblem(parameterName, 'this date or time does not exist');
-  const number = await port.findBlockByTime(timeMs);
+  const number = await port.ledger.findBlockByTime(timeMs);
   const { oldest, height } = port.chain();
   if (number === undefined || number > oldest || oldest === 0) return number;
   // A client that reads from this time on would miss transactions without noticing it.

@@ -87,7 +87,7 @@ function notBefore<Read extends object>(
   const skipBlocks = async (from: BlockNumber): Promise<BlockNumber> => {
     const { height, time } = port.chain();
     if (time < timeMs) return Math.max(from, height);
-    first ??= await port.findBlockByTime(timeMs);
+    first ??= await port.ledger.findBlockByTime(timeMs);
     // Pruned blocks are not skipped: their reader gets the problem.
     const next = first === port.chain().oldest ? from : Math.max(from, first ?? from);
     return format.skipBlocks?.(next) ?? next;

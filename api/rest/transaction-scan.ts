@@ -81,7 +81,7 @@ export class TransactionScan {
     if (creator === undefined || from >= height) return from;
     if (from >= this.#found.end) {
       const name = isFingerprint(creator) ? { fingerprint: creator } : { mspId: creator };
-      const numbers = await port.findBlocksByCreator(name, from, blocksPerLookUp);
+      const numbers = await port.ledger.findBlocksByCreator(name, from, blocksPerLookUp);
       // The reader of a pruned block must get its problem.
       if (from < port.chain().oldest) return from;
       const end = numbers.length < blocksPerLookUp ? height : (numbers.at(-1) as number) + 1;

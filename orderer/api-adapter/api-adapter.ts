@@ -2,19 +2,18 @@
 import type { ClusterJson } from '../../api/json-types.ts';
 import type {
   Administration,
-  BlockResult,
   CancelSignal,
   ChainStatus,
   ChannelPort,
+  LedgerReads,
   ListResult,
-  RecordResult,
   Sample,
   SignedForClient,
   SubmitOptions,
   TransactionStatus,
+  Unreadable,
 } from '../../api/port.ts';
-import { headerHash, parseBlock } from '../../ledger/block.ts';
-import type { CreatorName } from '../../ledger/block-record.ts';
+import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { Channel } from '../channel/channel.ts';
@@ -39,11 +38,13 @@ export class ChannelApi implements ChannelPort {
   readonly #dependencies: ApiDependencies;
   readonly channel: string;
   readonly stopped: CancelSignal;
+  readonly ledger: LedgerReads;
   readonly administration: Administration | undefined;
 
   constructor(dependencies: ApiDependencies) {
     this.#dependencies = dependencies;
     this.stopped = dependencies.stopped;
+    this.ledger = dependencies.store;
     this.administration = dependencies.administration;
     this.channel = dependencies.epochs.channel.config.channel;
   }
@@ -157,46 +158,18 @@ export class ChannelApi implements ChannelPort {
     return place && { status: 'certified', place };
   }
 
-  async block(number: number): Promise<BlockResult> {
-    const found = await this.#dependencies.store.block(number);
-    if (found.kind === 'missing' || found.kind === 'pruned') return { missing: true };
-    if (found.kind === 'damaged') return { damaged: found.why };
-    const block = parseBlock(found.bytes);
-    if (block === undefined) return { damaged: 'not a canonically encoded block' };
-    const hash = toHex(headerHash(this.#dependencies.crypto.sha256, block.header));
-    return { number, hash, bytes: found.bytes };
-  }
-
-  blocks(from: number, countMax: number, bytes: number): Promise<readonly Uint8Array[]> {
-    return this.#dependencies.store.blocks(from, countMax, bytes);
-  }
-
   writersAt(number: number): 'listed' | 'anyone' {
     return this.#dependencies.epochs.configs.at(number).settings.writers;
   }
 
-  findBlockNumber(hash: string): Promise<number | undefined> {
-    return this.#dependencies.store.numberOf(hash);
-  }
-
-  async record(number: number): Promise<RecordResult> {
+  async record(number: number): Promise<BlockRecord | Unreadable> {
     const { store } = this.#dependencies;
     const isAppended = number < store.height;
     const [record] = await store.records(number, 1);
     const isLost = isAppended && (number >= store.oldest || store.kept.has(number));
-    return record ?? (isLost ? { damaged: 'no file has it intact' } : { missing: true });
-  }
-
-  findBlockByTime(timeMs: number): Promise<number | undefined> {
-    return this.#dependencies.store.findBlockByTime(timeMs);
-  }
-
-  findBlocksByCreator(
-    name: CreatorName,
-    from: number,
-    countMax: number,
-  ): Promise<readonly number[]> {
-    return this.#dependencies.store.findBlocksByCreator(name, from, countMax);
+    return (
+      record ?? (isLost ? { kind: 'damaged', why: 'no file has it intact' } : { kind: 'missing' })
+    );
   }
 
   onHeight(callback: (height: number) => void): () => void {

@@ -92,7 +92,7 @@ t.test('creator: only the blocks with its transactions are read', async (t) => {
   t.match(body, /id: 19\n\nevent: end/);
   t.equal(main.blockReads, 4);
   main.oldest = 9;
-  main.blockOverrides.set(2, { missing: true });
+  main.blockOverrides.set(2, { kind: 'missing' });
   t.equal((await app.inject(`/v1/transactions?${query}&from=2`)).json().code, 'pruned');
 });
 

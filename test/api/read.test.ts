@@ -95,7 +95,7 @@ t.test('stored blocks: many blocks in one response', async (t) => {
   };
   t.strictSame(await stored(''), [0, 1, 2, 3]);
   t.strictSame(await stored('?from=1&limit=2'), [1, 2]);
-  port.main.blockOverrides.set(2, { damaged: 'data hash' });
+  port.main.blockOverrides.set(2, { kind: 'damaged', why: 'data hash' });
   t.strictSame(await stored(''), [0, 1], 'a range ends before a damaged block');
   t.match((await app.inject('/v1/blocks/stored?from=2')).json(), { code: 'damaged-block' });
   t.match((await app.inject('/v1/blocks/stored?from=4')).json(), { code: 'no-such-block' });
@@ -131,7 +131,9 @@ t.test('transactions: status, envelope and receipt', async (t) => {
 t.test('blocks: missing, damaged and pruned blocks are reported as problems', async (t) => {
   const { app, port } = createTestApi(t);
   for (const envelope of envelopes) port.main.extend(envelope);
-  port.main.blockOverrides.set(1, { missing: true }).set(2, { damaged: 'data hash' });
+  port.main.blockOverrides
+    .set(1, { kind: 'missing' })
+    .set(2, { kind: 'damaged', why: 'data hash' });
   t.match((await app.inject('/v1/blocks/1')).json(), { status: 503, code: 'catching-up' });
   t.match((await app.inject('/v1/blocks/2')).json(), { status: 503, code: 'damaged-block' });
   t.equal(

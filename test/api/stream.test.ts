@@ -144,7 +144,7 @@ t.test('stream: disconnects a client that reads nothing, without buffering', asy
 t.test('stream: ends with the problem code of a block that cannot be served', async (t) => {
   const { app, port } = createTestApi(t);
   port.main.extend(writer.envelope('a'));
-  port.main.blockOverrides.set(1, { damaged: 'data hash' });
+  port.main.blockOverrides.set(1, { kind: 'damaged', why: 'data hash' });
   const { body } = await app.inject('/v1/blocks/stream?from=0');
   t.match(body, 'event: resume\ndata: {"from":"1","reason":"damaged-block"}');
 });

@@ -146,7 +146,7 @@ t.test('transactions: the work of a request is bounded, also without a match', a
 t.test('transactions: a page ends before a damaged block, and the next one names it', async (t) => {
   const { app, port } = createTestApi(t);
   for (const data of ['a', 'b']) port.main.extend(ann.envelope(data));
-  port.main.blockOverrides.set(2, { damaged: 'test' });
+  port.main.blockOverrides.set(2, { kind: 'damaged', why: 'test' });
   t.match((await app.inject('/v1/transactions?from=1')).headers['link'], 'from=2&');
   t.equal((await app.inject('/v1/transactions?from=2')).json().code, 'damaged-block');
 });

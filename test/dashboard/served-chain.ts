@@ -28,7 +28,7 @@ export function serveChain(
     () => blocks,
     () => main.oldest,
   );
-  const overrides: Partial<ChannelPort> = {
+  const overrides: Partial<ChannelPort & ChannelPort['ledger']> = {
     chain: () => ({
       ...empty,
       height: blocks.length,
@@ -37,14 +37,14 @@ export function serveChain(
       oldest: main.oldest,
     }),
     block: async (number) =>
-      main.blockOverrides.get(number) ?? { number, hash: hashes[number]!, bytes: blocks[number]! },
+      main.blockOverrides.get(number) ?? { kind: 'block', bytes: blocks[number]! },
     ...scanned,
     async record(number) {
       const override = main.blockOverrides.get(number);
       return override === undefined || 'bytes' in override ? scanned.record(number) : override;
     },
     writersAt: () => writers,
-    findBlockNumber: async (hash) => (hashes.includes(hash) ? hashes.indexOf(hash) : undefined),
+    numberOf: async (hash) => (hashes.includes(hash) ? hashes.indexOf(hash) : undefined),
     async transaction(id) {
       const block = ids.findIndex((some) => some.includes(id));
       if (block < 0) return undefined;

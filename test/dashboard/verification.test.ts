@@ -206,7 +206,7 @@ t.test(
   async (t) => {
     const pruned = serveChain(chain.blocks).port;
     pruned.main.oldest = 6;
-    pruned.main.blockOverrides.set(5, { missing: true });
+    pruned.main.blockOverrides.set(5, { kind: 'missing' });
     const { page } = await openTab(t);
     await page.goto(`${(await startTestApi(t, pruned)).url}/#/blocks/6`);
     t.match(await verify(page, genesis), {

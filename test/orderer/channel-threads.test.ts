@@ -169,7 +169,8 @@ t.test('channel proxy: has the state of its channel when a call returns', async 
   t.match([port.height, port.chain().height, heights], [2, 2, [2]]);
   const { id } = result!.item(1);
   t.strictSame(await port.transaction(id!), { status: 'certified', place: { block: 1, index: 1 } });
-  t.match(await port.block(1), { number: 1, hash: port.chain().tip });
+  t.match(await port.ledger.block(1), { kind: 'block' });
+  t.equal(await port.ledger.numberOf(port.chain().tip), 1);
   t.equal(port.writersAt(1), 'anyone');
   t.match(await port.administration!.installation('0'.repeat(64)), { id: 1 });
   t.equal(await port.submit(Uint8Array.of(9), certified), undefined, 'a list that cannot be split');
@@ -179,5 +180,5 @@ t.test('channel proxy: has the state of its channel when a call returns', async 
     'the list was copied',
   );
   await channel.close();
-  await t.rejects(port.block(1), stoppedError);
+  await t.rejects(port.ledger.block(1), stoppedError);
 });

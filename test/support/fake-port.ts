@@ -8,12 +8,12 @@ import { randomBytes } from 'node:crypto';
 import type { ClusterJson, RejectionCode, TransactionStage } from '../../api/json-types.ts';
 import type {
   Administration,
-  BlockResult,
   ChainStatus,
   ChannelPort,
   ChannelSummary,
   Check,
   ItemResult,
+  LedgerReads,
   ListResult,
   Port,
   Sample,
@@ -39,6 +39,7 @@ import {
 } from '../../ledger/envelope.ts';
 import { type ValidationCode, validationCodes } from '../../ledger/envelope-rule.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import type { BlockReadResult } from '../../ledger/store/store.ts';
 import { toHex } from '../../ledger/text.ts';
 import type { Place } from '../../ledger/types.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
@@ -118,7 +119,8 @@ export class FakeChannel implements ChannelPort {
   /** While set, every envelope is rejected with this code. */
   rejectWith: RejectionCode | undefined;
   /** Results to return instead of blocks, such as damage. */
-  readonly blockOverrides = new Map<number, BlockResult>();
+  readonly ledger: LedgerReads = this;
+  readonly blockOverrides = new Map<number, BlockReadResult>();
   /** Replaces members of the cluster status. */
   clusterOverrides: Partial<ClusterJson> = {};
   /** Number of submissions that are waiting now. */
@@ -286,10 +288,13 @@ export class FakeChannel implements ChannelPort {
     return this.#envelopes.has(id) ? this.#status(id) : undefined;
   }
 
-  async block(number: number): Promise<BlockResult> {
+  async block(number: number): Promise<BlockReadResult> {
     this.blockReads++;
     const block = this.#blocks[number];
-    return this.blockOverrides.get(number) ?? (block ? { number, ...block } : { missing: true });
+    return (
+      this.blockOverrides.get(number) ??
+      (block ? { kind: 'block', bytes: block.bytes } : { kind: 'missing' })
+    );
   }
 
   async blocks(from: number, countMax: number, bytes: number): Promise<Uint8Array[]> {
@@ -320,7 +325,7 @@ export class FakeChannel implements ChannelPort {
     return override === undefined || 'bytes' in override ? this.#scanned.record(number) : override;
   }
 
-  async findBlockNumber(hash: string): Promise<number | undefined> {
+  async numberOf(hash: string): Promise<number | undefined> {
     const number = this.#blocks.findIndex((block) => block.hash === hash);
     return number < 0 ? undefined : number;
   }

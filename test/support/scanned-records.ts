@@ -9,11 +9,8 @@ import { empty, getBytes } from '../../ledger/protobuf.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import { toHex } from '../../ledger/text.ts';
 
-export type ScannedRecords = Pick<
-  ChannelPort,
-  'record' | 'findBlockByTime' | 'findBlocksByCreator'
-> &
-  Pick<Store, 'records'>;
+export type ScannedRecords = Pick<ChannelPort, 'record'> &
+  Pick<Store, 'records' | 'findBlockByTime' | 'findBlocksByCreator'>;
 
 /** `chain` returns the encoded blocks from block 0 on, and `oldest` the first one that is not pruned. */
 export function scannedRecords(
@@ -31,7 +28,7 @@ export function scannedRecords(
     });
   };
   return {
-    record: async (number) => all()[number] ?? { missing: true },
+    record: async (number) => all()[number] ?? { kind: 'missing' },
     records: async (from, countMax) => all().slice(from, from + countMax),
     findBlockByTime: async (timeMs) =>
       all().find((record) => record.number >= oldest() && record.timeMs >= timeMs)?.number,

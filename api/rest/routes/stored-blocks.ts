@@ -90,7 +90,7 @@ async function* storedParts(
   let bytes = 0;
   const nextPart = async (): Promise<Uint8Array> => {
     const bytesMax = Math.min(partBytes, responseBytesMax - bytes);
-    const blocks = await port.blocks(from + count, countMax - count, bytesMax);
+    const blocks = await port.ledger.blocks(from + count, countMax - count, bytesMax);
     const part = encodeList(blocks);
     count += blocks.length;
     bytes += part.length;
@@ -120,7 +120,7 @@ async function* streamStored(
 ): AsyncGenerator<Uint8Array, void, boolean> {
   for (let next = from; !signal.aborted; ) {
     const hasBlock = await heightWaiters.waitFor(next + 1, heartbeatIntervalMs, signal);
-    const blocks = hasBlock ? await port.blocks(next, 1000, partBytes) : [];
+    const blocks = hasBlock ? await port.ledger.blocks(next, 1000, partBytes) : [];
     if (hasBlock && blocks.length === 0) return;
     next += blocks.length;
     if (!(yield hasBlock ? encodeList(blocks) : heartbeat)) return;

@@ -16,6 +16,7 @@ import type { ChannelApi, ChannelState } from '../../api-adapter/api-adapter.ts'
 
 /** The methods whose arguments and results are plain data. */
 export type PlainMethods = Administration &
+  ChannelPort['ledger'] &
   Omit<
     {
       [Name in keyof ChannelPort as ChannelPort[Name] extends (...args: never[]) => Promise<unknown>
@@ -58,8 +59,8 @@ export class ChannelMirror {
      * byte array, and blocks are small parts of large buffers.
      */
     invoke: async (name: keyof PlainMethods, args: Uint8Array): Promise<Uint8Array> => {
-      const { administration } = this.#api;
-      const target = administration && name in administration ? administration : this.#api;
+      const owners = [this.#api, this.#api.administration, this.#api.ledger];
+      const target = owners.find((owner) => owner !== undefined && name in owner)!;
       return serialize(await Reflect.apply(Reflect.get(target, name), target, deserialize(args)));
     },
 

@@ -68,12 +68,14 @@ export class ChannelProxy implements ChannelPort {
 
   readonly findSignedForClient = this.#forward('findSignedForClient');
   readonly transaction = this.#forward('transaction');
-  readonly block = this.#forward('block');
-  readonly blocks = this.#forward('blocks');
   readonly record = this.#forward('record');
-  readonly findBlockNumber = this.#forward('findBlockNumber');
-  readonly findBlockByTime = this.#forward('findBlockByTime');
-  readonly findBlocksByCreator = this.#forward('findBlocksByCreator');
+  readonly ledger = {
+    block: this.#forward('block'),
+    blocks: this.#forward('blocks'),
+    numberOf: this.#forward('numberOf'),
+    findBlockByTime: this.#forward('findBlockByTime'),
+    findBlocksByCreator: this.#forward('findBlocksByCreator'),
+  };
   readonly cluster = this.#forward('cluster');
   readonly statistics = this.#forward('statistics');
   readonly evidence = this.#forward('evidence');
