@@ -3,6 +3,7 @@
  * its members, and in which roles. Errors have Fabric's words.
  */
 
+import { ByteCache } from '../byte-cache.ts';
 import type { RsaKey } from '../crypto/rsa.ts';
 import { parseLowSignature } from '../crypto/strict-ecdsa.ts';
 import type {
@@ -16,7 +17,6 @@ import { proto } from '../protobuf-fields.ts';
 import { parseDeferringKey } from '../x509/certificate.ts';
 import { parseRevocationList } from '../x509/revocation-list.ts';
 import { decodeUtf8 } from '../x509/text.ts';
-import { ByteCache } from './byte-cache.ts';
 import { CertificateAuthorities, parsePem } from './certificate-authorities.ts';
 import { Member, type Organization } from './member.ts';
 import { decodeMspConfig, type FabricMspConfig } from './msp-config.ts';

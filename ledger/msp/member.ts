@@ -1,11 +1,12 @@
 /** A certificate that claims to belong to an organisation, and what is known about it. */
+
+import { ByteCache } from '../byte-cache.ts';
 import type { VerificationKey } from '../crypto-interface.ts';
 import { equalBytes, getBytes, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import type { Chain } from '../x509/chain.ts';
 import { organizationalUnit, valuesOf } from '../x509/distinguished-name.ts';
 import { decodeUtf8 } from '../x509/text.ts';
-import { ByteCache } from './byte-cache.ts';
 import type { CertificateAuthorities, SanitizedCertificate } from './certificate-authorities.ts';
 import { isWellFormed, type NodeRole } from './msp-config.ts';
 import type { AssignedOus, OrganizationalUnits } from './organizational-units.ts';

@@ -3,13 +3,13 @@
  * MSPs), their members, and what policies require of a signer.
  */
 
+import { ByteCache } from '../byte-cache.ts';
 import type { Crypto, VerificationKey } from '../crypto-interface.ts';
 import { getBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { layouts } from '../protobuf-layouts.ts';
 import { readMessage } from '../protobuf-messages.ts';
 import { decodeUtf8 } from '../x509/text.ts';
-import { ByteCache } from './byte-cache.ts';
 import { FabricMsp, type MspRules } from './fabric-msp.ts';
 import { isWellFormed } from './msp-config.ts';
 

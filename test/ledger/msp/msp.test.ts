@@ -1,11 +1,11 @@
 import { sign } from 'node:crypto';
 import t from 'tap';
+import { ByteCache } from '../../../ledger/byte-cache.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { toLowSignature } from '../../../ledger/crypto/strict-ecdsa.ts';
 import type { CertificateCrypto, Crypto } from '../../../ledger/crypto-interface.ts';
-import { ByteCache } from '../../../ledger/msp/byte-cache.ts';
 import { MspManager, readMsp } from '../../../ledger/msp/msp.ts';
 import { concat, textField, toUtf8, uintField, varint } from '../../../ledger/protobuf.ts';
 import { readPem } from '../../../ledger/x509/pem.ts';

@@ -2,7 +2,7 @@
  * A bounded cache with byte strings as keys. A lookup creates no objects. When `entriesMax` entries
  * are new since the last time, those that were not used since then are dropped.
  */
-import { equalBytes } from '../protobuf.ts';
+import { equalBytes } from './protobuf.ts';
 
 type Entry<Value> = { readonly key: Uint8Array; readonly value: Value };
 
