@@ -1,4 +1,5 @@
 /** Short names of creators and envelope types, as the REST interface and the command line show them. */
+import { ByteCache } from './byte-cache.ts';
 import type { Crypto } from './crypto-interface.ts';
 import { parseSerializedIdentity } from './envelope.ts';
 import { parsePublicKey } from './public-key.ts';
@@ -13,11 +14,19 @@ export type Creator = {
   readonly fingerprint: string;
 };
 
+/** Few creators sign most transactions, and parsing a key takes ten times as long as the envelope. */
+const cachedCreators = new ByteCache<Creator>(1024);
+const cachedBytesMax = 4096;
+
 /** `creator`: msp.SerializedIdentity. Where the writers are `anyone`, it may be any bytes. */
 export function describeCreator(sha256: Crypto['sha256'], creator: Uint8Array): Creator {
+  const cached = cachedCreators.get(creator);
+  if (cached !== undefined) return cached;
   const identity = parseSerializedIdentity(creator);
   const key = identity && parsePublicKey(identity.idBytes);
-  return { mspId: identity?.mspId ?? '', fingerprint: toHex(sha256(key?.spki ?? creator)) };
+  const names = { mspId: identity?.mspId ?? '', fingerprint: toHex(sha256(key?.spki ?? creator)) };
+  if (creator.length <= cachedBytesMax) cachedCreators.set(creator, names);
+  return names;
 }
 
 /** Names of common.HeaderType, by its value. */

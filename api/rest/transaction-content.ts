@@ -6,7 +6,7 @@ import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { type EnvelopeContent, readContent } from '../envelope-content.ts';
-import type { CreatorJson, ListedTransactionJson } from '../json-types.ts';
+import type { ListedTransactionJson } from '../json-types.ts';
 import type { ParsedBlock } from './block-cache.ts';
 import { enumParameter } from './schemas/parameters.ts';
 import { base64, hex, toBuffer } from './text.ts';
@@ -24,24 +24,7 @@ export const contentAt = (
   block: ParsedBlock,
   index: number,
 ): EnvelopeContent =>
-  readContent(block.envelopes[index] ?? empty, (creator) => creatorJson(sha256, creator));
-
-const cachedCreatorsMax = 1024;
-const cachedCreatorBytesMax = 4096;
-/** Few creators sign most transactions, and parsing a key takes ten times as long as the envelope. */
-const cachedCreators = new Map<string, CreatorJson>();
-
-function creatorJson(sha256: Crypto['sha256'], creator: Uint8Array): CreatorJson {
-  if (creator.length > cachedCreatorBytesMax) return describeCreator(sha256, creator);
-  const key = toBuffer(creator).toString('latin1');
-  let json = cachedCreators.get(key);
-  if (json === undefined) {
-    json = describeCreator(sha256, creator);
-    if (cachedCreators.size === cachedCreatorsMax) cachedCreators.clear();
-    cachedCreators.set(key, json);
-  }
-  return json;
-}
+  readContent(block.envelopes[index] ?? empty, (creator) => describeCreator(sha256, creator));
 
 export type DecodedData =
   /** `json`: the text of one JSON value, in one line. */

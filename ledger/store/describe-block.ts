@@ -21,10 +21,6 @@ export type BlockDescription = {
 export const listedCreatorsMax = 128;
 /** Longer names would make long keys. Their blocks are not listed either. */
 const mspIdBytesMax = 256;
-const cachedCreatorsMax = 1024;
-const cachedCreatorBytesMax = 4096;
-/** The lists of each creator, for all channels of a thread. Few creators sign most transactions. */
-const cachedLists = new Map<string, readonly string[]>();
 
 /** The blocks that a reader asked for before they were written, by their summaries. */
 const described = new WeakMap<Uint8Array, BlockDescription>();
@@ -74,13 +70,7 @@ export function describeBlock(crypto: Crypto, entry: Entry, timeMsMin: number): 
 }
 
 function listsOf({ sha256 }: Crypto, creator: Uint8Array): readonly string[] {
-  const key = creator.length <= cachedCreatorBytesMax ? encodeText(creator, 'base64') : undefined;
-  const cached = key === undefined ? undefined : cachedLists.get(key);
-  if (cached !== undefined) return cached;
   const { fingerprint, mspId } = describeCreator(sha256, creator);
   const isListed = Buffer.byteLength(mspId) <= mspIdBytesMax;
-  const lists = [listOf({ fingerprint }), isListed ? listOf({ mspId }) : unlisted];
-  if (cachedLists.size === cachedCreatorsMax) cachedLists.clear();
-  if (key !== undefined) cachedLists.set(key, lists);
-  return lists;
+  return [listOf({ fingerprint }), isListed ? listOf({ mspId }) : unlisted];
 }
