@@ -3,17 +3,12 @@ import type { RejectionCode } from '../../api/json-types.ts';
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import type { Store } from '../../ledger/store/store.ts';
 import type { Place } from '../../ledger/types.ts';
 import type { ChainView } from './submission-result.ts';
 
 /** The chain as admission needs it. */
-export interface ChainLookup extends ChainView {
-  /**
-   * Sets `maybe[i]` to 1 if ID i may be in the chain, and returns how many may be. Reads memory
-   * only; false positives are possible.
-   */
-  mayHave(envelopeIds: Uint8Array, count: number, maybe: Uint8Array): number;
-  transaction(envelopeId: Uint8Array): Promise<Place | undefined>;
+export interface ChainLookup extends ChainView, Pick<Store, 'mayHave' | 'transaction'> {
   /**
    * Resolves to the envelopes of a block once it is certified here; to undefined after the
    * time-out, or if the block cannot be read.
