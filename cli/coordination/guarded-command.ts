@@ -5,6 +5,7 @@ import { readdirSync } from 'node:fs';
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lock } from '../../coordination/client/types.ts';
+import { attempt } from '../../ledger/attempt.ts';
 import { readProcessStat, signalPid } from '../machine/processes.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 
@@ -43,11 +44,8 @@ function withDescendants(roots: readonly number[]): number[] {
   const parents = readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .flatMap((name) => {
-      try {
-        return [[Number(name), Number(readProcessStat(name)[1])] as const];
-      } catch {
-        return []; // it has exited
-      }
+      const parent = attempt(() => readProcessStat(name)[1]); // It may have exited.
+      return parent === undefined ? [] : [[Number(name), Number(parent)] as const];
     });
   const pids = new Set(roots);
   for (const pid of pids)

@@ -3,6 +3,7 @@
  * its peers refuse the value `Orderers`.
  */
 
+import { attempt } from '../attempt.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { Fields } from '../protobuf-messages.ts';
 import { blockValidationPolicy, listedIdentities } from './block-validation.ts';
@@ -26,12 +27,8 @@ export function readRaftConsenters(
   channelGroup: ConfigGroup,
   metadata: Uint8Array,
 ): readonly FabricConsenter[] {
-  let consenters: readonly RaftConsenter[];
-  try {
-    ({ consenters } = parseRaftMetadata(metadata));
-  } catch {
-    return [];
-  }
+  const consenters = attempt(() => parseRaftMetadata(metadata).consenters);
+  if (consenters === undefined) return [];
   const policy = channelGroup.groups.get('Orderer')?.policies.get('BlockValidation')?.policy;
   const listed = policy ? listedIdentities(policy) : [];
   const isQuorum =

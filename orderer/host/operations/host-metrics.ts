@@ -2,6 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { counter, gauge, type Metric, withLabels } from '../../../api/metrics/metric.ts';
 import { type Check, type LocalStatus, passesAll } from '../../../api/port.ts';
+import { attempt } from '../../../ledger/attempt.ts';
 
 /** A channel, as the main thread sees it. */
 export type MonitoredChannel = {
@@ -136,9 +137,5 @@ export function processMetrics(): Metric[] {
 
 /** Undefined without `/proc`, or if no descriptor is left to read it. */
 function countDescriptors(): number | undefined {
-  try {
-    return readdirSync('/proc/self/fd').length;
-  } catch {
-    return undefined;
-  }
+  return attempt(() => readdirSync('/proc/self/fd').length);
 }
