@@ -7,7 +7,7 @@ import { Host } from '../host.ts';
 import { certificateExpiryMetric } from '../operations/host-metrics.ts';
 import { MetricRegistry } from '../operations/metric-registry.ts';
 import { openPeerCredentials, peerFetchOf } from './peer-fetch.ts';
-import { findTlsFault, openServerTls } from './server-tls.ts';
+import { openServerTls } from './server-tls.ts';
 
 /**
  * Throws if a file cannot be used. `reloadConfig` reads the settings again. `isPruningAllowed` is
@@ -32,24 +32,10 @@ export function openOrdererFiles(
     metrics: new MetricRegistry(),
     log,
   });
-  const { settings } = host;
-  const tls = openServerTls(settings, log);
   const peerCredentials = openPeerCredentials(config, log);
   host.watchFile(config.api.tokenFile, peerCredentials);
-  if (tls !== undefined) {
-    const { certificateFile: file = '' } = config.tls;
-    host.watch(tls, () => {
-      const { expiresAtMs } = tls.get();
-      const fault = findTlsFault(settings.get(), tls.get());
-      const certificate = { name: 'TLS certificate', expiresAtMs, fault };
-      return [{ file, rejection: tls.rejection, certificate }];
-    });
-  }
-  host.metrics.add(() => [certificateExpiryMetric(tls && tls.get().expiresAtMs / 1000)]);
+  const getTls = openServerTls(host, log);
+  host.metrics.add(() => [certificateExpiryMetric(getTls && getTls().expiresAtMs / 1000)]);
   host.watchExpiry();
-  return {
-    host,
-    getTls: tls && (() => tls.get()),
-    peerFetch: peerFetchOf(settings, peerCredentials, log),
-  };
+  return { host, getTls, peerFetch: peerFetchOf(host.settings, peerCredentials, log) };
 }

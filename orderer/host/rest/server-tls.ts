@@ -11,22 +11,24 @@ import { FileError } from '../../files/stored-file.ts';
 import { readCertificates, readKeyPair } from '../../files/tls-files.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
+import type { Host } from '../host.ts';
 
-export type ServerTls = TlsCredentials & {
+type ServerTls = TlsCredentials & {
   /** The earliest expiry in the chain. */
   readonly expiresAtMs: number;
   /** The content of `tls.caFile`, if it can be read. */
   readonly ca: string | undefined;
 };
 
+/** The check verifies signatures, and every request for the status of the orderer needs it. */
+const faultAgeMaxMs = 5_000;
+
 /**
  * Undefined without TLS. Throws if the files cannot be used. A certificate that clients would reject
  * does not replace a better one. At the start there is no other, and the orderer can vote without it.
  */
-export function openServerTls(
-  settings: LiveFiles<OrdererConfig>,
-  log: Log,
-): LiveFiles<ServerTls> | undefined {
+export function openServerTls(host: Host<OrdererConfig>, log: Log): (() => ServerTls) | undefined {
+  const { settings } = host;
   const { certificateFile, keyFile, clientCaFile, caFile } = settings.get().tls;
   if (certificateFile === undefined || keyFile === undefined) return undefined;
   const read = (previous?: ServerTls): ServerTls => {
@@ -41,9 +43,19 @@ export function openServerTls(
       throw new FileError(`clients would reject ${certificateFile}: ${fault}`);
     return { certificate, key, clientCa, ca, expiresAtMs: earliestExpiryMs(certificate) };
   };
+  let last: { tls: ServerTls; config: object; atMs: number; fault: string | undefined } | undefined;
+  /** Why clients may reject the certificate now; undefined if no reason is known. */
+  const findFault = (tls: ServerTls): string | undefined => {
+    const [config, atMs] = [settings.get(), performance.now()];
+    if (last?.tls === tls && last.config === config && atMs - last.atMs < faultAgeMaxMs)
+      return last.fault;
+    const fault = findCertificateFault(tls.certificate, serverUse(config, tls.ca));
+    last = { tls, config, atMs, fault };
+    return fault;
+  };
   const report = (tls: ServerTls): void => {
     const details = { file: certificateFile, expires: new Date(tls.expiresAtMs).toISOString() };
-    const why = findTlsFault(settings.get(), tls);
+    const why = findFault(tls);
     const message =
       tls.expiresAtMs > Date.now()
         ? 'clients may reject the certificate'
@@ -59,7 +71,13 @@ export function openServerTls(
       log({ level: 'error', message: 'certificate not read again, using the previous one', why }),
   });
   report(files.get());
-  return files;
+  host.watch(files, () => {
+    const tls = files.get();
+    const { expiresAtMs } = tls;
+    const certificate = { name: 'TLS certificate', expiresAtMs, fault: findFault(tls) };
+    return [{ file: certificateFile, rejection: files.rejection, certificate }];
+  });
+  return () => files.get();
 }
 
 function serverUse({ id, api }: OrdererConfig, ca: string | undefined): CertificateUse {
@@ -67,20 +85,4 @@ function serverUse({ id, api }: OrdererConfig, ca: string | undefined): Certific
   const isOwnUrl = url.startsWith('https:') && URL.canParse(url);
   const hosts = isOwnUrl ? [new URL(url).hostname.replace(/^\[|\]$/g, '')] : [];
   return { purposes: ['server'], hosts, ca };
-}
-
-/** The check verifies signatures, and every request for the status of the orderer needs it. */
-const tlsFaultAgeMaxMs = 5_000;
-const tlsFaults = new WeakMap<
-  ServerTls,
-  { config: OrdererConfig; atMs: number; fault: string | undefined }
->();
-
-/** Why clients may reject the certificate now; undefined if no reason is known. */
-export function findTlsFault(config: OrdererConfig, tls: ServerTls): string | undefined {
-  const [known, atMs] = [tlsFaults.get(tls), performance.now()];
-  if (known?.config === config && atMs - known.atMs < tlsFaultAgeMaxMs) return known.fault;
-  const fault = findCertificateFault(tls.certificate, serverUse(config, tls.ca));
-  tlsFaults.set(tls, { config, atMs, fault });
-  return fault;
 }
