@@ -21,7 +21,7 @@ import { findChangedSettings, type IgnoredSetting } from '../settings/ignored-se
 import { watchExpiry } from './certificate-expiry.ts';
 import { accessPolicyOf, openClients } from './client-access.ts';
 import { deniedMetric, localMetrics, processMetrics } from './operations/host-metrics.ts';
-import { sendJson, sendText } from './operations/management-server.ts';
+import { sendJson } from './operations/management-server.ts';
 import type { MetricRegistry } from './operations/metric-registry.ts';
 import {
   createOperationsServer,
@@ -176,15 +176,11 @@ export class Host<Settings extends HostSettings = HostSettings> {
     return [{ name: 'stopping', pass: false, observed: 'draining', hint }];
   }
 
-  /** With `/livez` and `/readyz` besides these routes. The caller calls `listen`. */
+  /** With `/readyz` besides these routes. The caller calls `listen`. */
   createOperationsServer(
     options: Omit<OperationsOptions, 'access'>,
     readChannels: () => Readiness,
   ): Server {
-    const liveness: OperationsRoute = {
-      isOpen: true,
-      serve: (_request, response) => sendText(response, 200, 'running'),
-    };
     const readiness: OperationsRoute = {
       isOpen: true,
       serve: (_request, response, client) => {
@@ -194,7 +190,7 @@ export class Host<Settings extends HostSettings = HostSettings> {
         sendJson(response, ready ? 200 : 503, client?.roles.has('reader') ? body : { ready });
       },
     };
-    const routes = { 'GET /livez': liveness, 'GET /readyz': readiness, ...options.routes };
+    const routes = { 'GET /readyz': readiness, ...options.routes };
     return createOperationsServer({ ...options, routes, access: this.access });
   }
 

@@ -22,19 +22,26 @@ export type OperationsRoute = {
 export type OperationsRoutes = Readonly<Record<string, OperationsRoute>>;
 
 export type OperationsOptions = ManagementOptions & {
+  /** Besides `GET /livez`. */
   readonly routes: OperationsRoutes;
   /** The body of the status 404. */
-  readonly notFoundText: string;
+  readonly notFoundText?: string;
   /** That of the REST interface. Default: every client has all roles. */
   readonly access?: AccessControl;
   /** Undefined: requests of web pages are not checked. */
   readonly browsers?: BrowserAccessOptions;
 };
 
+const liveness: OperationsRoute = {
+  isOpen: true,
+  serve: (_request, response) => sendText(response, 200, 'running'),
+};
+
 /** The caller calls `listen`. */
 export function createOperationsServer(options: OperationsOptions): Server {
-  const { access = new AccessControl(), browsers, notFoundText } = options;
-  const routes = new Map(Object.entries(options.routes));
+  const { access = new AccessControl(), browsers } = options;
+  const { notFoundText = 'Not found. Use GET /metrics, /livez or /readyz.' } = options;
+  const routes = new Map(Object.entries(options.routes)).set('GET /livez', liveness);
   const browserAccess = browsers && new BrowserAccess(browsers);
   return createManagementServer(options, (request, response, path) => {
     const foreignSite = browserAccess?.check(request);

@@ -28,7 +28,6 @@ export async function openApiServers(
   const operations = host.createOperationsServer(
     {
       routes: { 'GET /metrics': metricsRoute(host.metrics) },
-      notFoundText: 'Not found. Use GET /metrics, /livez or /readyz.',
       browsers: { names: [hostname(), ...names], hosts: config.api.hosts },
       getTls,
       log,
