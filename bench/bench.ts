@@ -19,7 +19,6 @@ import { describeFailovers, measureFailovers } from './rest/failover.ts';
 import { describeIdle, measureIdleNetwork } from './rest/idle.ts';
 import { type BenchNetwork, clientOf, startBenchNetwork } from './rest/network.ts';
 import { describeOverload, measureOverload } from './rest/overload.ts';
-import { Profiler } from './rest/profile/profiler.ts';
 import { describeThroughput, measureThroughput } from './rest/throughput.ts';
 
 async function bench(options: BenchOptions): Promise<void> {
@@ -39,19 +38,13 @@ async function bench(options: BenchOptions): Promise<void> {
     return runAndPrint(options, () => measureComparison(run, timing, options), describeComparison);
   }
   showProgress(`Starting ${orderers} orderers …`);
-  const profiler = options.profile && (await Profiler.open());
-  const benchNetwork = await startBenchNetwork({
-    ...conditions,
-    keep,
-    launch: profiler?.launchOptions,
-  });
+  const benchNetwork = await startBenchNetwork({ ...conditions, keep, profile: options.profile });
   try {
     // Variables such as VERBATIM_DURABILITY override the settings of the orderers.
     const cluster = await clientOf(benchNetwork.network, 1).cluster();
     const actual = { ...conditions, durability: cluster.durability, provider: cluster.provider };
-    await benchOneNetwork(benchNetwork, actual, timing, options, profiler);
+    await benchOneNetwork(benchNetwork, actual, timing, options);
   } finally {
-    profiler?.close();
     await benchNetwork.close();
   }
   const startCommand = `VERBATIM_HOME=${benchNetwork.network.home} npx verbatim network up`;
@@ -63,7 +56,6 @@ function benchOneNetwork(
   conditions: Conditions,
   timing: Timing,
   options: BenchOptions,
-  profiler: Profiler | undefined,
 ): Promise<void> {
   const { network } = benchNetwork;
   const { idle, channels, killPrimary, stopPrimary, overload } = options;
@@ -83,11 +75,8 @@ function benchOneNetwork(
       () => measureOverload(network, run, timing, overload),
       describeOverload,
     );
-  return runAndPrint(
-    options,
-    () => measureThroughput(network, run, timing, profiler),
-    describeThroughput,
-  );
+  const measure = () => measureThroughput(network, run, timing, options.profile);
+  return runAndPrint(options, measure, describeThroughput);
 }
 
 function chooseLoad(options: BenchOptions): LoadOptions {

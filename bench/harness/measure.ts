@@ -20,8 +20,7 @@ export type MeasureOptions = Timing & {
   /** For `Load.start`. */
   readonly variant?: unknown;
   /** Called just before the clocks start, and just after they are read. The load runs meanwhile. */
-  onStart?(): Promise<void>;
-  onEnd?(): Promise<void>;
+  onBoundary?(): Promise<void>;
 };
 
 export type Measurement = Counts & {
@@ -47,7 +46,7 @@ export async function measureLoad(
   await load.start(options.variant);
   await watch(load, warmupSeconds, `${name}: warming up`, []);
   await load.take();
-  await options.onStart?.();
+  await options.onBoundary?.();
   const [readClock, readLoadClock] = [startClock(pids), startClock(load.pids)];
   const bytesBefore = pids.map(residentBytes);
   const { results, bytesMax } = await watch(load, seconds, `${name}: measuring`, pids);
@@ -64,7 +63,7 @@ export async function measureLoad(
     residentBytes: bytesMax,
     growthBytes: Math.max(...pids.map((pid, index) => residentBytes(pid) - bytesBefore[index]!)),
   };
-  await options.onEnd?.();
+  await options.onBoundary?.();
   await load.stop();
   return measurement;
 }

@@ -4,10 +4,10 @@ import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { initNetwork, type NetworkOptions } from '../../cli/network/create-network.ts';
 import { apiUrl, type Network, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
-import type { LaunchOptions } from '../../cli/supervisor/supervisor.ts';
 import { requirePid } from '../harness/servers.ts';
 import { startInHome, type TemporaryHome } from '../harness/temporary-home.ts';
 import { type Build, initOtherNetwork } from './build.ts';
+import { prepareProfiles } from './profile/profiler.ts';
 
 export type BenchNetwork = {
   readonly network: Network;
@@ -25,7 +25,7 @@ export type BenchNetworkOptions = Pick<NetworkOptions, 'writers' | 'durability' 
   readonly keep?: boolean;
   /** Default: this build. */
   readonly build?: Build | undefined;
-  readonly launch?: LaunchOptions | undefined;
+  readonly profile?: true | undefined;
 };
 
 /** Creates the network and resolves when all orderers are ready. */
@@ -41,7 +41,6 @@ export async function startBenchNetwork(options: BenchNetworkOptions): Promise<B
 /** Creates the network without starting the orderers. */
 export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchNetwork> {
   const { keep = false, build, orderers = 4, writers, durability, provider } = options;
-  const launch = { detached: false, ...options.launch, ...(build && { program: build.orderer }) };
   return startInHome(async (home) => {
     const basePort = await findFreeBasePort(orderers);
     const settings = {
@@ -55,6 +54,8 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
       ? initNetwork(home.path, { ...settings, basePort })
       : initOtherNetwork(build, home.path, basePort, settings));
     const supervisor = supervise(network);
+    const profile = options.profile && prepareProfiles(home.path);
+    const launch = { detached: false, ...profile, ...(build && { program: build.orderer }) };
     return {
       network,
       home,

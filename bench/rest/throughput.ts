@@ -1,5 +1,6 @@
 /** `verbatim bench`: throughput, latency, CPU time and memory of REST orderers under one load. */
 import type { Network } from '../../cli/network/home.ts';
+import { supervise } from '../../cli/network/orderers.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { type Measurement, measurePlans, type Timing } from '../harness/measure.ts';
 import { formatCount, type Line, showProgress, type Text } from '../harness/report.ts';
@@ -8,7 +9,12 @@ import { type HardwareBaseline, measureBaseline } from './baseline.ts';
 import { type Conditions, describeRun } from './conditions.ts';
 import { planSubmissions, verifiablePerSecond } from './load.ts';
 import { clientOf, ordererPids } from './network.ts';
-import type { CpuProfile, Profiler } from './profile/profiler.ts';
+import {
+  type CpuProfile,
+  readProfile,
+  readThreadClocks,
+  type ThreadClocks,
+} from './profile/profiler.ts';
 
 /** Its transactions are those in the blocks, and not those that were confirmed. */
 type ChainMeasurement = Measurement & {
@@ -18,33 +24,28 @@ type ChainMeasurement = Measurement & {
   readonly profile?: CpuProfile | undefined;
 };
 
+/** With `isProfiled`, it stops the orderers, which write their profiles then. */
 export async function measureThroughput(
   network: Network,
   run: Conditions & LoadOptions,
   timing: Timing,
-  profiler?: Profiler,
+  isProfiled = false,
 ) {
   showProgress('Measuring the limits of this machine …');
   const baseline = measureBaseline(network.home, run.envelopeBytes, run.orderers);
   const [client, pids] = [clientOf(network, 1), ordererPids({ network })];
   const heights: number[] = [];
-  const noteHeight = async () => heights.push(Number((await client.chain()).height));
-  let profile: CpuProfile | undefined;
-  const measurement = await measurePlans(planSubmissions(network, run, timing), {
-    ...timing,
-    name: 'verbatim',
-    pids,
-    async onStart() {
-      await profiler?.start(pids);
-      await noteHeight();
-      profiler?.startClock();
-    },
-    async onEnd() {
-      [, profile] = await Promise.all([noteHeight(), profiler?.stop()]);
-    },
-  });
+  const clocks: ThreadClocks[] = [];
+  const onBoundary = async (): Promise<void> => {
+    heights.push(Number((await client.chain()).height));
+    clocks.push(readThreadClocks(isProfiled ? pids : []));
+  };
+  const plans = planSubmissions(network, run, timing);
+  const measurement = await measurePlans(plans, { ...timing, name: 'verbatim', pids, onBoundary });
   showProgress('Counting the ordered transactions …');
   const ordered = await countOrdered(network, heights[0]!, heights[1]!);
+  if (isProfiled) await supervise(network).stop();
+  const profile = isProfiled ? readProfile(network.home, clocks[0]!, clocks[1]!) : undefined;
   return createThroughputReport(run, baseline, { ...measurement, ...ordered, profile });
 }
 
