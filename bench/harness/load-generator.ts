@@ -1,8 +1,7 @@
 /**
  * A process that runs the load of a driver, so that its CPU time can be told from that of the
- * benchmark. `load-processes.ts` starts and controls it.
+ * benchmark. `load-processes.ts` starts it and calls its functions. It ends with the parent.
  */
-import { serveParent } from './child.ts';
 import { type Load, type LoadModule, Results } from './load.ts';
 
 const results = new Results();
@@ -18,9 +17,17 @@ const handlers = {
     await load.settle?.();
     return results.take();
   },
-  stop: () => load.stop(),
+  stop: () => load.stop?.(),
 };
 
-export type LoadGenerator = typeof handlers;
+export type Call = { readonly name: keyof typeof handlers; readonly argument: unknown };
+export type Reply = { readonly result?: unknown; readonly failure?: string };
 
-serveParent(handlers);
+process.once('disconnect', () => process.exit());
+// Any error ends this process, because its figures are void.
+process.on('uncaughtException', ({ message }) => {
+  process.send?.({ failure: message }, undefined, undefined, () => process.exit(1));
+});
+process.on('message', async ({ name, argument }: Call) => {
+  process.send?.({ result: await handlers[name](argument as never) });
+});

@@ -1,7 +1,9 @@
 /** Starts and controls the load processes of a benchmark. */
-import { Child } from './child.ts';
-import { Results } from './load.ts';
-import type { LoadGenerator } from './load-generator.ts';
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { Failure } from '../../cli/terminal/failure.ts';
+import { type Counts, Results } from './load.ts';
+import type { Call, Reply } from './load-generator.ts';
 
 export type LoadPlans = {
   /** The URL of a `LoadModule`. */
@@ -19,25 +21,49 @@ export type LoadProcesses = {
   stop(): Promise<unknown[]>;
 };
 
+function startProcess() {
+  const child = fork(new URL('load-generator.js', import.meta.url), { serialization: 'advanced' });
+  const exit = new Promise<[]>((resolve) => child.once('close', () => resolve([])));
+  let failure = 'it has exited';
+  child.on('error', () => {}); // `send` fails after an exit, which `call` reports
+  child.on('message', (reply: Reply) => {
+    failure = reply.failure ?? failure;
+  });
+  return {
+    pid: child.pid ?? 0,
+    /** One call at a time. Throws a Failure if the process has failed, also before the call. */
+    async call(name: Call['name'], argument?: unknown): Promise<unknown> {
+      child.send({ name, argument });
+      const [reply]: Reply[] = await Promise.race([once(child, 'message').catch(() => exit), exit]);
+      if (reply !== undefined && reply.failure === undefined) return reply.result;
+      throw new Failure('failed', `A process of the benchmark failed: ${failure}.`);
+    },
+    async close() {
+      child.kill('SIGKILL');
+      await exit;
+    },
+  };
+}
+
 /** Calls `use` when all processes have prepared their load, and ends them afterwards. */
 export async function withLoad<T>(
   { module, plans }: LoadPlans,
   use: (load: LoadProcesses) => Promise<T>,
 ): Promise<T> {
-  const program = new URL('load-generator.js', import.meta.url);
-  const children = plans.map(() => new Child<LoadGenerator>(program));
+  const children = plans.map(startProcess);
+  const callAll = (name: Call['name'], argument?: unknown) =>
+    Promise.all(children.map((child) => child.call(name, argument)));
   try {
     await Promise.all(children.map((child, i) => child.call('open', { module, plan: plans[i] })));
     return await use({
       pids: children.map(({ pid }) => pid),
-      start: (variant) => Promise.all(children.map((child) => child.call('start', variant))),
+      start: (variant) => callAll('start', variant),
       async take() {
         const all = new Results();
-        for (const each of await Promise.all(children.map((child) => child.call('take'))))
-          all.add(each);
+        for (const each of await callAll('take')) all.add(each as Counts);
         return all;
       },
-      stop: () => Promise.all(children.map((child) => child.call('stop'))),
+      stop: () => callAll('stop'),
     });
   } finally {
     await Promise.all(children.map((child) => child.close()));

@@ -14,7 +14,7 @@ export type Load = {
   /** Delays the taking of results until a moment at which they are exact. */
   settle?(): Promise<void>;
   /** Waits for the requests in flight. The result is passed to the parent process. */
-  stop(): Promise<unknown>;
+  stop?(): Promise<unknown>;
 };
 
 export type Counts = Omit<Results, 'take' | 'add'>;

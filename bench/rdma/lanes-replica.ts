@@ -239,5 +239,5 @@ export async function openLoad(plan: Plan, results: Results): Promise<Load> {
   await replica.transport.start(replica);
   while (!replica.isConnected) await sleep(10);
   await replica.warmUp();
-  return { start: () => replica.start(), stop: async () => {} };
+  return { start: () => replica.start() };
 }

@@ -6,8 +6,8 @@
 import { join } from 'node:path';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { integerParser } from '../../cli/terminal/output.ts';
-import { Child } from '../harness/child.ts';
 import { Histogram } from '../harness/histogram.ts';
+import { type LoadProcesses, withLoad } from '../harness/load-processes.ts';
 import { formatCount, type Line, showProgress } from '../harness/report.ts';
 import { subcommand } from '../harness/subcommand.ts';
 import { withHome } from '../harness/temporary-home.ts';
@@ -18,7 +18,7 @@ import {
   type RegisterLink,
   registerCount,
 } from './register-link.ts';
-import type { RegisterPeer } from './register-peer.ts';
+import type { Plan } from './register-peer.ts';
 
 /** Sends until the deadline, and then calls `stop` with the number of its registers. */
 type Traffic = (
@@ -27,24 +27,28 @@ type Traffic = (
   stop: (count: number) => void,
 ) => LinkCallbacks;
 
-const startPeer = () => new Child<RegisterPeer>(new URL('register-peer.js', import.meta.url));
+const module = new URL('register-peer.js', import.meta.url).href;
 
-async function measure(provider: string, folder: string, seconds: number) {
+async function measureProvider(provider: string, folder: string, seconds: number) {
   showProgress(`Writing registers over ${provider} …`);
   const address =
     provider === 'shm' ? join(folder, 'socket') : `127.0.0.2:${await findFreeBasePort(1)}`;
+  const plan: Plan = { kind: 'echo', provider, address };
+  return withLoad({ module, plans: [plan] }, (echo) => measure(plan, echo, seconds));
+}
+
+async function measure({ provider, address }: Plan, echo: LoadProcesses, seconds: number) {
   let callbacks: LinkCallbacks = { onRegister() {}, turn() {} };
-  const echo = startPeer();
   const [link] = await Promise.all([
     openRegisterLink(provider, address, 'listens', {
       onRegister: (registerIndex, value) => callbacks.onRegister(registerIndex, value),
       turn: () => callbacks.turn(),
     }),
-    echo.call('echo', { provider, address }),
+    echo.start(),
   ]);
   /** Returns registers per second, and the CPU time of both processes for each. */
   const run = async (traffic: Traffic, ms = 1000 * seconds) => {
-    const readClock = startClock([process.pid, echo.pid]);
+    const readClock = startClock([process.pid, ...echo.pids]);
     const count = await new Promise<number>((stop) => {
       callbacks = traffic(link, performance.now() + ms, stop);
     });
@@ -60,11 +64,11 @@ async function measure(provider: string, folder: string, seconds: number) {
       micros: { p50: 1000 * times.percentile(0.5), p99: 1000 * times.percentile(0.99) },
     };
   };
-  const measureBesideFlood = async (isHostile: boolean) => {
-    const flood = startPeer();
-    await flood.call('flood', { provider, address, isHostile });
-    return (await measureRoundTrips().finally(() => flood.close())).micros;
-  };
+  const measureBesideFlood = (kind: Plan['kind']) =>
+    withLoad({ module, plans: [{ kind, provider, address }] }, async (flood) => {
+      await flood.start();
+      return (await measureRoundTrips()).micros;
+    });
   try {
     const round = await measureRoundTrips();
     const line = await run(stream);
@@ -76,15 +80,14 @@ async function measure(provider: string, folder: string, seconds: number) {
       loadedMicros: (await measureRoundTrips(true)).micros,
       /** The same, while a third process writes valid registers, or random bytes, to this one. */
       neighbourMicros: {
-        busy: await measureBesideFlood(false),
-        hostile: await measureBesideFlood(true),
+        busy: await measureBesideFlood('busy'),
+        hostile: await measureBesideFlood('hostile'),
       },
       linesPerSecond: line.perSecond,
       cpuMicros: { round: round.cpu, line: line.cpu },
     };
   } finally {
     link.close();
-    await echo.close();
   }
 }
 
@@ -158,7 +161,10 @@ export const linesCommand = subcommand('lines', {
   examples: ['verbatim bench lines'],
   measure: ({ duration }: { readonly duration: number }) =>
     withHome(async ({ path }) => ({
-      results: [await measure('shm', path, duration), await measure('tcp', path, duration)],
+      results: [
+        await measureProvider('shm', path, duration),
+        await measureProvider('tcp', path, duration),
+      ],
     })),
   describe: ({ results }) => ({ lines: results.flatMap(describeProvider) }),
 }).option('--duration <seconds>', 'length of each measurement', integerParser(1, 3600), 5);

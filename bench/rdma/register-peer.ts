@@ -1,11 +1,15 @@
 /** The other processes of `verbatim bench lines`. */
-import { serveParent } from '../harness/child.ts';
+import type { Load } from '../harness/load.ts';
 import { openRegisterLink, registerCount } from './register-link.ts';
 
-type Target = { readonly provider: string; readonly address: string };
+export type Plan = {
+  readonly kind: 'echo' | 'busy' | 'hostile';
+  readonly provider: string;
+  readonly address: string;
+};
 
 /** Echoes the first register, and reports the number of writes to all others in the last one. */
-async function echo({ provider, address }: Target): Promise<void> {
+async function echo({ provider, address }: Plan): Promise<void> {
   let [count, reportedCount] = [0, 0];
   const link = await openRegisterLink(provider, address, 'connects', {
     onRegister(registerIndex, value) {
@@ -23,9 +27,9 @@ async function echo({ provider, address }: Target): Promise<void> {
  * Writes at the full rate: valid registers, or random bytes. For those it is disconnected, and
  * connects again at once. Resolves when it has begun.
  */
-async function flood(target: Target & { readonly isHostile: boolean }): Promise<void> {
+async function flood(plan: Plan): Promise<void> {
   let isConnected = true;
-  const link = await openRegisterLink(target.provider, target.address, 'connects', {
+  const link = await openRegisterLink(plan.provider, plan.address, 'connects', {
     onRegister() {},
     turn() {},
     onDisconnected() {
@@ -33,8 +37,8 @@ async function flood(target: Target & { readonly isHostile: boolean }): Promise<
     },
   });
   const write = async (count: number): Promise<void> => {
-    if (!isConnected) return flood(target);
-    if (target.isHostile) link.sendGarbage();
+    if (!isConnected) return flood(plan);
+    if (plan.kind === 'hostile') link.sendGarbage();
     else for (let index = 0; index < registerCount; index++) link.write(index, count);
     link.flush();
     setImmediate(write, count + 1);
@@ -42,7 +46,6 @@ async function flood(target: Target & { readonly isHostile: boolean }): Promise<
   await write(0);
 }
 
-const handlers = { echo, flood };
-export type RegisterPeer = typeof handlers;
-
-serveParent(handlers);
+export const openLoad = (plan: Plan): Load => ({
+  start: () => (plan.kind === 'echo' ? echo(plan) : flood(plan)),
+});
