@@ -6,17 +6,16 @@ import { findEtcd, startEtcd } from './etcd/servers.ts';
 import type { LoadPlans } from './harness/load-processes.ts';
 import { figuresOf, measurePlans, type Timing } from './harness/measure.ts';
 import { compareServices, type Row, type Text } from './harness/report.ts';
-import type { LoadOptions } from './harness/request-load.ts';
 import { planRequests } from './harness/request-load.ts';
 import { measureInTurns } from './harness/rounds.ts';
 import type { RunningService } from './harness/servers.ts';
 import type { BenchOptions } from './options.ts';
 import { type Build, findBuild } from './rest/build.ts';
-import { type Conditions, describeRun } from './rest/conditions.ts';
+import { describeRun, type Run as RestRun } from './rest/conditions.ts';
 import { planSubmissions } from './rest/load.ts';
 import { type BenchNetworkOptions, ordererPids, startBenchNetwork } from './rest/network.ts';
 
-type Run = Conditions & LoadOptions & BenchNetworkOptions;
+type Run = RestRun & BenchNetworkOptions;
 
 /** A service to compare. Each start has empty storage. */
 type Service = {

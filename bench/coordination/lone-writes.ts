@@ -95,7 +95,7 @@ function openSubmitter(network: Network, id: number): Writer {
   const sender = createSubmissionSender([apiPort(network, id)]);
   return {
     latencies: new Histogram(),
-    prepare: () => void envelopes.renewList(request.body),
+    prepare: () => envelopes.renewList(request.body),
     write: () => sender.sendUntilConfirmed(request),
     close: () => sender.stop(),
   };

@@ -10,6 +10,8 @@ export type Conditions = {
   readonly provider: string;
 };
 
+export type Run = Conditions & LoadOptions;
+
 export function describeRun(run: Conditions & Partial<LoadOptions> & { mode: string }): Line[] {
   const { mode, orderers, writers, durability, provider, envelopeBytes, rate } = run;
   const network = `${mode}, ${orderers} orderers, writers ${writers}, ${durability}, ${provider}`;

@@ -6,9 +6,19 @@
 import { randomBytes } from 'node:crypto';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
-import { encodeEnvelope, encodeList, encodePayload, headerTypes } from '../../ledger/envelope.ts';
+import {
+  computeEnvelopeId,
+  encodeEnvelope,
+  encodeList,
+  encodePayload,
+  headerTypes,
+  splitList,
+} from '../../ledger/envelope.ts';
+import { toHex } from '../../ledger/text.ts';
 
 const nonceBytes = 24;
+/** A nonce ends with the number of its envelope. The rest is random, and the same in one generator. */
+const numberBytes = 6;
 const signatureBytes = 64;
 
 export type EnvelopeOptions = {
@@ -23,41 +33,17 @@ export type EnvelopeOptions = {
   readonly signer?: Signer | undefined;
 };
 
-/** Certified lists of one generator, by the number of their first envelope. */
-export type CertifiedLists = {
-  readonly senderId: Uint8Array;
-  readonly creator: Uint8Array;
-  readonly perList: number;
-  readonly firstNumbers: readonly number[];
-};
-
-/** Transaction IDs, in hex, of all envelopes in certified lists. */
-export function* transactionIdsOf(lists: CertifiedLists): Generator<string> {
-  const { senderId, creator, perList, firstNumbers } = lists;
-  for (const first of firstNumbers) {
-    for (let number = first; number < first + perList; number++) {
-      yield Buffer.from(nodeCrypto.sha256(nonceOf(senderId, number), creator)).toString('hex');
-    }
-  }
-}
-
-/** The nonce of the envelope with this number. */
-function nonceOf(senderId: Uint8Array, number: number): Uint8Array {
-  const nonce = Buffer.alloc(nonceBytes);
-  nonce.set(senderId);
-  nonce.writeUIntBE(number, nonceBytes - 6, 6);
-  return nonce;
-}
+/** The transaction IDs of a list, in hex. */
+export const transactionIdsOf = (list: Uint8Array): string[] =>
+  (splitList(list) ?? []).map((envelope) => toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)));
 
 export class EnvelopeGenerator {
-  /** Random first part of each nonce, so that generators never produce the same one. */
-  readonly #senderId: Uint8Array = randomBytes(16);
   readonly #options: EnvelopeOptions;
   /** A list with one envelope, and the offsets of its parts. */
   readonly #template: Buffer;
   readonly #payloadStart: number;
   readonly #payloadEnd: number;
-  readonly #nonceStart: number;
+  readonly #numberStart: number;
   readonly #signatureStart: number;
   /** Signatures that were made in advance, for the numbers from 0. */
   #presigned = Buffer.alloc(0);
@@ -66,13 +52,13 @@ export class EnvelopeGenerator {
   /** Throws an Error if `size` is less than the minimum size of an envelope. */
   constructor(options: EnvelopeOptions) {
     this.#options = options;
-    const nonce = nonceOf(this.#senderId, 0);
+    const nonce = randomBytes(nonceBytes);
     const signature = randomBytes(signatureBytes);
     const { payload, envelope } = createEnvelopeOfSize(options, nonce, signature);
     this.#template = Buffer.from(encodeList([envelope]));
     this.#payloadStart = this.#template.indexOf(payload);
     this.#payloadEnd = this.#payloadStart + payload.length;
-    this.#nonceStart = this.#template.indexOf(nonce);
+    this.#numberStart = this.#template.indexOf(nonce) + nonceBytes - numberBytes;
     this.#signatureStart = this.#template.length - signatureBytes;
   }
 
@@ -81,24 +67,13 @@ export class EnvelopeGenerator {
     return Buffer.concat(Array.from({ length: this.#options.perList }, () => this.#template));
   }
 
-  /**
-   * Gives all envelopes of a list new nonces and signatures. Returns the number of the first
-   * envelope.
-   */
-  renewList(list: Buffer): number {
-    const first = this.#nextNumber;
+  /** Gives all envelopes of a list new nonces and signatures. */
+  renewList(list: Buffer): void {
     for (let offset = 0; offset < list.length; offset += this.#template.length) {
-      list.writeUIntBE(this.#nextNumber, offset + this.#nonceStart + nonceBytes - 6, 6);
+      list.writeUIntBE(this.#nextNumber, offset + this.#numberStart, numberBytes);
       if (this.#options.signer) this.#signEnvelope(list, offset, this.#options.signer);
       this.#nextNumber++;
     }
-    return first;
-  }
-
-  /** Describes the certified lists, given the numbers of their first envelopes. */
-  certifiedLists(firstNumbers: readonly number[]): CertifiedLists {
-    const { creator, perList } = this.#options;
-    return { senderId: this.#senderId, creator, perList, firstNumbers };
   }
 
   /** Signs this many envelopes in advance. Later ones are signed when they are due. */
@@ -108,7 +83,7 @@ export class EnvelopeGenerator {
     const signatures = Buffer.alloc(count * signatureBytes);
     const envelope = Buffer.from(this.#template);
     for (let number = 0; number < count; number++) {
-      envelope.writeUIntBE(number, this.#nonceStart + nonceBytes - 6, 6);
+      envelope.writeUIntBE(number, this.#numberStart, numberBytes);
       const payload = envelope.subarray(this.#payloadStart, this.#payloadEnd);
       signatures.set(signer.sign(payload), number * signatureBytes);
     }

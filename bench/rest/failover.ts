@@ -12,11 +12,10 @@ import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { describeSummary, Histogram } from '../harness/histogram.ts';
 import { withLoad } from '../harness/load-processes.ts';
 import { formatCount, showProgress, type Text } from '../harness/report.ts';
-import type { LoadOptions } from '../harness/request-load.ts';
 import { waitUntil } from '../harness/servers.ts';
 import { auditNetwork } from './audit.ts';
-import { type Conditions, describeRun } from './conditions.ts';
-import { type CertifiedLists, transactionIdsOf } from './envelope-generator.ts';
+import { describeRun, type Run } from './conditions.ts';
+import { transactionIdsOf } from './envelope-generator.ts';
 import { clientEnvelopes, planSubmissions } from './load.ts';
 import { fetchClusters } from './network.ts';
 import { createSubmissionSender, prepareSubmission } from './submissions.ts';
@@ -32,30 +31,26 @@ const signals = { 'kill-primary': 'SIGKILL', 'stop-primary': 'SIGSTOP' } as cons
 type Fault = { readonly mode: keyof typeof signals; readonly times: number };
 
 /** Throws a Failure if the audit finds a problem. */
-export async function measureFailovers(
-  network: Network,
-  run: Conditions & LoadOptions,
-  fault: Fault,
-) {
+export async function measureFailovers(network: Network, run: Run, fault: Fault) {
   const durations = new Histogram();
-  const allLists = await withLoad(planSubmissions(network, run), async (load) => {
+  const plans = planSubmissions(network, { ...run, isAudited: true });
+  const certifiedIds = await withLoad(plans, async (load) => {
     await load.start();
-    const ownLists = await failPrimaries(network, fault, durations);
-    return [ownLists, ...((await load.stop()) as CertifiedLists[])];
+    const ownIds = await failPrimaries(network, fault, durations);
+    return [...ownIds, ...((await load.stop()) as string[][][]).flat(2)];
   });
   showProgress('Auditing the blocks of all orderers …');
-  const certifiedIds = allLists.flatMap((lists) => [...transactionIdsOf(lists)]);
   const audited = await auditNetwork(network, certifiedIds);
   return { ...fault, ...run, failoverMs: durations.summary(), audited };
 }
 
-/** Records the duration of each failover. Returns the transactions that it has submitted. */
+/** Records the duration of each failover. Returns the IDs of the transactions that it has submitted. */
 async function failPrimaries(network: Network, { mode, times }: Fault, durations: Histogram) {
   const { orderers } = network;
   const supervisor = supervise(network);
   const envelopes = clientEnvelopes(network, 300);
   const submission = prepareSubmission(envelopes.createList());
-  const certifiedNumbers: number[] = [];
+  const certifiedIds: string[] = [];
   for (let round = 0; round < times; round++) {
     showProgress(`Primary ${round + 1} of ${times}   p50 ${durations.percentile(0.5)} ms`);
     await waitUntilAllVote(network);
@@ -65,7 +60,8 @@ async function failPrimaries(network: Network, { mode, times }: Fault, durations
     const others = [...orderers.slice(primary), ...orderers.slice(0, primary)];
     const victims = others.splice(0, byzantineFaultModel(orderers.length).f);
     const sender = createSubmissionSender([apiPort(network, others[round % others.length]!)]);
-    certifiedNumbers.push(envelopes.renewList(submission.body));
+    envelopes.renewList(submission.body);
+    certifiedIds.push(...transactionIdsOf(submission.body));
     const exited = victims.find((id) => !supervisor.signal(id, signals[mode]));
     if (exited !== undefined) throw new Failure('failed', `Orderer ${exited} exited unexpectedly.`);
     const startMs = performance.now();
@@ -76,7 +72,7 @@ async function failPrimaries(network: Network, { mode, times }: Fault, durations
     else for (const id of victims) supervisor.signal(id, 'SIGCONT');
   }
   await waitUntilAllVote(network);
-  return envelopes.certifiedLists(certifiedNumbers);
+  return certifiedIds;
 }
 
 /** Waits until all orderers are ready, connected, at similar heights and in one view. Returns the primary. */

@@ -8,20 +8,16 @@ import type { Load, Results } from '../harness/load.ts';
 import type { LoadPlans } from '../harness/load-processes.ts';
 import type { Timing } from '../harness/measure.ts';
 import { formatCount, showProgress } from '../harness/report.ts';
-import {
-  createRequestLoad,
-  type LoadOptions,
-  planRequests,
-  type Schedule,
-} from '../harness/request-load.ts';
+import { createRequestLoad, planRequests, type Schedule } from '../harness/request-load.ts';
 import { measureVerification } from './baseline.ts';
-import type { Conditions } from './conditions.ts';
-import { EnvelopeGenerator } from './envelope-generator.ts';
+import type { Conditions, Run } from './conditions.ts';
+import { EnvelopeGenerator, transactionIdsOf } from './envelope-generator.ts';
 import { createSubmissionSender, prepareSubmission } from './submissions.ts';
 
 type Plan = Schedule & {
   readonly network: Network;
   readonly isSigned: boolean;
+  readonly isAudited?: true;
   /** For all processes together. */
   readonly presignedCount: number;
 };
@@ -32,7 +28,7 @@ const presignedReserve = 1.5;
 /** With `timing`, the envelopes for that time are signed in advance if signatures are verified. */
 export function planSubmissions(
   network: Network,
-  run: Conditions & LoadOptions,
+  run: Run & Pick<Plan, 'isAudited'>,
   timing?: Timing,
 ): LoadPlans {
   const isSigned = run.writers === 'listed';
@@ -55,7 +51,7 @@ export const verifiablePerSecond = (
   verifyMicros: number,
 ): number => (1e6 * cores) / ((byzantineFaultModel(orderers).f + 1) * verifyMicros);
 
-/** `Load.stop` returns the `CertifiedLists`. */
+/** With `isAudited`, `Load.stop` returns the IDs of the certified transactions, by list. */
 export function openLoad(plan: Plan, results: Results): Load {
   const envelopes = clientEnvelopes(
     plan.network,
@@ -65,17 +61,15 @@ export function openLoad(plan: Plan, results: Results): Load {
   );
   envelopes.presign(Math.ceil(plan.presignedCount / plan.processes));
   const sender = createSubmissionSender(plan.ports);
-  const firstNumbers: number[] = [];
+  const certifiedIds: string[][] = [];
   return createRequestLoad(plan, results, {
-    create: () => ({ request: prepareSubmission(envelopes.createList()), firstNumber: 0 }),
-    renew(list) {
-      list.firstNumber = envelopes.renewList(list.request.body);
-    },
-    send: ({ request }) => sender.sendUntilConfirmed(request),
-    onConfirmed: ({ firstNumber }) => firstNumbers.push(firstNumber),
+    create: () => prepareSubmission(envelopes.createList()),
+    renew: ({ body }) => envelopes.renewList(body),
+    send: (request) => sender.sendUntilConfirmed(request),
+    onConfirmed: ({ body }) => plan.isAudited && certifiedIds.push(transactionIdsOf(body)),
     stop() {
       sender.stop();
-      return envelopes.certifiedLists(firstNumbers);
+      return certifiedIds;
     },
   });
 }

@@ -2,8 +2,7 @@
 import type { Network } from '../../cli/network/home.ts';
 import { type Measurement, measurePlans, type Timing } from '../harness/measure.ts';
 import { formatCount, type Text } from '../harness/report.ts';
-import type { LoadOptions } from '../harness/request-load.ts';
-import { type Conditions, describeRun } from './conditions.ts';
+import { describeRun, type Run } from './conditions.ts';
 import { planSubmissions } from './load.ts';
 import { fetchClusters, ordererPids } from './network.ts';
 
@@ -13,12 +12,7 @@ const baselineSeconds = 10;
 const recoverySeconds = 5;
 
 /** `times`: the number of clients under overload, as a multiple of `connections`. */
-export async function measureOverload(
-  network: Network,
-  run: Conditions & LoadOptions,
-  timing: Timing,
-  times: number,
-) {
+export async function measureOverload(network: Network, run: Run, timing: Timing, times: number) {
   const pids = ordererPids({ network });
   const measure = (name: string, factor: number, warmupSeconds: number, seconds: number) => {
     const plans = planSubmissions(network, { ...run, connections: factor * run.connections });

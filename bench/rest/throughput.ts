@@ -4,9 +4,8 @@ import { supervise } from '../../cli/network/orderers.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { type Measurement, measurePlans, type Timing } from '../harness/measure.ts';
 import { formatCount, type Line, showProgress, type Text } from '../harness/report.ts';
-import type { LoadOptions } from '../harness/request-load.ts';
 import { type HardwareBaseline, measureBaseline } from './baseline.ts';
-import { type Conditions, describeRun } from './conditions.ts';
+import { describeRun, type Run } from './conditions.ts';
 import { planSubmissions, verifiablePerSecond } from './load.ts';
 import { clientOf, ordererPids } from './network.ts';
 import {
@@ -27,7 +26,7 @@ type ChainMeasurement = Measurement & {
 /** With `isProfiled`, it stops the orderers, which write their profiles then. */
 export async function measureThroughput(
   network: Network,
-  run: Conditions & LoadOptions,
+  run: Run,
   timing: Timing,
   isProfiled = false,
 ) {
@@ -63,7 +62,7 @@ async function countOrdered(network: Network, fromHeight: number, toHeight: numb
 
 /** CPU times are those of all orderers together. Throws a Failure if no transaction was ordered. */
 export function createThroughputReport(
-  run: Conditions & LoadOptions,
+  run: Run,
   baseline: HardwareBaseline,
   measurement: ChainMeasurement,
 ) {

@@ -77,11 +77,11 @@ t.test('load: generates valid, unique envelopes of the requested size', async (t
     // 10 of the 14 signatures are created in advance, the others on demand.
     envelopes.presign(10);
     const list = envelopes.createList();
-    const firsts = [envelopes.renewList(list)];
+    envelopes.renewList(list);
+    const firstIds = transactionIdsOf(list);
     const first = (splitList(list) ?? []).map((envelope) => Buffer.from(envelope));
-    firsts.push(envelopes.renewList(list));
+    envelopes.renewList(list);
     const all = [...first, ...(splitList(list) ?? [])];
-    t.strictSame(firsts, [0, 7]);
     t.equal(all.length, 14);
     for (const envelope of all) {
       t.equal(envelope.length, 300);
@@ -93,7 +93,7 @@ t.test('load: generates valid, unique envelopes of the requested size', async (t
       Buffer.from(computeEnvelopeId(nodeCrypto.sha256, envelope)).toString('hex'),
     );
     t.equal(new Set(envelopeIds).size, 14);
-    t.strictSame([...transactionIdsOf(envelopes.certifiedLists(firsts))], envelopeIds);
+    t.strictSame([...firstIds, ...transactionIdsOf(list)], envelopeIds);
   }
 });
 
