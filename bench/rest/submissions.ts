@@ -1,4 +1,6 @@
 /** The requests that submit lists of transactions to orderers, and their responses. */
+
+import { type HttpResponse, headerIn, ResponseReader } from '../../api/client/http-response.ts';
 import type { ItemJson } from '../../api/json-types.ts';
 import {
   defaultRetryDelayMs,
@@ -6,7 +8,6 @@ import {
   type Protocol,
   RequestSender,
 } from '../harness/request-sender.ts';
-import { type HttpResponse, headerIn, ResponseReader } from './http-response.ts';
 
 type HttpResult = HttpResponse | 'malformed';
 

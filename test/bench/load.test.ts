@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
-import { type HttpResponse, headerIn, ResponseReader } from '../../bench/rest/http-response.ts';
+import { type HttpResponse, headerIn, ResponseReader } from '../../api/client/http-response.ts';
 import { createSubmissionSender, prepareSubmission } from '../../bench/rest/submissions.ts';
 
 const response = (status: string, body: string, ...headers: string[]): string =>
