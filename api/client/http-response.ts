@@ -1,60 +1,47 @@
-/** Reads HTTP/1.1 responses that state their length, as those of orderers to submissions do. */
+/** Reads the HTTP/1 responses of one connection, one after another. Only status and length are parsed. */
 
 export type HttpResponse = {
   readonly status: number;
   /** Status line and headers, in lower case. */
   readonly head: string;
   readonly body: string;
+  /** False if it states no length, so that `body` is empty, or if more bytes follow it. */
+  readonly isExact: boolean;
 };
 
 const headBytesMax = 1 << 16;
-const bodyBytesMax = 1 << 26;
-const headEnd = '\r\n\r\n';
 
-/** Reads the responses of one connection, one after another. */
 export class ResponseReader {
-  /** Copies of the parts of an incomplete response. */
-  #parts: Buffer[] = [];
-  #partsBytes = 0;
-  /** Length at which it is worth to look at the parts again. */
-  #bytesNeeded = 0;
+  readonly #bytesMax: number;
+  #received = '';
 
-  /**
-   * Takes the next bytes. Returns the response when it is complete, and `malformed` if these bytes
-   * are anything but one response.
-   */
-  read(chunk: Buffer): HttpResponse | 'malformed' | undefined {
-    const length = this.#partsBytes + chunk.length;
-    if (length < this.#bytesNeeded) return this.#keep(chunk, this.#bytesNeeded);
-    const bytes = this.#partsBytes === 0 ? chunk : Buffer.concat([...this.#parts, chunk], length);
-    const headBytes = bytes.indexOf(headEnd);
-    if (headBytes < 0) return length > headBytesMax ? 'malformed' : this.#keep(chunk, length + 1);
-    const head = bytes.toString('latin1', 0, headBytes).toLowerCase();
-    const status = /^http\/1\.1 (\d{3}) /.exec(head)?.[1];
-    const bodyBytes = Number(headerIn(head, 'content-length') ?? Number.NaN);
-    if (status === undefined || !(bodyBytes <= bodyBytesMax)) return 'malformed';
-    const bodyStart = headBytes + headEnd.length;
-    const end = bodyStart + bodyBytes;
-    if (length < end) return this.#keep(chunk, end);
-    if (length > end) return 'malformed';
-    this.#parts = [];
-    this.#partsBytes = 0;
-    this.#bytesNeeded = 0;
-    return { status: Number(status), head, body: bytes.toString('utf8', bodyStart) };
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
   }
 
-  #keep(chunk: Buffer, bytesNeeded: number): undefined {
-    this.#parts.push(Buffer.from(chunk));
-    this.#partsBytes += chunk.length;
-    this.#bytesNeeded = bytesNeeded;
+  /** Takes the next bytes, and returns the response when it is complete. */
+  read(chunk: Buffer): HttpResponse | 'malformed' | undefined {
+    this.#received += chunk.toString('latin1');
+    const received = this.#received;
+    const headEnd = received.indexOf('\r\n\r\n');
+    if (headEnd < 0) return received.length > headBytesMax ? 'malformed' : undefined;
+    const head = received.slice(0, headEnd + 2).toLowerCase();
+    const [, status] = /^HTTP\/1\.[01] ([2-5]\d\d)/.exec(received) ?? [];
+    const [length] = /^\d+$/.exec(headerIn(head, 'content-length') ?? '') ?? [];
+    const end = headEnd + 4 + Number(length ?? 0);
+    if (status === undefined || Math.max(end, received.length) > this.#bytesMax) return 'malformed';
+    if (received.length < end) return undefined;
+    this.#received = '';
+    const body = Buffer.from(received.slice(headEnd + 4, end), 'latin1').toString();
+    const isExact = length !== undefined && received.length === end;
+    return { status: Number(status), head, body, isExact };
   }
 }
 
-/** Returns the value of a header. Both `head` and `name` are in lower case. */
+/** Returns the value of a header. `name` is in lower case. */
 export function headerIn(head: string, name: string): string | undefined {
-  const prefix = `\r\n${name}: `;
+  const prefix = `\r\n${name}:`;
   const start = head.indexOf(prefix);
   if (start < 0) return undefined;
-  const end = head.indexOf('\r\n', start + prefix.length);
-  return head.slice(start + prefix.length, end < 0 ? head.length : end);
+  return head.slice(start + prefix.length, head.indexOf('\r\n', start + prefix.length)).trim();
 }

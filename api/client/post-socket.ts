@@ -8,10 +8,8 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { type Credentials, tlsOptionsOf } from './credentials.ts';
+import { type HttpResponse, headerIn, ResponseReader } from './http-response.ts';
 import { ResponseError } from './request.ts';
-
-/** `body` is empty if the response does not state its length. */
-export type PostResponse = { readonly status: number; readonly body: string };
 
 const responseBytesMax = 1 << 16;
 const timeoutMs = 10_000;
@@ -19,8 +17,8 @@ const timeoutMs = 10_000;
 export class PostSocket {
   readonly #socket: Socket;
   readonly #head: string;
-  #received = '';
-  #request: { resolve(response: PostResponse): void; reject(error: Error): void } | undefined;
+  readonly #reader = new ResponseReader(responseBytesMax);
+  #request: { resolve(response: HttpResponse): void; reject(error: Error): void } | undefined;
   /** Not the socket's timeout, which a server could put off with a byte now and then. */
   readonly #timer = setTimeout(() => this.#fail(new Error('timeout')), timeoutMs).unref();
 
@@ -58,7 +56,7 @@ export class PostSocket {
     return this.#request === undefined && !this.isClosed;
   }
 
-  post(body: Uint8Array): Promise<PostResponse> {
+  post(body: Uint8Array): Promise<HttpResponse> {
     this.#timer.refresh();
     this.#socket.write(Buffer.concat([Buffer.from(`${this.#head}${body.length}\r\n\r\n`), body]));
     return new Promise((resolve, reject) => {
@@ -67,28 +65,17 @@ export class PostSocket {
   }
 
   #onData(chunk: Buffer): void {
-    this.#received += chunk.toString('latin1');
-    const received = this.#received;
     const request = this.#request;
-    const headEnd = received.indexOf('\r\n\r\n');
-    const status = Number(/^HTTP\/1\.[01] ([2-5]\d\d)/.exec(received)?.[1]);
-    if (request === undefined || received.length > responseBytesMax || (headEnd >= 0 && !status)) {
+    const response = this.#reader.read(chunk);
+    if (request === undefined || response === 'malformed') {
       this.#fail(new ResponseError('the response is not HTTP, or too long'));
       return;
     }
-    if (headEnd < 0) return;
-    const head = received.slice(0, headEnd + 2);
-    const [, length] = /\ncontent-length: *(\d+) *\r/i.exec(head) ?? [];
-    const end = headEnd + 4 + Number(length ?? 0);
-    if (received.length < end) return;
-    this.#received = '';
+    if (response === undefined) return;
     this.#request = undefined;
-    if (length === undefined || received.length > end || /\nconnection: *close/i.test(head))
+    if (!response.isExact || headerIn(response.head, 'connection')?.startsWith('close'))
       this.close();
-    request.resolve({
-      status,
-      body: Buffer.from(received.slice(headEnd + 4, end), 'latin1').toString(),
-    });
+    request.resolve(response);
   }
 
   #fail(error: Error): void {

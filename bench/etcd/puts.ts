@@ -1,24 +1,14 @@
 /** Puts of single keys to etcd, and their responses. */
 
 import { randomBytes } from 'node:crypto';
-import {
-  encodeFrameHeader,
-  frameFlags,
-  frameHeaderBytes,
-  frameTypes,
-} from '../../fabric/grpc/http2/frames.ts';
+import { encodeFrameHeader, frameFlags, frameTypes } from '../../fabric/grpc/http2/frames.ts';
 import { encodeHeaders } from '../../fabric/grpc/http2/headers.ts';
 import { bytesField } from '../../ledger/protobuf.ts';
 import { encodeMessage } from '../fabric/grpc-connection.ts';
 import type { Load, Results } from '../harness/load.ts';
 import { createRequestLoad, type Schedule } from '../harness/request-load.ts';
-import {
-  defaultRetryDelayMs,
-  type PreparedRequest,
-  type Protocol,
-  RequestSender,
-} from '../harness/request-sender.ts';
-import { UnaryConnection, type UnaryResult } from './unary-connection.ts';
+import { type PreparedRequest, RequestSender } from '../harness/request-sender.ts';
+import { UnaryConnection } from './unary-connection.ts';
 
 /** Largest key and value together: a put is one frame of HTTP/2. */
 export const putBytesMax = 16_000;
@@ -70,18 +60,5 @@ export function preparePut(key: Uint8Array, value: Uint8Array): PreparedRequest 
 }
 
 /** Sends puts to the servers with these client ports. */
-export const createPutSender = (ports: readonly number[]): RequestSender<UnaryResult> =>
-  new RequestSender(ports, puts);
-
-/** gRPC status of a server that has no leader at the moment. */
-const unavailable = 14;
-
-const puts: Protocol<UnaryResult> = {
-  openSession: (onResult, close) =>
-    new UnaryConnection([0, frameHeaderBytes + headers.length], onResult, close),
-  retryDelayOf({ status, why }) {
-    if (status === 0) return undefined;
-    if (status === unavailable) return defaultRetryDelayMs;
-    throw new Error(`etcd rejected a put: gRPC status ${status} ${why}`);
-  },
-};
+export const createPutSender = (ports: readonly number[]): RequestSender =>
+  new RequestSender(ports, (onOutcome, close) => new UnaryConnection(onOutcome, close));

@@ -10,16 +10,18 @@ import {
   type Frame,
   FrameReader,
   frameFlags,
+  frameHeaderBytes,
   frameTypes,
 } from '../../fabric/grpc/http2/frames.ts';
 import { HeaderReader } from '../../fabric/grpc/http2/header-reader.ts';
 import { encodeSettings } from '../../fabric/grpc/http2/settings.ts';
-import type { Session } from '../harness/request-sender.ts';
-
-export type UnaryResult = { readonly status: number; readonly why: string };
+import { defaultRetryDelayMs, type Outcome, type Session } from '../harness/request-sender.ts';
 
 /** Enough for 50 million short responses, so that the connection never has to renew it. */
 const windowBytes = 2 ** 31 - 1 - 65_535;
+
+/** gRPC status of a server that has no leader at the moment. */
+const unavailable = 14;
 
 const connectionStart = Buffer.concat([
   Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
@@ -28,8 +30,7 @@ const connectionStart = Buffer.concat([
 ]);
 
 export class UnaryConnection implements Session {
-  readonly #frameOffsets: readonly number[];
-  readonly #onResult: (result: UnaryResult) => void;
+  readonly #onOutcome: (outcome: Outcome) => void;
   readonly #close: () => void;
   readonly #frames = new FrameReader();
   readonly #headers = new HeaderReader();
@@ -38,21 +39,17 @@ export class UnaryConnection implements Session {
   /** Clients use odd numbers. */
   #stream = -1;
 
-  /** `frameOffsets`: where the frames of each request begin. */
-  constructor(
-    frameOffsets: readonly number[],
-    onResult: (result: UnaryResult) => void,
-    close: () => void,
-  ) {
-    this.#frameOffsets = frameOffsets;
-    this.#onResult = onResult;
+  constructor(onOutcome: (outcome: Outcome) => void, close: () => void) {
+    this.#onOutcome = onOutcome;
     this.#close = close;
     this.#frames.isOpen = true; // a server sends no preface
   }
 
   encode(request: Buffer): Buffer {
     this.#stream += 2;
-    for (const offset of this.#frameOffsets) request.writeUInt32BE(this.#stream, offset + 5);
+    // A frame begins with its length in three bytes, its type, its flags and its stream.
+    for (let at = 0; at < request.length; at += frameHeaderBytes + request.readUIntBE(at, 3))
+      request.writeUInt32BE(this.#stream, at + 5);
     return this.#unsent.length === 0
       ? request
       : Buffer.concat([...this.#unsent.splice(0), request]);
@@ -96,7 +93,13 @@ export class UnaryConnection implements Session {
     const { headers, isLast } = result;
     if (!isLast || typeof headers === 'string') return undefined;
     const status = Number(headers.get('grpc-status') ?? Number.NaN);
-    this.#onResult({ status, why: headers.get('grpc-message') ?? '' });
+    this.#onOutcome(outcomeOf(status, headers.get('grpc-message') ?? ''));
     return undefined;
   }
+}
+
+function outcomeOf(status: number, why: string): Outcome {
+  if (status === 0) return 'confirmed';
+  if (status === unavailable) return defaultRetryDelayMs;
+  return new Error(`etcd rejected a put: gRPC status ${status} ${why}`);
 }

@@ -14,15 +14,11 @@ export type Session = {
   read(bytes: Buffer): void;
 };
 
-export type Protocol<Result> = {
-  /** After `close`, a request without a result is repeated on another connection. */
-  openSession(onResult: (result: Result) => void, close: () => void): Session;
-  /**
-   * Returns undefined if the request is confirmed, otherwise the delay before the next attempt in
-   * ms. Throws if the request was rejected for good.
-   */
-  retryDelayOf(result: Result): number | undefined;
-};
+/** A number is the delay before the next attempt in ms. An Error is a rejection for good. */
+export type Outcome = 'confirmed' | number | Error;
+
+/** After `close`, a request without an outcome is repeated on another connection. */
+export type OpenSession = (onOutcome: (outcome: Outcome) => void, close: () => void) => Session;
 
 /** Delay before a retry if the server does not specify one, ms. */
 export const defaultRetryDelayMs = 10;
@@ -30,23 +26,20 @@ export const defaultRetryDelayMs = 10;
 /** Number of rejected attempts, and the time of the last one. */
 export type Attempts = { readonly rejected: number; readonly lastSentMs: number };
 
-class Connection<Result> {
+class Connection {
   readonly socket: Socket;
   readonly #session: Session;
-  #resolve: (result: Result | undefined) => void = () => {};
+  #resolve: (outcome: Outcome) => void = () => {};
 
-  constructor(port: number, { openSession }: Protocol<Result>) {
-    const finish = (result?: Result) => this.#resolve(result);
+  constructor(port: number, openSession: OpenSession) {
+    const finish = (outcome: Outcome) => this.#resolve(outcome);
     this.#session = openSession(finish, () => this.socket.destroy());
-    this.socket = openSocket(
-      port,
-      (bytes) => this.#session.read(bytes),
-      () => finish(),
-    );
+    // The server is down or shutting down. The next attempt goes to another one.
+    const onClose = () => finish(defaultRetryDelayMs);
+    this.socket = openSocket(port, (bytes) => this.#session.read(bytes), onClose);
   }
 
-  /** Resolves with undefined if the connection ends before the response. */
-  send(request: Buffer): Promise<Result | undefined> {
+  send(request: Buffer): Promise<Outcome> {
     this.socket.write(this.#session.encode?.(request) ?? request);
     return new Promise((resolve) => {
       this.#resolve = resolve;
@@ -54,19 +47,19 @@ class Connection<Result> {
   }
 }
 
-export class RequestSender<Result> {
+export class RequestSender {
   readonly #ports: readonly number[];
-  readonly #protocol: Protocol<Result>;
+  readonly #openSession: OpenSession;
   /** Connections without a request, by the index of their port. */
-  readonly #idleConnections: readonly Connection<Result>[][];
+  readonly #idleConnections: readonly Connection[][];
   readonly #sockets = new Set<Socket>();
   #requestCount = 0;
   #isStopped = false;
 
   /** Uses the servers on these ports in turn. */
-  constructor(ports: readonly number[], protocol: Protocol<Result>) {
+  constructor(ports: readonly number[], openSession: OpenSession) {
     this.#ports = ports;
-    this.#protocol = protocol;
+    this.#openSession = openSession;
     this.#idleConnections = ports.map(() => []);
   }
 
@@ -76,13 +69,11 @@ export class RequestSender<Result> {
       const lastSentMs = performance.now();
       const portIndex = this.#requestCount++ % this.#ports.length;
       const connection = this.#takeConnection(portIndex);
-      const result = await connection.send(bytes);
+      const outcome = await connection.send(bytes);
       this.#idleConnections[portIndex]!.push(connection);
-      // The server is down or shutting down. The next attempt goes to another one.
-      const retryDelayMs =
-        result === undefined ? defaultRetryDelayMs : this.#protocol.retryDelayOf(result);
-      if (retryDelayMs === undefined) return { rejected, lastSentMs };
-      await sleep(retryDelayMs);
+      if (outcome === 'confirmed') return { rejected, lastSentMs };
+      if (outcome instanceof Error) throw outcome;
+      await sleep(outcome);
     }
     return undefined;
   }
@@ -93,13 +84,13 @@ export class RequestSender<Result> {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #takeConnection(portIndex: number): Connection<Result> {
+  #takeConnection(portIndex: number): Connection {
     const idleConnections = this.#idleConnections[portIndex]!;
     for (let idle = idleConnections.pop(); idle !== undefined; idle = idleConnections.pop()) {
       if (idle.socket.writable) return idle;
       this.#sockets.delete(idle.socket);
     }
-    const connection = new Connection(this.#ports[portIndex]!, this.#protocol);
+    const connection = new Connection(this.#ports[portIndex]!, this.#openSession);
     this.#sockets.add(connection.socket);
     return connection;
   }

@@ -4,12 +4,12 @@ import { type HttpResponse, headerIn, ResponseReader } from '../../api/client/ht
 import type { ItemJson } from '../../api/json-types.ts';
 import {
   defaultRetryDelayMs,
+  type Outcome,
   type PreparedRequest,
-  type Protocol,
   RequestSender,
 } from '../harness/request-sender.ts';
 
-type HttpResult = HttpResponse | 'malformed';
+const responseBytesMax = 1 << 26;
 
 /** A request that submits a copy of this list. Its body may be changed between two submissions. */
 export function prepareSubmission(list: Uint8Array): PreparedRequest {
@@ -25,32 +25,29 @@ export function prepareSubmission(list: Uint8Array): PreparedRequest {
 }
 
 /** Submits to the orderers with these API ports. A list is confirmed when all of it is certified. */
-export const createSubmissionSender = (ports: readonly number[]): RequestSender<HttpResult> =>
-  new RequestSender(ports, submissions);
-
-const submissions: Protocol<HttpResult> = {
-  openSession(onResult, close) {
-    const reader = new ResponseReader();
+export const createSubmissionSender = (ports: readonly number[]): RequestSender =>
+  new RequestSender(ports, (onOutcome, close) => {
+    const reader = new ResponseReader(responseBytesMax);
     return {
       read(bytes) {
         const response = reader.read(bytes);
         if (response === undefined) return;
         if (response === 'malformed' || headerIn(response.head, 'connection') === 'close') close();
-        onResult(response);
+        onOutcome(outcomeOf(response));
       },
     };
-  },
-  retryDelayOf(result) {
-    if (result === 'malformed') throw new Error('an orderer sent a malformed HTTP response');
-    const { status, head, body } = result;
-    if (status < 300 && headerIn(head, 'verbatim-rejected') === '0')
-      return status === 200 ? undefined : 0;
-    if (status === 503)
-      return 1000 * Number(headerIn(head, 'retry-after') ?? defaultRetryDelayMs / 1000);
-    const items = status === 200 || status === 202 ? (JSON.parse(body) as ItemJson[]) : [];
-    if (items.length > 0 && items.every((item) => item.status === 503)) return defaultRetryDelayMs;
-    throw new Error(
-      `an orderer rejected a list of the load generator: ${status} ${body.slice(0, 300)}`,
-    );
-  },
-};
+  });
+
+function outcomeOf(response: HttpResponse | 'malformed'): Outcome {
+  if (response === 'malformed' || !response.isExact)
+    return new Error('an orderer sent a malformed HTTP response');
+  const { status, head, body } = response;
+  if (status < 300 && headerIn(head, 'verbatim-rejected') === '0')
+    return status === 200 ? 'confirmed' : 0;
+  if (status === 503)
+    return 1000 * Number(headerIn(head, 'retry-after') ?? defaultRetryDelayMs / 1000);
+  const items = status === 200 || status === 202 ? (JSON.parse(body) as ItemJson[]) : [];
+  if (items.length > 0 && items.every((item) => item.status === 503)) return defaultRetryDelayMs;
+  const answer = `${status} ${body.slice(0, 300)}`;
+  return new Error(`an orderer rejected a list of the load generator: ${answer}`);
+}

@@ -13,7 +13,7 @@ t.test('http response: read from pieces of any size, one after another', async (
   const responses = [response('200 OK', ''), response('503 Busy', '[{}]', 'Retry-After: 3')];
   const text = responses.join('');
   for (let pieceBytes = 1; pieceBytes <= text.length; pieceBytes++) {
-    const reader = new ResponseReader();
+    const reader = new ResponseReader(1 << 26);
     const received: HttpResponse[] = [];
     for (const each of responses) {
       for (let at = 0; at < each.length; at += pieceBytes) {
@@ -35,16 +35,21 @@ t.test('http response: read from pieces of any size, one after another', async (
 
 const malformed = {
   'another protocol': 'SSH-2.0-OpenSSH\r\n\r\n',
-  'no length': 'HTTP/1.1 200 OK\r\n\r\n',
-  'a length that is no number': 'HTTP/1.1 200 OK\r\ncontent-length: x\r\n\r\n',
   'an excessive length': 'HTTP/1.1 200 OK\r\ncontent-length: 99999999999\r\n\r\n',
-  'more than one response': `${response('200 OK', '')}H`,
   'endless headers': `HTTP/1.1 200 OK\r\n${'x'.repeat(1 << 16)}`,
 };
 
+const inexact = {
+  'no length': 'HTTP/1.1 200 OK\r\n\r\n',
+  'a length that is no number': 'HTTP/1.1 200 OK\r\ncontent-length: x\r\n\r\n',
+  'more than one response': `${response('200 OK', '')}H`,
+};
+
 t.test('http response: malformed data is recognised', async (t) => {
-  for (const [name, text] of Object.entries(malformed))
-    t.equal(new ResponseReader().read(Buffer.from(text)), 'malformed', name);
+  const read = (text: string) => new ResponseReader(1 << 26).read(Buffer.from(text));
+  for (const [name, text] of Object.entries(malformed)) t.equal(read(text), 'malformed', name);
+  for (const [name, text] of Object.entries(inexact))
+    t.match(read(text), { body: /^$/, isExact: false }, name);
 });
 
 async function listen(t: Test, server: Server): Promise<number> {
@@ -115,11 +120,11 @@ t.test('load: ends on a rejection that is not temporary', async (t) => {
 });
 
 t.test('load: ends on a malformed response', async (t) => {
-  const server = createTcpServer((socket) =>
-    socket.once('data', () => socket.end('hello\r\n\r\n')),
-  );
-  const sender = createSubmissionSender([await listen(t, server)]);
-  t.teardown(() => sender.stop());
-  const sent = sender.sendUntilConfirmed(prepareSubmission(Buffer.from('a list')));
-  await t.rejects(sent, /malformed HTTP response/);
+  for (const text of ['hello\r\n\r\n', ...Object.values(inexact)]) {
+    const server = createTcpServer((socket) => socket.once('data', () => socket.end(text)));
+    const sender = createSubmissionSender([await listen(t, server)]);
+    t.teardown(() => sender.stop());
+    const sent = sender.sendUntilConfirmed(prepareSubmission(Buffer.from('a list')));
+    await t.rejects(sent, /malformed HTTP response/);
+  }
 });
