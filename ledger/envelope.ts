@@ -45,7 +45,7 @@
  * whole envelope. The ID of bytes with code 1 or 2 is their SHA-256.
  */
 
-import type { Crypto } from './crypto-interface.ts';
+import type { Crypto, Signer } from './crypto-interface.ts';
 import { type EnvelopeRule, type ValidationCode, validationCodes } from './envelope-rule.ts';
 import {
   bytesField,
@@ -129,17 +129,20 @@ export function creatorOf(payload: Uint8Array): Uint8Array | undefined {
   return headerViews(payload)?.creator;
 }
 
-/**
- * Encodes a payload in the form that all protobuf encoders produce. `version`: of the channel
- * header. It is 1 in the first block that Fabric's tools write, and 0 otherwise.
- */
-export function encodePayload(
-  headers: Omit<Headers, 'txId'> & {
-    readonly txId?: string;
-    readonly version?: number;
-    readonly tlsCertificateHash?: Uint8Array;
-  },
-): Uint8Array {
+export type PayloadFields = Omit<Headers, 'txId'> & {
+  readonly txId?: string;
+  /** Of the channel header. It is 1 in the first block that Fabric's tools write, and 0 otherwise. */
+  readonly version?: number;
+  readonly tlsCertificateHash?: Uint8Array;
+};
+
+export function signedEnvelope(signer: Signer, fields: PayloadFields): Uint8Array {
+  const payload = encodePayload(fields);
+  return encodeEnvelope(payload, signer.sign(payload));
+}
+
+/** Encodes a payload in the form that all protobuf encoders produce. */
+export function encodePayload(headers: PayloadFields): Uint8Array {
   const channelHeader = concat([
     uintField(proto.ChannelHeader.type, headers.type),
     uintField(proto.ChannelHeader.version, headers.version ?? 0),

@@ -1,11 +1,6 @@
 /** Creates signed transactions, for applications and the command line. */
 import type { Signer } from '../../ledger/crypto-interface.ts';
-import {
-  encodeEnvelope,
-  encodePayload,
-  headerTypes,
-  serializedIdentity,
-} from '../../ledger/envelope.ts';
+import { headerTypes, serializedIdentity, signedEnvelope } from '../../ledger/envelope.ts';
 import { requireBytes } from './arguments.ts';
 
 export type EnvelopeOptions = {
@@ -33,7 +28,7 @@ export function createEnvelope({
   data,
 }: EnvelopeOptions): Uint8Array {
   requireBytes(data);
-  const payload = encodePayload({
+  return signedEnvelope(signer, {
     type: headerTypes.message,
     channel,
     timestampMs: Date.now(),
@@ -41,5 +36,4 @@ export function createEnvelope({
     nonce: crypto.getRandomValues(new Uint8Array(24)),
     data,
   });
-  return encodeEnvelope(payload, signer.sign(payload));
 }

@@ -8,7 +8,7 @@
  *   5. `Sequencer.onEvent`        sequencer.ts         hands the result to the caller
  */
 import { randomBytes } from 'node:crypto';
-import { encodeEnvelope, encodePayload, headerTypes } from '../../ledger/envelope.ts';
+import { headerTypes, signedEnvelope } from '../../ledger/envelope.ts';
 import { type BundleVerdict, isOrdererIdentity } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import { unfinishedImportZxid } from '../state/import-mark.ts';
@@ -161,7 +161,7 @@ export class Follower {
   #sign(data: Uint8Array): Uint8Array {
     const { signer, creator } = this.#credentials;
     this.#nonce.writeUIntBE(++this.#envelopeCount, 18, 6);
-    const payload = encodePayload({
+    return signedEnvelope(signer, {
       type: headerTypes.message,
       channel: this.appliedChain.head.config.channel,
       timestampMs: Date.now(),
@@ -169,7 +169,6 @@ export class Follower {
       nonce: this.#nonce,
       data,
     });
-    return encodeEnvelope(payload, signer.sign(payload));
   }
 
   close(): Promise<void> {

@@ -7,10 +7,10 @@
 import type { Crypto, Signer } from '../crypto-interface.ts';
 import {
   encodeEnvelope,
-  encodePayload,
   headerTypes,
   parseEnvelope,
   parseHeaders,
+  signedEnvelope,
 } from '../envelope.ts';
 import { concat, messageField } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
@@ -116,7 +116,7 @@ export function wrapConfig(options: WrapOptions): Uint8Array {
   const update = new Message(lastUpdate);
   const { payload: payloadField, signature: signatureField } = proto.Envelope;
   const envelope = encodeEnvelope(update.bytes(payloadField), update.bytes(signatureField));
-  const payload = encodePayload({
+  return signedEnvelope(signer, {
     type: headerTypes.config,
     channel,
     timestampMs: timestampMs - (timestampMs % 1000),
@@ -127,7 +127,6 @@ export function wrapConfig(options: WrapOptions): Uint8Array {
       messageField(proto.ConfigEnvelope.lastUpdate, envelope),
     ]),
   });
-  return encodeEnvelope(payload, signer.sign(payload));
 }
 
 /**

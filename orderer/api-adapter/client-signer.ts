@@ -6,12 +6,7 @@ import type { SignedForClient } from '../../api/port.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
-import {
-  encodeEnvelope,
-  encodePayload,
-  headerTypes,
-  serializedIdentity,
-} from '../../ledger/envelope.ts';
+import { headerTypes, serializedIdentity, signedEnvelope } from '../../ledger/envelope.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
 import { randomNonce } from '../runtime/nonces.ts';
@@ -31,8 +26,7 @@ export function signAs(
   nonce = randomNonce(24),
 ): Uint8Array {
   const [type, creator] = [headerTypes.message, serializedIdentity(mspId, identity)];
-  const payload = encodePayload({ type, channel, timestampMs: Date.now(), creator, nonce, data });
-  return encodeEnvelope(payload, signer.sign(payload));
+  return signedEnvelope(signer, { type, channel, timestampMs: Date.now(), creator, nonce, data });
 }
 
 /** If several consenters have used the nonce, the first transaction in the chain counts. */
