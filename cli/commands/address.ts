@@ -10,11 +10,11 @@ import type { Addresses } from '../members/remote-steps.ts';
 import { findNetwork, networkHome, openNetwork } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, integerParser } from '../terminal/output.ts';
+import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
 
 export const addressCommand = new Command('address')
   .description('set the addresses of a new or moved orderer in the settings on this machine')
-  .argument('<orderer>', 'number of the orderer', integerParser(1, 2 ** 32 - 1))
+  .argument('<orderer>', 'number of the orderer', parseOrdererId)
   .option('--api <host:port>', 'address of its API')
   .option('--transport <host:port>', 'its address for the other orderers')
   .option('--fallback <host:port>', 'the same for TCP, if transport.fallback is used')

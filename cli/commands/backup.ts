@@ -13,9 +13,8 @@ import { asOwner } from '../machine/orderer-folder.ts';
 import { withLock } from '../machine/processes.ts';
 import { unitHome } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, integerParser } from '../terminal/output.ts';
+import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
 
-const parseId = integerParser(1, 2 ** 32 - 1);
 const homeOption = (): Option =>
   new Option(
     '--home <folder>',
@@ -34,7 +33,7 @@ const backup = new Command('backup')
   .option(
     '--orderer <number>',
     'of a local network (default: the one with the most blocks)',
-    parseId,
+    parseOrdererId,
   )
   .addHelpText(
     'after',
@@ -117,7 +116,7 @@ const restoreCommand = new Command('restore')
   .option(
     '--orderer <numbers...>',
     'of a local network (default: the one that was backed up)',
-    (text, ids: number[] = []) => [...ids, parseId(text)],
+    (text, ids: number[] = []) => [...ids, parseOrdererId(text)],
   )
   .option('--check', 'only verify the backup')
   .addHelpText(

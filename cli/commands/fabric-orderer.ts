@@ -23,7 +23,7 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { withLock } from '../machine/processes.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, integerParser } from '../terminal/output.ts';
+import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
 
 /** Options for channels that other tools made. */
 type ChannelFlags = {
@@ -35,8 +35,6 @@ type ChannelFlags = {
   readonly output?: string;
 };
 type CertificateFlags = ChannelFlags & { readonly certificates?: string };
-
-const parseId = integerParser(1, 2 ** 32 - 1);
 
 /** A command for a network made here or, with `--admin`, for any channel. */
 function changeCommand(name: string): Command {
@@ -153,7 +151,7 @@ const add = changeCommand('add')
 
 const remove = changeCommand('remove')
   .description('remove an orderer from the channel')
-  .argument('<orderer>', 'its number in the channel config', parseId)
+  .argument('<orderer>', 'its number in the channel config', parseOrdererId)
   .addHelpText('after', exampleHelp('verbatim fabric orderer remove 2'))
   .action((id: number, flags: ChannelFlags) =>
     runChange(flags, {
@@ -168,7 +166,7 @@ const remove = changeCommand('remove')
 
 const replace = changeCommand('replace')
   .description('replace a broken or lost orderer, or its certificates')
-  .argument('<orderer>', 'its number in the channel config', parseId)
+  .argument('<orderer>', 'its number in the channel config', parseOrdererId)
   .argument('[address]', 'of the new orderer, for a channel made by other tools')
   .option(...certificatesOption)
   .addHelpText('after', exampleHelp('verbatim fabric orderer replace 2'))

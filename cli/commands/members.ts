@@ -8,7 +8,7 @@ import { type RekeyOptions, rekeyOrderer } from '../members/rekey.ts';
 import { restartNetwork } from '../members/restart.ts';
 import type { Network } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, integerParser } from '../terminal/output.ts';
+import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
 import { changeCommand, type KeyOption } from './change-command.ts';
 
 /** Runs a change, and prints what was done. */
@@ -47,9 +47,6 @@ function withAddresses(command: Command): Command {
     );
 }
 
-/** Whether it is a member is checked later. */
-const parseMember = integerParser(1, 2 ** 32 - 1);
-
 const add = withAddresses(changeCommand('add'))
   .description('create another orderer, add it to all channels, and start it')
   .addHelpText(
@@ -65,7 +62,7 @@ const add = withAddresses(changeCommand('add'))
 
 const remove = changeCommand('remove')
   .description('remove an orderer from all channels, and stop it; its folder is kept')
-  .argument('<orderer>', 'number of the orderer', parseMember)
+  .argument('<orderer>', 'number of the orderer', parseOrdererId)
   .addHelpText('after', exampleHelp('verbatim network remove 2'))
   .action((id: number, flags: KeyOption) =>
     runChange(flags, [id], async (orderers) => removeOrderer(await surveyNetwork(orderers), id)),
@@ -73,7 +70,7 @@ const remove = changeCommand('remove')
 
 const replace = withAddresses(changeCommand('replace'))
   .description('replace a broken or lost orderer by a new one with a new key')
-  .argument('<orderer>', 'number of the orderer', parseMember)
+  .argument('<orderer>', 'number of the orderer', parseOrdererId)
   .addHelpText('after', exampleHelp('verbatim network replace 2'))
   .action((id: number, flags: KeyOption & TypedOptions) =>
     runChange(flags, [id], async (orderers) =>
@@ -83,7 +80,7 @@ const replace = withAddresses(changeCommand('replace'))
 
 const rekey = changeCommand('rekey')
   .description('change the key of an orderer')
-  .argument('<orderer>', 'number of the orderer', parseMember)
+  .argument('<orderer>', 'number of the orderer', parseOrdererId)
   .option('--public-key <file>', 'for an orderer on another machine: its new public key')
   .option('--without-proof', 'also if it does not respond, and cannot prove that it holds the key')
   .addHelpText('after', exampleHelp('verbatim network rekey 2'))
@@ -102,7 +99,7 @@ const restart = changeCommand('restart')
   .option(
     '--replace <orderers...>',
     'lost orderers, to be replaced by new ones',
-    (text: string, others: readonly number[]) => [...others, parseMember(text)],
+    (text: string, others: readonly number[]) => [...others, parseOrdererId(text)],
     [],
   )
   .option('--dry-run', 'only say after which block it would continue, and what that risks')

@@ -31,6 +31,9 @@ export function integerParser(min: number, max: number): (text: string) => numbe
   };
 }
 
+/** The number of an orderer. Whether it is a member is checked later. */
+export const parseOrdererId = integerParser(1, 2 ** 32 - 1);
+
 /** The option `--provider`. */
 export function providerOption(usual = 'shm'): Option {
   return new Option(
