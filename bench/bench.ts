@@ -113,7 +113,7 @@ const command = new Command('bench')
       'verbatim bench --fabric --compare /usr/local/bin/orderer --rounds 5',
     ),
   )
-  .action(bench)
+  .action((options) => bench(options as BenchOptions))
   .addCommand(catchUpCommand)
   .addCommand(coordinationCommand)
   .addCommand(linesCommand)

@@ -1,5 +1,5 @@
 /** Runs the command line `verbatim`, and ends the process. The commands are in `commands/`. */
-import { Command, CommanderError } from 'commander';
+import { Command, CommanderError, type CommandUnknownOpts } from 'commander';
 import { version } from '../orderer/runtime/version.ts';
 import { useCredentials } from './client/credentials.ts';
 import type { CommandGroups } from './commands/command-groups.ts';
@@ -33,7 +33,7 @@ async function run(args: readonly string[], commandGroups: CommandGroups): Promi
   await program.parseAsync(args, { from: 'user' });
 }
 
-function throwInsteadOfExit(command: Command): void {
+function throwInsteadOfExit(command: CommandUnknownOpts): void {
   command.exitOverride();
   command.commands.forEach(throwInsteadOfExit);
 }

@@ -2,7 +2,7 @@
  * `verbatim bench coordination`: measures a gateway with its orderers, and ZooKeeper in turns with
  * it under the same loads.
  */
-import type { Command } from 'commander';
+import type { CommandUnknownOpts } from 'commander';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { integerParser } from '../../cli/terminal/output.ts';
 import { figuresOf, type LoadFigures, measurePlans, type Timing } from '../harness/measure.ts';
@@ -138,7 +138,7 @@ function describe(report: Report): Text {
 }
 
 /** Most options of the parent command `bench` have no meaning here. */
-function rejectOtherOptions({ parent, options }: Command): void {
+function rejectOtherOptions({ parent, options }: CommandUnknownOpts): void {
   const given = parent!.options.filter((option) => option.attributeName() in givenOptions(parent!));
   const other = given.find((option) => !options.some(({ long }) => long === option.long));
   if (other)

@@ -1,5 +1,5 @@
 /** Defines the commands below `verbatim bench`. */
-import { Command } from 'commander';
+import { Command, type CommandUnknownOpts } from 'commander';
 import { exampleHelp } from '../../cli/terminal/output.ts';
 import { runAndPrint, type Text } from './report.ts';
 
@@ -16,7 +16,7 @@ export function subcommand<Options, Report>(name: string, scenario: Scenario<Opt
     .description(scenario.description)
     .option('--json', 'print JSON')
     .addHelpText('after', exampleHelp(...scenario.examples))
-    .action((_, command: Command) => {
+    .action((_, command) => {
       // `bench` parses the options before the name of this command. Its defaults do not apply here.
       const options = {
         ...command.opts(),
@@ -28,7 +28,7 @@ export function subcommand<Options, Report>(name: string, scenario: Scenario<Opt
 }
 
 /** The options that the command line has given to this command. */
-export function givenOptions(command: Command): Record<string, unknown> {
+export function givenOptions(command: CommandUnknownOpts): Record<string, unknown> {
   const isGiven = ([name]: [string, unknown]) => command.getOptionValueSource(name) === 'cli';
   return Object.fromEntries(Object.entries(command.opts()).filter(isGiven));
 }

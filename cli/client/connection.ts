@@ -2,7 +2,7 @@
  * Selects the orderers that a command uses and the block 0 it trusts, and explains failed requests.
  */
 import { existsSync } from 'node:fs';
-import { type Command, Option } from 'commander';
+import { type CommandUnknownOpts, Option } from 'commander';
 import { Client } from '../../api/client/client.ts';
 import { isTlsFailure, ProblemError, ResponseError } from '../../api/client/request.ts';
 import { attempt, succeeds } from '../../ledger/attempt.ts';
@@ -29,7 +29,7 @@ import { errorCode, Failure } from '../terminal/failure.ts';
 let selectedChannel: string | undefined;
 
 /** The option `--channel`. It selects the channel for all functions of this file. */
-export function channelOption(): Option {
+export function channelOption() {
   const about = "the channel (default: that in VERBATIM_API, or the network's first)";
   return new Option('--channel <name>', about).argParser((name: string) => {
     selectedChannel = name;
@@ -38,7 +38,7 @@ export function channelOption(): Option {
 }
 
 /** Gives the option `--channel` to a command, or else to each of its subcommands. */
-export function withChannelOption(command: Command): Command {
+export function withChannelOption(command: CommandUnknownOpts): CommandUnknownOpts {
   command.commands.forEach(withChannelOption);
   return command.commands.length > 0 ? command : command.addOption(channelOption());
 }

@@ -13,15 +13,15 @@ const meanings: Readonly<Record<Access, string>> = {
   anyone: 'every process and host that reaches the port may read, write and see the metrics',
 };
 
-export const accessCommands = <N extends ClientsNetwork>(kind: AccessKind<N>): Command[] => [
+export const accessCommands = <N extends ClientsNetwork>(kind: AccessKind<N>) => [
   accessCommand(kind),
   clientsCommand(kind),
 ];
 
-const accessCommand = (kind: AccessKind): Command =>
+const accessCommand = (kind: AccessKind) =>
   new Command('access')
     .description('show or set which clients may use the orderers; no restart is needed')
-    .addArgument(new Argument('[rule]', 'see below').choices(Object.keys(meanings)))
+    .addArgument(new Argument('[rule]', 'see below').choices(Object.keys(meanings) as Access[]))
     .addHelpText(
       'after',
       Object.entries(meanings)
@@ -29,7 +29,7 @@ const accessCommand = (kind: AccessKind): Command =>
         .join(''),
     )
     .addHelpText('after', exampleHelp(`${kind.command} access clients`))
-    .action(async (rule: Access | undefined) => {
+    .action(async (rule) => {
       const network = kind.open();
       if (rule !== undefined) {
         await withLock(`clients ${clientsFile(network.home)}`, () => kind.setAccess(network, rule));

@@ -6,7 +6,6 @@ import { Command } from 'commander';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
 import { recordAddresses, setAddresses } from '../members/addresses.ts';
-import type { Addresses } from '../members/remote-steps.ts';
 import { findNetwork, networkHome, openNetwork } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -23,7 +22,7 @@ export const addressCommand = new Command('address')
     'after',
     exampleHelp('verbatim network address 5 --api 10.0.0.5:8001 --transport 10.0.0.5:7001'),
   )
-  .action(async (id: number, { home, ...addresses }: Addresses & { readonly home?: string }) => {
+  .action(async (id, { home, ...addresses }) => {
     if (Object.keys(addresses).length === 0)
       throw new Failure('usage', 'Name at least one of --api, --transport and --fallback.');
     const isAdministrator = home === undefined && findNetwork(networkHome())?.hosts !== undefined;

@@ -15,7 +15,7 @@ import { unitHome } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
 
-const homeOption = (): Option =>
+const homeOption = () =>
   new Option(
     '--home <folder>',
     "folder of the orderer, with its settings, or of a local network (default: this machine's)",
@@ -42,7 +42,7 @@ const backup = new Command('backup')
       'verbatim backup - --home /var/lib/verbatim/orderer2 | gzip > monday.backup.gz',
     ),
   )
-  .action(async (file: string, flags: { readonly home?: string; readonly orderer?: number }) => {
+  .action(async (file, flags) => {
     const source = await findSource(flags.home, flags.orderer);
     const write = async (archive: ArchiveWriter) => ({
       contents: await writeBackup(source, archive),
@@ -107,8 +107,6 @@ async function isReplaceable(file: string): Promise<boolean> {
   return start.length === 0 || start.equals(magic);
 }
 
-type RestoreFlags = { readonly home?: string; readonly orderer?: number[]; readonly check?: true };
-
 const restoreCommand = new Command('restore')
   .description('put a backup back into a stopped orderer, so that it cannot vote twice')
   .argument('<file>', 'the backup; - for standard input')
@@ -126,7 +124,7 @@ const restoreCommand = new Command('restore')
       'verbatim restore monday.backup --orderer 1 2 3 4',
     ),
   )
-  .action(async (file: string, { home, orderer, check }: RestoreFlags) => {
+  .action(async (file, { home, orderer, check }) => {
     if (file !== '-' && statSync(file).isDirectory())
       throw new Failure('usage', `${file} is a folder, and not a file of \`verbatim backup\`.`);
     const input =

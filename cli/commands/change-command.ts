@@ -4,12 +4,12 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { accessTo, administer, openAdministration } from '../channel/administration.ts';
 import { type ChannelAccess, fetchConfig } from '../channel/config-change.ts';
 import { channelOption } from '../client/connection.ts';
+import type { FlagsOf } from '../terminal/output.ts';
 
-export type KeyOption = { readonly key?: string };
-export type ChangeFlags = KeyOption & { readonly channel?: string };
+export type ChangeFlags = FlagsOf<typeof channelCommand>;
 
 /** Creates a command that changes a channel config. */
-export function changeCommand(name: string): Command {
+export function changeCommand(name: string) {
   return new Command(name).option(
     '--key <file>',
     "private key of the administrator (default: the network's)",
@@ -17,8 +17,7 @@ export function changeCommand(name: string): Command {
 }
 
 /** The same, for a change of one channel. */
-export const channelCommand = (name: string): Command =>
-  changeCommand(name).addOption(channelOption());
+export const channelCommand = (name: string) => changeCommand(name).addOption(channelOption());
 
 export function withAccess<T>(
   { key, channel }: ChangeFlags,

@@ -10,7 +10,6 @@ import {
   removeChannel,
 } from '../channel/network-channels.ts';
 import { requireChannelName } from '../network/channels.ts';
-import type { Writers } from '../network/create-network.ts';
 import { channelFile, genesisFile } from '../network/home.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import { exampleHelp, printJson, printTable, writersOption } from '../terminal/output.ts';
@@ -19,7 +18,7 @@ const list = new Command('list')
   .description('list the channels, and the orderers that are ready in each')
   .option('--json', 'print JSON')
   .addHelpText('after', exampleHelp('verbatim network channels list'))
-  .action(async ({ json }: { readonly json?: true }) => {
+  .action(async ({ json }) => {
     const survey = await surveyNetwork(await openAdministration());
     const { home, config } = survey;
     const lists = await fetchChannelLists(survey);
@@ -55,7 +54,7 @@ const add = new Command('add')
       'echo hello | verbatim submit --channel trade',
     ),
   )
-  .action((name: string, { writers }: { readonly writers?: Writers }) => {
+  .action((name, { writers }) => {
     requireChannelName(name, 'Channel');
     return administer(undefined, async (administration) => {
       const { ready, failures } = await addChannel(
@@ -77,7 +76,7 @@ const remove = new Command('remove')
   .argument('<name>', 'its name')
   .option('--yes', 'delete it; without this option, the command only says what it would delete')
   .addHelpText('after', exampleHelp('verbatim network channels remove trade --yes'))
-  .action(async (name: string, { yes }: { readonly yes?: true }) => {
+  .action(async (name, { yes }) => {
     requireChannelName(name, 'Channel');
     await administer(undefined, async (administration) =>
       removeChannel(await surveyNetwork(administration), name, yes === true),

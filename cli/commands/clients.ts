@@ -73,14 +73,7 @@ function parseRoles(text: string, previous: readonly Role[] = []): Role[] {
   throw new InvalidArgumentError(`The roles are ${roles.join(', ')}.`);
 }
 
-type AddFlags = FileFlag & {
-  readonly role: readonly Role[];
-  readonly commonName?: string;
-  readonly requestsPerSecond?: number;
-  readonly replace?: true;
-};
-
-const addCommand = (kind: AccessKind): Command =>
+const addCommand = (kind: AccessKind) =>
   new Command('add')
     .description('add a client, and print its token; only the hash of the token is stored')
     .argument('<name>', `its name; "${anyoneName}" stands for clients without credentials`)
@@ -104,7 +97,7 @@ const addCommand = (kind: AccessKind): Command =>
         `${kind.command} clients add anyone --role reader`,
       ),
     )
-    .action(async (name: string, flags: AddFlags) => {
+    .action(async (name, flags) => {
       const { role, commonName, requestsPerSecond, replace } = flags;
       const token = name === anyoneName || commonName !== undefined ? undefined : createToken();
       await changeClients(kind, flags, (entries) => {
@@ -122,13 +115,13 @@ const addCommand = (kind: AccessKind): Command =>
       console.error(`Client "${name}" has the role ${role.join(' and ')}.${note}`);
     });
 
-const removeCommand = (kind: AccessKind): Command =>
+const removeCommand = (kind: AccessKind) =>
   new Command('remove')
     .description('remove a client; its next request is rejected, and its streams end')
     .argument('<name>', 'its name')
     .option(...fileOption)
     .addHelpText('after', exampleHelp(`${kind.command} clients remove billing`))
-    .action(async (name: string, flags: FileFlag) => {
+    .action(async (name, flags) => {
       await changeClients(kind, flags, (entries) => {
         if (entries.delete(name)) return;
         const names = [...entries.keys()].join(', ') || 'none';
@@ -144,13 +137,13 @@ const removeCommand = (kind: AccessKind): Command =>
         );
     });
 
-const listCommand = (kind: AccessKind): Command =>
+const listCommand = (kind: AccessKind) =>
   new Command('list')
     .description('list the clients with their roles')
     .option('--json', 'print JSON')
     .option(...fileOption)
     .addHelpText('after', exampleHelp(`${kind.command} clients list`))
-    .action((flags: FileFlag & { readonly json?: true }) => {
+    .action((flags) => {
       const file = findFile(kind, flags);
       if (flags.file !== undefined && !existsSync(file))
         throw new Failure('configuration', `${file} is missing.`);
@@ -172,7 +165,7 @@ const listCommand = (kind: AccessKind): Command =>
       );
     });
 
-export const clientsCommand = (kind: AccessKind): Command =>
+export const clientsCommand = (kind: AccessKind) =>
   new Command('clients')
     .description('list, add and remove the clients of the API, with their tokens and roles')
     .addHelpText('after', exampleHelp(`${kind.command} clients add billing --role writer`))

@@ -1,9 +1,9 @@
 /**
  * Maps each command to its file. A file is loaded only for its commands, or for the general help.
  */
-import type { Command } from 'commander';
+import type { CommandUnknownOpts } from 'commander';
 
-type Group = () => Promise<{ readonly commands: readonly Command[] }>;
+type Group = () => Promise<{ readonly commands: readonly CommandUnknownOpts[] }>;
 export type CommandGroups = Readonly<Record<string, Group>>;
 
 const backup: Group = () => import('./backup.ts');

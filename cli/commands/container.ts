@@ -8,7 +8,7 @@ import { exampleHelp } from '../terminal/output.ts';
 import { type SeedResult, seedOrderer } from '../volume/seed.ts';
 import { folderRecords, kubernetesRecords } from '../volume/seed-records.ts';
 
-const homeOption = (): Option =>
+const homeOption = () =>
   new Option('--home <folder>', 'folder of the orderer')
     .env('VERBATIM_ORDERER_HOME')
     .makeOptionMandatory();
@@ -18,13 +18,6 @@ const outcomes: Readonly<Record<SeedResult['kind'], string>> = {
   again:
     'had a folder before, and has an empty one now. It copies the chain, and votes when a new epoch begins.',
   kept: 'keeps its folder.',
-};
-
-type SeedFlags = {
-  readonly home: string;
-  readonly settings: string;
-  readonly records: string;
-  readonly key?: string;
 };
 
 const seed = new Command('seed')
@@ -42,7 +35,7 @@ const seed = new Command('seed')
       'VERBATIM_ID=2 verbatim seed --home /data/orderer --settings /etc/verbatim/orderer.json --records /admin/records --key /admin/orderer2/key.pem',
     ),
   )
-  .action(async ({ home, settings, records, key }: SeedFlags) => {
+  .action(async ({ home, settings, records, key }) => {
     const { id, kind } = await seedOrderer({
       home: resolve(home),
       settings: resolve(settings),
@@ -59,7 +52,7 @@ const probeCommand = new Command('probe')
   .addOption(homeOption())
   .option('--live', 'if it responds, ready or not')
   .addHelpText('after', exampleHelp('verbatim probe --home /var/lib/verbatim/orderer2'))
-  .action(async ({ home, live = false }: { readonly home: string; readonly live?: boolean }) => {
+  .action(async ({ home, live = false }) => {
     const { id, api, tls } = readFolderConfig(resolve(home));
     const options = { live, hasTls: tls.certificateFile !== undefined };
     const { isGood } = await probe(api.listen, options, `Orderer ${id} does not respond`);

@@ -23,21 +23,13 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { withLock } from '../machine/processes.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
+import { exampleHelp, type FlagsOf, parseOrdererId } from '../terminal/output.ts';
 
 /** Options for channels that other tools made. */
-type ChannelFlags = {
-  readonly admin?: readonly string[];
-  readonly orderer?: string;
-  readonly tlsRoot?: string;
-  readonly channel?: string;
-  readonly configBlock?: string;
-  readonly output?: string;
-};
-type CertificateFlags = ChannelFlags & { readonly certificates?: string };
+type ChannelFlags = FlagsOf<typeof changeCommand>;
 
 /** A command for a network made here or, with `--admin`, for any channel. */
-function changeCommand(name: string): Command {
+function changeCommand(name: string) {
   return new Command(name)
     .option(
       '--admin <MSPID=FOLDER...>',
@@ -122,7 +114,7 @@ async function readConfig(flags: ChannelFlags): Promise<FabricConfig> {
 }
 
 /** The entry of a new orderer for the config of a channel that other tools made. */
-function readConsenter(address: string | undefined, { certificates }: CertificateFlags) {
+function readConsenter(address: string | undefined, certificates: string | undefined) {
   if (address === undefined || certificates === undefined) {
     throw new Failure('usage', 'Name the address of the new orderer, and its --certificates.');
   }
@@ -142,10 +134,10 @@ const add = changeCommand('add')
       '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --tls-root tlsca.pem',
     ),
   )
-  .action((address: string | undefined, flags: CertificateFlags) =>
+  .action((address, flags) =>
     runChange(flags, {
       local: async (network) => `Orderer ${await addOrderer(network, address)} was added.`,
-      other: (config) => addConsenter(config, readConsenter(address, flags)),
+      other: (config) => addConsenter(config, readConsenter(address, flags.certificates)),
     }),
   );
 
@@ -153,7 +145,7 @@ const remove = changeCommand('remove')
   .description('remove an orderer from the channel')
   .argument('<orderer>', 'its number in the channel config', parseOrdererId)
   .addHelpText('after', exampleHelp('verbatim fabric orderer remove 2'))
-  .action((id: number, flags: ChannelFlags) =>
+  .action((id, flags) =>
     runChange(flags, {
       local: async (network) => {
         requireMember(network, id);
@@ -170,14 +162,14 @@ const replace = changeCommand('replace')
   .argument('[address]', 'of the new orderer, for a channel made by other tools')
   .option(...certificatesOption)
   .addHelpText('after', exampleHelp('verbatim fabric orderer replace 2'))
-  .action((id: number, address: string | undefined, flags: CertificateFlags) =>
+  .action((id, address, flags) =>
     runChange(flags, {
       local: async (network) => {
         requireMember(network, id);
         await replaceOrderer(network, id);
         return `Orderer ${id} was replaced. The folder of the old one has the ending .old now.`;
       },
-      other: (config) => replaceConsenter(config, id, readConsenter(address, flags)),
+      other: (config) => replaceConsenter(config, id, readConsenter(address, flags.certificates)),
     }),
   );
 

@@ -14,25 +14,12 @@ import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { withLock } from '../machine/processes.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
-import { exampleHelp } from '../terminal/output.ts';
+import { exampleHelp, type FlagsOf } from '../terminal/output.ts';
 
-type Flags = {
-  readonly channel?: string;
-  readonly without?: readonly string[];
-  readonly orderer?: readonly string[];
-  readonly caFile?: string;
-  readonly clientCert?: string;
-  readonly clientKey?: string;
-  readonly peer?: readonly string[];
-  readonly reader?: string;
-  readonly block?: string;
-  readonly dryRun?: true;
-  readonly yes?: true;
-};
-
+type Flags = FlagsOf<typeof command>;
 type Access = Pick<RestartOptions, 'orderers' | 'tls' | 'peers'>;
 
-export const restart = new Command('restart')
+const command = new Command('restart')
   .description('continue after the orderers were restored or moved; says first what that risks')
   .option('--channel <name>', 'only this channel (default: all that stand still)')
   .option('--without <numbers...>', 'orderers of this network that cannot take part')
@@ -54,8 +41,11 @@ export const restart = new Command('restart')
       'verbatim fabric network restart',
       'verbatim fabric network restart --orderer o1:7053 o2:7053 o3:7053 --ca-file ca.crt --client-cert admin.crt --client-key admin.key --peer peer0:7051 --reader Org1MSP=user/msp',
     ),
-  )
-  .action((flags: Flags) => withLock(`change ${fabricHome()}`, () => restartChannels(flags)));
+  );
+
+export const restart = command.action((flags) =>
+  withLock(`change ${fabricHome()}`, () => restartChannels(flags)),
+);
 
 async function restartChannels(flags: Flags): Promise<void> {
   if (flags.channel !== undefined) requireChannelName(flags.channel);

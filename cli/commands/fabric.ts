@@ -29,23 +29,16 @@ import { createOwnClients } from '../network/clients.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';
 import { hasQuorum } from '../supervisor/supervisor.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
-import { exampleHelp, integerParser, providerOption } from '../terminal/output.ts';
+import { exampleHelp, type FlagsOf, integerParser, providerOption } from '../terminal/output.ts';
 import { accessCommands } from './access.ts';
 import { orderer } from './fabric-orderer.ts';
 import { restart } from './fabric-restart.ts';
 import { processCommands } from './processes.ts';
 
-type CreationFlags = {
-  readonly channel?: string;
-  readonly org?: readonly string[];
-  readonly orderers?: number;
-  readonly hosts?: readonly string[];
-  readonly peers?: FabricNetwork['peers'];
-  readonly provider?: Provider;
-};
-
 /** Only the options that were given. */
-function networkOptions(flags: CreationFlags): Partial<Omit<FabricNetwork, 'home'>> {
+function networkOptions(
+  flags: FlagsOf<typeof creatingCommand>,
+): Partial<Omit<FabricNetwork, 'home'>> {
   const { channel, org, hosts, peers, provider } = flags;
   if (channel !== undefined) requireChannelName(channel);
   if (hosts !== undefined) requireHosts(hosts, provider);
@@ -62,7 +55,7 @@ function networkOptions(flags: CreationFlags): Partial<Omit<FabricNetwork, 'home
 }
 
 /** A command with the options of a new network. */
-function creatingCommand(name: string): Command {
+function creatingCommand(name: string) {
   return new Command(name)
     .option('--channel <name>', 'name of the channel (default: "mychannel")')
     .option(
@@ -93,7 +86,7 @@ const init = creatingCommand('init')
       'verbatim fabric network init --hosts 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4',
     ),
   )
-  .action(async (flags: CreationFlags) => {
+  .action(async (flags) => {
     const network = await create(fabricHome(), networkOptions(flags));
     console.log(
       network.hosts
@@ -112,7 +105,7 @@ const up = creatingCommand('up')
       'verbatim fabric network --provider shm',
     ),
   )
-  .action(async (flags: CreationFlags) => {
+  .action(async (flags) => {
     const home = fabricHome();
     const options = networkOptions(flags);
     const existing = findFabricNetwork(home);
@@ -240,7 +233,7 @@ const env = new Command('env')
     'as the peer of the organisation, for `peer node start`; default: as its administrator',
   )
   .addHelpText('after', exampleHelp('eval "$(verbatim fabric network env Org1)"'))
-  .action((name: string, { peer }: { readonly peer?: boolean }) => {
+  .action((name, { peer }) => {
     const network = openNetwork();
     const organisation = findOrganisation(network, name);
     console.log(exportLines(peerEnvironment(network, organisation, peer ? 'peer' : 'admin')));

@@ -1,19 +1,17 @@
 /** `verbatim network add | remove | replace | rekey | restart`: changes the orderers of all channels. */
-import type { Command } from 'commander';
 import { type Administration, administer, surveyNetwork } from '../channel/administration.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
-import type { TypedOptions } from '../members/joining-folder.ts';
 import { joinOrderer, removeOrderer } from '../members/members.ts';
-import { type RekeyOptions, rekeyOrderer } from '../members/rekey.ts';
+import { rekeyOrderer } from '../members/rekey.ts';
 import { restartNetwork } from '../members/restart.ts';
 import type { Network } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
-import { changeCommand, type KeyOption } from './change-command.ts';
+import { exampleHelp, type FlagsOf, parseOrdererId } from '../terminal/output.ts';
+import { changeCommand } from './change-command.ts';
 
 /** Runs a change, and prints what was done. */
 async function runChange(
-  { key, ...remoteFlags }: KeyOption,
+  { key, ...remoteFlags }: FlagsOf<typeof changeCommand>,
   ids: readonly number[],
   change: (administration: Administration) => Promise<string>,
 ): Promise<void> {
@@ -35,9 +33,9 @@ function requireLocalChange(network: Network, ids: readonly number[], flags: obj
   );
 }
 
-/** Adds the options for an orderer on another machine. */
-function withAddresses(command: Command): Command {
-  return command
+/** A command with the options for a new orderer on another machine. */
+function joiningCommand(name: string) {
+  return changeCommand(name)
     .option('--api <host:port>', 'on another machine: address of its API')
     .option('--transport <host:port>', 'on another machine: its address for the other orderers')
     .option('--fallback <host:port>', 'the same for TCP, if transport.fallback is used')
@@ -47,7 +45,7 @@ function withAddresses(command: Command): Command {
     );
 }
 
-const add = withAddresses(changeCommand('add'))
+const add = joiningCommand('add')
   .description('create another orderer, add it to all channels, and start it')
   .addHelpText(
     'after',
@@ -56,7 +54,7 @@ const add = withAddresses(changeCommand('add'))
       'VERBATIM_API=10.0.0.1:8001 verbatim network add --api 10.0.0.5:8001 --transport 10.0.0.5:7001',
     ),
   )
-  .action((flags: KeyOption & TypedOptions) =>
+  .action((flags) =>
     runChange(flags, [], async (orderers) => joinOrderer(await surveyNetwork(orderers), flags)),
   );
 
@@ -64,15 +62,15 @@ const remove = changeCommand('remove')
   .description('remove an orderer from all channels, and stop it; its folder is kept')
   .argument('<orderer>', 'number of the orderer', parseOrdererId)
   .addHelpText('after', exampleHelp('verbatim network remove 2'))
-  .action((id: number, flags: KeyOption) =>
+  .action((id, flags) =>
     runChange(flags, [id], async (orderers) => removeOrderer(await surveyNetwork(orderers), id)),
   );
 
-const replace = withAddresses(changeCommand('replace'))
+const replace = joiningCommand('replace')
   .description('replace a broken or lost orderer by a new one with a new key')
   .argument('<orderer>', 'number of the orderer', parseOrdererId)
   .addHelpText('after', exampleHelp('verbatim network replace 2'))
-  .action((id: number, flags: KeyOption & TypedOptions) =>
+  .action((id, flags) =>
     runChange(flags, [id], async (orderers) =>
       joinOrderer(await surveyNetwork(orderers), flags, id),
     ),
@@ -84,13 +82,11 @@ const rekey = changeCommand('rekey')
   .option('--public-key <file>', 'for an orderer on another machine: its new public key')
   .option('--without-proof', 'also if it does not respond, and cannot prove that it holds the key')
   .addHelpText('after', exampleHelp('verbatim network rekey 2'))
-  .action((id: number, flags: KeyOption & RekeyOptions) =>
+  .action((id, flags) =>
     runChange(flags, [id], async (orderers) =>
       rekeyOrderer(await surveyNetwork(orderers), id, flags),
     ),
   );
-
-type RestartFlags = { readonly replace: readonly number[]; readonly dryRun?: true };
 
 const restart = changeCommand('restart')
   .description(
@@ -107,7 +103,7 @@ const restart = changeCommand('restart')
     'after',
     exampleHelp('verbatim network restart', 'verbatim network restart --replace 3 4'),
   )
-  .action(({ replace, dryRun, ...flags }: KeyOption & RestartFlags) => {
+  .action(({ replace, dryRun, ...flags }) => {
     const options = { lost: [...new Set(replace)], isDryRun: dryRun === true };
     return runChange(flags, replace, (orderers) => restartNetwork(orderers, options));
   });

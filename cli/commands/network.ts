@@ -76,7 +76,7 @@ const init = new Command('init')
       'verbatim network init --hosts 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4',
     ),
   )
-  .action(async (flags: Partial<NetworkOptions>, command: Command) => {
+  .action(async (flags, command) => {
     const { hosts } = flags;
     if (hosts) requireValidHosts(hosts, flags);
     const isCountTyped = command.getOptionValueSource('orderers') === 'cli';
@@ -117,13 +117,13 @@ const start = new Command('start')
   )
   .addOption(providerOption())
   .addHelpText('after', exampleHelp('npm start', 'verbatim network start --provider tcp'))
-  .action((flags: Partial<NetworkOptions>) => runNetwork(networkHome(), networkOptions(flags)));
+  .action((flags) => runNetwork(networkHome(), networkOptions(flags)));
 
 const up = new Command('up')
   .description('start all orderers that are not running, in the background')
   .option('--here', 'start a network on this machine that version 0.1.0 created, as for several')
   .addHelpText('after', exampleHelp('verbatim network up'))
-  .action(async ({ here }: { readonly here?: true }) => {
+  .action(async ({ here }) => {
     if (here) await assignToThisMachine(openNetwork(networkHome()));
     const network = await prepareNetwork(networkHome(), networkOptions());
     const { started, failures } = await supervise(network).start();

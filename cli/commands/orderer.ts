@@ -24,7 +24,7 @@ const start = new Command('start')
   .argument('[settings...]', 'such as --api.listen=127.0.0.1:8001; override orderer.json')
   .allowUnknownOption()
   .addHelpText('after', exampleHelp('verbatim start --home .verbatim/orderer1 --logLevel=debug'))
-  .action(async (settings: readonly string[], { home }: { readonly home: string }) => {
+  .action(async (settings, { home }) => {
     if (existsSync(networkFile(home))) {
       throw new Failure(
         'usage',

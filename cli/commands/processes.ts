@@ -19,7 +19,7 @@ export type NetworkKind = {
   adviseElsewhere?(name: 'down' | 'kill' | 'logs', id: number | '<i>'): string;
 };
 
-export function processCommands(kind: NetworkKind): Command[] {
+export function processCommands(kind: NetworkKind) {
   const { command } = kind;
 
   const parseId = (text: string): number => requireMember(kind.open().network, Number(text));
@@ -59,7 +59,7 @@ export function processCommands(kind: NetworkKind): Command[] {
     .description('show which orderers are running and ready, and why not')
     .option('--json', 'print JSON')
     .addHelpText('after', exampleHelp(`${command} status`))
-    .action(async ({ json }: { readonly json?: boolean }) => {
+    .action(async ({ json }) => {
       const states = await kind.fetchRows();
       const rows = states.map((row) => ({ ...row, why: row.why.replaceAll('\n', ' ') }));
       if (json) printJson(rows);
@@ -78,7 +78,7 @@ export function processCommands(kind: NetworkKind): Command[] {
     .description('end one orderer with SIGKILL, like a power failure')
     .argument('<orderer>', 'number of the orderer', parseId)
     .addHelpText('after', exampleHelp(`${command} kill 1`))
-    .action((id: number) => {
+    .action((id) => {
       const supervisor = openLocal('kill', id);
       if (!supervisor.signal(id, 'SIGKILL')) {
         requireNoOtherProcess(supervisor, [id]);
@@ -92,7 +92,7 @@ export function processCommands(kind: NetworkKind): Command[] {
     .argument('[orderer]', 'number of the orderer (default: all)', parseId)
     .option('-f, --follow', 'continue with new lines')
     .addHelpText('after', exampleHelp(`${command} logs 2 --follow`))
-    .action(async (id: number | undefined, { follow }: { readonly follow?: boolean }) => {
+    .action(async (id, { follow }) => {
       const supervisor = openLocal('logs', id);
       const ids = id === undefined ? supervisor.network.orderers : [id];
       for (const id of ids.filter((id) => supervisor.findOtherProcess(id)))

@@ -5,7 +5,6 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
-import type { TransactionQuery } from '../../api/client/transaction-pages.ts';
 import type { BlockJson } from '../../api/json-types.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
@@ -40,7 +39,7 @@ const getBlock = new Command('block')
       'verbatim get block 1 --raw > 1.block',
     ),
   )
-  .action(async (name: string, { raw }: { readonly raw?: boolean }) => {
+  .action(async (name, { raw }) => {
     if (raw) await printBytes(await createClient().blockBytes(name));
     else printJson(await createClient().block(name));
   });
@@ -49,7 +48,7 @@ const getHeader = new Command('header')
   .description('print the header and the certificate of a block')
   .argument('[name]', blockNames, 'latest')
   .addHelpText('after', exampleHelp('verbatim get header 1'))
-  .action(async (name: string) => printJson(await createClient().header(name)));
+  .action(async (name) => printJson(await createClient().header(name)));
 
 const getTransactions = new Command('transactions')
   .description('print certified transactions as JSON, oldest first')
@@ -58,7 +57,7 @@ const getTransactions = new Command('transactions')
   .option('--from <block>', 'first block, by number or time (default: the oldest)')
   .addOption(new Option('--decode <form>', 'include the data').choices(['base64', 'text', 'json']))
   .addHelpText('after', exampleHelp('verbatim get transactions --creator OrdererMSP --decode text'))
-  .action(async (query: TransactionQuery) => {
+  .action(async (query) => {
     for await (const transaction of createClient().transactions(query)) printJson(transaction);
   });
 
@@ -76,13 +75,11 @@ const getTransaction = new Command('tx')
     'after',
     exampleHelp('verbatim get tx 5f0c…', 'verbatim get tx 5f0c… --data > order.json'),
   )
-  .action(
-    async (id: string, { raw, data }: { readonly raw?: boolean; readonly data?: boolean }) => {
-      if (raw) await printBytes(await createClient().envelope(id));
-      else if (data) await printData(dataOf(id, await createClient().envelope(id)));
-      else printJson(await createClient().transaction(id));
-    },
-  );
+  .action(async (id, { raw, data }) => {
+    if (raw) await printBytes(await createClient().envelope(id));
+    else if (data) await printData(dataOf(id, await createClient().envelope(id)));
+    else printJson(await createClient().transaction(id));
+  });
 
 function dataOf(id: string, envelope: Uint8Array): Uint8Array {
   const headers = parseHeaders(getBytes(envelope, proto.Envelope.payload));
@@ -114,7 +111,7 @@ const getReceipt = new Command('receipt')
   .description('print the proof that a transaction is in the chain')
   .argument('<id>')
   .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
-  .action(async (id: string) => printJson(await createClient().receipt(id)));
+  .action(async (id) => printJson(await createClient().receipt(id)));
 
 const getEvidence = new Command('evidence')
   .description('print proof of orderers that signed contradictory messages; usually none')
@@ -125,7 +122,7 @@ const getGenesis = new Command('genesis')
   .description('print the hash of block 0 from its file, for the verification in the dashboard')
   .option('--genesis <file>', 'file with block 0 (default: that of the local network)')
   .addHelpText('after', exampleHelp('verbatim get genesis'))
-  .action(({ genesis }: { readonly genesis?: string }) =>
+  .action(({ genesis }) =>
     console.log(toHex(readGenesis(nodeCrypto, readTrustedGenesis(genesis)).hash)),
   );
 
@@ -141,13 +138,6 @@ const get = new Command('get')
   .addCommand(getEvidence)
   .addCommand(getGenesis);
 
-type TailFlags = {
-  readonly number: number;
-  readonly follow?: boolean;
-  readonly from?: number;
-  readonly json?: boolean;
-};
-
 const tail = new Command('tail')
   .description('list the newest blocks, one per line')
   .option('-n, --number <blocks>', 'number of blocks', integerParser(0, 1_000_000), 10)
@@ -155,7 +145,7 @@ const tail = new Command('tail')
   .option('-f, --follow', 'continue with new blocks')
   .option('--json', 'print JSON')
   .addHelpText('after', exampleHelp('verbatim tail --follow'))
-  .action(async ({ number, from, follow, json }: TailFlags) => {
+  .action(async ({ number, from, follow, json }) => {
     const client = createClient();
     const height = Number((await client.chain()).height);
     const first = from ?? Math.max(0, height - number);
@@ -172,8 +162,6 @@ function formatBlock({ number, time, kind, count, hash }: BlockJson): string {
   return `${number.padStart(8)}  ${(time ?? '').padEnd(24)}  ${content.padEnd(18)}  ${hash.slice(0, 16)}`;
 }
 
-type StatusFlags = { readonly watch?: boolean; readonly json?: boolean };
-
 const status = new Command('status')
   .description('show role, view, height, lag, rate and readiness of each orderer')
   .option('-w, --watch', 'repeat every second')
@@ -182,7 +170,7 @@ const status = new Command('status')
     'after',
     `\nThe exit code is 1 if no orderer is ready.\n${exampleHelp('verbatim status --watch')}`,
   )
-  .action(async ({ watch, json }: StatusFlags) => {
+  .action(async ({ watch, json }) => {
     do {
       const states = await fetchOrdererStates(ordererUrls(), { withReasons: true });
       if (watch && process.stdout.isTTY) console.clear();

@@ -89,7 +89,7 @@ export const scrubCommand = new Command('scrub')
     'after',
     `\nOn the machine of an orderer, it checks that orderer.\n${exampleHelp('verbatim scrub')}`,
   )
-  .action(async ({ home }: { readonly home?: string }) => {
+  .action(async ({ home }) => {
     const failures: Failure[] = [];
     /** The others are checked all the same. */
     const noteFailure = (subject: string) => (error: unknown) => {

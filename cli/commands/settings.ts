@@ -6,7 +6,7 @@ import { fetchLastListedConfig, writersAfterAnyone } from '../channel/writers.ts
 import { unverifiedSettings } from '../network/create-network.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, printTable } from '../terminal/output.ts';
-import { type ChangeFlags, channelCommand, readConfig, withAccess } from './change-command.ts';
+import { channelCommand, readConfig, withAccess } from './change-command.ts';
 import { anyoneWarning, printWriters } from './writers.ts';
 
 export const settingsCommand = channelCommand('settings')
@@ -14,7 +14,7 @@ export const settingsCommand = channelCommand('settings')
   .argument('[name=value...]', 'settings to change')
   .addHelpText('after', `\n${anyoneWarning}`)
   .addHelpText('after', exampleHelp('verbatim network settings window=512 verify=all'))
-  .action(async (assignments: readonly string[], flags: ChangeFlags) => {
+  .action(async (assignments, flags) => {
     const requested = parseSettings(assignments);
     const writersNote =
       assignments.length > 0

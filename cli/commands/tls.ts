@@ -1,6 +1,6 @@
 /** `verbatim network tls`: how clients connect to the orderers. */
 import { Command } from 'commander';
-import { setTls, type TlsFlags } from '../network/access-and-tls.ts';
+import { setTls } from '../network/access-and-tls.ts';
 import { apiUrl, networkHome, openNetwork } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
@@ -19,7 +19,7 @@ export const tlsCommand = new Command('tls')
     'after',
     `\nFor a network on several machines, --certificate, --key and --client-ca are paths on those machines.\n${exampleHelp('verbatim network tls --certificate orderer.crt --key orderer.key --ca ca.crt')}`,
   )
-  .action(async ({ off, ...flags }: Partial<TlsFlags> & { readonly off?: true }) => {
+  .action(async ({ off, ...flags }) => {
     const { certificate, key } = flags;
     const isComplete = certificate !== undefined && key !== undefined;
     if (off ? Object.keys(flags).length > 0 : !isComplete)

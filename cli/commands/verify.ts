@@ -18,9 +18,7 @@ import { openInput } from '../client/envelopes.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 
-type TrustFlags = { readonly genesis?: string };
-
-function verifyCommand(name: string): Command {
+function verifyCommand(name: string) {
   return new Command(name)
     .option('--genesis <file>', "trusted block 0 of the chain (default: the network's)")
     .addOption(channelOption());
@@ -30,7 +28,7 @@ const receipt = verifyCommand('receipt')
   .description('verify a receipt: the transaction is in the block, and a quorum signed the block')
   .argument('[file]', 'receipt in JSON (default: standard input)')
   .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
-  .action(async (file: string | undefined, { genesis }: TrustFlags) => {
+  .action(async (file, { genesis }) => {
     const verdict = verifyReceipt(nodeCrypto, await readJson(file), readTrustedGenesis(genesis));
     if (!verdict.ok) throw verificationFailure(verdict.why);
     const { signatures, n, block, index, writers } = verdict;
@@ -55,7 +53,7 @@ const evidence = verifyCommand('evidence')
   .description('verify evidence: an orderer signed contradictory messages')
   .argument('[file]', 'one item or a list, in JSON (default: standard input)')
   .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
-  .action(async (file: string | undefined, { genesis }: TrustFlags) => {
+  .action(async (file, { genesis }) => {
     const items = [await readJson(file)].flat();
     for (const item of items) {
       const verdict = verifyEvidence(nodeCrypto, item, readTrustedGenesis(genesis));
@@ -74,7 +72,7 @@ const block = verifyCommand('block')
     'common.Block in stored form (default: standard input), preceded by all earlier config blocks in order',
   )
   .addHelpText('after', exampleHelp('verbatim get block 1 --raw | verbatim verify block'))
-  .action(async (files: readonly string[], { genesis }: TrustFlags) => {
+  .action(async (files, { genesis }) => {
     let { config } = readGenesis(nodeCrypto, readTrustedGenesis(genesis));
     for (const file of files.length > 0 ? files : [undefined]) {
       const bytes = await buffer(openInput(file));
@@ -101,7 +99,7 @@ const chain = verifyCommand('chain')
     "an orderer's address, or a folder with one block per file (default: the network)",
   )
   .addHelpText('after', exampleHelp('verbatim verify chain --from localhost:8003'))
-  .action(async ({ genesis, from }: TrustFlags & { readonly from?: string }) => {
+  .action(async ({ genesis, from }) => {
     const verified = await verifyChain(from, readTrustedGenesis(genesis), (_, number) => {
       if (process.stderr.isTTY && number % 1_000 === 0) process.stderr.write(`\r${number} blocks `);
     });

@@ -1,22 +1,15 @@
 /** `verbatim keygen | sign | submit`: create keys, sign transactions, and submit them. */
 import { Command, Option } from 'commander';
-import type { Client, SubmitOptions } from '../../api/client/client.ts';
+import type { Client } from '../../api/client/client.ts';
 import type { ItemJson } from '../../api/json-types.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
 import { toBase64 } from '../../ledger/text.ts';
 import { channelOption, createClient, requestFailure } from '../client/connection.ts';
-import {
-  createEnvelopeSigner,
-  groupEnvelopes,
-  type InputOptions,
-  readInputs,
-  type SignOptions,
-} from '../client/envelopes.ts';
+import { createEnvelopeSigner, groupEnvelopes, readInputs } from '../client/envelopes.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp } from '../network/home.ts';
 import { errorCode, exitCodes, Failure, readingSettings } from '../terminal/failure.ts';
-import { exampleHelp, integerParser, printJson } from '../terminal/output.ts';
+import { exampleHelp, type FlagsOf, integerParser, printJson } from '../terminal/output.ts';
 
 const keygen = new Command('keygen')
   .description('create a private key, and print the public key')
@@ -27,7 +20,7 @@ const keygen = new Command('keygen')
       .default('ed25519'),
   )
   .addHelpText('after', exampleHelp('verbatim keygen client.pem'))
-  .action(async (file: string, { algorithm }: { readonly algorithm: Signer['algorithm'] }) => {
+  .action(async (file, { algorithm }) => {
     const { signer, privateKeyPem } = generateSigner(algorithm);
     try {
       await writeDurably(file, privateKeyPem, { mode: 0o600, isNew: true });
@@ -39,7 +32,7 @@ const keygen = new Command('keygen')
   });
 
 /** Creates a command with the options that select the signing identity. */
-function signingCommand(name: string): Command {
+function signingCommand(name: string) {
   return new Command(name)
     .option('--key <file>', "private key in PEM (default: that of the network's client)")
     .option(
@@ -51,9 +44,9 @@ function signingCommand(name: string): Command {
     .option('--allow-empty', 'create transactions without data from empty files and lines');
 }
 
-type SigningFlags = Pick<SignOptions, 'key' | 'msp' | 'channel'> & { readonly mspFolder?: string };
-
-async function createSigner(flags: SigningFlags): Promise<(data: Uint8Array) => Uint8Array> {
+async function createSigner(
+  flags: FlagsOf<typeof signingCommand>,
+): Promise<(data: Uint8Array) => Uint8Array> {
   const { mspFolder, key, msp } = flags;
   if (mspFolder === undefined) return createEnvelopeSigner(flags);
   if (key !== undefined)
@@ -79,20 +72,12 @@ const sign = signingCommand('sign')
     'after',
     exampleHelp('echo hello | verbatim sign | curl -s --json @- localhost:8001/v1/transactions'),
   )
-  .action(async (file: string | undefined, options: SigningFlags & InputOptions) => {
+  .action(async (file, options) => {
     const signEnvelope = await createSigner(options);
     for await (const data of readInputs(file === undefined ? [] : [file], options)) {
       console.log(JSON.stringify({ envelope: toBase64(signEnvelope(data)) }));
     }
   });
-
-type SubmitFlags = SigningFlags &
-  InputOptions & {
-    readonly file?: readonly string[];
-    readonly wait: NonNullable<SubmitOptions['wait']>;
-    readonly timeout: number;
-    readonly json?: boolean;
-  };
 
 const submit = signingCommand('submit')
   .description('sign data and submit it; prints the transaction id and its position')
@@ -116,7 +101,7 @@ const submit = signingCommand('submit')
       'verbatim submit --msp-folder users/User1/msp --msp Org1MSP -f order.json',
     ),
   )
-  .action(async (flags: SubmitFlags) => {
+  .action(async (flags) => {
     const signEnvelope = await createSigner(flags);
     const client = createClient();
     for await (const envelopes of groupEnvelopes(
@@ -126,6 +111,8 @@ const submit = signingCommand('submit')
       for (const item of items) printResult(item, flags);
     }
   });
+
+type SubmitFlags = FlagsOf<typeof submit>;
 
 /** Other commands report an unknown channel as not found. For a transaction it is a rejection. */
 function rejectUnknownChannel(error: unknown): never {

@@ -21,9 +21,9 @@ import { channelOption } from '../client/connection.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, printJson, printTable } from '../terminal/output.ts';
+import { exampleHelp, type FlagsOf, printJson, printTable } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
-import { type ChangeFlags, channelCommand, readConfig, withAccess } from './change-command.ts';
+import { channelCommand, readConfig, withAccess } from './change-command.ts';
 
 export const anyoneWarning = `With writers=anyone, signatures of transactions are not verified:
 - Any program that may submit to an orderer can do so in any name, and so can a faulty orderer.
@@ -69,14 +69,17 @@ function parseMsp(text: string): string {
   throw new InvalidArgumentError('It must have 1 to 256 characters, and no control characters.');
 }
 
-const withMsp = (command: Command): Command =>
-  command.option('--msp <name>', 'MSP id, the organisation of the key', parseMsp, clientMsp);
+const addingCommand = (name: string) =>
+  channelCommand(name).option(
+    '--msp <name>',
+    'MSP id, the organisation of the key',
+    parseMsp,
+    clientMsp,
+  );
 
-type AddFlags = ChangeFlags & { readonly msp: string; readonly new?: boolean };
+type AddFlags = FlagsOf<typeof addingCommand> & { readonly new?: true };
 
-async function addWriter(file: string, _: unknown, command: Command): Promise<void> {
-  // `--channel` may stand before the subcommand, too.
-  const flags = command.optsWithGlobals<AddFlags>();
+async function addWriter(file: string, flags: AddFlags): Promise<void> {
   if (flags.new && existsSync(file)) {
     throw new Failure(
       'configuration',
@@ -112,7 +115,7 @@ async function addWriter(file: string, _: unknown, command: Command): Promise<vo
   );
 }
 
-const add = withMsp(channelCommand('add'))
+const add = addingCommand('add')
   .description('let another client submit transactions, signed with its own key')
   .argument('<file>', "the client's public key or certificate in PEM")
   .option('--new', 'create a private key in this file first')
@@ -123,7 +126,8 @@ const add = withMsp(channelCommand('add'))
       'verbatim network writers add --new shop.pem',
     ),
   )
-  .action(addWriter);
+  // `--channel` may stand before the subcommand, too.
+  .action((file, _, command) => addWriter(file, command.optsWithGlobals()));
 
 const remove = channelCommand('remove')
   .description('reject further transactions of a key; those in the chain remain')
@@ -136,8 +140,8 @@ const remove = channelCommand('remove')
       'verbatim network writers remove 4de8ac95',
     ),
   )
-  .action(async (name: string, _: unknown, command: Command) => {
-    const flags = command.optsWithGlobals<ChangeFlags & { readonly force?: boolean }>();
+  .action(async (name, _, command) => {
+    const flags = command.optsWithGlobals();
     const isFile = existsSync(name);
     if (!isFile && !/^[0-9a-f]{8,64}$/i.test(name)) {
       throw new Failure(
@@ -161,7 +165,7 @@ export const writersCommand = new Command('writers')
   .addHelpText('after', exampleHelp('verbatim network writers'))
   .addCommand(add)
   .addCommand(remove)
-  .action(async ({ json, ...flags }: ChangeFlags & { readonly json?: boolean }) => {
+  .action(async ({ json, ...flags }) => {
     const config = await readConfig(flags);
     requireOwnRules(config);
     const policy = config.settings.writers;
@@ -170,7 +174,7 @@ export const writersCommand = new Command('writers')
     else printWriters(config);
   });
 
-export const allowCommand = withMsp(channelCommand('allow'))
+export const allowCommand = addingCommand('allow')
   .description('the same as `writers add`')
   .argument('<file>', "the client's public key, certificate or private key in PEM")
   .addHelpText('after', exampleHelp('verbatim network allow partner.pem'))

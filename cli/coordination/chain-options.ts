@@ -1,7 +1,7 @@
 /** The options of the commands that follow the chain and write to it. */
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { Command } from 'commander';
+import { Command, type OptionValues } from 'commander';
 import { NodeConnection } from '../../api/client/node-connection.ts';
 import type { FollowerOptions } from '../../coordination/chain/follower.ts';
 import type { Log } from '../../coordination/chain/log.ts';
@@ -15,35 +15,32 @@ import { channelOption, networkUrls, readTrustedGenesis } from '../client/connec
 import { readCredentials } from '../client/credentials.ts';
 import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
+import type { FlagsOf } from '../terminal/output.ts';
 
-export type ChainFlags = {
-  readonly genesis?: string;
-  readonly key?: string;
-  readonly msp: string;
-  readonly snapshots?: string;
-};
+export type ChainFlags = FlagsOf<typeof chainCommand>;
 
 /**
- * Adds the options that `addFlags` defines. Each can be given as a variable, too, such as
- * VERBATIM_GATEWAY_TLS_CERT. Templates leave variables empty, and set those of switches to false: both
- * count as not set.
+ * Adds the options of `flags`. Each can be given as a variable, too, such as VERBATIM_GATEWAY_TLS_CERT.
+ * Templates leave variables empty, and set those of switches to false: both count as not set.
  */
-export function withVariables(command: Command, addFlags: (command: Command) => Command): Command {
+export function withVariables<Own extends OptionValues, Added extends OptionValues>(
+  command: Command<[], Own>,
+  flags: Command<[], Added>,
+) {
   // Commander reads only the variable that an option has when it is added to the command.
-  for (const option of addFlags(new Command()).options) {
+  for (const option of flags.options) {
     const name = `VERBATIM_GATEWAY_${option.name().toUpperCase().replaceAll('-', '_')}`;
     const value = process.env[name];
     const isOff = value === '' || (option.isBoolean() && /^(false|0)$/i.test(value ?? ''));
     command.addOption(isOff ? option : option.env(name));
   }
-  return command;
+  return command as unknown as Command<[], Own & Added>;
 }
 
-export const chainCommand = (name: string): Command =>
-  withVariables(new Command(name), addChainFlags);
+export const chainCommand = (name: string) => withVariables(new Command(name), chainFlags());
 
-const addChainFlags = (command: Command): Command =>
-  command
+const chainFlags = () =>
+  new Command()
     .addOption(channelOption())
     .option('--genesis <file>', 'the trusted block 0 (default: that of the local network)')
     .option(

@@ -9,7 +9,7 @@ import { errorCode, Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { chainCommand, followerOptions, withVariables } from './chain-options.ts';
 import { type GatewayFiles, openGatewayFiles } from './gateway-files.ts';
-import { addStartFlags, type StartFlags } from './gateway-flags.ts';
+import { type StartFlags, startFlags } from './gateway-flags.ts';
 import { openOperations } from './gateway-operations.ts';
 
 const defaultListen: Address = { host: '127.0.0.1', port: 2181 };
@@ -108,7 +108,7 @@ function announce(gateway: Gateway, { host }: Address): void {
   });
 }
 
-export const startCommand = withVariables(chainCommand('start'), addStartFlags)
+export const startCommand = withVariables(chainCommand('start'), startFlags)
   .description("run a gateway: it serves ZooKeeper's clients, and verifies every block itself")
   .addHelpText(
     'after',

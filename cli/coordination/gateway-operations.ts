@@ -46,18 +46,9 @@ export async function openOperations(
   log({ level: 'info', message: 'operations port open', port });
 }
 
-type ProbeFlags = { readonly operationsListen: Address; readonly live?: boolean };
-
-async function probeGateway({ operationsListen, live = false }: ProbeFlags): Promise<void> {
-  const problem = `The gateway does not respond at port ${operationsListen.port}`;
-  const { isGood, body } = await probe(operationsListen, { live }, problem);
-  if (!isGood)
-    throw new Failure('failed', `The gateway does not serve: ${escapeControls(body.trim())}.`);
-  console.log(`The gateway is ${live ? 'running' : 'ready'}.`);
-}
-
-export const probeCommand = withVariables(new Command('probe'), (command) =>
-  command.requiredOption(
+export const probeCommand = withVariables(
+  new Command('probe'),
+  new Command().requiredOption(
     '--operations-listen <address>',
     'the address that the gateway was started with',
     parseOperationsListen,
@@ -66,4 +57,10 @@ export const probeCommand = withVariables(new Command('probe'), (command) =>
   .description('exit with 0 if a gateway on this machine is ready')
   .option('--live', 'if it responds, ready or not')
   .addHelpText('after', exampleHelp('verbatim coordination probe --operations-listen 9181'))
-  .action(probeGateway);
+  .action(async ({ operationsListen, live = false }) => {
+    const problem = `The gateway does not respond at port ${operationsListen.port}`;
+    const { isGood, body } = await probe(operationsListen, { live }, problem);
+    if (!isGood)
+      throw new Failure('failed', `The gateway does not serve: ${escapeControls(body.trim())}.`);
+    console.log(`The gateway is ${live ? 'running' : 'ready'}.`);
+  });

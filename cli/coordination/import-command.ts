@@ -5,13 +5,7 @@ import { readZooKeeper, type ZooKeeperState } from '../../coordination/import/re
 import { formatId } from '../../coordination/wire/protocol.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
-import { type ChainFlags, chainCommand, followerOptions } from './chain-options.ts';
-
-type ImportFlags = ChainFlags & {
-  readonly logs?: string;
-  readonly check?: boolean;
-  readonly force?: boolean;
-};
+import { chainCommand, followerOptions } from './chain-options.ts';
 
 function describeSource({ file, transactionCount, zxid }: ZooKeeperState): string {
   const logs = `${transactionCount} logged transactions`;
@@ -21,25 +15,6 @@ function describeSource({ file, transactionCount, zxid }: ZooKeeperState): strin
 function showProgress(written: number, total: number): void {
   if (process.stderr.isTTY)
     process.stderr.write(written < total ? `\r${written} of ${total} nodes` : '\r\x1b[K');
-}
-
-async function runImport(path: string, flags: ImportFlags): Promise<void> {
-  const source = await readZooKeeper(path, flags.logs);
-  const count = await importZooKeeper(
-    source,
-    followerOptions(flags, () => {}),
-    {
-      isForced: flags.force,
-      isCheckOnly: flags.check,
-      onWarning: (text) => console.error(`Warning: ${text}.`),
-      onProgress: showProgress,
-    },
-  );
-  const verb = flags.check ? 'Can import' : 'Imported';
-  console.log(
-    `${verb} ${count} nodes from ${describeSource(source)}. Ephemeral nodes left out: ${source.ephemeralCount}.`,
-  );
-  if (source.isVerified) console.log('The tree has the digest that ZooKeeper recorded for it.');
 }
 
 export const importCommand = chainCommand('import')
@@ -55,9 +30,26 @@ export const importCommand = chainCommand('import')
       'verbatim coordination import /var/lib/zookeeper --logs /var/lib/zookeeper-log',
     ),
   )
-  .action((path: string, flags: ImportFlags) =>
-    runImport(path, flags).catch((error) => {
+  .action(async (path, flags) => {
+    try {
+      const source = await readZooKeeper(path, flags.logs);
+      const count = await importZooKeeper(
+        source,
+        followerOptions(flags, () => {}),
+        {
+          isForced: flags.force,
+          isCheckOnly: flags.check,
+          onWarning: (text) => console.error(`Warning: ${text}.`),
+          onProgress: showProgress,
+        },
+      );
+      const verb = flags.check ? 'Can import' : 'Imported';
+      console.log(
+        `${verb} ${count} nodes from ${describeSource(source)}. Ephemeral nodes left out: ${source.ephemeralCount}.`,
+      );
+      if (source.isVerified) console.log('The tree has the digest that ZooKeeper recorded for it.');
+    } catch (error) {
       if (!(error instanceof OperatorError)) throw error;
       throw new Failure('failed', `The import has failed: ${error.message}.`);
-    }),
-  );
+    }
+  });

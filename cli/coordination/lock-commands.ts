@@ -74,7 +74,7 @@ const lock = clientCommand(
     'gets the fencing token in VERBATIM_FENCING_TOKEN; its exit code is passed on',
   )
   .option(...timeoutOption)
-  .action((path: string, command: readonly string[], flags: WaitFlags) =>
+  .action((path, command, flags) =>
     withLock(path, ownName, flags, (...held) => runCommand(command, ...held)),
   );
 
@@ -88,23 +88,17 @@ const elect = clientCommand(
   .option('--name <text>', 'describes this candidate (default: host and process ID)')
   .option('--show', 'only print the name and the token of the leader')
   .option(...timeoutOption)
-  .action(
-    (
-      path: string,
-      command: readonly string[],
-      flags: WaitFlags & { name?: string; show?: true },
-    ) => {
-      if (flags.show) return withSession(flags, (client) => printLeader(client, path));
-      return withLock(path, flags.name ?? ownName, flags, async (lock, client, interrupted) => {
-        if (command.length > 0) return runCommand(command, lock, client, interrupted);
-        console.log(`Elected, with the token ${lock.token}. Ctrl-C resigns.`);
-        const ends = [lock.lost, interrupted];
-        if (!ends.some(({ aborted }) => aborted))
-          await Promise.race(ends.map((end) => once(end, 'abort')));
-        if (!interrupted.aborted) throw lostFailure(lock, 'The leadership is lost');
-      });
-    },
-  );
+  .action((path, command, flags) => {
+    if (flags.show) return withSession(flags, (client) => printLeader(client, path));
+    return withLock(path, flags.name ?? ownName, flags, async (lock, client, interrupted) => {
+      if (command.length > 0) return runCommand(command, lock, client, interrupted);
+      console.log(`Elected, with the token ${lock.token}. Ctrl-C resigns.`);
+      const ends = [lock.lost, interrupted];
+      if (!ends.some(({ aborted }) => aborted))
+        await Promise.race(ends.map((end) => once(end, 'abort')));
+      if (!interrupted.aborted) throw lostFailure(lock, 'The leadership is lost');
+    });
+  });
 
 const printable = (data: Uint8Array): string => quoteData(data).slice(1, -1);
 
@@ -121,7 +115,7 @@ function printRows(rows: readonly object[], none: string): void {
 
 const sessions = clientCommand('sessions', 'list the sessions of all gateways', '--json')
   .option('--json', 'print JSON, with the paths of their ephemeral nodes')
-  .action((flags: SessionFlags) =>
+  .action((flags) =>
     withSession(flags, async (client) => {
       const others = (await client.sessions()).filter(({ id }) => id !== client.sessionId);
       if (flags.json) return printJson(others);
@@ -162,7 +156,7 @@ async function findLocks(client: CoordinationClient) {
 
 const locks = clientCommand('locks', 'list locks and elections with their holders', '')
   .option('--json', 'print JSON')
-  .action((flags: SessionFlags) =>
+  .action((flags) =>
     withSession(flags, async (client) => {
       const found = await findLocks(client);
       if (flags.json) printJson(found);

@@ -5,22 +5,14 @@ import { highestLimits } from '../../coordination/state/limits.ts';
 import { childPath } from '../../coordination/wire/paths.ts';
 import { Failure } from '../terminal/failure.ts';
 import { integerParser, printJson } from '../terminal/output.ts';
-import {
-  clientCommand,
-  dataJson,
-  interruption,
-  quoteData,
-  type SessionFlags,
-  withSession,
-} from './session.ts';
+import { clientCommand, dataJson, interruption, quoteData, withSession } from './session.ts';
 
 const versionOption = [
   '--if-version <number>',
   'fail unless the node has this version',
   integerParser(0, 2 ** 31 - 1),
 ] as const;
-type VersionFlags = SessionFlags & { readonly ifVersion?: number };
-const expectedVersion = ({ ifVersion }: VersionFlags) =>
+const expectedVersion = ({ ifVersion }: { readonly ifVersion?: number }) =>
   ifVersion === undefined ? {} : { version: ifVersion };
 
 /** The argument, or standard input for `-`. */
@@ -56,7 +48,7 @@ async function printSubtree(client: CoordinationClient, path: string): Promise<v
 const ls = clientCommand('ls', 'list the children of a node', '/')
   .argument('[path]', 'the node', '/')
   .option('-R, --recursive', 'list the paths of all nodes below it')
-  .action((path: string, flags: SessionFlags & { readonly recursive?: boolean }) =>
+  .action((path, flags) =>
     withSession(flags, async (client) => {
       if (flags.recursive) return printSubtree(client, path);
       for await (const names of client.childPages(path)) await print(`${names.join('\n')}\n`);
@@ -66,7 +58,7 @@ const ls = clientCommand('ls', 'list the children of a node', '/')
 const get = clientCommand('get', 'print the data of a node', '/greeting')
   .argument('<path>', 'the node')
   .option('--json', 'print the data and the metadata as JSON')
-  .action((path: string, flags: SessionFlags) =>
+  .action((path, flags) =>
     withSession(flags, async (client) => {
       const { data, stat } = await client.get(path);
       if (flags.json) await print(`${JSON.stringify({ ...dataJson(data), stat })}\n`);
@@ -87,19 +79,12 @@ const set = clientCommand(
   .argument('<path>', 'the node')
   .argument('<data>', 'its data, or - for standard input')
   .option(...versionOption)
-  .action(async (path: string, argument: string, flags: VersionFlags) => {
+  .action(async (path, argument, flags) => {
     const data = await readData(argument);
     await withSession(flags, async (client) => {
       console.log(String((await client.set(path, data, expectedVersion(flags))).version));
     });
   });
-
-type CreateFlags = SessionFlags & {
-  readonly parents?: boolean;
-  readonly sequential?: boolean;
-  readonly container?: boolean;
-  readonly ttl?: number;
-};
 
 const create = clientCommand('create', 'create a node; prints its path', '-p /app/greeting hello')
   .argument('<path>', 'the new node')
@@ -112,7 +97,7 @@ const create = clientCommand('create', 'create a node; prints its path', '-p /ap
     'delete the node after this time without a change',
     integerParser(1, 2 ** 40 - 1),
   )
-  .action(async (path: string, argument: string, flags: CreateFlags) => {
+  .action(async (path, argument, flags) => {
     const { parents = false, sequential = false, container = false, ttl } = flags;
     if (container && (sequential || ttl !== undefined))
       throw new Failure('usage', 'A container is neither sequential nor has a TTL.');
@@ -127,7 +112,7 @@ const rm = clientCommand('rm', 'delete a node', '-r /app')
   .argument('<path>', 'the node')
   .option('-r, --recursive', 'delete all nodes below it, too')
   .option(...versionOption)
-  .action((path: string, flags: VersionFlags & { readonly recursive?: boolean }) =>
+  .action((path, flags) =>
     withSession(flags, (client) =>
       client.delete(path, { recursive: flags.recursive === true, ...expectedVersion(flags) }),
     ),
@@ -136,7 +121,7 @@ const rm = clientCommand('rm', 'delete a node', '-r /app')
 const stat = clientCommand('stat', 'print the metadata of a node', '/greeting')
   .argument('<path>', 'the node')
   .option('--json', 'print JSON')
-  .action((path: string, flags: SessionFlags) =>
+  .action((path, flags) =>
     withSession(flags, async (client) => {
       const found = await client.exists(path);
       if (found === undefined)
@@ -149,12 +134,6 @@ const stat = clientCommand('stat', 'print the metadata of a node', '/greeting')
     }),
   );
 
-type WatchFlags = SessionFlags & {
-  readonly recursive?: boolean;
-  readonly from?: number;
-  readonly count?: number;
-};
-
 const watch = clientCommand(
   'watch',
   'print each change of a node: zxid, type, path and data',
@@ -165,7 +144,7 @@ const watch = clientCommand(
   .option('--from <zxid>', 'begin in the past; 0 is the beginning', integerParser(0, 1e15 - 1))
   .option('--count <number>', 'end after this many changes', integerParser(1, 1e15 - 1))
   .option('--json', 'print JSON, one change on each line')
-  .action((path: string, flags: WatchFlags) => {
+  .action((path, flags) => {
     const signal = interruption();
     const printChanges = async (client: CoordinationClient): Promise<void> => {
       const { recursive, from } = flags;

@@ -6,20 +6,12 @@ import { CoordinationClient } from '../../coordination/client/client.ts';
 import { parseAddress } from '../../coordination/client/link.ts';
 import { CoordinationError } from '../../coordination/client/types.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, integerParser } from '../terminal/output.ts';
+import { exampleHelp, type FlagsOf, integerParser } from '../terminal/output.ts';
 
-export type SessionFlags = {
-  readonly server: string;
-  readonly sessionTimeout: number;
-  readonly auth?: string;
-  readonly tlsCa?: string;
-  readonly tlsCert?: string;
-  readonly tlsKey?: string;
-  readonly json?: boolean;
-};
+export type SessionFlags = FlagsOf<typeof clientCommand>;
 
 /** `example`: what follows the name of the command. */
-export function clientCommand(name: string, description: string, example: string): Command {
+export function clientCommand(name: string, description: string, example: string) {
   const server = new Option('--server <addresses>', 'gateways, separated by commas');
   const auth = new Option('--auth <user:password>', 'credentials of the scheme digest');
   return new Command(name)

@@ -4,31 +4,11 @@ import { installSnapshot } from '../../coordination/chain/install-snapshot.ts';
 import { OperatorError } from '../../coordination/chain/operator-link.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
-import { type ChainFlags, chainCommand, followerOptions } from './chain-options.ts';
+import { chainCommand, followerOptions } from './chain-options.ts';
 
 function parseDigest(text: string): string {
   if (/^[\da-f]{64}$/i.test(text)) return text.toLowerCase();
   throw new InvalidArgumentError('It must have 64 hexadecimal digits.');
-}
-
-async function runSnapshot(
-  source: string,
-  flags: ChainFlags & { readonly digest?: string },
-): Promise<void> {
-  const options = followerOptions(flags, () => {});
-  try {
-    const { file, appliedChain, digest } = await installSnapshot(source, options, flags.digest);
-    const { state, head } = appliedChain;
-    console.log(
-      `Installed ${file}: ${state.tree.size} nodes, ${head.height} blocks, digest ${digest}.`,
-    );
-    console.log('A gateway with this folder begins there at its next start.');
-  } catch (error) {
-    if (!(error instanceof OperatorError)) throw error;
-    throw new Failure('unverified', `The snapshot was not installed: ${error.message}.`);
-  } finally {
-    for (const orderer of options.orderers) orderer.close();
-  }
 }
 
 export const snapshotCommand = chainCommand('snapshot')
@@ -45,4 +25,19 @@ export const snapshotCommand = chainCommand('snapshot')
       'verbatim coordination snapshot copied.snapshot --snapshots /var/lib/verbatim-gateway',
     ),
   )
-  .action(runSnapshot);
+  .action(async (source, flags) => {
+    const options = followerOptions(flags, () => {});
+    try {
+      const { file, appliedChain, digest } = await installSnapshot(source, options, flags.digest);
+      const { state, head } = appliedChain;
+      console.log(
+        `Installed ${file}: ${state.tree.size} nodes, ${head.height} blocks, digest ${digest}.`,
+      );
+      console.log('A gateway with this folder begins there at its next start.');
+    } catch (error) {
+      if (!(error instanceof OperatorError)) throw error;
+      throw new Failure('unverified', `The snapshot was not installed: ${error.message}.`);
+    } finally {
+      for (const orderer of options.orderers) orderer.close();
+    }
+  });

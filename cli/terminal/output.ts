@@ -1,6 +1,14 @@
 /** Output formats, and options that several commands share. */
 import { InvalidArgumentError, Option } from 'commander';
 
+/**
+ * The flags that a command declares, or the command that a function returns. `tsconfig.json` gives
+ * commander the types of `@commander-js/extra-typings`, which infer them.
+ */
+export type FlagsOf<Declared> = Declared extends (...args: never) => infer Result
+  ? FlagsOf<Result>
+  : Readonly<Declared extends { opts(): infer Flags } ? Flags : never>;
+
 /** The section `Example` at the end of a command's help. */
 export function exampleHelp(...lines: readonly string[]): string {
   return `\nExample:\n${lines.map((line) => `  ${line}`).join('\n')}`;
@@ -35,7 +43,7 @@ export function integerParser(min: number, max: number): (text: string) => numbe
 export const parseOrdererId = integerParser(1, 2 ** 32 - 1);
 
 /** The option `--provider`. */
-export function providerOption(usual = 'shm'): Option {
+export function providerOption(usual = 'shm') {
   return new Option(
     '--provider <name>',
     `transport between orderers: shared memory (shm), tcp, or RDMA (verbs); default for a new network: ${usual}`,
@@ -43,13 +51,13 @@ export function providerOption(usual = 'shm'): Option {
 }
 
 /** The option `--durability`. */
-export function durabilityOption(): Option {
+export function durabilityOption() {
   const about = 'send votes after writing them to disk (sync), or at once (memory)';
   return new Option('--durability <mode>', about).choices(['sync', 'memory']).default('sync');
 }
 
 /** The option `--writers`. */
-export function writersOption(): Option {
+export function writersOption() {
   return new Option(
     '--writers <policy>',
     'listed, by default: only the client and the orderers may sign transactions. anyone: no signature is verified, so any creator can be forged',

@@ -11,7 +11,7 @@ import {
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import type { Command } from 'commander';
+import type { CommandUnknownOpts } from 'commander';
 import t, { type Test } from 'tap';
 import { commandGroups } from '../../cli/commands/command-groups.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
@@ -41,12 +41,12 @@ async function startOrderer(t: Test, options: FakeOptions = {}) {
 }
 
 t.test('help: every command has a description and an example', async (t) => {
-  const help = (command: Command): string => {
+  const help = (command: CommandUnknownOpts): string => {
     let all = '';
     command.configureOutput({ writeOut: (text) => (all += text) }).outputHelp();
     return all;
   };
-  const leaves = (command: Command): readonly Command[] =>
+  const leaves = (command: CommandUnknownOpts): readonly CommandUnknownOpts[] =>
     command.commands.length > 0 ? command.commands.flatMap(leaves) : [command];
   for (const [name, load] of Object.entries({
     ...commandGroups,

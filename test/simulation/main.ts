@@ -140,4 +140,4 @@ const command = new Command('npm run sim --')
   .option('--shrink', 'with one run: if it fails, shrink it and save the case')
   .addHelpText('after', `\nProfiles:\n${profileLines.join('\n')}`)
   .parse();
-process.exitCode = (await run(command.opts<CliOptions>())) ? 0 : 1;
+process.exitCode = (await run(command.opts() as CliOptions)) ? 0 : 1;
