@@ -82,7 +82,14 @@ const layers: Readonly<Record<string, Rule>> = {
   'cli/volume/': command,
   'cli/backup/': command,
   'cli/fabric/': {
-    imports: [...command.imports, '@grpc/grpc-js', '@peculiar/x509', 'reflect-metadata', 'yaml'],
+    imports: [
+      ...command.imports,
+      '@grpc/grpc-js',
+      '@peculiar/x509',
+      'reflect-metadata',
+      'undici',
+      'yaml',
+    ],
   },
   'cli/members/': command,
   'cli/channel/': command,

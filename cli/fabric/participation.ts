@@ -1,8 +1,5 @@
 /** A client of the participation API: finds and joins channels as `osnadmin` does, and restarts them. */
-import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { request as requestHttp } from 'node:http';
-import { request as requestHttps } from 'node:https';
 import { join } from 'node:path';
 import type { Check } from '../../api/port.ts';
 import type { RestartState } from '../../fabric/channels/restart-steps.ts';
@@ -30,7 +27,8 @@ export type ChannelState = RestartState & { readonly checks: readonly Check[] };
 export type AdminTls = { readonly ca: Buffer; readonly cert: Buffer; readonly key: Buffer };
 
 type Response = { readonly status: number; readonly body: Buffer };
-type Content = { readonly type: string; readonly body: Uint8Array };
+/** The only file of a form. */
+type Upload = { readonly name: string; readonly file: Uint8Array };
 
 /** `folder`: the TLS folder of an administrator, as Fabric's `cryptogen` makes it. */
 export function readAdminTls(folder: string): AdminTls {
@@ -65,7 +63,7 @@ export class ParticipationClient {
   }
 
   async join(configBlock: Uint8Array): Promise<ChannelInfo> {
-    return this.#parse(await this.#send('POST', '', form('config-block', configBlock)));
+    return this.#parse(await this.#send('POST', '', { name: 'config-block', file: configBlock }));
   }
 
   /** The block with the config in force. */
@@ -81,13 +79,14 @@ export class ParticipationClient {
 
   /** Returns the restart block with this orderer's signature added. Empty: a new restart block. */
   async signRestart(channel: string, block: Uint8Array): Promise<Uint8Array> {
-    return this.#bodyOf(await this.#send('POST', `/${channel}/restart`, form('block', block)));
+    const upload = { name: 'block', file: block };
+    return this.#bodyOf(await this.#send('POST', `/${channel}/restart`, upload));
   }
 
   /** Resolves when the orderer has verified these certified blocks, and has them on disk. */
   async append(channel: string, blocks: readonly Uint8Array[]): Promise<void> {
-    const content = form('blocks', encodeList(blocks));
-    this.#bodyOf(await this.#send('PUT', `/${channel}/restart`, content));
+    const upload = { name: 'blocks', file: encodeList(blocks) };
+    this.#bodyOf(await this.#send('PUT', `/${channel}/restart`, upload));
   }
 
   #parse<Json>(response: Response): Json {
@@ -107,47 +106,30 @@ export class ParticipationClient {
     throw new Failure('rejected', `${this.address} answered: ${reason || `HTTP status ${status}`}`);
   }
 
-  #send(method: string, path: string, content?: Content): Promise<Response> {
-    const [scheme, request] = this.#tls ? ['https', requestHttps] : ['http', requestHttp];
-    const url = `${scheme}://${this.address}/participation/v1/channels${path}`;
-    const headers = content && {
-      'Content-Type': content.type,
-      'Content-Length': content.body.length,
-    };
-    return new Promise<Response>((resolve, reject) => {
-      const options = { ...this.#tls, agent: false, timeout: requestTimeoutMs, method };
-      const sent = request(url, { ...options, ...(headers && { headers }) });
-      sent.on('response', (response) => {
-        const parts: Buffer[] = [];
-        let length = 0;
-        response.on('data', (part: Buffer) => {
-          length += part.length;
-          if (length > responseBytesMax) response.destroy(new Error('the response is too long'));
-          else parts.push(part);
-        });
-        response.on('error', reject);
-        response.on('end', () =>
-          resolve({ status: response.statusCode ?? 0, body: Buffer.concat(parts) }),
-        );
-      });
-      sent.on('timeout', () => sent.destroy(new Error('no answer')));
-      sent.on('error', reject);
-      sent.end(content?.body);
-    }).catch((error: unknown) => {
+  async #send(method: string, path: string, upload?: Upload): Promise<Response> {
+    // Loaded only here: it takes a tenth of a second.
+    const { Client, FormData } = await import('undici');
+    const form = new FormData();
+    if (upload) form.append(upload.name, new Blob([upload.file]), upload.name);
+    const client = new Client(`${this.#tls ? 'https' : 'http'}://${this.address}`, {
+      connect: { ...this.#tls, timeout: requestTimeoutMs },
+      headersTimeout: requestTimeoutMs,
+      bodyTimeout: requestTimeoutMs,
+      maxResponseSize: responseBytesMax,
+    });
+    try {
+      const target = { method, path: `/participation/v1/channels${path}` };
+      const { statusCode, body } = await client.request({ ...target, body: upload ? form : null });
+      return { status: statusCode, body: Buffer.from(await body.arrayBuffer()) };
+    } catch (error) {
       const reason =
         errorCode(error) === 'ECONNREFUSED' ? 'nothing listens there' : (error as Error).message;
       throw new Failure(
         'unreachable',
         `The orderer at ${this.address} does not answer: ${reason}.`,
       );
-    });
+    } finally {
+      await client.destroy();
+    }
   }
-}
-
-/** A form with one file. */
-function form(name: string, file: Uint8Array): Content {
-  const boundary = randomBytes(16).toString('hex');
-  const head = `--${boundary}\r\nContent-Disposition: form-data; name="${name}"; filename="${name}"\r\nContent-Type: application/octet-stream\r\n\r\n`;
-  const body = Buffer.concat([Buffer.from(head), file, Buffer.from(`\r\n--${boundary}--\r\n`)]);
-  return { type: `multipart/form-data; boundary=${boundary}`, body };
 }
