@@ -24,7 +24,7 @@ import { OtherOrderers } from './other-orderers.ts';
 import { type Credentials, OwnCredentials } from './own-credentials.ts';
 import { copyForPeers } from './peer-signature.ts';
 import { raftIds } from './raft-ids.ts';
-import { type RestartStep, takeRestartStep } from './restart-steps.ts';
+import { createRestartSteps } from './restart-steps.ts';
 import { findStandbyCause } from './takeover.ts';
 
 export type FabricSetup = {
@@ -175,6 +175,6 @@ function createCalls(opened: ApiDependencies, credentials: OwnCredentials) {
       const blocks = await opened.store.blocks(from, countMax, bytesMax);
       return blocks.map((block) => copyForPeers(block, credentials.newest.identity));
     },
-    takeRestartStep: (step: RestartStep) => takeRestartStep(opened, step),
+    ...createRestartSteps(opened),
   };
 }

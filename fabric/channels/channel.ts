@@ -8,7 +8,7 @@ import type { ChannelStatus } from '../../api/port.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { BlockNumber, ChannelId } from '../../ledger/types.ts';
 import type { ChannelHealth } from '../../orderer/host/channels/channel-health.ts';
-import type { RestartAnswer, RestartStep } from './restart-steps.ts';
+import type { RestartSteps } from './restart-steps.ts';
 
 export type OrderResult =
   /** Stored here and sent to the other orderers. It is not in a block yet. */
@@ -69,8 +69,8 @@ export interface Channel {
    */
   blocks(from: BlockNumber, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]>;
   metrics(): Promise<readonly Metric[]>;
-  /** One step of a restart by the operator. */
-  restart(step: RestartStep): Promise<RestartAnswer>;
+  /** For a restart by the operator. Throws if the channel is not running. */
+  readonly calls: RestartSteps;
   /** Calls back after each certified block. Returns the unsubscribe function. */
   onHeight(listener: (height: number) => void): () => void;
 }

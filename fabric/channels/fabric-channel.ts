@@ -21,7 +21,6 @@ import { ClusterLog } from './cluster-log.ts';
 import { ClusterWatch } from './cluster-watch.ts';
 import { type Credentials, isListed } from './own-credentials.ts';
 import { PendingOrders } from './pending-orders.ts';
-import type { RestartAnswer, RestartStep } from './restart-steps.ts';
 
 /** The options that all channels of an orderer have in common. */
 export type CommonOptions = {
@@ -52,7 +51,7 @@ export class FabricChannel implements Channel {
   readonly #options: FabricChannelOptions;
   readonly #clusterLog: ClusterLog;
   readonly #listeners = new Set<(height: number) => void>();
-  readonly #orders = new PendingOrders(async (list) => this.#calls.order(list));
+  readonly #orders = new PendingOrders(async (list) => this.calls.order(list));
 
   constructor(options: FabricChannelOptions) {
     const { name, log, logs = () => log, run, config, credentials, onChange } = options;
@@ -96,7 +95,7 @@ export class FabricChannel implements Channel {
     return this.#orders.counts;
   }
 
-  get #calls(): FabricCalls {
+  get calls(): FabricCalls {
     const { running } = this.hosted;
     if (running === undefined)
       throw new ChannelStoppedError(`channel ${this.name} is ${this.status}`);
@@ -121,20 +120,12 @@ export class FabricChannel implements Channel {
 
   async blocks(from: number, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]> {
     try {
-      return await this.#calls.blocksForPeers(from, countMax, bytesMax);
+      return await this.calls.blocksForPeers(from, countMax, bytesMax);
     } catch (error) {
       const [level, why] = ['error', (error as Error).message] as const;
       if (!(error instanceof ChannelStoppedError))
         this.#options.log({ level, message: 'blocks not read', channel: this.name, why });
       return [];
-    }
-  }
-
-  async restart(step: RestartStep): Promise<RestartAnswer> {
-    try {
-      return await this.#calls.takeRestartStep(step);
-    } catch (error) {
-      return { kind: 'refused', why: (error as Error).message };
     }
   }
 

@@ -7,13 +7,6 @@ import { toHex } from '../../ledger/text.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';
 
-export type RestartStep =
-  | { readonly kind: 'describe' }
-  /** Signs this restart block; a new one if there is none. */
-  | { readonly kind: 'sign'; readonly block: Uint8Array | undefined }
-  /** Appends certified blocks: those that only peers have kept, or the restart block. */
-  | { readonly kind: 'append'; readonly blocks: readonly Uint8Array[] };
-
 /** What the operator needs to know of one orderer. */
 export type RestartState = {
   readonly height: number;
@@ -31,24 +24,24 @@ export type RestartState = {
   readonly providers?: Readonly<Record<string, string>>;
 };
 
-export type RestartAnswer =
-  | { readonly kind: 'state'; readonly state: RestartState }
-  | { readonly kind: 'signed'; readonly block: Uint8Array }
-  | { readonly kind: 'refused'; readonly why: string };
+type Dependencies = Pick<ApiDependencies, 'epochs' | 'store'>;
 
-export async function takeRestartStep(
-  { epochs, store }: Pick<ApiDependencies, 'epochs' | 'store'>,
-  step: RestartStep,
-): Promise<RestartAnswer> {
-  if (step.kind === 'sign') {
-    const block = await epochs.restart.sign(step.block);
-    return typeof block === 'string' ? { kind: 'refused', why: block } : { kind: 'signed', block };
-  }
-  if (step.kind === 'append') {
-    const why = epochs.restart.append(step.blocks);
+export type RestartSteps = ReturnType<typeof createRestartSteps>;
+
+/** A step that returns a text is refused for that reason. */
+export const createRestartSteps = ({ epochs, store }: Dependencies) => ({
+  restartState: async () => describe({ epochs, store }),
+  /** Signs this restart block; a new one if it is empty. */
+  signRestart: (block: Uint8Array) => epochs.restart.sign(block.length > 0 ? block : undefined),
+  /** Appends certified blocks: those that only peers have kept, or the restart block. */
+  async appendBlocks(blocks: readonly Uint8Array[]) {
+    const why = epochs.restart.append(blocks);
     await whenDurable(store);
-    if (why !== undefined) return { kind: 'refused', why };
-  }
+    return why ?? describe({ epochs, store });
+  },
+});
+
+function describe({ epochs, store }: Dependencies): RestartState {
   const { channel, self, configs } = epochs;
   const { transport } = channel;
   const { consenters, faultModel, block } = channel.config;
@@ -57,7 +50,7 @@ export async function takeRestartStep(
       ? [[id, transport.peerInfo(peer)?.provider ?? transport.name]]
       : [],
   );
-  const state = {
+  return {
     height: store.height,
     tip: toHex(store.tip),
     consenter: consenters[self]?.id ?? 0,
@@ -68,5 +61,4 @@ export async function takeRestartStep(
     isConfigInForce: configs.newest.block === block,
     providers: Object.fromEntries(providers),
   };
-  return { kind: 'state', state };
 }

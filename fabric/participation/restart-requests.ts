@@ -8,7 +8,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { splitList } from '../../ledger/envelope.ts';
-import type { RestartStep } from '../channels/restart-steps.ts';
+import type { RestartState, RestartSteps } from '../channels/restart-steps.ts';
 import { ApiError } from './api-error.ts';
 import {
   type Answer,
@@ -23,19 +23,22 @@ const blocksMax = 1_000;
 /** The servers that are reading an upload of that size. Each reads one at a time. */
 const uploading = new WeakSet<ParticipationContext>();
 
+type Step = (steps: RestartSteps) => Promise<RestartState | Uint8Array | string>;
+
 export function restartMethods(context: ParticipationContext, name: string) {
-  const take = async (step: RestartStep): Promise<Answer> => {
+  const take = async (step: Step): Promise<Answer> => {
     const channel = findChannel(context, name);
-    const answer = await channel.restart(step);
-    if (answer.kind === 'refused') throw new ApiError(409, answer.why);
-    const { checks } = channel.health;
-    const body = answer.kind === 'signed' ? answer.block : { ...answer.state, checks };
+    const run = async () => step(channel.calls);
+    const result = await run().catch(({ message }: Error) => message);
+    if (typeof result === 'string') throw new ApiError(409, result);
+    const body =
+      result instanceof Uint8Array ? result : { ...result, checks: channel.health.checks };
     return { status: 200, headers: { 'Cache-Control': 'no-store' }, body };
   };
   const takeUpload = async (
     request: IncomingMessage,
     file: string,
-    toStep: (bytes: Uint8Array) => RestartStep,
+    toStep: (bytes: Uint8Array) => Step,
   ): Promise<Answer> => {
     findChannel(context, name);
     if (uploading.has(context)) throw new ApiError(409, 'another restart request is under way');
@@ -47,18 +50,15 @@ export function restartMethods(context: ParticipationContext, name: string) {
     }
   };
   return {
-    GET: () => take({ kind: 'describe' }),
+    GET: () => take((steps) => steps.restartState()),
     POST: (request: IncomingMessage) =>
-      takeUpload(request, 'block', (block) => ({
-        kind: 'sign',
-        block: block.length > 0 ? block : undefined,
-      })),
+      takeUpload(request, 'block', (block) => (steps) => steps.signRestart(block)),
     PUT: (request: IncomingMessage) =>
       takeUpload(request, 'blocks', (list) => {
         const blocks = splitList(list, blocksMax);
         if (blocks === undefined)
           throw new ApiError(400, `the file is not a list of at most ${blocksMax} blocks`);
-        return { kind: 'append', blocks };
+        return (steps) => steps.appendBlocks(blocks);
       }),
   };
 }

@@ -138,8 +138,8 @@ export class MemoryChannel implements Channel {
     return found;
   }
 
-  async restart() {
-    return { kind: 'refused', why: 'a channel in memory loses no votes' } as const;
+  get calls(): never {
+    throw new Error('a channel in memory loses no votes');
   }
 
   async metrics() {
