@@ -23,7 +23,12 @@ export const addons = [
     // appear.
     headers: ['/usr/include/infiniband/verbs.h', '/usr/include/rdma/rdma_cma.h'],
   },
-  { name: 'bulk', sources: 'ledger/bulk/native', folder: 'ledger/bulk/build', headers: [] },
+  {
+    name: 'bulk',
+    sources: 'ledger/bulk/native',
+    folder: 'ledger/bulk/build',
+    headers: ['binding.h', 'sha256.h'].map((name) => join(root, 'rdma-binding/native/addon', name)),
+  },
 ];
 
 /** An error that the user can fix. Printed without a stack trace. */

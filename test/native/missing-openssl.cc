@@ -3,9 +3,9 @@
 #include <cstdio>
 
 #include "../../ledger/bulk/native/openssl_curve.h"
-#include "../../ledger/bulk/native/sha256.h"
+#include "../../rdma-binding/native/addon/sha256.h"
 
 int main() {
-  if (bulk::openssl::available() || bulk::Sha256::available()) return 1;
+  if (bulk::openssl::available() || addon::Sha256::available()) return 1;
   std::puts("no function is available");
 }

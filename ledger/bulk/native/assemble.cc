@@ -1,6 +1,6 @@
 #include "assemble.h"
 
-#include "sha256.h"
+#include "../../../rdma-binding/native/addon/sha256.h"
 
 namespace bulk {
 namespace {
@@ -43,7 +43,7 @@ class DataHash {
     run_ = {};
   }
 
-  Sha256 sha256_;
+  addon::Sha256 sha256_;
   Bytes run_;  // contiguous envelopes that are not hashed yet
   bool hashed_ = false;
 };

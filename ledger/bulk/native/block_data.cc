@@ -1,7 +1,7 @@
 #include "block_data.h"
 
+#include "../../../rdma-binding/native/addon/sha256.h"
 #include "scanner.h"
-#include "sha256.h"
 
 namespace bulk {
 namespace {
@@ -32,7 +32,7 @@ int64_t countEnvelopes(Bytes data) {
 }
 
 bool hashData(Bytes data, uint8_t* digest) {
-  Sha256 sha256;
+  addon::Sha256 sha256;
   const bool isData = forEachEnvelope(data, [&](Bytes envelope) {
     sha256.update(envelope);
     return true;

@@ -2,69 +2,55 @@
 // in memory that JavaScript owns.
 #pragma once
 
-#include "arguments.h"
+#include "../../../rdma-binding/native/addon/binding.h"
 #include "ed25519_hash.h"
 #include "ed25519_table.h"
 
 namespace bulk::ed25519 {
 
-inline Table* tableArgument(Arguments& arguments) {
-  const std::span<uint8_t> bytes = arguments.bytes();
+inline Table* read(addon::Call& call, addon::As<Table*>) {
+  const auto bytes = call.next<std::span<uint8_t>>();
   const bool isAligned = reinterpret_cast<uintptr_t>(bytes.data()) % alignof(Table) == 0;
-  arguments.require(isAligned && bytes.size() == sizeof(Table), "an aligned table expected");
-  return arguments.good() ? reinterpret_cast<Table*>(bytes.data()) : nullptr;
+  call.require(isAligned && bytes.size() == sizeof(Table), "an aligned table expected");
+  return reinterpret_cast<Table*>(bytes.data());
 }
 
-inline Encoded encodedArgument(Arguments& arguments) {
-  const Bytes bytes = arguments.bytes();
-  Encoded encoded{};
-  arguments.require(bytes.size() == encoded.size(), "a point or factor has 32 bytes");
-  if (arguments.good()) copy(encoded.data(), bytes);
+using EncodedBytes = std::span<uint8_t, sizeof(Encoded)>;
+
+inline Encoded copyOf(EncodedBytes bytes) {
+  Encoded encoded;
+  copy(encoded.data(), bytes);
   return encoded;
 }
 
-/// (table, point) → false if `point` is not one.
-inline Napi::Value fill(const Napi::CallbackInfo& info) {
-  Arguments arguments(info);
-  Table* const table = tableArgument(arguments);
-  const Encoded encoded = encodedArgument(arguments);
-  if (!arguments.good()) return {};
-  const std::optional<Point> point = decodePoint(encoded);
+/// False if `encoded` is not a point.
+inline bool fill(Table* table, EncodedBytes encoded) {
+  const std::optional<Point> point = decodePoint(copyOf(encoded));
   if (point) fillTable(*table, *point);
-  return Napi::Boolean::New(info.Env(), point.has_value());
+  return point.has_value();
 }
 
-/// (sum, a, table of P, b, table of Q) → true if `sum` is the encoding of a·P + b·Q.
-inline Napi::Value isSum(const Napi::CallbackInfo& info) {
-  Arguments arguments(info);
-  const Encoded expected = encodedArgument(arguments);
-  Point sum = neutral;
-  for (int term = 0; term < 2; term++) {
-    const Encoded factor = encodedArgument(arguments);
-    const Table* const table = tableArgument(arguments);
-    arguments.require(factor[31] < 0x80, "a factor must be below 2^255");
-    if (!arguments.good()) return {};
-    sum = addMultiple(sum, *table, factor);
-  }
-  return Napi::Boolean::New(info.Env(), encodePoint(sum) == expected);
+/// True if `sum` is the encoding of a·P + b·Q, where `p` and `q` are their tables.
+inline bool isSum(addon::Call& call, EncodedBytes sum, EncodedBytes a, Table* p, EncodedBytes b,
+                  Table* q) {
+  if (!call.require(a[31] < 0x80 && b[31] < 0x80, "a factor must be below 2^255")) return false;
+  const Point first = addMultiple(neutral, *p, copyOf(a));
+  return encodePoint(addMultiple(first, *q, copyOf(b))) == copyOf(sum);
 }
 
-/// (factor, ...parts)
-inline void hashToFactor(const Napi::CallbackInfo& info) {
-  Arguments arguments(info);
-  const std::span<uint8_t> factor = arguments.bytes();
-  arguments.require(factor.size() == sizeof(Encoded), "a factor has 32 bytes");
+/// Further arguments: the parts.
+inline void hashToFactor(addon::Call& call, EncodedBytes factor) {
   Hash hash;
-  while (arguments.hasMore()) hash.update(arguments.bytes());
-  if (arguments.good()) copy(factor.data(), hash.finish());
+  while (call.hasMore()) hash.update(call.next<Bytes>());
+  if (call.good()) copy(factor.data(), hash.finish());
 }
 
 inline Napi::Object define(Napi::Env env) {
   Napi::Object exports = Napi::Object::New(env);
   exports.Set("tableBytes", static_cast<double>(sizeof(Table)));
-  exports.Set("fill", Napi::Function::New<fill>(env, "fill"));
-  exports.Set("isSum", Napi::Function::New<isSum>(env, "isSum"));
-  exports.Set("hashToFactor", Napi::Function::New<hashToFactor>(env, "hashToFactor"));
+  addon::setFunction<fill>(exports, "fill");
+  addon::setFunction<isSum>(exports, "isSum");
+  addon::setFunction<hashToFactor>(exports, "hashToFactor");
   return exports;
 }
 

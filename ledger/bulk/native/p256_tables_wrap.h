@@ -5,30 +5,28 @@
 #include <atomic>
 #include <vector>
 
-#include "arguments.h"
+#include "../../../rdma-binding/native/addon/binding.h"
 #include "p256_verifier.h"
 
 namespace bulk {
 
-class P256TablesWrap : public Napi::ObjectWrap<P256TablesWrap> {
+class P256TablesWrap {
  public:
   static Napi::Function define(Napi::Env env) {
-    return DefineClass(env, "P256Tables",
-                       {InstanceMethod<&P256TablesWrap::make>("make"),
-                        InstanceMethod<&P256TablesWrap::isReady>("isReady"),
-                        InstanceMethod<&P256TablesWrap::verify>("verify")});
+    using Class = addon::Class<P256TablesWrap>;
+    return Class::DefineClass(env, "P256Tables",
+                              {Class::method<&P256TablesWrap::make>("make"),
+                               Class::method<&P256TablesWrap::isReady>("isReady"),
+                               Class::method<&P256TablesWrap::verify>("verify")});
   }
 
-  /// (number of slots)
-  explicit P256TablesWrap(const Napi::CallbackInfo& info) : ObjectWrap(info) {
-    Arguments arguments(info);
-    const uint32_t count = arguments.number();
-    arguments.require(count >= 1 && count <= slotsMax,
-                      "the number of tables must be from 1 to 1024");
-    if (!arguments.good()) return;
-    slots_.resize(count);
-    verifier_ = P256Verifier::create();
-    arguments.require(verifier_ != nullptr, "no memory for verifying signatures");
+  static std::unique_ptr<P256TablesWrap> create(addon::Call& call, uint32_t count) {
+    call.require(count >= 1 && count <= slotsMax, "the number of tables must be from 1 to 1024");
+    if (!call.good()) return nullptr;
+    auto tables = std::make_unique<P256TablesWrap>();
+    tables->slots_.resize(count);
+    call.require(tables->verifier_ != nullptr, "no memory for verifying signatures");
+    return tables;
   }
 
  private:
@@ -58,61 +56,42 @@ class P256TablesWrap : public Napi::ObjectWrap<P256TablesWrap> {
     std::shared_ptr<Slot> slot_;
   };
 
-  /// (slot, publicKey) → false if the table of another key is being made. Else the slot is empty
-  /// until its table is ready.
-  Napi::Value make(const Napi::CallbackInfo& info) {
-    Arguments arguments(info);
-    const uint32_t index = arguments.number();
-    const Bytes publicKey = arguments.bytes();
-    arguments.require(index < slots_.size(), "there is no such slot");
-    arguments.require(publicKey.size() == sizeof(P256PublicKey), "a public key has 65 bytes");
-    if (!arguments.good()) return {};
-    const bool isBusy = newest_ && !newest_->isDone.load(std::memory_order_acquire);
-    if (!isBusy) {
-      newest_ = std::make_shared<Slot>();
-      copy(newest_->publicKey.data(), publicKey);
-      slots_[index] = newest_;
-      (new Maker(info.Env(), newest_))->Queue();
-    }
-    return Napi::Boolean::New(info.Env(), !isBusy);
+  /// False if the table of another key is being made. Else the slot is empty until its table is
+  /// ready.
+  bool make(addon::Call& call, uint32_t slot, std::span<uint8_t, sizeof(P256PublicKey)> publicKey) {
+    if (!call.require(slot < slots_.size(), "there is no such slot")) return false;
+    if (newest_ && !newest_->isDone.load(std::memory_order_acquire)) return false;
+    newest_ = std::make_shared<Slot>();
+    copy(newest_->publicKey.data(), publicKey);
+    slots_[slot] = newest_;
+    (new Maker(call.env(), newest_))->Queue();
+    return true;
   }
 
-  /// (slot) → true if it has a table
-  Napi::Value isReady(const Napi::CallbackInfo& info) {
-    Arguments arguments(info);
-    const uint32_t index = arguments.number();
-    arguments.require(index < slots_.size(), "there is no such slot");
-    if (!arguments.good()) return {};
-    return Napi::Boolean::New(info.Env(), tableIn(index) != nullptr);
+  bool isReady(addon::Call& call, uint32_t slot) const {
+    return call.require(slot < slots_.size(), "there is no such slot") && tableIn(slot) != nullptr;
   }
 
-  /// (count, slots, digests, signatures, validity) → false if there is no memory
-  Napi::Value verify(const Napi::CallbackInfo& info) {
-    Arguments arguments(info);
-    const size_t count = arguments.number();
-    const std::span<const uint32_t> slots = arguments.words();
-    const Bytes digests = arguments.bytes();
-    const Bytes compacts = arguments.bytes();
-    const std::span<uint8_t> validity = arguments.bytes();
-    arguments.require(slots.size() >= count && digests.size() / 32 >= count &&
-                          compacts.size() / 64 >= count && validity.size() >= count,
-                      "a column has fewer than `count` rows");
-    if (!arguments.good()) return {};
+  /// False if there is no memory.
+  bool verify(addon::Call& call, uint32_t count, std::span<const uint32_t> slots, Bytes digests,
+              Bytes compacts, std::span<uint8_t> validity) {
+    const bool hasRows = slots.size() >= count && digests.size() / 32 >= count &&
+                         compacts.size() / 64 >= count && validity.size() >= count;
+    if (!call.require(hasRows, "a column has fewer than `count` rows")) return false;
     signatures_.clear();
     for (size_t row = 0; row < count; ++row) {
       const P256Table* table = slots[row] < slots_.size() ? tableIn(slots[row]) : nullptr;
-      arguments.require(table != nullptr, "a slot has no table");
+      if (!call.require(table != nullptr, "a slot has no table")) return false;
       signatures_.push_back({table, digests.data() + 32 * row, compacts.data() + 64 * row});
     }
-    if (!arguments.good()) return {};
-    return Napi::Boolean::New(info.Env(), verifier_->verify(signatures_, validity.data()));
+    return verifier_->verify(signatures_, validity.data());
   }
 
   const P256Table* tableIn(size_t index) const {
     return slots_[index] ? slots_[index]->ready() : nullptr;
   }
 
-  std::unique_ptr<P256Verifier> verifier_;
+  std::unique_ptr<P256Verifier> verifier_ = P256Verifier::create();
   std::vector<std::shared_ptr<Slot>> slots_;
   std::shared_ptr<Slot> newest_;
   std::vector<P256Signature> signatures_;

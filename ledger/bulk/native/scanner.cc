@@ -1,6 +1,6 @@
 #include "scanner.h"
 
-#include "sha256.h"
+#include "../../../rdma-binding/native/addon/sha256.h"
 
 namespace bulk {
 namespace {
@@ -12,7 +12,7 @@ constexpr uint64_t typeEndorserTransaction = 3;
 }  // namespace
 
 void writeEnvelopeId(Bytes envelope, const Headers& headers, uint8_t* envelopeId) {
-  Sha256 sha256;
+  addon::Sha256 sha256;
   if (headers.nonce.empty() || headers.creator.empty()) {
     sha256.update(envelope);
   } else {

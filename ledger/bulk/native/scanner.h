@@ -35,9 +35,7 @@ class Scanner {
   Scanner& operator=(const Scanner&) = delete;
 
   /// Adds the next writer of the rule. Of equal writers, the first one counts.
-  void addWriter(std::string_view writer) {
-    writers_.emplace(writer, writerCount_++);
-  }
+  void addWriter(Bytes writer) { writers_.emplace(text(writer), writerCount_++); }
 
   /// Returns the number of rows, or −1 if the bytes cannot be split or have more than `rowsMax`
   /// envelopes.

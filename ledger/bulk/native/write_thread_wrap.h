@@ -3,19 +3,19 @@
 
 #include <climits>
 
-#include "arguments.h"
+#include "../../../rdma-binding/native/addon/binding.h"
 #include "write_thread.h"
 
 namespace bulk {
 
-class WriteThreadWrap : public Napi::ObjectWrap<WriteThreadWrap> {
+class WriteThreadWrap {
  public:
   static Napi::Function define(Napi::Env env) {
-    return DefineClass(env, "WriteThread", {InstanceMethod<&WriteThreadWrap::write>("write")});
+    using Class = addon::Class<WriteThreadWrap>;
+    return Class::DefineClass(env, "WriteThread",
+                              {Class::method<&WriteThreadWrap::write>("write")});
   }
-
-  explicit WriteThreadWrap(const Napi::CallbackInfo& info)
-      : ObjectWrap(info), thread_(WriteThread::create()) {}
+  static std::unique_ptr<WriteThreadWrap> create() { return std::make_unique<WriteThreadWrap>(); }
 
  private:
   /// Waits in libuv's pool for a write that takes long. Deletes itself. Node does not free the
@@ -41,28 +41,24 @@ class WriteThreadWrap : public Napi::ObjectWrap<WriteThreadWrap> {
     return Napi::Number::New(env, static_cast<double>(result));
   }
 
-  /// (descriptor, offset, bytes, waitMicros) → the result, a promise of it, or undefined
-  Napi::Value write(const Napi::CallbackInfo& info) {
-    Arguments arguments(info);
-    const uint32_t descriptor = arguments.number();
-    const uint32_t offset = arguments.number();
-    const Bytes bytes = arguments.bytes();
-    const std::chrono::microseconds timeout(arguments.number());
-    arguments.require(descriptor <= INT_MAX, "a file descriptor expected");
-    if (!arguments.good()) return {};
+  /// Returns the result, a promise of it, or undefined.
+  Napi::Value write(addon::Call& call, uint32_t descriptor, uint32_t offset, Bytes bytes,
+                    uint32_t waitMicros) {
+    if (!call.require(descriptor <= INT_MAX, "a file descriptor expected")) return {};
     if (!thread_ || !thread_->start({static_cast<int>(descriptor), offset, bytes}))
-      return info.Env().Undefined();
-    if (const auto result = thread_->waitFor(timeout)) return toNumber(info.Env(), *result);
+      return call.env().Undefined();
+    const std::chrono::microseconds timeout(waitMicros);
+    if (const auto result = thread_->waitFor(timeout)) return toNumber(call.env(), *result);
     // Plain Node-API: in a worker that is being terminated this fails, which the C++ wrapper hides.
     napi_deferred deferred;
     napi_value promise;
-    if (napi_create_promise(info.Env(), &deferred, &promise) != napi_ok)
-      return toNumber(info.Env(), thread_->wait());
-    (new Waiter(info[2], deferred, thread_))->Queue();
-    return {info.Env(), promise};
+    if (napi_create_promise(call.env(), &deferred, &promise) != napi_ok)
+      return toNumber(call.env(), thread_->wait());
+    (new Waiter(call.info[2], deferred, thread_))->Queue();
+    return {call.env(), promise};
   }
 
-  std::shared_ptr<WriteThread> thread_;
+  std::shared_ptr<WriteThread> thread_ = WriteThread::create();
 };
 
 }  // namespace bulk

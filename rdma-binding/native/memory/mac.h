@@ -1,31 +1,14 @@
-// SHA-256 and HMAC-SHA-256, with the OpenSSL functions that Node exports.
+// HMAC-SHA-256, with the OpenSSL functions that Node exports.
 #pragma once
 
-#include <array>
-#include <cstddef>
-#include <span>
+#include "../addon/sha256.h"
 
 namespace rdma {
 
 using Bytes = std::span<const std::byte>;
 using Digest = std::array<std::byte, 32>;
 using Tag = std::array<std::byte, 16>;
-
-class Sha256 {
- public:
-  Sha256() noexcept;
-  Sha256& update(Bytes bytes) noexcept;
-  Digest digest() noexcept;
-
-  /**
-   * False if the runtime does not export these functions. Nothing else in this file may be called
-   * then.
-   */
-  static bool available() noexcept;
-
- private:
-  alignas(16) std::byte context_[128];  // OpenSSL's SHA256_CTX has 112 bytes
-};
+using addon::Sha256;
 
 /**
  * HMAC-SHA-256 with one key, which serves one purpose in one direction. Keeps the two hash states
@@ -33,6 +16,9 @@ class Sha256 {
  */
 class Mac {
  public:
+  /** False if the runtime does not export these functions. Nothing else may be called then. */
+  static bool available() noexcept;
+
   explicit Mac(std::span<const std::byte, 32> key) noexcept;
   Tag tag(Bytes message) const noexcept;
   /** Compares in constant time. */

@@ -1,15 +1,16 @@
 // Converts between JavaScript and C++ values, and a `Failure` into an exception.
 #pragma once
 
-#include <napi.h>
-
 #include <cstring>
-#include <span>
-#include <string>
 
+#include "../addon/binding.h"
+#include "../memory/layout.h"
 #include "../rdma/provider.h"
 
 namespace rdma {
+
+using addon::Call;
+using LinkTokens = std::array<RegionToken, linkRegions>;
 
 /** The memory of a Uint8Array; empty for any other value. Valid until JavaScript runs again. */
 inline std::span<std::byte> bytesOf(const Napi::Value& value) noexcept {
@@ -24,17 +25,6 @@ inline std::span<std::byte> bytesOf(const Napi::Value& value) noexcept {
   return {static_cast<std::byte*>(data), length};
 }
 
-inline int64_t integerOf(const Napi::Value& value) noexcept {
-  int64_t integer = 0;
-  napi_get_value_int64(value.Env(), value, &integer);
-  return integer;
-}
-
-/** Empty if the value is not a string. */
-inline std::string textOf(const Napi::Value& value) noexcept {
-  return value.IsString() ? value.As<Napi::String>().Utf8Value() : std::string();
-}
-
 /** In a worker that is being terminated, arrays can no longer be created, and `Data()` is null. */
 inline Napi::Value toBytes(Napi::Env env, std::span<const std::byte> bytes) noexcept {
   Napi::Uint8Array array = Napi::Uint8Array::New(env, bytes.size());
@@ -42,11 +32,12 @@ inline Napi::Value toBytes(Napi::Env env, std::span<const std::byte> bytes) noex
   return array;
 }
 
-/** JavaScript holds tokens as opaque bytes. Returns zeroes if their number is wrong. */
-template <typename Tokens = RegionToken>
-Tokens tokenOf(const Napi::Value& value) noexcept {
+/** JavaScript holds tokens as opaque bytes. They are zeroes if their number is wrong. */
+template <typename Tokens>
+  requires std::same_as<Tokens, RegionToken> || std::same_as<Tokens, LinkTokens>
+Tokens read(Call& call, addon::As<Tokens>) noexcept {
   Tokens tokens{};
-  readValue(bytesOf(value), tokens);
+  readValue(call.next<std::span<std::byte>>(), tokens);
   return tokens;
 }
 

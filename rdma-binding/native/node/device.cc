@@ -1,8 +1,6 @@
-// The class `Device` of interface.ts: converts arguments, and calls the reactor and its
-// connections.
+// The class `Device` of interface.ts: calls the reactor and its connections.
 #include <cstring>
 
-#include "conversions.h"
 #include "functions.h"
 #include "reactor.h"
 
@@ -10,300 +8,244 @@ namespace rdma {
 
 namespace {
 
-Napi::Value codeOf(Napi::Env env, Code code) noexcept {
-  return Napi::String::New(env, nameOf(code));
-}
-
-class Device final : public Napi::ObjectWrap<Device> {
+class Device final {
  public:
   static Napi::Function define(Napi::Env env) {
-    return DefineClass(env, "Device",
-                       {
-                           InstanceMethod<&Device::listen>("listen"),
-                           InstanceMethod<&Device::connect>("connect"),
-                           InstanceMethod<&Device::connectOver>("connectOver"),
-                           InstanceMethod<&Device::adopt>("adopt"),
-                           InstanceMethod<&Device::send>("send"),
-                           InstanceMethod<&Device::protect>("protect"),
-                           InstanceMethod<&Device::grantLinkRegions>("grantLinkRegions"),
-                           InstanceMethod<&Device::link>("link"),
-                           InstanceMethod<&Device::writeRegister>("writeRegister"),
-                           InstanceMethod<&Device::pushRecord>("pushRecord"),
-                           InstanceMethod<&Device::flush>("flush"),
-                           InstanceMethod<&Device::heartbeat>("heartbeat"),
-                           InstanceMethod<&Device::disconnect>("disconnect"),
-                           InstanceMethod<&Device::close>("close"),
-                           InstanceMethod<&Device::grant>("grant"),
-                           InstanceMethod<&Device::writeLocal>("writeLocal"),
-                           InstanceMethod<&Device::fence>("fence"),
-                           InstanceMethod<&Device::write>("write"),
-                           InstanceMethod<&Device::read>("read"),
-                           InstanceMethod<&Device::publish>("publish"),
-                           InstanceMethod<&Device::inspect>("inspect"),
-                           InstanceMethod<&Device::readMark>("readMark"),
-                       });
+    using Class = addon::Class<Device>;
+    return Class::DefineClass(env, "Device",
+                              {Class::method<&Device::listen>("listen"),
+                               Class::method<&Device::connect>("connect"),
+                               Class::method<&Device::connectOver>("connectOver"),
+                               Class::method<&Device::adopt>("adopt"),
+                               Class::method<&Device::send>("send"),
+                               Class::method<&Device::protect>("protect"),
+                               Class::method<&Device::grantLinkRegions>("grantLinkRegions"),
+                               Class::method<&Device::link>("link"),
+                               Class::method<&Device::writeRegister>("writeRegister"),
+                               Class::method<&Device::pushRecord>("pushRecord"),
+                               Class::method<&Device::flush>("flush"),
+                               Class::method<&Device::heartbeat>("heartbeat"),
+                               Class::method<&Device::disconnect>("disconnect"),
+                               Class::method<&Device::close>("close"),
+                               Class::method<&Device::grant>("grant"),
+                               Class::method<&Device::writeLocal>("writeLocal"),
+                               Class::method<&Device::fence>("fence"),
+                               Class::method<&Device::write>("write"),
+                               Class::method<&Device::read>("read"),
+                               Class::method<&Device::publish>("publish"),
+                               Class::method<&Device::inspect>("inspect"),
+                               Class::method<&Device::readMark>("readMark")});
   }
 
-  /**
-   * `(provider, events, inbox, onBurst, trafficClass, ackTimeoutMs)`. Throws an Error with the
-   * reason if the provider is not available.
-   */
-  explicit Device(const Napi::CallbackInfo& info) : ObjectWrap(info) {
-    const Napi::Env env = info.Env();
-    if (!Sha256::available()) {
-      raise(env, {Code::system, "this runtime does not export OpenSSL's SHA-256"});
-      return;
+  /** Throws an Error with the reason if the provider is not available. */
+  static std::unique_ptr<Device> create(Call& call, const std::string& providerName,
+                                        Napi::Value events, Napi::Value inbox, Napi::Value onBurst,
+                                        uint32_t trafficClass, int64_t ackTimeoutMs) {
+    if (!Mac::available()) {
+      raise(call.env(), {Code::system, "this runtime does not export OpenSSL's SHA-256"});
+      return nullptr;
     }
-    const NicSettings settings{static_cast<uint8_t>(integerOf(info[4])),
-                               static_cast<uint32_t>(integerOf(info[5]))};
-    Result<std::unique_ptr<Provider>> provider = openProvider(textOf(info[0]), settings);
+    const NicSettings settings{static_cast<uint8_t>(trafficClass),
+                               static_cast<uint32_t>(ackTimeoutMs)};
+    Result<std::unique_ptr<Provider>> provider = openProvider(providerName, settings);
     if (!provider) {
-      raise(env, provider.failure());
-      return;
+      raise(call.env(), provider.failure());
+      return nullptr;
     }
-    const std::span<std::byte> events = bytesOf(info[1]);
-    const Burst burst({reinterpret_cast<Event*>(events.data()), events.size() / sizeof(Event)},
-                      bytesOf(info[2]));
-    events_ = Napi::Persistent(info[1]);
-    inbox_ = Napi::Persistent(info[2]);
-    reactor_ =
-        std::make_unique<Reactor>(env, std::move(*provider), burst, info[3].As<Napi::Function>());
-    isOpen_ = true;
-    Ref();  // until it is closed
+    const std::span<std::byte> slots = bytesOf(events);
+    const Burst burst({reinterpret_cast<Event*>(slots.data()), slots.size() / sizeof(Event)},
+                      bytesOf(inbox));
+    auto device = std::make_unique<Device>();
+    device->self_ = Napi::Persistent(call.info.This());
+    device->events_ = Napi::Persistent(events);
+    device->inbox_ = Napi::Persistent(inbox);
+    device->reactor_ = std::make_unique<Reactor>(call.env(), std::move(*provider), burst,
+                                                 onBurst.As<Napi::Function>());
+    return device;
   }
 
  private:
   // ── connections ──
 
-  Napi::Value listen(const Napi::CallbackInfo& info) {
-    const Result<bool> listening = reactor_->listen(textOf(info[0]));
-    return listening ? info.Env().Undefined() : raise(info.Env(), listening.failure());
+  void listen(Call& call, const std::string& address) {
+    const Result<bool> listening = reactor_->listen(address);
+    if (!listening) raise(call.env(), listening.failure());
   }
 
-  Napi::Value connect(const Napi::CallbackInfo& info) {
-    return Napi::Number::New(info.Env(), reactor_->connect(textOf(info[0])));
+  int32_t connect(const std::string& address) { return reactor_->connect(address); }
+  int32_t connectOver(int descriptor) { return reactor_->connectOver(descriptor); }
+
+  void adopt(Call& call, int descriptor, Bytes received) {
+    const Result<bool> adopted = reactor_->adopt(descriptor, received);
+    if (!adopted) raise(call.env(), adopted.failure());
   }
 
-  Napi::Value connectOver(const Napi::CallbackInfo& info) {
-    const auto descriptor = static_cast<int>(integerOf(info[0]));
-    return Napi::Number::New(info.Env(), reactor_->connectOver(descriptor));
+  bool send(int32_t id, Bytes message) {
+    Connection* connection = reactor_->find(id);
+    return connection != nullptr && connection->endpoint->send(message) == Code::ok;
   }
 
-  Napi::Value adopt(const Napi::CallbackInfo& info) {
-    const Result<bool> adopted =
-        reactor_->adopt(static_cast<int>(integerOf(info[0])), bytesOf(info[1]));
-    return adopted ? info.Env().Undefined() : raise(info.Env(), adopted.failure());
+  using StreamKey = std::span<const std::byte, streamKeyBytes>;
+
+  void protect(int32_t id, StreamKey sending, StreamKey receiving) {
+    if (Connection* connection = reactor_->find(id))
+      connection->endpoint->protect(sending, receiving);
   }
 
-  Napi::Value send(const Napi::CallbackInfo& info) {
-    Connection* connection = connectionOf(info[0]);
-    const bool sent =
-        connection != nullptr && connection->endpoint->send(bytesOf(info[1])) == Code::ok;
-    return Napi::Boolean::New(info.Env(), sent);
+  Napi::Value grantLinkRegions(Call& call, int32_t id, uint32_t registerCount) {
+    return grantRegions(call.env(), id, Layout{registerCount}.bytes(), Rights::write);
   }
 
-  void protect(const Napi::CallbackInfo& info) {
-    Connection* connection = connectionOf(info[0]);
-    const std::span<std::byte> sending = bytesOf(info[1]);
-    const std::span<std::byte> receiving = bytesOf(info[2]);
-    if (connection != nullptr && sending.size() == streamKeyBytes &&
-        receiving.size() == streamKeyBytes) {
-      connection->endpoint->protect(sending.first<streamKeyBytes>(),
-                                    receiving.first<streamKeyBytes>());
-    }
-  }
-
-  Napi::Value grantLinkRegions(const Napi::CallbackInfo& info) {
-    const Layout layout{static_cast<uint32_t>(integerOf(info[1]))};
-    return grantRegions(info, layout.bytes(), Rights::write);
-  }
-
-  Napi::Value grantRegions(const Napi::CallbackInfo& info, std::span<const uint64_t> sizes,
+  Napi::Value grantRegions(Napi::Env env, int32_t id, std::span<const uint64_t> sizes,
                            Rights rights) noexcept {
-    Connection* connection = connectionOf(info[0]);
-    if (connection == nullptr)
-      return raise(info.Env(), {Code::peerGone, "the connection has ended"});
+    Connection* connection = reactor_->find(id);
+    if (connection == nullptr) return raise(env, {Code::peerGone, "the connection has ended"});
     std::vector<RegionToken> tokens;
     for (const uint64_t bytes : sizes) {
       const Result<Region> region = connection->grant(bytes, rights);
-      if (!region) return raise(info.Env(), region.failure());
+      if (!region) return raise(env, region.failure());
       tokens.push_back(region->token);
     }
-    return toBytes(info.Env(), std::as_bytes(std::span(tokens)));
+    return toBytes(env, std::as_bytes(std::span(tokens)));
   }
 
-  void disconnect(const Napi::CallbackInfo& info) {
-    reactor_->remove(static_cast<int32_t>(integerOf(info[0])));
-  }
+  void disconnect(int32_t id) { reactor_->remove(id); }
 
-  void close(const Napi::CallbackInfo&) {
+  void close() {
     reactor_->shutDown();
-    if (std::exchange(isOpen_, false)) Unref();
-  }
-
-  Connection* connectionOf(const Napi::Value& id) noexcept {
-    return reactor_->find(static_cast<int32_t>(integerOf(id)));
+    self_.Reset();
   }
 
   // ── boards and rings ──
 
-  Napi::Value link(const Napi::CallbackInfo& info) {
-    // (id, register count, local tokens, remote tokens, sending keys, receiving keys)
-    Connection* connection = connectionOf(info[0]);
-    const Layout layout{static_cast<uint32_t>(integerOf(info[1]))};
-    const auto localTokens = tokenOf<std::array<RegionToken, linkRegions>>(info[2]);
-    const auto remoteTokens = tokenOf<std::array<RegionToken, linkRegions>>(info[3]);
-    const std::span<std::byte> sending = bytesOf(info[4]);
-    const std::span<std::byte> receiving = bytesOf(info[5]);
-    bool fits = connection != nullptr && !connection->link &&
-                layout.registerCount <= registersMax && sending.size() == macKeysBytes &&
-                receiving.size() == macKeysBytes;
+  bool link(int32_t id, uint32_t registerCount, LinkTokens localTokens, LinkTokens remoteTokens,
+            Bytes sending, Bytes receiving) {
+    Connection* connection = reactor_->find(id);
+    const Layout layout{registerCount};
+    if (connection == nullptr || connection->link || registerCount > registersMax) return false;
+    if (sending.size() != macKeysBytes || receiving.size() != macKeysBytes) return false;
     std::array<Region, linkRegions> localRegions;
     std::array<uint64_t, linkRegions> remoteKeys;
-    for (size_t i = 0; i < linkRegions && fits; ++i) {
+    for (size_t i = 0; i < linkRegions; ++i) {
       const uint64_t bytes = layout.bytes()[i];
       const Region* region = connection->findRegion(localTokens[i].key);
+      if (region == nullptr || region->token.bytes != bytes) return false;
+      localRegions[i] = *region;
       remoteKeys[i] = remoteTokens[i].key;
-      fits = region != nullptr && region->token.bytes == bytes &&
-             // Fails if the peer's region does not exist or is smaller than the layout.
-             connection->endpoint->write(remoteKeys[i], bytes - 1, asBytes(std::byte{0})) ==
-                 Code::ok;
-      if (fits) localRegions[i] = *region;
+      // Fails if the peer's region does not exist or is smaller than the layout.
+      if (connection->endpoint->write(remoteKeys[i], bytes - 1, asBytes(std::byte{0})) != Code::ok)
+        return false;
     }
-    if (!fits) return Napi::Boolean::New(info.Env(), false);
     LinkKeysPtr keys = makeLinkKeys(sending.first<macKeysBytes>(), receiving.first<macKeysBytes>());
-    if (keys) {
-      connection->link = std::make_unique<Link>(*connection->endpoint, localRegions, remoteKeys,
-                                                layout, std::move(keys));
-    }
-    return Napi::Boolean::New(info.Env(), connection->link != nullptr);
+    if (!keys) return false;
+    connection->link = std::make_unique<Link>(*connection->endpoint, localRegions, remoteKeys,
+                                              layout, std::move(keys));
+    return true;
   }
 
-  void writeRegister(const Napi::CallbackInfo& info) {
-    Connection* connection = connectionOf(info[0]);
-    const int64_t registerIndex = integerOf(info[1]);
-    const std::span<std::byte> body = bytesOf(info[2]);
-    if (connection != nullptr && connection->link && registerIndex >= 0 &&
-        registerIndex < connection->link->registerCount() && body.size() == registerBytes) {
-      connection->link->writeRegister(static_cast<uint32_t>(registerIndex), body.data());
-    }
+  /** Null if the connection has ended, or has no link yet. */
+  Link* linkOf(int32_t id) noexcept {
+    Connection* connection = reactor_->find(id);
+    return connection == nullptr ? nullptr : connection->link.get();
   }
 
-  Napi::Value pushRecord(const Napi::CallbackInfo& info) {
-    // (ids, ring, parts, split, word1, word2, hash2?)
-    // → bit i is set if the ring of the i-th peer had room
-    const Napi::Env env = info.Env();
-    const auto ids = info[0].As<Napi::Array>();
-    const auto ringId = static_cast<uint32_t>(integerOf(info[1]));
-    const auto parts = info[2].As<Napi::Array>();
+  void writeRegister(int32_t id, int64_t index, Bytes body) {
+    Link* link = linkOf(id);
+    if (link && index >= 0 && index < link->registerCount() && body.size() == registerBytes)
+      link->writeRegister(static_cast<uint32_t>(index), body.data());
+  }
+
+  /** Bit i of the result is set if the ring of the i-th peer had room. */
+  uint32_t pushRecord(Call& call, Napi::Value idArray, uint32_t ringId, Napi::Value partArray,
+                      uint32_t split, uint32_t word1, uint32_t word2, Napi::Value hash2) {
+    const Napi::Env env = call.env();
+    const auto ids = idArray.As<Napi::Array>();
+    const auto parts = partArray.As<Napi::Array>();
     std::vector<Bytes> spans;
     size_t length = 0;
     for (uint32_t i = 0; i < parts.Length(); ++i) {
       spans.push_back(bytesOf(parts.Get(i).UnwrapOr(env.Undefined())));
       length += spans.back().size();
     }
-    const auto split = static_cast<size_t>(integerOf(info[3]));
+    if (ringId >= ringCount || length > recordBytesMax(ringId) || split > length) return 0;
+    RecordContent content{spans, static_cast<uint32_t>(length), split, {word1, word2}, {}, {}};
+    hash(content, bytesOf(hash2));
     uint32_t pushed = 0;
-    if (ringId >= ringCount || length > recordBytesMax(ringId) || split > length) {
-      return Napi::Number::New(env, pushed);
-    }
-    RecordContent content{
-        spans,
-        static_cast<uint32_t>(length),
-        static_cast<uint32_t>(split),
-        {static_cast<uint32_t>(integerOf(info[4])), static_cast<uint32_t>(integerOf(info[5]))},
-        {},
-        {}};
-    hash(content, info[6].IsUndefined() ? Bytes{} : Bytes{bytesOf(info[6])});
     for (uint32_t i = 0; i < ids.Length() && i < 32; ++i) {
-      Connection* connection = connectionOf(ids.Get(i).UnwrapOr(env.Undefined()));
-      if (connection != nullptr && connection->link &&
-          connection->link->pushRecord(ringId, content))
-        pushed |= 1u << i;
+      int32_t id = 0;
+      napi_get_value_int32(env, ids.Get(i).UnwrapOr(env.Undefined()), &id);
+      Link* link = linkOf(id);
+      if (link != nullptr && link->pushRecord(ringId, content)) pushed |= 1u << i;
     }
-    return Napi::Number::New(env, pushed);
+    return pushed;
   }
 
-  void flush(const Napi::CallbackInfo&) {
-    reactor_->flush();
-  }
-
-  Napi::Value heartbeat(const Napi::CallbackInfo& info) {
-    return Napi::Boolean::New(info.Env(), reactor_->heartbeat());
-  }
+  void flush() { reactor_->flush(); }
+  bool heartbeat() { return reactor_->heartbeat(); }
 
   // ── regions ──
 
-  /** The local region that the first two arguments name: a connection and a token. May be null. */
-  const Region* localRegionOf(const Napi::CallbackInfo& info) noexcept {
-    const Connection* connection = connectionOf(info[0]);
-    return connection == nullptr ? nullptr : connection->findRegion(tokenOf(info[1]).key);
+  /** May be null. */
+  const Region* localRegionOf(int32_t id, RegionToken token) noexcept {
+    const Connection* connection = reactor_->find(id);
+    return connection == nullptr ? nullptr : connection->findRegion(token.key);
   }
 
-  Napi::Value grant(const Napi::CallbackInfo& info) {
-    const bool isWritable = textOf(info[2]) == "write";
-    return grantRegions(info, std::array{static_cast<uint64_t>(integerOf(info[1]))},
-                        isWritable ? Rights::write : Rights::read);
+  Napi::Value grant(Call& call, int32_t id, int64_t bytes, const std::string& rights) {
+    return grantRegions(call.env(), id, std::array{static_cast<uint64_t>(bytes)},
+                        rights == "write" ? Rights::write : Rights::read);
   }
 
-  Napi::Value writeLocal(const Napi::CallbackInfo& info) {
-    const Region* region = localRegionOf(info);
-    const std::span<const std::byte> bytes = bytesOf(info[2]);
+  bool writeLocal(int32_t id, RegionToken token, Bytes bytes) {
+    const Region* region = localRegionOf(id, token);
     const bool fits = region != nullptr && region->token.rights == Rights::read &&
                       bytes.size() <= region->token.bytes;
     // Not std::ranges::copy, which GCC 12 compiles to a loop over single bytes.
     if (fits && !bytes.empty()) std::memcpy(region->memory, bytes.data(), bytes.size());
-    return Napi::Boolean::New(info.Env(), fits);
+    return fits;
   }
 
-  Napi::Value read(const Napi::CallbackInfo& info) {
-    Connection* connection = connectionOf(info[0]);
-    if (connection == nullptr) return codeOf(info.Env(), Code::peerGone);
-    const auto offset = static_cast<uint64_t>(integerOf(info[2]));
-    const auto bytes = static_cast<size_t>(integerOf(info[3]));
-    return codeOf(info.Env(), connection->read(tokenOf(info[1]).key, offset, bytes));
+  const char* read(int32_t id, RegionToken token, int64_t offset, int64_t bytes) {
+    Connection* connection = reactor_->find(id);
+    if (connection == nullptr) return nameOf(Code::peerGone);
+    return nameOf(connection->read(token.key, offset, bytes));
   }
 
   // ── one-sided operations for conformance tests and benchmarks ──
 
-  void fence(const Napi::CallbackInfo& info) {
-    if (Connection* connection = connectionOf(info[0])) connection->endpoint->fence();
+  void fence(int32_t id) {
+    if (Connection* connection = reactor_->find(id)) connection->endpoint->fence();
   }
 
-  Napi::Value write(const Napi::CallbackInfo& info) {
-    Connection* connection = connectionOf(info[0]);
-    if (connection == nullptr) return codeOf(info.Env(), Code::peerGone);
-    const auto offset = static_cast<uint64_t>(integerOf(info[2]));
-    return codeOf(info.Env(),
-                  connection->endpoint->write(tokenOf(info[1]).key, offset, bytesOf(info[3])));
+  const char* write(int32_t id, RegionToken token, int64_t offset, Bytes bytes) {
+    Connection* connection = reactor_->find(id);
+    if (connection == nullptr) return nameOf(Code::peerGone);
+    return nameOf(connection->endpoint->write(token.key, offset, bytes));
   }
 
-  Napi::Value publish(const Napi::CallbackInfo& info) {
-    Connection* connection = connectionOf(info[0]);
-    if (connection == nullptr) return codeOf(info.Env(), Code::peerGone);
-    const auto mark = static_cast<unsigned>(integerOf(info[2]));
-    const auto value = static_cast<uint64_t>(integerOf(info[3]));
-    return codeOf(info.Env(), connection->endpoint->publish(tokenOf(info[1]).key, mark, value));
+  const char* publish(int32_t id, RegionToken token, int mark, int64_t value) {
+    Connection* connection = reactor_->find(id);
+    if (connection == nullptr) return nameOf(Code::peerGone);
+    return nameOf(connection->endpoint->publish(token.key, mark, value));
   }
 
-  Napi::Value inspect(const Napi::CallbackInfo& info) {
-    const Region* region = localRegionOf(info);
-    if (region == nullptr) return info.Env().Undefined();
-    return toBytes(info.Env(), {region->memory, region->token.bytes});
+  Napi::Value inspect(Call& call, int32_t id, RegionToken token) {
+    const Region* region = localRegionOf(id, token);
+    if (region == nullptr) return call.env().Undefined();
+    return toBytes(call.env(), {region->memory, region->token.bytes});
   }
 
-  Napi::Value readMark(const Napi::CallbackInfo& info) {
-    const Region* region = localRegionOf(info);
-    if (region == nullptr) return info.Env().Undefined();
-    const auto mark = static_cast<unsigned>(integerOf(info[2]));
-    const uint64_t value = connectionOf(info[0])->endpoint->readMark(*region, mark);
-    return Napi::Number::New(info.Env(), static_cast<double>(value));
+  Napi::Value readMark(Call& call, int32_t id, RegionToken token, int mark) {
+    const Region* region = localRegionOf(id, token);
+    if (region == nullptr) return call.env().Undefined();
+    return Napi::Value::From(call.env(), reactor_->find(id)->endpoint->readMark(*region, mark));
   }
 
+  /** Keeps the device from the garbage collector until it is closed. */
+  Napi::Reference<Napi::Value> self_;
   Napi::Reference<Napi::Value> events_;
   Napi::Reference<Napi::Value> inbox_;
   std::unique_ptr<Reactor> reactor_;
-  bool isOpen_ = false;
 };
 
 }  // namespace
@@ -312,10 +254,10 @@ class Device final : public Napi::ObjectWrap<Device> {
 
 static Napi::Object initialise(Napi::Env env, Napi::Object exports) {
   exports.Set("Device", rdma::Device::define(env));
-  exports.Set("probeNic", Napi::Function::New(env, rdma::probeNic));
-  exports.Set("socketOwner", Napi::Function::New(env, rdma::socketOwner));
-  exports.Set("socketPair", Napi::Function::New(env, rdma::socketPair));
-  exports.Set("duplicateSocket", Napi::Function::New(env, rdma::duplicateSocket));
+  addon::setFunction<rdma::probeNic>(exports, "probeNic");
+  addon::setFunction<rdma::socketOwner>(exports, "socketOwner");
+  addon::setFunction<rdma::socketPair>(exports, "socketPair");
+  addon::setFunction<rdma::duplicateSocket>(exports, "duplicateSocket");
   return exports;
 }
 

@@ -5,15 +5,13 @@
 #include <sys/socket.h>
 
 #include "../rdma/descriptor.h"
-#include "conversions.h"
 #include "functions.h"
 
 namespace rdma {
 
-Napi::Value socketOwner(const Napi::CallbackInfo& info) {
-  const Napi::Env env = info.Env();
-  const std::string address = textOf(info[0]);
-  const std::string peerAddress = textOf(info[2]);
+Napi::Value socketOwner(Call& call, const std::string& address, uint32_t port,
+                        const std::string& peerAddress, uint32_t peerPort) {
+  const Napi::Env env = call.env();
   const int family = address.find(':') == std::string::npos ? AF_INET : AF_INET6;
   struct {
     nlmsghdr header;
@@ -26,8 +24,8 @@ Napi::Value socketOwner(const Napi::CallbackInfo& info) {
   request.body.sdiag_protocol = IPPROTO_TCP;
   request.body.idiag_states = ~0u;
   inet_diag_sockid& id = request.body.id;
-  id.idiag_sport = htons(static_cast<uint16_t>(integerOf(info[1])));
-  id.idiag_dport = htons(static_cast<uint16_t>(integerOf(info[3])));
+  id.idiag_sport = htons(static_cast<uint16_t>(port));
+  id.idiag_dport = htons(static_cast<uint16_t>(peerPort));
   id.idiag_cookie[0] = id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
   if (inet_pton(family, address.c_str(), id.idiag_src) != 1 ||
       inet_pton(family, peerAddress.c_str(), id.idiag_dst) != 1) {

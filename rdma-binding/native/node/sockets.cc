@@ -2,13 +2,12 @@
 #include <sys/socket.h>
 
 #include "../rdma/descriptor.h"
-#include "conversions.h"
 #include "functions.h"
 
 namespace rdma {
 
-Napi::Value socketPair(const Napi::CallbackInfo& info) {
-  const Napi::Env env = info.Env();
+Napi::Value socketPair(Call& call) {
+  const Napi::Env env = call.env();
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) {
     return raise(env, systemFailure("open a pair of sockets"));
@@ -18,10 +17,10 @@ Napi::Value socketPair(const Napi::CallbackInfo& info) {
   return pair;
 }
 
-Napi::Value duplicateSocket(const Napi::CallbackInfo& info) {
-  const int copy = ::fcntl(static_cast<int>(integerOf(info[0])), F_DUPFD_CLOEXEC, 0);
-  if (copy < 0) return raise(info.Env(), systemFailure("duplicate a socket"));
-  return Napi::Number::New(info.Env(), copy);
+Napi::Value duplicateSocket(Call& call, int descriptor) {
+  const int copy = ::fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
+  if (copy < 0) return raise(call.env(), systemFailure("duplicate a socket"));
+  return Napi::Number::New(call.env(), copy);
 }
 
 }  // namespace rdma

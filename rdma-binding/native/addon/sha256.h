@@ -2,7 +2,10 @@
 // three functions need not fetch an algorithm first, which halves the time for 150 bytes.
 #pragma once
 
-#include "bytes.h"
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
 
 extern "C" {
 // From <openssl/sha.h>, which may not be installed. Weak symbols, so that `available` can detect a
@@ -12,24 +15,31 @@ extern "C" {
 [[gnu::weak]] int SHA256_Final(unsigned char* digest, void* context);
 }
 
-namespace bulk {
+namespace addon {
 
 class Sha256 {
  public:
+  /** False if the runtime does not export these functions. No object may be created then. */
   static bool available() { return SHA256_Init && SHA256_Update && SHA256_Final; }
 
   Sha256() { SHA256_Init(context_); }
-  Sha256(const Sha256&) = delete;
-  Sha256& operator=(const Sha256&) = delete;
 
-  void update(Bytes bytes) {
+  Sha256& update(std::span<const std::byte> bytes) {
     if (!bytes.empty()) SHA256_Update(context_, bytes.data(), bytes.size());
+    return *this;
   }
-  /// Writes 32 bytes. No call may follow.
+  Sha256& update(std::span<const uint8_t> bytes) { return update(std::as_bytes(bytes)); }
+
+  /** Writes 32 bytes. No call may follow. */
   void finish(uint8_t* digest) { SHA256_Final(digest, context_); }
+  std::array<std::byte, 32> digest() {
+    std::array<std::byte, 32> digest;
+    finish(reinterpret_cast<uint8_t*>(digest.data()));
+    return digest;
+  }
 
  private:
   alignas(16) unsigned char context_[128];  // sizeof(SHA256_CTX) is 112
 };
 
-}  // namespace bulk
+}  // namespace addon
