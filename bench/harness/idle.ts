@@ -7,12 +7,6 @@ import { residentBytes, startClock, sum } from './usage.ts';
 /** CPU time in percent of one core, and memory. */
 type IdleUsage = { readonly cpuPercent: number; readonly mebibytes: number };
 
-/** The usage of one channel at one orderer, and the time until one or all are ready after a stop. */
-export type IdleChannelFigures = IdleUsage & {
-  readonly restartSeconds: number;
-  readonly restartAllSeconds: number;
-};
-
 export type ChannelHost = {
   pids(): readonly number[];
   /** These two resolve when all orderers are ready in all their channels. */
@@ -59,7 +53,8 @@ export async function measureIdleChannels(host: ChannelHost, count: number, timi
     await host.start();
     return readClock().seconds;
   };
-  const idleChannel: IdleChannelFigures = {
+  // The usage of one channel at one orderer, and the time until one or all are ready after a stop.
+  const idleChannel = {
     cpuPercent: (after.cpuPercent - before.cpuPercent) / (count * pids.length),
     mebibytes: (after.mebibytes - before.mebibytes) / (count * pids.length),
     restartSeconds: await restart([2]),

@@ -2,7 +2,7 @@
  * `verbatim bench catch-up`: measures how fast an orderer with an empty ledger fetches a long chain
  * from the others, compared with writing the same blocks from memory to the disk.
  */
-import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
+import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { RemoteChain } from '../../api/client/remote-chain.ts';
 import { apiUrl, type Network } from '../../cli/network/home.ts';
@@ -15,7 +15,8 @@ import type { NewBlock } from '../../ledger/store/store.ts';
 import { formatCount, showProgress, type Text } from '../harness/report.ts';
 import { waitUntil } from '../harness/servers.ts';
 import { subcommand } from '../harness/subcommand.ts';
-import { startClock } from '../harness/usage.ts';
+import { startClock, sum } from '../harness/usage.ts';
+import { timeDurableWrites } from '../rest/baseline.ts';
 import { type BenchNetwork, clientOf, createBenchNetwork, ordererPids } from '../rest/network.ts';
 import { appendAll, sizeOfBlock, writeLongChain } from './long-chain.ts';
 
@@ -80,13 +81,7 @@ async function writeToLedger({ home }: Network, sample: readonly NewBlock[]) {
 /** Returns MiB per second. */
 function writeToPlainFile({ home }: Network, bytes: number): number {
   const file = openSync(join(home, 'plain'), 'w', 0o600);
-  const chunk = Buffer.alloc(writeBytes, 'verbatim ');
-  const readClock = startClock([]);
-  for (let offset = 0; offset < bytes; offset += chunk.length) {
-    writeSync(file, chunk);
-    fdatasyncSync(file);
-  }
-  const { seconds } = readClock();
+  const seconds = sum(timeDurableWrites(file, writeBytes, Math.ceil(bytes / writeBytes))) / 1000;
   closeSync(file);
   return bytes / 2 ** 20 / seconds;
 }

@@ -5,19 +5,9 @@
 import { createHash, generateKeyPairSync, randomBytes, sign, verify } from 'node:crypto';
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { Histogram } from '../harness/histogram.ts';
+import { medianOf } from '../harness/rounds.ts';
 
-export type HardwareBaseline = {
-  /**
-   * CPU µs for the minimum work on one envelope, over all orderers: one SHA-256, two copies, two
-   * appends to files.
-   */
-  readonly floorMicrosPerTransaction: number;
-  /** Median time of a durable write of 4 KiB, ms. */
-  readonly durableWriteMs: number;
-  /** CPU µs of one Ed25519 verification with `node:crypto`. */
-  readonly verifyMicros: number;
-};
+export type HardwareBaseline = ReturnType<typeof measureBaseline>;
 
 /** Envelopes that are hashed, copied and written at once, as in a block. */
 const envelopesPerRound = 2_000;
@@ -28,11 +18,7 @@ const durableWrites = 50;
 const measurementMicrosMin = 250_000;
 
 /** Takes about a second. `folder` must be on the disk that the orderers write to. */
-export function measureBaseline(
-  folder: string,
-  envelopeBytes: number,
-  orderers: number,
-): HardwareBaseline {
+export function measureBaseline(folder: string, envelopeBytes: number, orderers: number) {
   const files = ['floor1', 'floor2'].map((name) => join(folder, name));
   const fileDescriptors = files.map((file) => openSync(file, 'w', 0o600));
   try {
@@ -41,8 +27,12 @@ export function measureBaseline(
     );
     for (const file of fileDescriptors) fdatasyncSync(file);
     return {
+      /**
+       * CPU µs for the minimum work on one envelope, over all orderers: one SHA-256, two copies, two
+       * appends to files.
+       */
       floorMicrosPerTransaction: (microsPerRound / envelopesPerRound) * orderers,
-      durableWriteMs: measureDurableWriteMs(fileDescriptors[0]!),
+      durableWriteMs: medianOf(timeDurableWrites(fileDescriptors[0]!, 4096, durableWrites)),
       verifyMicros: measureVerification(envelopeBytes),
     };
   } finally {
@@ -84,14 +74,13 @@ export function measureVerification(messageBytes: number): number {
   return measureCpuMicros(() => void verify(null, message, publicKey, signature));
 }
 
-function measureDurableWriteMs(file: number): number {
-  const page = randomBytes(4096);
-  const durations = new Histogram();
-  for (let write = 0; write < durableWrites; write++) {
+/** Writes chunks one after another from the start of a file. Returns the ms until each was durable. */
+export function timeDurableWrites(file: number, chunkBytes: number, count: number): number[] {
+  const chunk = randomBytes(chunkBytes);
+  return Array.from({ length: count }, (_, index) => {
     const startMs = performance.now();
-    writeSync(file, page, 0, page.length, write * page.length);
+    writeSync(file, chunk, 0, chunkBytes, index * chunkBytes);
     fdatasyncSync(file);
-    durations.record(performance.now() - startMs);
-  }
-  return durations.percentile(0.5);
+    return performance.now() - startMs;
+  });
 }
