@@ -31,7 +31,6 @@ export async function openOperations(
   metrics.add(() => gatewayMetrics(getView(), files));
   const routes: OperationsRoutes = {
     'GET /metrics': metricsRoute(metrics),
-    'GET /livez': { serve: (_request, response) => sendText(response, 200, 'running') },
     'GET /readyz': {
       serve(_request, response) {
         const view = getView();
@@ -40,8 +39,7 @@ export async function openOperations(
       },
     },
   };
-  const notFoundText = 'Not found. Use GET /metrics, /livez or /readyz.';
-  const server = createOperationsServer({ routes, notFoundText, log });
+  const server = createOperationsServer({ routes, log });
   const { port } = await listen(server, address, '--operations-listen', log);
   log({ level: 'info', message: 'operations port open', port });
 }
