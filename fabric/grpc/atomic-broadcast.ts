@@ -1,22 +1,17 @@
 /** The service orderer.AtomicBroadcast, with what its calls share. */
 
-import { isDuplicateAnswer } from '../channels/order-result.ts';
 import { BlockFeeds } from './block-feeds.ts';
 import { BroadcastCall } from './broadcast.ts';
 import { createBroadcastMetrics } from './broadcast-metrics.ts';
+import { clientCertificate } from './client-certificate.ts';
 import { ClientRates } from './client-rates.ts';
-import { clientCertificate } from './connections.ts';
 import { type DeliverDependencies, serveDeliver } from './deliver.ts';
 import { createDeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
-import { grpcCodes } from './http2/grpc-status.ts';
 import type { GrpcLimits, GrpcServerOptions } from './options.ts';
 import { RecentEnvelopes } from './recent-envelopes.ts';
-import { type BroadcastResult, type SubmissionDependencies, submit } from './submission.ts';
+import type { SubmissionDependencies } from './submission.ts';
 import { UnreadBlocks } from './unread-blocks.ts';
-
-/** A reason may quote a part of the request. */
-const loggedCharactersMax = 1_000;
 
 export class AtomicBroadcast {
   readonly #rates: ClientRates | undefined;
@@ -52,33 +47,14 @@ export class AtomicBroadcast {
   serveBroadcast(call: Call): CallHandler {
     const certificate = this.#rates && clientCertificate(call.port.socket);
     const limitRate = certificate && this.#rates?.limit(certificate);
-    return new BroadcastCall(
-      call,
-      (envelope) => submit(this.#submission, envelope, call.port),
-      (result) => this.#logRefusal(call, result),
-      limitRate,
-    );
-  }
-
-  #logRefusal(call: Call, { status, info, signer }: BroadcastResult): void {
-    // Gateways send duplicates all the time.
-    if (isDuplicateAnswer(info)) return;
-    const [client, why] = [call.port.socket.remoteAddress, info.slice(0, loggedCharactersMax)];
-    this.#submission.log({
-      level: 'warn',
-      message: 'Broadcast request refused',
-      client,
-      status,
-      why,
-      ...signer,
-    });
+    return new BroadcastCall(this.#submission, call, limitRate);
   }
 
   serveDeliver(call: Call): CallHandler {
     const certificate = this.#isTlsMutual ? clientCertificate(call.port.socket)?.raw : undefined;
     // There is always one, unless the connection is closed already.
     if (this.#isTlsMutual && certificate === undefined)
-      call.end({ code: grpcCodes.internal, details: 'the client certificate is unknown' });
+      call.end({ code: 'Internal', details: 'the client certificate is unknown' });
     return serveDeliver(this.#delivery, call, certificate);
   }
 

@@ -2,10 +2,16 @@
  * Broadcast: each request of a call is an envelope, and gets one response. The first response with
  * another status than 200 ends the call.
  */
-import type { SubmissionResult } from '../channels/envelope-filters.ts';
+import { isDuplicateAnswer } from '../channels/order-result.ts';
 import type { LimitRate } from './client-rates.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import { encodeBroadcastResponse, malformedMessage } from './responses.ts';
+import {
+  type BroadcastResult,
+  notAnEnvelope,
+  type SubmissionDependencies,
+  submit,
+} from './submission.ts';
 
 /**
  * Envelopes of one call that may wait for their responses, so that a client can send many without
@@ -13,17 +19,14 @@ import { encodeBroadcastResponse, malformedMessage } from './responses.ts';
  */
 const pendingMax = 256;
 const pendingBytesMax = 4 << 20;
+/** A reason may quote a part of the request. */
+const loggedCharactersMax = 1_000;
 
-/** `malformed`: the message was no envelope. */
-type Pending = { readonly bytes: number; result: SubmissionResult | 'malformed' | undefined };
-
-/** Returns undefined if the message is no envelope. */
-export type Submit = (message: Buffer) => SubmissionResult | Promise<SubmissionResult> | undefined;
+type Pending = { readonly bytes: number; result: BroadcastResult | undefined };
 
 export class BroadcastCall implements CallHandler {
   readonly #call: Call;
-  readonly #submit: Submit;
-  readonly #onRefused: (result: SubmissionResult) => void;
+  readonly #dependencies: SubmissionDependencies;
   readonly #limitRate: LimitRate | undefined;
   readonly #pending: Pending[] = [];
   #pendingBytes = 0;
@@ -31,16 +34,9 @@ export class BroadcastCall implements CallHandler {
   #isComplete = false;
   #isLimited = false;
 
-  /** `onRefused` gets the response that ends the call. */
-  constructor(
-    call: Call,
-    submit: Submit,
-    onRefused: (result: SubmissionResult) => void,
-    limitRate?: LimitRate,
-  ) {
-    this.#onRefused = onRefused;
+  constructor(dependencies: SubmissionDependencies, call: Call, limitRate?: LimitRate) {
+    this.#dependencies = dependencies;
     this.#call = call;
-    this.#submit = submit;
     this.#limitRate = limitRate;
   }
 
@@ -77,7 +73,7 @@ export class BroadcastCall implements CallHandler {
     const entry: Pending = { bytes: envelope.length, result: undefined };
     this.#pending.push(entry);
     this.#pendingBytes += entry.bytes;
-    const result = this.#submit(envelope);
+    const result = submit(this.#dependencies, envelope, this.#call.port);
     if (result instanceof Promise) {
       void result.then((later) => {
         entry.result = later;
@@ -85,9 +81,9 @@ export class BroadcastCall implements CallHandler {
       });
       this.#updateFlow();
     } else {
-      entry.result = result ?? 'malformed';
+      entry.result = result;
       // What follows a refused envelope is not ordered.
-      this.#isComplete ||= result?.status !== 200;
+      this.#isComplete ||= result.status !== 200;
       this.#respond();
     }
   }
@@ -98,17 +94,24 @@ export class BroadcastCall implements CallHandler {
       this.#pending.shift();
       this.#pendingBytes -= first.bytes;
       const { result } = first;
-      if (result === 'malformed') this.#call.end(malformedMessage);
+      if (result === notAnEnvelope) this.#call.end(malformedMessage);
       else this.#call.write(encodeBroadcastResponse(result));
-      if (result !== 'malformed' && result.status === 200) continue;
-      this.#onRefused(
-        result === 'malformed' ? { status: 400, info: malformedMessage.details } : result,
-      );
+      if (result.status === 200) continue;
+      this.#logRefusal(result);
       this.#pending.length = 0;
       this.#isComplete = true;
     }
     if (this.#isComplete && this.#pending.length === 0) this.#call.end();
     else this.#updateFlow();
+  }
+
+  #logRefusal({ status, info, signer }: BroadcastResult): void {
+    // Gateways send duplicates all the time.
+    if (isDuplicateAnswer(info)) return;
+    const { log } = this.#dependencies;
+    const client = this.#call.port.socket.remoteAddress;
+    const why = info.slice(0, loggedCharactersMax);
+    log({ level: 'warn', message: 'Broadcast request refused', client, status, why, ...signer });
   }
 
   #updateFlow(): void {

@@ -1,6 +1,8 @@
 /** One call of Deliver: reads requests one after the other, and sends no faster than the client reads. */
+import type { Log } from '../../orderer/observability/log.ts';
 import type { Call, CallHandler } from './http2/call.ts';
-import type { GrpcStatus } from './http2/grpc-status.ts';
+import type { Status } from './responses.ts';
+import type { SignerDetails } from './signer-details.ts';
 import type { UnreadBlocks } from './unread-blocks.ts';
 
 /** A request is kept as long as it is served. Those of peers have about 2,000 bytes. */
@@ -9,7 +11,8 @@ export const requestBytesMax = 65_536;
 export class DeliverCall implements CallHandler {
   /** True once the call has ended, also if the connection was lost. */
   isClosed = false;
-  readonly #call: Call;
+  readonly stream: Call;
+  readonly #log: Log;
   readonly #unread: UnreadBlocks;
   readonly #requests: Buffer[] = [];
   /** False after the client's last request. */
@@ -18,26 +21,17 @@ export class DeliverCall implements CallHandler {
   readonly #wake = (): void => this.#resolve?.();
   #resolve: (() => void) | undefined;
 
-  constructor(call: Call, unread: UnreadBlocks) {
-    this.#call = call;
+  constructor(stream: Call, unread: UnreadBlocks, log: Log) {
+    this.stream = stream;
+    this.#log = log;
     this.#unread = unread;
-  }
-
-  /** The client's IP address. */
-  get client(): string | undefined {
-    return this.#call.port.socket.remoteAddress;
-  }
-
-  /** The client has signed a request that the channel accepts. */
-  onAuthenticated(): void {
-    this.#call.port.onAuthenticated();
   }
 
   onMessage(request: Buffer): void {
     // A copy: requests are evaluated again when the config changes. One that is too long is only
     // measured.
     this.#requests.push(Buffer.from(request.subarray(0, requestBytesMax + 1)));
-    this.#call.pause();
+    this.stream.pause();
     this.#wake();
   }
 
@@ -46,18 +40,16 @@ export class DeliverCall implements CallHandler {
     this.#wake();
   }
 
-  onWritable(): void {}
-
   onClose(): void {
     this.isClosed = true;
-    this.#unread.remove(this.#call);
+    this.#unread.remove(this.stream);
     this.#wake();
   }
 
   /** Undefined after the last one. */
   async nextRequest(): Promise<Buffer | undefined> {
     while (this.#requests.length === 0 && this.#hasMoreRequests && !this.isClosed) {
-      this.#call.resume();
+      this.stream.resume();
       if (this.#requests.length === 0 && this.#hasMoreRequests) await this.#pause();
     }
     return this.#requests.shift();
@@ -73,20 +65,20 @@ export class DeliverCall implements CallHandler {
   /** Sends a block. Resolves when the client has read enough for the next one. */
   async send(block: Buffer): Promise<void> {
     if (this.isClosed) return;
-    this.#unread.add(this.#call, block);
-    this.#call.write(block, () => {
-      this.#unread.onRead(this.#call);
+    this.#unread.add(this.stream, block);
+    this.stream.write(block, () => {
+      this.#unread.onRead(this.stream);
       this.#wake();
     });
-    while (!this.isClosed && this.#unread.isFull(this.#call)) await this.#pause();
+    while (!this.isClosed && this.#unread.isFull(this.stream)) await this.#pause();
   }
 
-  sendStatus(status: Buffer): void {
-    this.#call.write(status);
-  }
-
-  end(status?: GrpcStatus): void {
-    this.#call.end(status);
+  /** Logs why a request is refused, which its response does not tell. */
+  refuse(status: Status, why: string, details: SignerDetails = {}): Status {
+    const client = this.stream.port.socket.remoteAddress;
+    const message = 'Deliver request refused';
+    this.#log({ level: 'warn', message, client, status, why, ...details });
+    return status;
   }
 
   /** Resolves at the next event. Callers check what has happened. */

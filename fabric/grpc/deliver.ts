@@ -23,7 +23,7 @@ import type { ServiceOptions } from './options.ts';
 import { createReaderCheck } from './reader-access.ts';
 import { encodeDeliverStatus, malformedMessage, type Status } from './responses.ts';
 import { hasFailed, isServed } from './served-channel.ts';
-import { type SignerDetails, signerDetails } from './signer-details.ts';
+import { signerDetails } from './signer-details.ts';
 import type { UnreadBlocks } from './unread-blocks.ts';
 
 export type DeliverDependencies = ServiceOptions & {
@@ -45,13 +45,13 @@ export function serveDeliver(
   const certificateHash =
     clientCertificate && createHash('sha256').update(clientCertificate).digest();
   metrics.onStreamOpened();
-  const deliverCall = new DeliverCall(call, unread);
+  const deliverCall = new DeliverCall(call, unread, log);
   serveRequests(dependencies, deliverCall, certificateHash)
     .catch((error: Error) => {
       const { message, stack } = error;
       log({ level: 'error', message: 'Deliver request failed', why: message, stack });
-      deliverCall.sendStatus(encodeDeliverStatus(503));
-      deliverCall.end();
+      call.write(encodeDeliverStatus(503));
+      call.end();
     })
     .finally(() => metrics.onStreamClosed());
   return deliverCall;
@@ -66,20 +66,15 @@ async function serveRequests(
     const request = await call.nextRequest();
     if (request === undefined) break;
     if (request.length > requestBytesMax) {
-      status = refuse(
-        dependencies,
-        call,
-        400,
-        `the request has more than ${requestBytesMax} bytes`,
-      );
+      status = call.refuse(400, `the request has more than ${requestBytesMax} bytes`);
     } else {
       const envelope = readEnvelope(request);
-      if (envelope === undefined) return call.end(malformedMessage);
+      if (envelope === undefined) return call.stream.end(malformedMessage);
       status = await serveRequest(dependencies, call, certificateHash, envelope);
     }
-    call.sendStatus(encodeDeliverStatus(status));
+    call.stream.write(encodeDeliverStatus(status));
   }
-  call.end();
+  call.stream.end();
 }
 
 async function serveRequest(
@@ -91,36 +86,17 @@ async function serveRequest(
   const { feeds, metrics, timeWindowMs, now } = dependencies;
   const headers = readHeaders(envelope.payload);
   if (typeof headers === 'string' || headers.creator === undefined)
-    return refuse(dependencies, call, 400, 'the headers are malformed');
+    return call.refuse(400, 'the headers are malformed');
   if (!(Math.abs(now() - timestampMs(headers)) <= timeWindowMs))
-    return refuse(dependencies, call, 400, 'the timestamp is outside of Authentication.TimeWindow');
+    return call.refuse(400, 'the timestamp is outside of Authentication.TimeWindow');
   if (certificateHash !== undefined && !equalBytes(headers.tlsCertificateHash, certificateHash))
-    return refuse(dependencies, call, 400, 'the request does not name the TLS certificate');
+    return call.refuse(400, 'the request does not name the TLS certificate');
   const feed = feeds.find(headers.channel);
   if (feed === undefined) return 404;
   const { name } = feed.channel;
   metrics.onRequest(name);
   const status = await deliver(dependencies, call, feed, envelope, headers);
   metrics.onRequestCompleted(name, status === 200);
-  return status;
-}
-
-/** Logs why a request is refused, which its response does not tell. */
-function refuse(
-  { log }: DeliverDependencies,
-  { client }: DeliverCall,
-  status: Status,
-  why: string,
-  details: SignerDetails = {},
-): Status {
-  log({
-    level: 'warn',
-    message: 'Deliver request refused',
-    client,
-    status,
-    why,
-    ...details,
-  });
   return status;
 }
 
@@ -143,18 +119,18 @@ async function deliver(
   const { hasExpirationChecks, metrics, now } = dependencies;
   const { channel } = feed;
   const info = readSeekInfo(data);
-  if (info === undefined) return refuse(dependencies, call, 400, 'SeekInfo is malformed');
+  if (info === undefined) return call.refuse(400, 'SeekInfo is malformed');
   if (isUnavailable(feed, info)) return 503;
   const request = { data: payload, identity, signature };
   const checkReader = createReaderCheck(channel.config, request, hasExpirationChecks);
   const isDenied = (): boolean => {
     const why = checkReader(channel.config, now());
     if (why !== undefined)
-      refuse(dependencies, call, 403, why, { channel: channel.name, ...signerDetails(identity) });
+      call.refuse(403, why, { channel: channel.name, ...signerDetails(identity) });
     return why !== undefined;
   };
   if (isDenied()) return 403;
-  call.onAuthenticated();
+  call.stream.port.onAuthenticated();
   const range = resolveRange(info, channel.height);
   if (typeof range === 'number') return range === 404 ? missingBlockStatus(feed, info) : range;
   let blocks: readonly BlockResponse[] = [];

@@ -3,7 +3,6 @@
 import { fromUtf8, getBytes, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Call, CallHandler } from './http2/call.ts';
-import { grpcCodes } from './http2/grpc-status.ts';
 
 const serving = Buffer.from(uintField(proto.HealthCheckResponse.status, 1));
 const unknownService = Buffer.from(uintField(proto.HealthCheckResponse.status, 3));
@@ -23,8 +22,7 @@ const isKnown = (request: Buffer): boolean =>
 
 export function serveHealthCheck(call: Call): CallHandler {
   return handler(call, (request) => {
-    if (!isKnown(request))
-      return call.end({ code: grpcCodes.notFound, details: 'unknown service' });
+    if (!isKnown(request)) return call.end({ code: 'NotFound', details: 'unknown service' });
     call.write(serving);
     call.end();
   });
@@ -43,8 +41,6 @@ function handler(call: Call, onRequest: (request: Buffer) => void): CallHandler 
   return {
     onMessage: onRequest,
     // After a request, the call has ended or is paused.
-    onHalfClose: () => call.end({ code: grpcCodes.internal, details: 'the call has no request' }),
-    onWritable() {},
-    onClose() {},
+    onHalfClose: () => call.end({ code: 'Internal', details: 'the call has no request' }),
   };
 }

@@ -3,7 +3,7 @@
 import { concat, messageField, textField, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { SubmissionResult } from '../channels/envelope-filters.ts';
-import { type GrpcStatus, grpcCodes } from './http2/grpc-status.ts';
+import type { GrpcStatus } from './http2/grpc-status.ts';
 
 /** common.Status, as far as orderers use it. */
 export type Status = SubmissionResult['status'] | 404;
@@ -47,7 +47,7 @@ export function encodeDeliverBlock(...block: readonly Uint8Array[]): Buffer {
 
 /** Ends a call whose message is no envelope. */
 export const malformedMessage: GrpcStatus = {
-  code: grpcCodes.internal,
+  code: 'Internal',
   details:
     'grpc: failed to unmarshal the received message: proto: cannot parse invalid wire-format data',
 };

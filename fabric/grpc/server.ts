@@ -4,24 +4,30 @@
  */
 import type { Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
+import { createTlsAcceptor } from '../../api/http/tls-handshakes.ts';
 import { ByteBudget } from '../../api/limits/byte-budget.ts';
+import { createConnectionLimit } from '../../api/limits/connection-limit.ts';
 import { channelRootsOf, serverCredentials } from '../tls/server-credentials.ts';
 import { AtomicBroadcast } from './atomic-broadcast.ts';
-import { Connections } from './connections.ts';
 import { serveHealthCheck, serveHealthWatch } from './health.ts';
 import type { Call } from './http2/call.ts';
 import { CallLimit } from './http2/call-limit.ts';
 import { Connection, type ConnectionDependencies } from './http2/connection.ts';
 import { defaultLimits, type GrpcLimits, type GrpcServerOptions } from './options.ts';
-import { countedMethods } from './service-metrics.ts';
+import { countConnections, countedMethods } from './service-metrics.ts';
 
 /** Besides its largest message, a call can hold those that wait behind it. */
 const heldBytesExtra = 16 << 20;
 /** Time for responses that are under way when the server closes. */
 const closeTimeoutMs = 500;
+/** Finds lost connections long before a ping of gRPC does. */
+const tcpKeepaliveMs = 15_000;
 
 export class GrpcServer {
-  readonly #sockets: Connections;
+  /** Also those whose TLS handshake is under way. */
+  readonly #sockets = new Set<Socket>();
+  readonly #limitConnections: (socket: Socket) => void;
+  readonly #serve: (socket: Socket) => void;
   readonly #connections = new Set<Connection>();
   readonly #atomicBroadcast: AtomicBroadcast;
   readonly #unwatchRoots: () => void;
@@ -42,19 +48,33 @@ export class GrpcServer {
         log({ level: 'warn', message: 'connection closed', client, why }),
       now,
     };
-    this.#sockets = new Connections({
-      getCredentials: getTls && serverCredentials('grpc', getTls, log, () => this.#channelRoots),
-      connectionTimeoutMs: settings.connectionTimeoutMs,
-      connectionsMax: limits.connectionsMax,
-      metrics,
-      log,
-      onConnection: (socket, isAuthenticated) => {
-        const connection = new Connection(socket, dependencies);
-        if (isAuthenticated) connection.onAuthenticated();
-        this.#connections.add(connection);
-        socket.once('close', () => this.#connections.delete(connection));
+    this.#limitConnections = createConnectionLimit({
+      countMax: limits.connectionsMax,
+      onEvict: ({ remoteAddress: client }) => {
+        const why = 'there are too many connections, and this client has shown no credentials';
+        log({ level: 'warn', message: 'connection closed to make room', client, why });
       },
     });
+    const count = countConnections(metrics);
+    const open = (socket: Socket): Connection => {
+      count(socket);
+      socket.on('error', () => socket.destroy());
+      const connection = new Connection(socket, dependencies);
+      this.#connections.add(connection);
+      socket.once('close', () => this.#connections.delete(connection));
+      return connection;
+    };
+    this.#serve = getTls
+      ? createTlsAcceptor({
+          getCredentials: serverCredentials('grpc', getTls, log, () => this.#channelRoots),
+          timeoutMs: settings.connectionTimeoutMs,
+          onConnection(socket) {
+            socket.allowHalfOpen = false;
+            const connection = open(socket);
+            if (socket.authorized) connection.onAuthenticated();
+          },
+        })
+      : open;
     this.#keepaliveTimer = setInterval(() => {
       for (const connection of this.#connections) connection.checkAlive();
     }, settings.keepalive.timeoutMs).unref();
@@ -70,7 +90,14 @@ export class GrpcServer {
   /** Serves a connection of a port. Bytes that were read from it must be unshifted. */
   accept(socket: Socket): void {
     if (this.#isClosed) socket.destroy();
-    else this.#sockets.accept(socket);
+    if (socket.destroyed) return;
+    this.#limitConnections(socket);
+    socket.setNoDelay(true);
+    socket.setKeepAlive(true, tcpKeepaliveMs);
+    this.#sockets.add(socket);
+    socket.once('close', () => this.#sockets.delete(socket));
+    socket.on('error', () => socket.destroy());
+    this.#serve(socket);
   }
 
   /** Refuses new connections, lets pending responses be sent, and closes all connections. */
@@ -80,8 +107,11 @@ export class GrpcServer {
     this.#unwatchRoots();
     this.#atomicBroadcast.close();
     for (const connection of this.#connections) connection.close();
-    const timer = setTimeout(() => this.#sockets.close(), closeTimeoutMs);
-    await this.#sockets.idle();
+    const timer = setTimeout(() => {
+      for (const socket of this.#sockets) socket.destroy();
+    }, closeTimeoutMs);
+    for (const socket of [...this.#sockets])
+      if (!socket.closed) await new Promise((resolve) => socket.once('close', resolve));
     clearTimeout(timer);
   }
 }

@@ -1,9 +1,23 @@
-/** Counts the calls and messages of gRPC methods, with Fabric's names. */
+/** Counts the connections, calls and messages of gRPC, with Fabric's names. */
 
+import type { Socket } from 'node:net';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Call, CallHandler, Method } from './http2/call.ts';
 
 const labelNames = ['service', 'method'];
+
+/** Returns the function to call with each connection after its handshake. */
+export function countConnections(metrics: MetricRegistry): (socket: Socket) => void {
+  const series = (event: string) => {
+    const help = `gRPC connections ${event}. Open minus closed is the active number of connections.`;
+    return metrics.counter(`grpc_comm_conn_${event}`, help).with();
+  };
+  const [opened, closed] = [series('opened'), series('closed')];
+  return (socket) => {
+    opened.add();
+    socket.once('close', () => closed.add());
+  };
+}
 
 /**
  * Returns the function that creates an entry for the table of methods. `path`: such as

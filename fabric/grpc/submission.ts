@@ -26,6 +26,7 @@ import type { BroadcastMetrics } from './broadcast-metrics.ts';
 import type { CallPort } from './http2/call.ts';
 import type { ServiceOptions } from './options.ts';
 import type { RecentEnvelopes } from './recent-envelopes.ts';
+import { malformedMessage } from './responses.ts';
 import { isServed } from './served-channel.ts';
 import { type SignerDetails, signerDetails } from './signer-details.ts';
 
@@ -39,22 +40,18 @@ export type BroadcastResult = SubmissionResult & { readonly signer?: SignerDetai
 
 type Result = BroadcastResult | Promise<BroadcastResult>;
 
-/** The connection that an envelope came from. */
-type Client = Pick<CallPort, 'isAnonymous' | 'onAuthenticated'>;
+export const notAnEnvelope = badRequest(malformedMessage.details);
 
-/**
- * Returns a result at once if the envelope does not reach the channel. Undefined if the bytes are no
- * envelope.
- */
+/** Returns a result at once if the envelope does not reach the channel. */
 export function submit(
   dependencies: SubmissionDependencies,
   bytes: Buffer,
-  client: Client,
-): Result | undefined {
+  client: CallPort,
+): Result {
   const { registrar, metrics } = dependencies;
   const startedAt = performance.now();
   const envelope = readEnvelope(bytes);
-  if (envelope === undefined) return undefined;
+  if (envelope === undefined) return notAnEnvelope;
   const headers = readHeaders(envelope.payload);
   if (typeof headers === 'string') {
     const result = badRequest(`could not determine channel ID: ${headers}`);
@@ -95,7 +92,7 @@ type Submission = {
   readonly bytes: Uint8Array;
   readonly envelope: Envelope;
   readonly headers: EnvelopeHeaders;
-  readonly client: Client;
+  readonly client: CallPort;
 };
 
 /** An envelope must not stop the process, whatever it contains. */

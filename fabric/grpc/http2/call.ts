@@ -1,8 +1,7 @@
 /** One gRPC call: a stream of an HTTP/2 connection. Requests and responses are encoded messages. */
 import type { Socket } from 'node:net';
-import { CallTimers } from './call-timers.ts';
 import { errorCodes } from './frames.ts';
-import { codeName, encodeTrailers, type GrpcStatus, grpcCodes, okStatus } from './grpc-status.ts';
+import { encodeTrailers, type GrpcStatus, okStatus } from './grpc-status.ts';
 import { copyOf, MessageReader, messagePrefixBytes } from './message-reader.ts';
 import type { CallRequest } from './request-rules.ts';
 
@@ -13,9 +12,9 @@ export interface CallHandler {
   /** The client has sent its last message. */
   onHalfClose(): void;
   /** The client has made room for more responses. */
-  onWritable(): void;
+  onWritable?(): void;
   /** The call has ended, for any reason. Nothing is received or sent after that. */
-  onClose(): void;
+  onClose?(): void;
 }
 
 export interface Method {
@@ -56,6 +55,8 @@ export const receiveWindowBytes = 262_144;
 const messageBytesExtra = 256;
 /** Responses beyond this wait until the client has read some. */
 const writableBytesMax = 65_536;
+/** The longest time of a timer, almost 25 days. A later deadline is ignored. */
+const timerMsMax = 2 ** 31 - 1;
 
 export class Call {
   readonly id: number;
@@ -70,7 +71,8 @@ export class Call {
   hasHeaders = false;
   /** What `content-length` has announced, and the client has not sent yet. */
   missingContentBytes: number | undefined;
-  readonly timers: CallTimers | undefined;
+  readonly #deadline: NodeJS.Timeout | undefined;
+  #firstMessageTimer: NodeJS.Timeout | undefined;
   readonly #method: Method;
   readonly #limits: CallLimits;
   readonly #handler: CallHandler;
@@ -107,11 +109,13 @@ export class Call {
     this.#limits = limits;
     this.#reader = new MessageReader(limits.receiveBytesMax, request.hasEncoding);
     this.missingContentBytes = request.contentBytes;
-    const firstMessageMs = port.isAnonymous ? method.firstMessageMs : undefined;
-    if (request.timeoutMs !== undefined || firstMessageMs !== undefined)
-      this.timers = new CallTimers(request.timeoutMs, firstMessageMs, (status) =>
-        this.#expire(status),
-      );
+    const [{ timeoutMs }, { firstMessageMs }] = [request, method];
+    if (timeoutMs !== undefined && timeoutMs < timerMsMax)
+      this.#deadline = this.#expireIn(timeoutMs, 'context deadline exceeded');
+    if (firstMessageMs !== undefined && port.isAnonymous) {
+      const details = `no message within ${firstMessageMs / 1000} s`;
+      this.#firstMessageTimer = this.#expireIn(firstMessageMs, details);
+    }
     this.#onEnd = method.onStart();
     this.#handler = method.serve(this);
   }
@@ -143,7 +147,7 @@ export class Call {
     const { sendBytesMax } = this.#limits;
     if (message.length > sendBytesMax) {
       const details = `trying to send message larger than max (${message.length} vs. ${sendBytesMax})`;
-      this.end({ code: grpcCodes.resourceExhausted, details });
+      this.end({ code: 'ResourceExhausted', details });
       return;
     }
     const prefix = Buffer.allocUnsafe(messagePrefixBytes);
@@ -170,7 +174,7 @@ export class Call {
     this.#processedBytes += frameBytes;
     if (refusal !== undefined) this.end(refusal);
     else if (isIncomplete)
-      this.end({ code: grpcCodes.internal, details: 'the last message is incomplete' });
+      this.end({ code: 'Internal', details: 'the last message is incomplete' });
     else this.#deliver();
   }
 
@@ -193,7 +197,7 @@ export class Call {
     }
     const wasFull = this.isFull;
     this.#queuedBytes -= taken;
-    if (wasFull && !this.isFull) this.#handler.onWritable();
+    if (wasFull && !this.isFull) this.#handler.onWritable?.();
     return taken;
   }
 
@@ -209,21 +213,30 @@ export class Call {
   /** Called by the connection, once. */
   close(): void {
     this.#isClosed = true;
-    this.timers?.stop();
+    clearTimeout(this.#deadline);
+    this.stopWaitingForMessage();
     this.#hold(0);
-    this.#onEnd(codeName(this.hasData ? undefined : this.#status?.code));
-    this.#handler.onClose();
+    // `Canceled`: the client or the connection has ended the call.
+    this.#onEnd(this.hasData ? 'Canceled' : (this.#status?.code ?? 'Canceled'));
+    this.#handler.onClose?.();
   }
 
-  /** Trailers would have to wait behind messages that the client does not read. */
-  #expire(status: GrpcStatus): void {
-    if (this.hasData) this.port.reset(this, errorCodes.cancel);
-    else this.end(status);
+  stopWaitingForMessage(): void {
+    clearTimeout(this.#firstMessageTimer);
+    this.#firstMessageTimer = undefined;
+  }
+
+  #expireIn(ms: number, details: string): NodeJS.Timeout {
+    return setTimeout(() => {
+      // Trailers would have to wait behind messages that the client does not read.
+      if (this.hasData) this.port.reset(this, errorCodes.cancel);
+      else this.end({ code: 'DeadlineExceeded', details });
+    }, Math.ceil(ms)).unref();
   }
 
   #onMessage(message: Buffer): void {
     if (this.#status !== undefined || this.#isClosed) return;
-    this.timers?.stopWaitingForMessage();
+    this.stopWaitingForMessage();
     this.#method.onReceived();
     if (!this.#isPaused) {
       this.#handler.onMessage(message);

@@ -1,5 +1,5 @@
 /** Splits the data of a gRPC call into messages: each has a flag for compression and its length. */
-import { type GrpcStatus, grpcCodes } from './grpc-status.ts';
+import type { GrpcStatus } from './grpc-status.ts';
 
 export const messagePrefixBytes = 5;
 /** A shorter part is joined with the next one: each needs memory besides its bytes. */
@@ -79,14 +79,14 @@ export class MessageReader {
 
   #messageBytes(input: Buffer, at: number): number | GrpcStatus {
     if (input[at] === 1 && this.#hasEncoding)
-      return { code: grpcCodes.unimplemented, details: 'compressed messages are not supported' };
+      return { code: 'Unimplemented', details: 'compressed messages are not supported' };
     if (input[at] !== 0) {
       const details = `a message has the compression flag ${input[at]} without an encoding for it`;
-      return { code: grpcCodes.internal, details };
+      return { code: 'Internal', details };
     }
     const length = input.readUInt32BE(at + 1);
     if (length <= this.#bytesMax) return length;
     const details = `received message larger than max (${length} vs. ${this.#bytesMax})`;
-    return { code: grpcCodes.resourceExhausted, details };
+    return { code: 'ResourceExhausted', details };
   }
 }

@@ -1,24 +1,19 @@
 /** Answers calls of methods that do not exist. */
 import type { Call, CallHandler, Method } from './call.ts';
-import { type GrpcStatus, grpcCodes } from './grpc-status.ts';
+import type { GrpcStatus } from './grpc-status.ts';
 
 /** Characters of an unknown path that the response repeats. */
 const pathLengthMax = 256;
 
-const ignored: CallHandler = {
-  onMessage() {},
-  onHalfClose() {},
-  onWritable() {},
-  onClose() {},
-};
+const ignored: CallHandler = { onMessage() {}, onHalfClose() {} };
 
 /** `path`: undefined if the headers of the request are too large. `methods`: the paths that exist. */
 export function refusedMethod(path: string | undefined, methods: Iterable<string>): Method {
   const status: GrpcStatus =
     path === undefined
-      ? { code: grpcCodes.resourceExhausted, details: 'the headers are too large' }
+      ? { code: 'ResourceExhausted', details: 'the headers are too large' }
       : {
-          code: grpcCodes.unimplemented,
+          code: 'Unimplemented',
           details: explain(path.slice(0, pathLengthMax), [...methods]),
         };
   return {

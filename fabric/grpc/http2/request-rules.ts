@@ -1,5 +1,5 @@
 /** The rules for the headers of a request: those of RFC 9113, section 8.3, then those of gRPC. */
-import { encodeTrailers, type GrpcStatus, grpcCodes } from './grpc-status.ts';
+import { encodeTrailers, type GrpcStatus } from './grpc-status.ts';
 import { encodeHeaders, type Headers } from './headers.ts';
 
 export type CallRequest = {
@@ -32,15 +32,15 @@ const refusal = (headers: Record<string, string>, status: GrpcStatus): CheckedRe
 const refusals = {
   contentType: refusal(
     { ':status': '415' },
-    { code: grpcCodes.invalidArgument, details: 'the content type must be application/grpc' },
+    { code: 'InvalidArgument', details: 'the content type must be application/grpc' },
   ),
   method: refusal(
     { ':status': '405', allow: 'POST' },
-    { code: grpcCodes.internal, details: 'the method must be POST' },
+    { code: 'Internal', details: 'the method must be POST' },
   ),
   timeout: refusal(
     { ':status': '400' },
-    { code: grpcCodes.internal, details: 'grpc-timeout must be up to 8 digits and a unit' },
+    { code: 'Internal', details: 'grpc-timeout must be up to 8 digits and a unit' },
   ),
 };
 

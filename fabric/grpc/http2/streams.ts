@@ -122,7 +122,7 @@ export class Streams {
   onAuthenticated(): void {
     for (const call of this.#calls.values()) {
       this.#dependencies.callLimit.onAuthenticated(call);
-      call.timers?.stopWaitingForMessage();
+      call.stopWaitingForMessage();
     }
   }
 
