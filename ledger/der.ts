@@ -63,6 +63,17 @@ export class DerReader {
     return content && new DerReader(content);
   }
 
+  /** Reads all remaining elements. `readItem` reads one, or returns undefined if it is malformed. */
+  readAll<Item>(readItem: (reader: DerReader) => Item | undefined): Item[] | undefined {
+    const items: Item[] = [];
+    while (!this.isEmpty) {
+      const item = readItem(this);
+      if (item === undefined) return undefined;
+      items.push(item);
+    }
+    return items;
+  }
+
   /** Skips an element that may be absent. False if it is malformed. */
   skipOptional(tag: number): boolean {
     return this.tag !== tag || this.read(tag) !== undefined;

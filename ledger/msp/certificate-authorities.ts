@@ -11,7 +11,8 @@ import { commonName, formatName, valuesOf } from '../x509/distinguished-name.ts'
 import { isHostName } from '../x509/host-name.ts';
 import { withLowS } from '../x509/low-s.ts';
 import { readPem } from '../x509/pem.ts';
-import { isSignedBy, type RevocationList } from '../x509/revocation-list.ts';
+import type { RevocationList } from '../x509/revocation-list.ts';
+import { signatureError } from '../x509/signature.ts';
 
 /** A certificate in the form in which Fabric compares it. */
 export type SanitizedCertificate = {
@@ -99,7 +100,7 @@ export class CertificateAuthorities {
       const isRevoked =
         equalBytes(list.authorityKeyId, issuerId) &&
         list.serials.has(certificate.serial) &&
-        isSignedBy(this.#crypto, list, issuer);
+        signatureError(this.#crypto, issuer.key, list) === undefined;
       if (isRevoked) return 'The certificate has been revoked';
     }
     return undefined;

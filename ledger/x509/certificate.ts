@@ -9,16 +9,12 @@ import { toHex } from '../text.ts';
 import { type NameAttribute, readName } from './distinguished-name.ts';
 import { type Extensions, noExtensions, readExtensions } from './extensions.ts';
 import { importKey, readPublicKeyInfo, type SubjectKey } from './public-key-info.ts';
-import { readSignatureAlgorithm, type SignatureAlgorithm } from './signature.ts';
+import { readSignatureAlgorithm, type Signed } from './signature.ts';
 import { readTime } from './time.ts';
 
-export type X509Certificate = {
+export type X509Certificate = Signed & {
   /** The whole certificate. The other byte fields are parts of it. */
   readonly der: Uint8Array;
-  /** The part that is signed. */
-  readonly signedPart: Uint8Array;
-  readonly signatureAlgorithm: SignatureAlgorithm;
-  readonly signature: Uint8Array;
   readonly version: number;
   /** The bytes of the serial number in hex. */
   readonly serial: string;
@@ -138,10 +134,10 @@ function readVersion(fields: DerReader): number | undefined {
 }
 
 function readOptionalFields(fields: DerReader, version: number): Extensions | string {
-  if (version === 1) return noExtensions();
+  if (version === 1) return noExtensions;
   if (!fields.skipOptional(contextTag(1))) return 'malformed issuerUniqueID';
   if (!fields.skipOptional(contextTag(2))) return 'malformed subjectUniqueID';
-  if (version === 2 || fields.tag !== constructedTag(3)) return noExtensions();
+  if (version === 2 || fields.tag !== constructedTag(3)) return noExtensions;
   const list = fields.enter(constructedTag(3))?.enter();
   return list === undefined ? 'malformed extensions' : readExtensions(list);
 }

@@ -102,10 +102,10 @@ export function signedByError(
   const isCa = basicConstraints?.isCa ?? parent.version !== 3;
   if (!isCa || (keyUsage !== 0 && (keyUsage & certSign) === 0))
     return 'x509: invalid signature: parent certificate cannot sign this kind of certificate';
-  const { signatureAlgorithm, signedPart, signature } = certificate;
+  const { signatureAlgorithm } = certificate;
   if ('hash' in signatureAlgorithm && signatureAlgorithm.hash === 'sha1')
     return `x509: cannot verify signature: insecure algorithm SHA1-${signatureAlgorithm.kind.toUpperCase()}`;
-  return signatureError(crypto, parent.key, signatureAlgorithm, signedPart, signature);
+  return signatureError(crypto, parent.key, certificate);
 }
 
 /** Authorities with the issuer's name, those first whose key ID matches. */

@@ -6,23 +6,17 @@ export type NameAttribute = { readonly type: string; readonly value: string };
 
 /** Undefined if the name is malformed. */
 export function readName(reader: DerReader): NameAttribute[] | undefined {
-  const attributes: NameAttribute[] = [];
-  const name = reader.enter();
-  if (name === undefined) return undefined;
-  while (!name.isEmpty) {
-    const set = name.enter(tags.set);
-    if (set === undefined) return undefined;
-    while (!set.isEmpty) {
-      const attribute = set.enter();
-      const type = attribute?.readObjectIdentifier();
-      const tag = attribute?.tag;
-      const content = tag === undefined ? undefined : attribute?.read(tag);
-      const value = content && decodeText(tag, content);
-      if (type === undefined || value === undefined) return undefined;
-      attributes.push({ type, value });
-    }
-  }
-  return attributes;
+  const sets = reader.enter()?.readAll((name) => name.enter(tags.set)?.readAll(readAttribute));
+  return sets?.flat();
+}
+
+function readAttribute(set: DerReader): NameAttribute | undefined {
+  const attribute = set.enter();
+  const type = attribute?.readObjectIdentifier();
+  const tag = attribute?.tag;
+  const content = tag === undefined ? undefined : attribute?.read(tag);
+  const value = content && decodeText(tag, content);
+  return type === undefined || value === undefined ? undefined : { type, value };
 }
 
 /** Undefined if the text has characters that its type does not allow, or another type. */

@@ -11,7 +11,7 @@ import { type NameConstraints, readNameConstraints } from './name-constraints.ts
 
 export type PolicyMapping = { readonly issuer: string; readonly subject: string };
 
-export type Extensions = {
+export type Extensions = Readonly<{
   /** True if the certificate has an unknown extension that is critical. */
   hasUnhandled: boolean;
   /** Absent without the extension basicConstraints. */
@@ -31,14 +31,12 @@ export type Extensions = {
   requireExplicitPolicy: number;
   inhibitPolicyMapping: number;
   inhibitAnyPolicy: number;
-};
+}>;
 
-type Extension = { readonly value: Uint8Array; readonly isCritical: boolean };
+/** What one extension sets, or why it is malformed. `hasUnhandled` counts if it is critical. */
+type Content = Partial<Extensions> | string;
 
-/** Returns why the extension is malformed, or if it was handled. */
-type Handler = (extension: Extension, into: Extensions) => string | boolean;
-
-const handlers: Readonly<Record<string, Handler>> = {
+const handlers: Readonly<Record<string, (value: Uint8Array, isCritical: boolean) => Content>> = {
   '2.5.29.14': readSubjectKeyId,
   '2.5.29.15': readKeyUsage,
   '2.5.29.17': readSubjectAlternativeNames,
@@ -56,23 +54,21 @@ const handlers: Readonly<Record<string, Handler>> = {
 
 const unlimited = Number.POSITIVE_INFINITY;
 
-export function noExtensions(): Extensions {
-  return {
-    hasUnhandled: false,
-    keyUsage: 0,
-    extendedKeyUsages: [],
-    authorityKeyId: empty,
-    policies: [],
-    policyMappings: [],
-    requireExplicitPolicy: unlimited,
-    inhibitPolicyMapping: unlimited,
-    inhibitAnyPolicy: unlimited,
-  };
-}
+export const noExtensions: Extensions = {
+  hasUnhandled: false,
+  keyUsage: 0,
+  extendedKeyUsages: [],
+  authorityKeyId: empty,
+  policies: [],
+  policyMappings: [],
+  requireExplicitPolicy: unlimited,
+  inhibitPolicyMapping: unlimited,
+  inhibitAnyPolicy: unlimited,
+};
 
 /** Returns the reason if an extension is malformed. */
 export function readExtensions(list: DerReader): Extensions | string {
-  const extensions = noExtensions();
+  let extensions = noExtensions;
   const seen = new Set<string>();
   while (!list.isEmpty) {
     const element = list.enter();
@@ -83,57 +79,56 @@ export function readExtensions(list: DerReader): Extensions | string {
       return 'malformed extension';
     if (seen.has(id)) return `certificate contains duplicate extension with OID "${id}"`;
     seen.add(id);
-    const result = handlers[id]?.({ value, isCritical }, extensions) ?? false;
-    if (typeof result === 'string') return result;
-    extensions.hasUnhandled ||= isCritical && !result;
+    const content = handlers[id]?.(value, isCritical) ?? { hasUnhandled: true };
+    if (typeof content === 'string') return content;
+    const hasUnhandled = extensions.hasUnhandled || (isCritical && content.hasUnhandled === true);
+    extensions = { ...extensions, ...content, hasUnhandled };
   }
   return extensions;
 }
 
-function readSubjectKeyId({ value, isCritical }: Extension, into: Extensions): string | boolean {
+function readSubjectKeyId(value: Uint8Array, isCritical: boolean): Content {
   if (isCritical) return 'subject key identifier incorrectly marked critical';
-  const id = new DerReader(value).read(tags.octetString);
-  if (id === undefined) return 'invalid subject key identifier';
-  into.subjectKeyId = id;
-  return true;
+  const subjectKeyId = new DerReader(value).read(tags.octetString);
+  return subjectKeyId ? { subjectKeyId } : 'invalid subject key identifier';
 }
 
-function readKeyUsage({ value }: Extension, into: Extensions): string | boolean {
+function readKeyUsage(value: Uint8Array): Content {
   const bits = new DerReader(value).readBitString();
   if (bits === undefined) return 'invalid key usage';
+  let keyUsage = 0;
   for (let bit = 0; bit < 9; bit++) {
     const byte = bits.bytes[bit >> 3] ?? 0;
-    into.keyUsage |= ((byte >> (7 - (bit & 7))) & 1) << bit;
+    keyUsage |= ((byte >> (7 - (bit & 7))) & 1) << bit;
   }
-  return true;
+  return { keyUsage };
 }
 
-function readSubjectAlternativeNames({ value }: Extension, into: Extensions): string | boolean {
+function readSubjectAlternativeNames(value: Uint8Array): Content {
   const names = readAlternativeNames(value);
   if (typeof names === 'string') return names;
-  into.alternativeNames = names;
-  return [names.dnsNames, names.emails, names.uriHosts, names.ipAddresses].flat().length > 0;
+  const known = [names.dnsNames, names.emails, names.uriHosts, names.ipAddresses].flat();
+  return { alternativeNames: names, hasUnhandled: known.length === 0 };
 }
 
-function readBasicConstraints({ value }: Extension, into: Extensions): string | boolean {
+function readBasicConstraints(value: Uint8Array): Content {
   const list = new DerReader(value).enter();
   const isCa = list?.tag === tags.boolean ? list.readBoolean() : false;
   const pathLengthMax = list?.tag === tags.integer ? list.readUint() : unlimited;
   if (list === undefined || isCa === undefined || pathLengthMax === undefined)
     return 'invalid basic constraints';
-  into.basicConstraints = { isCa, pathLengthMax };
-  return true;
+  return { basicConstraints: { isCa, pathLengthMax } };
 }
 
-function readConstraints({ value }: Extension, into: Extensions): string | boolean {
-  const constraints = readNameConstraints(new DerReader(value));
-  if (typeof constraints === 'string') return constraints;
-  into.nameConstraints = constraints;
-  return !constraints.permitted.hasUnhandled && !constraints.excluded.hasUnhandled;
+function readConstraints(value: Uint8Array): Content {
+  const nameConstraints = readNameConstraints(new DerReader(value));
+  if (typeof nameConstraints === 'string') return nameConstraints;
+  const { permitted, excluded } = nameConstraints;
+  return { nameConstraints, hasUnhandled: permitted.hasUnhandled || excluded.hasUnhandled };
 }
 
 /** Only checked: revocation lists are in the organisation's config. */
-function readDistributionPoints({ value }: Extension): string | boolean {
+function readDistributionPoints(value: Uint8Array): Content {
   const list = new DerReader(value).enter();
   while (list !== undefined && !list.isEmpty) {
     const point = list.enter();
@@ -142,7 +137,7 @@ function readDistributionPoints({ value }: Extension): string | boolean {
     if (names === undefined || (hasName && !skipUris(names)))
       return 'invalid CRL distribution point';
   }
-  return list !== undefined || 'invalid CRL distribution points';
+  return list ? {} : 'invalid CRL distribution points';
 }
 
 function skipUris(names: DerReader): boolean {
@@ -150,31 +145,20 @@ function skipUris(names: DerReader): boolean {
   return true;
 }
 
-function readPolicies({ value }: Extension, into: Extensions): string | boolean {
-  const list = new DerReader(value).enter();
-  const policies = new Set<string>();
-  while (list !== undefined && !list.isEmpty) {
-    const id = readPolicyId(list.enter());
-    if (id === undefined || !isObjectIdentifier(id) || policies.has(id))
-      return 'invalid certificate policies';
-    policies.add(id);
-  }
-  into.policies = [...policies];
-  return list !== undefined || 'invalid certificate policies';
+function readPolicies(value: Uint8Array): Content {
+  const policies = new DerReader(value).enter()?.readAll((list) => readPolicyId(list.enter()));
+  const isValid = policies?.every(isObjectIdentifier) && new Set(policies).size === policies.length;
+  return policies && isValid ? { policies } : 'invalid certificate policies';
 }
 
-function readPolicyMappings({ value }: Extension, into: Extensions): string | boolean {
-  const list = new DerReader(value).enter();
-  const mappings: PolicyMapping[] = [];
-  while (list !== undefined && !list.isEmpty) {
+function readPolicyMappings(value: Uint8Array): Content {
+  const policyMappings = new DerReader(value).enter()?.readAll((list) => {
     const pair = list.enter();
     const issuer = readPolicyId(pair);
     const subject = readPolicyId(pair);
-    if (issuer === undefined || subject === undefined) return 'invalid policy mappings extension';
-    mappings.push({ issuer, subject });
-  }
-  into.policyMappings = mappings;
-  return list !== undefined || 'invalid policy mappings extension';
+    return issuer === undefined || subject === undefined ? undefined : { issuer, subject };
+  });
+  return policyMappings ? { policyMappings } : 'invalid policy mappings extension';
 }
 
 /** True if each part has its shortest form. `hex`: content of an object identifier. */
@@ -187,25 +171,21 @@ function readPolicyId(reader: DerReader | undefined): string | undefined {
   return id === undefined || id.length === 0 ? undefined : toHex(id);
 }
 
-function readAuthorityKeyId({ value, isCritical }: Extension, into: Extensions): string | boolean {
+function readAuthorityKeyId(value: Uint8Array, isCritical: boolean): Content {
   if (isCritical) return 'authority key identifier incorrectly marked critical';
   const list = new DerReader(value).enter();
   const id = list?.tag === contextTag(0) ? list.read(contextTag(0)) : empty;
-  if (list === undefined || id === undefined) return 'invalid authority key identifier';
-  into.authorityKeyId = id;
-  return true;
+  return list && id ? { authorityKeyId: id } : 'invalid authority key identifier';
 }
 
-function readPolicyConstraints({ value }: Extension, into: Extensions): string | boolean {
+function readPolicyConstraints(value: Uint8Array): Content {
   const list = new DerReader(value).enter();
   const read = (tag: number) => (list?.tag === tag ? readCount(list, tag) : unlimited);
   const requireExplicitPolicy = read(contextTag(0));
   const inhibitPolicyMapping = read(contextTag(1));
   const isMalformed = requireExplicitPolicy === undefined || inhibitPolicyMapping === undefined;
   if (list === undefined || isMalformed) return 'invalid policy constraints extension';
-  into.requireExplicitPolicy = requireExplicitPolicy;
-  into.inhibitPolicyMapping = inhibitPolicyMapping;
-  return true;
+  return { requireExplicitPolicy, inhibitPolicyMapping };
 }
 
 /** An integer of up to 64 bits. A negative one is no limit. */
@@ -216,34 +196,23 @@ function readCount(reader: DerReader, tag?: number): number | undefined {
   return isNegative ? unlimited : bytes.reduce((value, byte) => value * 256 + byte, 0);
 }
 
-function readExtendedKeyUsages({ value }: Extension, into: Extensions): string | boolean {
-  const list = new DerReader(value).enter();
-  const usages: string[] = [];
-  while (list !== undefined && !list.isEmpty) {
-    const usage = list.readObjectIdentifier();
-    if (usage === undefined) return 'invalid extended key usages';
-    usages.push(usage);
-  }
-  into.extendedKeyUsages = usages;
-  return list !== undefined || 'invalid extended key usages';
+function readExtendedKeyUsages(value: Uint8Array): Content {
+  const usages = new DerReader(value).enter()?.readAll((list) => list.readObjectIdentifier());
+  return usages ? { extendedKeyUsages: usages } : 'invalid extended key usages';
 }
 
-function readInhibitAnyPolicy({ value }: Extension, into: Extensions): string | boolean {
+function readInhibitAnyPolicy(value: Uint8Array): Content {
   const count = readCount(new DerReader(value));
-  if (count === undefined) return 'invalid inhibit any policy extension';
-  into.inhibitAnyPolicy = count;
-  return true;
+  return count === undefined ? 'invalid inhibit any policy extension' : { inhibitAnyPolicy: count };
 }
 
 /** Only checked. */
-function readAuthorityInfoAccess({ value, isCritical }: Extension): string | boolean {
+function readAuthorityInfoAccess(value: Uint8Array, isCritical: boolean): Content {
   if (isCritical) return 'authority info access incorrectly marked critical';
-  const list = new DerReader(value).enter();
-  while (list !== undefined && !list.isEmpty) {
+  const methods = new DerReader(value).enter()?.readAll((list) => {
     const access = list.enter();
     const method = access?.readObjectIdentifier();
-    if (method === undefined || !access?.skipOptional(contextTag(6)))
-      return 'invalid authority info access';
-  }
-  return list !== undefined || 'invalid authority info access';
+    return access?.skipOptional(contextTag(6)) ? method : undefined;
+  });
+  return methods ? {} : 'invalid authority info access';
 }

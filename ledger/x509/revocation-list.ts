@@ -1,18 +1,13 @@
 /** Certificate revocation lists (RFC 5280, 5), in PEM or DER. Their times are ignored, as in Fabric. */
-import type { CertificateCrypto } from '../crypto-interface.ts';
 import { constructedTag, contextTag, DerReader, encodeElement, tags } from '../der.ts';
 import { empty } from '../protobuf.ts';
 import { toHex } from '../text.ts';
-import type { X509Certificate } from './certificate.ts';
 import { readName } from './distinguished-name.ts';
 import { readPem } from './pem.ts';
-import { readSignatureAlgorithm, type SignatureAlgorithm, signatureError } from './signature.ts';
+import { readSignatureAlgorithm, type Signed } from './signature.ts';
 import { readTime } from './time.ts';
 
-export type RevocationList = {
-  readonly signedPart: Uint8Array;
-  readonly signatureAlgorithm: SignatureAlgorithm;
-  readonly signature: Uint8Array;
+export type RevocationList = Signed & {
   /** The key ID of the authority that issued the list; undefined without the extension. */
   readonly authorityKeyId: Uint8Array | undefined;
   /** As `X509Certificate.serial`. */
@@ -60,18 +55,16 @@ function readContent(
   if (readName(list) === undefined || readTime(list) === undefined) return undefined;
   const hasNextUpdate = list.tag === tags.utcTime || list.tag === tags.generalizedTime;
   if (hasNextUpdate && readTime(list) === undefined) return undefined;
-  const serials = new Set<string>();
-  const entries = list.tag === tags.sequence ? list.enter() : new DerReader(empty);
-  while (entries !== undefined && !entries.isEmpty) {
-    const entry = entries.enter();
-    const serial = entry?.readInteger();
-    if (entry === undefined || serial === undefined || readTime(entry) === undefined)
-      return undefined;
-    serials.add(toHex(serial));
-  }
+  const serials = list.tag === tags.sequence ? list.enter()?.readAll(readSerial) : [];
   const authorityKeyId = readAuthorityKeyId(list);
-  if (entries === undefined || authorityKeyId === null) return undefined;
-  return { authorityKeyId, serials };
+  if (serials === undefined || authorityKeyId === null) return undefined;
+  return { authorityKeyId, serials: new Set(serials) };
+}
+
+function readSerial(entries: DerReader): string | undefined {
+  const entry = entries.enter();
+  const serial = entry?.readInteger();
+  return entry && serial && readTime(entry) !== undefined ? toHex(serial) : undefined;
 }
 
 /** Undefined without the extension or if it is malformed, null if the list of extensions is. */
@@ -89,14 +82,4 @@ function readAuthorityKeyId(list: DerReader): Uint8Array | undefined | null {
     return fields?.tag === contextTag(0) ? fields.read(contextTag(0)) : fields && empty;
   }
   return extensions === undefined ? null : undefined;
-}
-
-/** True if the authority's key signed the list. */
-export function isSignedBy(
-  crypto: CertificateCrypto,
-  list: RevocationList,
-  { key }: X509Certificate,
-): boolean {
-  const { signatureAlgorithm, signedPart, signature } = list;
-  return signatureError(crypto, key, signatureAlgorithm, signedPart, signature) === undefined;
 }

@@ -9,6 +9,13 @@ export type SignatureAlgorithm =
   | { readonly kind: 'ecdsa' | 'rsa' | 'rsa-pss'; readonly hash: HashAlgorithm }
   | { readonly kind: 'ed25519' | 'unsupported' };
 
+/** A certificate or revocation list. */
+export type Signed = {
+  readonly signedPart: Uint8Array;
+  readonly signatureAlgorithm: SignatureAlgorithm;
+  readonly signature: Uint8Array;
+};
+
 const algorithms: Readonly<Record<string, SignatureAlgorithm>> = {
   '1.2.840.10045.4.1': { kind: 'ecdsa', hash: 'sha1' },
   '1.2.840.10045.4.3.2': { kind: 'ecdsa', hash: 'sha256' },
@@ -60,9 +67,7 @@ function readPssParameters(der: Uint8Array): SignatureAlgorithm | undefined {
 export function signatureError(
   crypto: CertificateCrypto,
   key: SubjectKey,
-  algorithm: SignatureAlgorithm,
-  message: Uint8Array,
-  signature: Uint8Array,
+  { signatureAlgorithm: algorithm, signedPart, signature }: Signed,
 ): string | undefined {
   const { algorithm: keyAlgorithm } = key;
   if (
@@ -74,13 +79,13 @@ export function signatureError(
   if (key.algorithm === 'rsa') {
     if (algorithm.kind !== 'rsa' && algorithm.kind !== 'rsa-pss') return mismatch(algorithm.kind);
     const verify = algorithm.kind === 'rsa' ? verifyRsa : verifyRsaPss;
-    const isValid = verify(crypto, key, algorithm.hash, message, signature);
+    const isValid = verify(crypto, key, algorithm.hash, signedPart, signature);
     return isValid ? undefined : 'crypto/rsa: verification error';
   }
   const expected = key.algorithm === 'ed25519' ? 'ed25519' : 'ecdsa';
   if (algorithm.kind !== expected) return mismatch(algorithm.kind);
   const hash = algorithm.kind === 'ecdsa' ? algorithm.hash : 'sha256';
-  if (key.verifyWith(hash, message, signature)) return undefined;
+  if (key.verifyWith(hash, signedPart, signature)) return undefined;
   return `x509: ${expected === 'ecdsa' ? 'ECDSA' : 'Ed25519'} verification failure`;
 }
 

@@ -224,7 +224,7 @@ function namesOf({ subjectAltName = '', subject = '' }: X509Certificate): string
 /** Node does not report these extensions. None if the certificate has a form that only OpenSSL reads. */
 function extensionsOf({ raw }: X509Certificate): Extensions {
   const parsed = parseDeferringKey(nodeCertificates, raw);
-  return typeof parsed === 'string' ? noExtensions() : parsed.extensions;
+  return typeof parsed === 'string' ? noExtensions : parsed.extensions;
 }
 
 const quote = (name = ''): string => JSON.stringify(name.replaceAll('\n', ', '));
