@@ -9,18 +9,15 @@ import {
   verify,
 } from 'node:crypto';
 import { attempt } from '../attempt.ts';
-import { createBlockDataReader } from '../bulk/block-data-reader.ts';
 import type {
   CertificateCrypto,
   CertificateKey,
   Crypto,
   Curve,
   KeyAlgorithm,
-  PublicKey,
   Signer,
 } from '../crypto-interface.ts';
-import { parsePublicKey } from '../public-key.ts';
-import { ecdsaKey, ed25519Key } from './certificate-key.ts';
+import { createCrypto, ecdsaKey, ed25519Key } from './certificate-key.ts';
 import { toLowSignature } from './strict-ecdsa.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
 
@@ -33,17 +30,7 @@ export const nodeCertificates: CertificateCrypto = {
   key: certificateKey,
 };
 
-const sha256: Crypto['sha256'] = (...parts) => nodeCertificates.hash('sha256', ...parts);
-
-export const nodeCrypto: Crypto = {
-  sha256,
-  ...createBlockDataReader(sha256),
-  publicKey(pem) {
-    const rawKey = parsePublicKey(pem);
-    return rawKey && (certificateKey(rawKey.algorithm, rawKey.bytes) as PublicKey | undefined);
-  },
-  certificates: nodeCertificates,
-};
+export const nodeCrypto: Crypto = createCrypto(nodeCertificates);
 
 /** SubjectPublicKeyInfo in DER up to the key, and the length of the key. */
 const keyFormats: Readonly<Record<KeyAlgorithm, readonly [prefix: string, bytes: number]>> = {

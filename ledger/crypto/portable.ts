@@ -7,7 +7,6 @@ import { type ECDSA, ecdsa, weierstrass } from '@noble/curves/abstract/weierstra
 import { p256, p384, p521 } from '@noble/curves/nist.js';
 import { Point } from '@noble/ed25519';
 import { attempt } from '../attempt.ts';
-import { createBlockDataReader } from '../bulk/block-data-reader.ts';
 import type {
   CertificateKey,
   Crypto,
@@ -15,20 +14,11 @@ import type {
   KeyAlgorithm,
   PublicKey,
 } from '../crypto-interface.ts';
-import { hashWith, portableSha256, sha224 } from '../portable-hashes.ts';
-import { parsePublicKey } from '../public-key.ts';
-import { ecdsaKey, ed25519Key } from './certificate-key.ts';
+import { hashWith, sha224 } from '../portable-hashes.ts';
+import { createCrypto, ecdsaKey, ed25519Key } from './certificate-key.ts';
 import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
 
-export const portableCrypto: Crypto = {
-  sha256: portableSha256,
-  ...createBlockDataReader(portableSha256),
-  publicKey(pem) {
-    const rawKey = parsePublicKey(pem);
-    return rawKey && (certificateKey(rawKey.algorithm, rawKey.bytes) as PublicKey | undefined);
-  },
-  certificates: { hash: hashWith, key: certificateKey },
-};
+export const portableCrypto: Crypto = createCrypto({ hash: hashWith, key: certificateKey });
 
 function certificateKey(algorithm: KeyAlgorithm, bytes: Uint8Array): CertificateKey | undefined {
   if (algorithm === 'ed25519') {

@@ -15,8 +15,7 @@ import type {
   Signer,
   VerificationKey,
 } from '../crypto-interface.ts';
-import { parsePublicKey } from '../public-key.ts';
-import { ed25519Key } from './certificate-key.ts';
+import { createCrypto, ed25519Key } from './certificate-key.ts';
 import { Ed25519TableKeys } from './ed25519-table-keys.ts';
 import { ed25519Seed, nodeCertificates, nodeCrypto, signerFromPem } from './node.ts';
 import { P256Verifier } from './p256-verifier.ts';
@@ -70,14 +69,10 @@ const certificates: CertificateCrypto = {
 
 /** The fastest implementation that this machine supports. */
 export const fastestCrypto: Crypto = {
+  ...createCrypto(certificates),
   sha256,
   dataHash,
   envelopeIds,
-  publicKey(pem) {
-    const rawKey = parsePublicKey(pem);
-    return rawKey && (certificates.key(rawKey.algorithm, rawKey.bytes) as PublicKey | undefined);
-  },
-  certificates,
 };
 
 /**
