@@ -39,13 +39,13 @@ export type Identity = {
   /** By PeerId, self included. */
   readonly keys: readonly PublicKey[];
   readonly signer: Signer;
-  /** ID of the cluster, 32 bytes. */
+  /** ID of the cluster, 32 bytes: the hash of its first header. */
   readonly cluster: Uint8Array;
   /** Registers in each vote board. Both sides must have the same number. */
   readonly registerCount: number;
   /** `legacyVersion` for a handshake of protocol 1. */
   readonly version: PeerVersion;
-  /** The IP address of this orderer's NIC, if it tells its peers one. */
+  /** An IP address that this orderer tells its peers, for a transport on `verbs` beside this one. */
   readonly nicAddress?: string | undefined;
 };
 

@@ -1,7 +1,8 @@
 /** What `rdma-transport.ts` needs to know of its peers, and of how to reach them. */
-import type { PublicKey, Signer } from '../../ledger/crypto-interface.ts';
+import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import type { Device, NicSettings } from '../../rdma-binding/interface.ts';
 import { type PeerVersion, versionOf } from '../encoding/protocol-versions.ts';
+import type { Identity } from './handshake.ts';
 import type { TlsTunnels } from './tls-tunnels.ts';
 import type { PeerId } from './transport.ts';
 
@@ -28,9 +29,8 @@ export type RdmaPeer = {
   readonly key: PublicKey;
 };
 
-export type RdmaOptions = {
+export type RdmaOptions = Omit<Identity, 'keys' | 'version'> & {
   readonly provider: Provider;
-  readonly self: PeerId;
   /** By PeerId, self included. */
   readonly peers: readonly RdmaPeer[];
   /** Prepares the own address. If it throws, the transport does not listen. */
@@ -42,15 +42,8 @@ export type RdmaOptions = {
   readonly accept?: ((onSocket: Device['adopt']) => Promise<() => void>) | undefined;
   /** Only for `verbs`. */
   readonly nic?: NicSettings;
-  /** An IP address that this orderer tells its peers, for a transport on `verbs` beside this one. */
-  readonly nicAddress?: string;
   /** On `tcp` with `accept`: for peers that a direct connection does not reach. */
   readonly tunnels?: TlsTunnels | undefined;
-  readonly signer: Signer;
-  /** ID of the cluster, 32 bytes: the hash of its first header. */
-  readonly cluster: Uint8Array;
-  /** Registers in each vote board, the same at all orderers. */
-  readonly registerCount: number;
   /** What this orderer tells its peers of its version. Default: the protocols of this code. */
   readonly version?: PeerVersion;
   /** Age at which a connection is replaced by one with new keys. Default: hours, on `tcp`. */

@@ -9,6 +9,7 @@
  *
  * A transport does not interpret what it carries. `rdma-transport.ts` is the main implementation.
  */
+import type { RingRecord } from '../../rdma-binding/interface.ts';
 import { oldestProtocol } from '../encoding/protocol-versions.ts';
 
 /** Position of an orderer in the channel config's list of consenters. */
@@ -31,15 +32,8 @@ export type PeerInfo = {
 /** A peer that was never connected. */
 export const unknownPeer: PeerInfo = { protocol: oldestProtocol, release: '', problem: undefined };
 
-/** A record of the payload lane. */
-export type PayloadRecord = {
-  /** The first `split` bytes are part 1, the rest is part 2. */
-  readonly bytes: Uint8Array;
-  readonly split: number;
-  /** SHA-256 of each part, computed while the MAC was checked. */
-  readonly hash1: Uint8Array;
-  readonly hash2: Uint8Array;
-};
+/** A record of the payload lane. Its two hashes were computed while the MAC was checked. */
+export type PayloadRecord = Pick<RingRecord, 'bytes' | 'split' | 'hash1' | 'hash2'>;
 
 /**
  * Callbacks of a transport. Byte arrays are valid only during the call: copy what is needed longer.
