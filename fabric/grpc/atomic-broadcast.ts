@@ -1,28 +1,31 @@
 /** The service orderer.AtomicBroadcast, with what its calls share. */
 
 import { BlockFeeds } from './block-feeds.ts';
-import { BroadcastCall } from './broadcast.ts';
+import { BroadcastCall, type LimitRate } from './broadcast.ts';
 import { createBroadcastMetrics } from './broadcast-metrics.ts';
 import { clientCertificate } from './client-certificate.ts';
-import { ClientRates } from './client-rates.ts';
 import { type DeliverDependencies, serveDeliver } from './deliver.ts';
 import { createDeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import type { GrpcLimits, GrpcServerOptions } from './options.ts';
+import { RateLimiter } from './rate-limiter.ts';
 import { RecentEnvelopes } from './recent-envelopes.ts';
 import type { SubmissionDependencies } from './submission.ts';
 import { UnreadBlocks } from './unread-blocks.ts';
 
 export class AtomicBroadcast {
-  readonly #rates: ClientRates | undefined;
+  /** Limit the envelopes per second of each TLS client certificate, and of each authority's clients. */
+  readonly #clients: RateLimiter;
+  readonly #organisations: RateLimiter;
   readonly #submission: SubmissionDependencies;
   readonly #delivery: DeliverDependencies;
   readonly #isTlsMutual: boolean;
 
   constructor(options: GrpcServerOptions & { readonly limits: GrpcLimits }) {
     const { registrar, settings, metrics, getTls, log, limits, now = Date.now } = options;
-    const { throttling } = settings;
-    this.#rates = throttling.rate > 0 ? new ClientRates(throttling, now) : undefined;
+    const { rate, inactivityTimeoutMs } = settings.throttling;
+    this.#clients = new RateLimiter(rate, inactivityTimeoutMs, now);
+    this.#organisations = new RateLimiter(rate, inactivityTimeoutMs, now);
     this.#isTlsMutual = getTls?.().clientAuthRequired === true;
     const common = { ...options, ...settings, now };
     const recent = new RecentEnvelopes();
@@ -45,9 +48,17 @@ export class AtomicBroadcast {
   }
 
   serveBroadcast(call: Call): CallHandler {
-    const certificate = this.#rates && clientCertificate(call.port.socket);
-    const limitRate = certificate && this.#rates?.limit(certificate);
-    return new BroadcastCall(this.#submission, call, limitRate);
+    return new BroadcastCall(this.#submission, call, this.#rateLimitOf(call));
+  }
+
+  #rateLimitOf(call: Call): LimitRate | undefined {
+    const certificate = this.#submission.throttling.rate > 0 && clientCertificate(call.port.socket);
+    if (!certificate) return undefined;
+    const organisation = JSON.stringify(certificate.issuer);
+    return async (isCancelled) => {
+      await this.#clients.wait(certificate.fingerprint256, isCancelled);
+      await this.#organisations.wait(organisation, isCancelled);
+    };
   }
 
   serveDeliver(call: Call): CallHandler {
@@ -61,6 +72,7 @@ export class AtomicBroadcast {
   /** Ends all Deliver calls. */
   close(): void {
     this.#delivery.feeds.close();
-    this.#rates?.close();
+    this.#clients.close();
+    this.#organisations.close();
   }
 }

@@ -1,6 +1,6 @@
 /** Metrics of Broadcast, with Fabric's names. */
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
-import { type Status, statusName } from './responses.ts';
+import { type Status, statusNames } from './responses.ts';
 
 const labelNames = ['channel', 'type', 'status'];
 
@@ -28,7 +28,7 @@ export function createBroadcastMetrics(metrics: MetricRegistry) {
      * undefined if it did not.
      */
     record(channel: string, type: string, code: Status, startedAt: number, validatedAt?: number) {
-      const status = statusName(code);
+      const status = statusNames[code];
       const now = performance.now();
       validation.with(channel, type, status).observe(((validatedAt ?? now) - startedAt) / 1000);
       if (validatedAt !== undefined)

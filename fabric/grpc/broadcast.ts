@@ -3,7 +3,6 @@
  * another status than 200 ends the call.
  */
 import { isDuplicateAnswer } from '../channels/order-result.ts';
-import type { LimitRate } from './client-rates.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import { encodeBroadcastResponse, malformedMessage } from './responses.ts';
 import {
@@ -23,6 +22,9 @@ const pendingBytesMax = 4 << 20;
 const loggedCharactersMax = 1_000;
 
 type Pending = { readonly bytes: number; result: BroadcastResult | undefined };
+
+/** Resolves when the client may have its next envelope processed; never if it is cancelled before. */
+export type LimitRate = (isCancelled: () => boolean) => Promise<void>;
 
 export class BroadcastCall implements CallHandler {
   readonly #call: Call;

@@ -22,7 +22,7 @@ import type { Call, CallHandler } from './http2/call.ts';
 import type { ServiceOptions } from './options.ts';
 import { createReaderCheck } from './reader-access.ts';
 import { encodeDeliverStatus, malformedMessage, type Status } from './responses.ts';
-import { hasFailed, isServed } from './served-channel.ts';
+import { isServed } from './served-channel.ts';
 import { signerDetails } from './signer-details.ts';
 import type { UnreadBlocks } from './unread-blocks.ts';
 
@@ -162,9 +162,6 @@ function missingBlockStatus({ channel }: BlockFeed, { isBestEffort }: SeekInfo):
 
 /** True if the client should request the blocks from another orderer. */
 function isUnavailable({ channel, isClosed }: BlockFeed, { isBestEffort }: SeekInfo): boolean {
-  return (
-    isClosed ||
-    !isServed(channel) ||
-    (!isBestEffort && (hasFailed(channel) || isLeaderless(channel)))
-  );
+  const hasFailed = channel.status === 'failed' || channel.status === 'inactive';
+  return isClosed || !isServed(channel) || (!isBestEffort && (hasFailed || isLeaderless(channel)));
 }

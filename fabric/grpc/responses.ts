@@ -8,18 +8,14 @@ import type { GrpcStatus } from './http2/grpc-status.ts';
 /** common.Status, as far as orderers use it. */
 export type Status = SubmissionResult['status'] | 404;
 
-const statusNames: Readonly<Record<Status, string>> = {
+/** For metrics. */
+export const statusNames: Readonly<Record<Status, string>> = {
   200: 'SUCCESS',
   400: 'BAD_REQUEST',
   403: 'FORBIDDEN',
   404: 'NOT_FOUND',
   503: 'SERVICE_UNAVAILABLE',
 };
-
-/** The name of a status in metrics. */
-export function statusName(status: Status): string {
-  return statusNames[status];
-}
 
 const accepted = Buffer.from(uintField(proto.BroadcastResponse.status, 200));
 
