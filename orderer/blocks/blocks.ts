@@ -10,6 +10,7 @@ import { certificateMetadata } from '../../ledger/certificate.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type {
+  Assembly,
   CheckpointCertificate,
   Decision,
   Digest,
@@ -35,23 +36,12 @@ export type BlocksDependencies = AssemblerDependencies &
   CertifierDependencies &
   Pick<Services, 'store'> & { readonly port: BlocksPort };
 
-/** The result of a sequence, as the core needs it. */
-export type AssembledSequence = {
-  readonly sequence: Sequence;
-  readonly height: number;
-  readonly tip: Digest;
-  /** Digest of the channel state; empty unless the sequence can become a checkpoint. */
-  readonly state: Digest;
-  /** Batches that took effect. */
-  readonly effective: readonly Reference[];
-  /** Batches that took no effect and would take none in the next sequence. */
-  readonly obsolete: readonly Reference[];
+/** The result of a sequence. `state` is empty unless it can become a checkpoint. */
+export type AssembledSequence = Required<Assembly> & {
   /** True if envelopes were left out because the chain had them already. */
   readonly hasDuplicates: boolean;
   /** Why the config in this sequence is invalid, if it is. */
   readonly rejection?: AssemblyResult['rejection'];
-  /** True if the sequence brought a valid config: it is the last one of its epoch. */
-  readonly isEpochEnd: boolean;
 };
 
 export interface BlocksPort {

@@ -1,6 +1,6 @@
 /** The inputs of a protocol's `step`. Messages have been checked: they are authentic and well-formed. */
 
-import type { CheckpointCertificate, Digest, Reference, ReplicaId, Sequence } from './types.ts';
+import type { Assembly, CheckpointCertificate, Reference, ReplicaId, Sequence } from './types.ts';
 
 export type Input<Message> =
   /** A message from another replica, or our own one after signing (see effect `sign`). */
@@ -25,23 +25,7 @@ export type Input<Message> =
       readonly diskTicks?: number;
     }
   /** The result of a `decide`: a block, or none. One for each, in sequence order. */
-  | {
-      readonly kind: 'assembled';
-      readonly sequence: Sequence;
-      /**
-       * Height, hash of the newest header, and digest of the channel state after this sequence. They
-       * are read only if it can become a checkpoint.
-       */
-      readonly height: number;
-      readonly tip: Digest;
-      readonly state: Digest;
-      /** References that took effect. The others of the proposal were duplicates or obsolete. */
-      readonly effective: readonly Reference[];
-      /** Batches that can no longer take effect. */
-      readonly obsolete: readonly Reference[];
-      /** True if another config is in force above this sequence: it is the last of the epoch. */
-      readonly isEpochEnd?: boolean;
-    }
+  | ({ readonly kind: 'assembled' } & Assembly)
   /**
    * The chains of the other replicas were read after a start. `isOldCopy`: one has a block that this
    * replica signed, of a sequence above all in its journal.

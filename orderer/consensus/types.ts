@@ -49,15 +49,31 @@ export type Decision = {
 /** A signature, opaque to the core. Empty until the message is signed. */
 export type Proof = string;
 
+/** Where the chain stands after a sequence. */
+export type ChainPoint = {
+  readonly sequence: Sequence;
+  readonly height: number;
+  /** Header hash of the newest block. */
+  readonly tip: Digest;
+  /** Digest of the channel state (`blocks/channel-state.ts`). */
+  readonly state: Digest;
+};
+
+/** The result of a decision. `height`, `tip` and `state` are read only if it can become a checkpoint. */
+export type Assembly = ChainPoint & {
+  /** References that took effect. The others of the proposal were duplicates or obsolete. */
+  readonly effective: readonly Reference[];
+  /** Batches that took no effect and would take none in the next sequence. */
+  readonly obsolete: readonly Reference[];
+  /** True if another config is in force above this sequence: it is the last of the epoch. */
+  readonly isEpochEnd?: boolean;
+};
+
 /**
  * A quorum of equal checkpoints. The one at the start of an epoch has no signatures: all replicas
  * derive it.
  */
-export type CheckpointCertificate = {
-  readonly sequence: Sequence;
-  readonly height: number;
-  readonly tip: Digest;
-  readonly state: Digest;
+export type CheckpointCertificate = ChainPoint & {
   readonly signatures: readonly { readonly replica: ReplicaId; readonly proof: Proof }[];
 };
 

@@ -2,8 +2,8 @@
 
 import type { Effect as AnyEffect, CommonRecord } from '../effect.ts';
 import type { Input as AnyInput } from '../input.ts';
-import type { Digest, Proposal, Sequence, View } from '../types.ts';
-import type { Message, SignedMessage } from './message.ts';
+import type { Sequence } from '../types.ts';
+import type { Entry, Message, PrePrepare, SignedMessage } from './message.ts';
 
 export type Input = AnyInput<Message>;
 export type Effect = AnyEffect<Message, CoreRecord, SignedMessage>;
@@ -12,18 +12,8 @@ export type Effect = AnyEffect<Message, CoreRecord, SignedMessage>;
  * A journal record. After a crash `restore` applies them in the order in which they were written.
  */
 export type CoreRecord =
-  | {
-      readonly kind: 'pre-prepared';
-      readonly view: View;
-      readonly proposal: Proposal;
-      readonly digest: Digest;
-    }
-  | {
-      readonly kind: 'prepared';
-      readonly view: View;
-      readonly sequence: Sequence;
-      readonly digest: Digest;
-    }
+  | ({ readonly kind: 'pre-prepared' } & Omit<PrePrepare, 'kind'>)
+  | ({ readonly kind: 'prepared' } & Entry)
   /**
    * Our own view-change or new-view, before it is sent. Another replica's new-view, and the
    * view-changes that it refers to, before we vote in its view.

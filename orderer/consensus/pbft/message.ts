@@ -6,6 +6,7 @@
 
 import type { PeerStatus } from '../status.ts';
 import type {
+  ChainPoint,
   CheckpointCertificate,
   Digest,
   Proof,
@@ -24,41 +25,21 @@ export type PrePrepare = {
   readonly digest: Digest;
 };
 
-export type Prepare = {
-  readonly kind: 'prepare';
-  readonly view: View;
-  readonly sequence: Sequence;
-  readonly digest: Digest;
-};
+/** A proposal for a sequence, by its digest. */
+type ProposalId = { readonly sequence: Sequence; readonly digest: Digest };
 
-export type Commit = {
-  readonly kind: 'commit';
-  readonly view: View;
-  readonly sequence: Sequence;
-  readonly digest: Digest;
-};
+/** A proposal in a view. In P and Q, the highest in which the sender prepared or pre-prepared it. */
+export type Entry = ProposalId & { readonly view: View };
+
+export type Prepare = Entry & { readonly kind: 'prepare' };
+
+export type Commit = Entry & { readonly kind: 'commit' };
 
 /** The sender decided this digest. f+1 equal messages decide the sequence, in any view. */
-export type Decided = {
-  readonly kind: 'decided';
-  readonly sequence: Sequence;
-  readonly digest: Digest;
-};
+export type Decided = ProposalId & { readonly kind: 'decided' };
 
 /** The signed state of the chain after a sequence. */
-export type Checkpoint = {
-  readonly kind: 'checkpoint';
-  readonly sequence: Sequence;
-  readonly height: number;
-  /** Header hash of the newest block. */
-  readonly tip: Digest;
-  /** Digest of the channel state (`blocks/channel-state.ts`). */
-  readonly state: Digest;
-  readonly proof: Proof;
-};
-
-/** A digest, and the highest view in which the sender prepared (P) or pre-prepared (Q) it. */
-export type Entry = { readonly sequence: Sequence; readonly digest: Digest; readonly view: View };
+export type Checkpoint = ChainPoint & { readonly kind: 'checkpoint'; readonly proof: Proof };
 
 export type ViewChange = {
   readonly kind: 'view-change';
@@ -81,7 +62,7 @@ export type NewView = {
   /**
    * One choice for every sequence from the highest checkpoint + 1 up to the highest in any P or Q.
    */
-  readonly choices: readonly { readonly sequence: Sequence; readonly digest: Digest }[];
+  readonly choices: readonly ProposalId[];
   readonly proof: Proof;
 };
 
@@ -104,11 +85,7 @@ export type Status = PeerStatus & {
 export type LastReceived = { readonly view: View; readonly sequence: Sequence };
 
 /** Asks for the proposal with this digest. */
-export type ProposalRequest = {
-  readonly kind: 'proposal-request';
-  readonly sequence: Sequence;
-  readonly digest: Digest;
-};
+export type ProposalRequest = ProposalId & { readonly kind: 'proposal-request' };
 export type ProposalResponse = {
   readonly kind: 'proposal-response';
   readonly proposal: Proposal;
