@@ -209,32 +209,23 @@ interface CertificateKey extends VerificationKey {
  * Status of one transaction. `duplicate` is present only in responses to a submission, the content
  * only with `?decode=`, once the transaction is certified.
  */
-type TransactionJson = Partial<ContentJson> & {
+type TransactionJson = {
     readonly id: string;
     readonly status: TransactionStage;
     readonly duplicate?: boolean;
     readonly block?: PlaceJson;
-};
-
-/** What the envelope of a transaction says. */
-type ContentJson = {
     /** Name of common.HeaderType, such as `MESSAGE`. */
-    readonly type: string;
-    readonly creator: CreatorJson;
+    readonly type?: string;
+    readonly creator?: CreatorJson;
     /** As the creator wrote it; orderers do not verify it. */
-    readonly time: string | null;
+    readonly time?: string | null;
     /** Bytes of the envelope. */
-    readonly size: number;
-    /** Present with `?decode=`: base64, text, or any JSON value. */
+    readonly size?: number;
+    /** Present with `decode`: base64, text, or any JSON value. */
     readonly data?: unknown;
 };
 
-/** `fingerprint`: SHA-256 of the public key in DER. */
-type CreatorJson = {
-    readonly mspId: string;
-    readonly fingerprint: string;
-};
-
+/** Position of a transaction in the chain. `hash` and `time` are present once the block is certified. */
 type PlaceJson = {
     readonly number: string;
     readonly index: number;
@@ -242,10 +233,13 @@ type PlaceJson = {
     readonly time?: string;
 };
 
-/**
- * Result of one item of a list. `status` is the HTTP status that a single submission would have
- * had.
- */
+type CreatorJson = {
+    readonly mspId: string;
+    /** SHA-256 of the public key in DER. */
+    readonly fingerprint: string;
+};
+
+/** Result of one item of a list. `status` is the HTTP status that a single submission would have had. */
 type ItemJson = {
     readonly index: number;
     readonly status: number;
@@ -253,8 +247,12 @@ type ItemJson = {
     readonly duplicate?: boolean;
     readonly block?: PlaceJson;
     readonly problem?: {
-        readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
+        readonly code: string;
         readonly detail: string;
+    };
+} & {
+    readonly problem?: {
+        readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
     };
 };
 
@@ -273,13 +271,22 @@ type TransactionQuery = {
     readonly signal?: AbortSignal;
 };
 
-/** A transaction in a list. `dataError` replaces `data` that does not have the requested form. */
-type ListedTransactionJson = ContentJson & {
+/** A transaction in a list. `block` is absent in the list of one block. */
+type ListedTransactionJson = {
     readonly id: string;
     readonly index: number;
-    readonly dataError?: string;
-    /** Absent in the list of one block. */
+    /** Name of common.HeaderType, such as `MESSAGE`. */
+    readonly type: string;
+    readonly creator: CreatorJson;
+    /** As the creator wrote it; orderers do not verify it. */
+    readonly time: string | null;
+    /** Bytes of the envelope. */
+    readonly size: number;
+    /** Present with `decode`: base64, text, or any JSON value. */
+    readonly data?: unknown;
     readonly block?: PlaceJson;
+    /** Replaces `data` that does not have the requested form. */
+    readonly dataError?: string;
 };
 
 /**
@@ -372,23 +379,24 @@ type HeaderJson = {
     readonly time: string | null;
     readonly sequence: string | null;
     readonly kind: 'config' | 'transactions';
-    /**
-     * `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its
-     * creator may be forged. Absent in version 0.1.
-     */
+    /** `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged. Absent in version 0.1. */
     readonly writers?: 'listed' | 'anyone';
     readonly certificate: CertificateJson;
 };
 
 type CertificateJson = {
     readonly lastConfig: string;
+    /** The last config block and the time of the block, in protobuf. All signers sign the same value. */
     readonly metadataValue: string;
     readonly signatures: readonly SignatureJson[];
 };
 
 type SignatureJson = {
+    /** A copy of the id in `identifierHeader`; 0 if that names the signer by its identity. */
     readonly consenter: number;
+    /** The id of the signer and a nonce, in protobuf. */
     readonly identifierHeader: string;
+    /** Over `metadataValue` ‖ `identifierHeader` ‖ the header in DER. */
     readonly signature: string;
 };
 
@@ -397,8 +405,19 @@ type FullTransactionJson = {
     readonly envelope: string;
 };
 
-/** An event of the stream of headers. `configBlock`: common.Block, if it is of the kind `config`. */
-type HeaderEventJson = HeaderJson & {
+/** An event of the stream of headers. */
+type HeaderEventJson = {
+    readonly number: string;
+    readonly hash: string;
+    readonly previousHash: string;
+    readonly dataHash: string;
+    readonly time: string | null;
+    readonly sequence: string | null;
+    readonly kind: 'config' | 'transactions';
+    /** `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged. Absent in version 0.1. */
+    readonly writers?: 'listed' | 'anyone';
+    readonly certificate: CertificateJson;
+    /** common.Block, if the kind is `config`. */
     readonly configBlock?: string;
 };
 
@@ -410,10 +429,11 @@ type ChainJson = {
     readonly lastConfigBlock: string;
     readonly oldest: string;
     readonly time: string | null;
-    /** True while the orderer fetches newer blocks from others. Absent in version 0.1. */
+    /** True while other orderers have newer blocks that this one is still fetching. Absent in version 0.1. */
     readonly catchingUp?: boolean;
 };
 
+/** Earlier versions have neither `disk` nor `warnings`. */
 type ClusterJson = {
     readonly self: number;
     readonly n: number;
@@ -427,13 +447,15 @@ type ClusterJson = {
     readonly provider: string;
     readonly durability: 'sync' | 'memory';
     readonly members: readonly MemberJson[];
-    /** Of the ledger. Absent if it cannot be read, and in earlier versions. */
-    readonly disk?: DiskJson;
-    /** The earliest expiry in the certificate chain of the API. Absent without TLS. */
+    /** The disk of the ledger. Absent if it cannot be read. */
+    readonly disk?: {
+        readonly freeBytes: string;
+        readonly totalBytes: string;
+    };
+    /** The earliest expiry in the TLS certificate chain. */
     readonly certificateExpires?: string;
     /** Equal at orderers that have the same clients. Present if `api.access` is `clients`. */
     readonly clientsDigest?: string;
-    /** Absent in earlier versions. */
     readonly warnings?: readonly WarningJson[];
 };
 
@@ -445,34 +467,23 @@ type MemberJson = {
     readonly connected: boolean;
     /** Version of its program; empty if it is unknown. */
     readonly version: string;
-    /**
-     * Version of the protocol between it and this orderer; of this orderer: the newest one it supports.
-     */
+    /** Version of the protocol between it and this orderer; of this orderer: the newest one it supports. */
     readonly protocol: number;
     readonly height: string;
     readonly lag: string;
     readonly view: string;
-    readonly role: MemberRole;
+    readonly role: 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
     /** What carries the connection to it. */
     readonly provider: string;
     /** Its faults that this orderer has counted since its start. */
-    readonly suspicions: readonly SuspicionJson[];
+    readonly suspicions: readonly {
+        readonly reason: string;
+        readonly count: number;
+    }[];
     /** True if it is the primary, and this orderer suspects it. */
     readonly isSuspected: boolean;
-    /** Sentences: why it is not ready, as far as this orderer can see. */
+    /** Why it is not ready, as far as this orderer can see. */
     readonly notReady: readonly string[];
-};
-
-type MemberRole = 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
-
-type SuspicionJson = {
-    readonly reason: string;
-    readonly count: number;
-};
-
-type DiskJson = {
-    readonly freeBytes: string;
-    readonly totalBytes: string;
 };
 
 /** A fault of this orderer's files or settings. It does not affect readiness. */
