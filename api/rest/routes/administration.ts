@@ -1,14 +1,14 @@
 /** Routes for the administrator's commands, which run on another machine than the orderer. */
 import { toBase64 } from '../../../ledger/text.ts';
 import { problem } from '../../http/errors.ts';
-import { jsonType, octetStreamType } from '../../http/media-types.ts';
+import { octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noStore } from '../../http/responses.ts';
 import { binary, matching } from '../../json-schema.ts';
 import type { InstallationJson } from '../../json-types.ts';
 import type { App } from '../context.ts';
-import { bodyOf, responses } from '../schemas/operations.ts';
+import { bodyOf, returnsJson } from '../schemas/operations.ts';
 import { parameter, query } from '../schemas/parameters.ts';
-import { type JsonOf, schemaRef } from '../schemas.ts';
+import type { JsonOf } from '../schemas.ts';
 
 const notAdministered = problem(
   'not-found',
@@ -34,7 +34,7 @@ export async function administrationRoutes(app: App): Promise<void> {
       summary:
         'For operators: the folder of this orderer, the addresses it knows, proofs of its keys',
       querystring: query({ challenge }),
-      response: responses({ [jsonType]: schemaRef('Installation') }),
+      response: returnsJson('Installation'),
     },
     config: { role: 'operator' },
     async handler({ channel: { port }, query }) {
@@ -54,7 +54,7 @@ export async function administrationRoutes(app: App): Promise<void> {
       summary: 'For operators: continue with a restart block that the administrators have signed',
       querystring: query({ approval }),
       body: bodyOf({ [octetStreamType]: binary }),
-      response: responses({ [jsonType]: schemaRef('Restart') }),
+      response: returnsJson('Restart'),
     },
     config: { role: 'operator' },
     async handler({ channel: { port }, body, query }) {

@@ -10,13 +10,13 @@ import {
   noCache,
   type ResponseHeaders,
 } from '../../http/responses.ts';
-import { arrayOf, binary } from '../../json-schema.ts';
+import { binary } from '../../json-schema.ts';
 import type { TransactionDetail } from '../block-cache.ts';
 import type { BlockHead } from '../block-head.ts';
 import { isHash, resolveBlock } from '../block-names.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
-import { responses } from '../schemas/operations.ts';
+import { responses, returnsJson, returnsPage } from '../schemas/operations.ts';
 import {
   blockParams,
   blockStart,
@@ -72,7 +72,7 @@ export async function blockRoutes(app: App): Promise<void> {
       operationId: 'getHeader',
       summary: `Header and certificate of a block, by ${blockNames}: all a light client needs`,
       params: blockParams,
-      response: responses({ [jsonType]: schemaRef('Header') }),
+      response: returnsJson('Header'),
     },
     config: { readsNewest: ({ block }) => block === 'latest' },
     async handler({ channel: { port, blockCache }, client, params }) {
@@ -97,7 +97,7 @@ export async function blockRoutes(app: App): Promise<void> {
         order: enumParameter('Ascending or descending block numbers', ['asc', 'desc'], 'asc'),
         transactions: detailParameter,
       }),
-      response: responses({ [jsonType]: arrayOf(schemaRef('Block')) }, { headers: ['Link'] }),
+      response: returnsPage('Block'),
     },
     config: {
       isLarge: true,

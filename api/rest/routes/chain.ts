@@ -1,12 +1,10 @@
 /** Routes that describe a channel: the state of its chain, its orderers, and its last minutes. */
 
-import { jsonType } from '../../http/media-types.ts';
 import { jsonResponse, noCache, noStore } from '../../http/responses.ts';
 import type { ChainJson, ClusterJson, StatisticsJson } from '../../json-types.ts';
 import type { App } from '../context.ts';
-import { responses } from '../schemas/operations.ts';
+import { returnsJson } from '../schemas/operations.ts';
 import { integerParameter, query } from '../schemas/parameters.ts';
-import { schemaRef } from '../schemas.ts';
 import { formatTime } from '../text.ts';
 
 export async function chainRoutes(app: App): Promise<void> {
@@ -15,7 +13,7 @@ export async function chainRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getChain',
       summary: 'Height, newest block hash, genesis hash and time of the chain',
-      response: responses({ [jsonType]: schemaRef('Chain') }),
+      response: returnsJson('Chain'),
     },
     handler({ channel }) {
       const { isCatchingUp } = channel.port;
@@ -36,7 +34,7 @@ export async function chainRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getCluster',
       summary: 'The orderers of the channel, as seen by this one',
-      response: responses({ [jsonType]: schemaRef('Cluster') }),
+      response: returnsJson('Cluster'),
     },
     async handler({ channel }) {
       const cluster = await channel.port.cluster();
@@ -62,7 +60,7 @@ export async function chainRoutes(app: App): Promise<void> {
       summary:
         'Height, view, transactions and latency at this orderer, for each of the last seconds',
       querystring: query({ seconds: integerParameter('Maximum number of samples', 1, 600, 600) }),
-      response: responses({ [jsonType]: schemaRef('Statistics') }),
+      response: returnsJson('Statistics'),
     },
     async handler({ channel, query }) {
       const samples = (await channel.port.statistics()).slice(-query.seconds);

@@ -1,7 +1,7 @@
 /** Routes that list, join and remove the channels of this orderer. */
 
-import { type Problem, problem } from '../../http/errors.ts';
-import { jsonType, octetStreamType } from '../../http/media-types.ts';
+import { problem } from '../../http/errors.ts';
+import { octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noCache, noContent, noStore } from '../../http/responses.ts';
 import { binary } from '../../json-schema.ts';
 import type { ChannelJson, ChannelsJson } from '../../json-types.ts';
@@ -13,9 +13,8 @@ import {
 } from '../../port.ts';
 import type { ChannelLocation } from '../channel-urls.ts';
 import type { App } from '../context.ts';
-import { bodyOf, responses } from '../schemas/operations.ts';
+import { bodyOf, responses, returnsJson } from '../schemas/operations.ts';
 import { channelParams } from '../schemas/parameters.ts';
-import { schemaRef } from '../schemas.ts';
 
 const notAdministered = problem(
   'not-found',
@@ -31,10 +30,13 @@ const problemCodes = {
   failed: 'internal',
 } as const;
 
-function participationProblem(event: string, error: unknown): Problem {
-  if (!(error instanceof ParticipationError)) throw error;
-  return problem(problemCodes[error.kind], `The channel was not ${event}: ${error.message}.`);
-}
+/** Throws the problem for a `ParticipationError`, and any other error as it is. */
+const rejectAsNot =
+  (event: string) =>
+  (error: unknown): never => {
+    if (!(error instanceof ParticipationError)) throw error;
+    throw problem(problemCodes[error.kind], `The channel was not ${event}: ${error.message}.`);
+  };
 
 export async function channelListRoutes(app: App): Promise<void> {
   const { port } = app.api;
@@ -55,7 +57,7 @@ export async function channelListRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'listChannels',
       summary: 'The channels of this orderer, with their state and base URL',
-      response: responses({ [jsonType]: schemaRef('Channels') }),
+      response: returnsJson('Channels'),
     },
     handler({ location }) {
       const body: ChannelsJson = {
@@ -70,24 +72,18 @@ export async function channelListRoutes(app: App): Promise<void> {
       operationId: 'joinChannel',
       summary: 'For administrators: join the channel that begins with this block 0',
       body: bodyOf({ [octetStreamType]: binary }),
-      response: responses(
-        { [jsonType]: schemaRef('Channel') },
-        {
-          headers: ['Location'],
-          statuses: { 200: 'The channel was joined before', 201: 'Joined' },
-        },
-      ),
+      response: returnsJson('Channel', {
+        headers: ['Location'],
+        statuses: { 200: 'The channel was joined before', 201: 'Joined' },
+      }),
     },
     config: { role: 'administrator' },
     async handler({ body, location }) {
       if (port.participation === undefined) return notAdministered;
-      try {
-        const { channel, isNew } = await port.participation.join(Uint8Array.from(body));
-        const json = toJson(channel, location);
-        return jsonResponse(json, { ...noStore, location: json.url }, isNew ? 201 : 200);
-      } catch (error) {
-        return participationProblem('joined', error);
-      }
+      const joining = port.participation.join(Uint8Array.from(body));
+      const { channel, isNew } = await joining.catch(rejectAsNot('joined'));
+      const json = toJson(channel, location);
+      return jsonResponse(json, { ...noStore, location: json.url }, isNew ? 201 : 200);
     },
   });
 
@@ -101,12 +97,8 @@ export async function channelListRoutes(app: App): Promise<void> {
     config: { role: 'administrator' },
     async handler({ params }) {
       if (port.participation === undefined) return notAdministered;
-      try {
-        await port.participation.remove(params.channel);
-        return noContent;
-      } catch (error) {
-        return participationProblem('removed', error);
-      }
+      await port.participation.remove(params.channel).catch(rejectAsNot('removed'));
+      return noContent;
     },
   });
 }

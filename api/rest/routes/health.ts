@@ -1,19 +1,17 @@
 /** Liveness and readiness routes, in the style of Kubernetes. */
 
-import { jsonType } from '../../http/media-types.ts';
 import { type HttpResponse, jsonResponse, noStore } from '../../http/responses.ts';
 import type { CheckJson, HealthJson } from '../../json-types.ts';
 import { checkJoined } from '../channel-urls.ts';
 import type { App } from '../context.ts';
-import { responses } from '../schemas/operations.ts';
-import { schemaRef } from '../schemas.ts';
+import { returnsJson } from '../schemas/operations.ts';
 
 export async function healthRoutes(app: App): Promise<void> {
   app.get('/livez', {
     schema: {
       operationId: 'getLiveness',
       summary: 'Liveness: responds while the process works. Restart the orderer only if this fails',
-      response: responses({ [jsonType]: schemaRef('Health') }),
+      response: returnsJson('Health'),
     },
     config: { role: 'none' },
     handler: () => healthResponse({}),
@@ -23,10 +21,7 @@ export async function healthRoutes(app: App): Promise<void> {
     schema: {
       operationId: 'getReadiness',
       summary: 'Readiness: 200 or 503, with the value and the limit of every check',
-      response: responses(
-        { [jsonType]: schemaRef('Health') },
-        { statuses: { 200: 'Success', 503: 'Not ready' } },
-      ),
+      response: returnsJson('Health', { statuses: { 200: 'Success', 503: 'Not ready' } }),
     },
     config: { role: 'none' },
     handler({ client, location }) {

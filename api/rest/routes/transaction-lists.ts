@@ -3,10 +3,9 @@
 import { isProblem } from '../../http/errors.ts';
 import { jsonType } from '../../http/media-types.ts';
 import { httpResponse, noStore } from '../../http/responses.ts';
-import { arrayOf } from '../../json-schema.ts';
 import { isHash, resolveBlock, resolveStart } from '../block-names.ts';
 import type { App } from '../context.ts';
-import { responses } from '../schemas/operations.ts';
+import { returnsPage } from '../schemas/operations.ts';
 import {
   blockParams,
   blockStart,
@@ -14,7 +13,6 @@ import {
   parameter,
   query,
 } from '../schemas/parameters.ts';
-import { schemaRef } from '../schemas.ts';
 import { decodeParameter } from '../transaction-content.ts';
 import { filterParameters, TransactionScan } from '../transaction-scan.ts';
 import { blockHeaders } from './blocks.ts';
@@ -54,10 +52,7 @@ export async function transactionListRoutes(app: App): Promise<void> {
         limit: limitParameter,
         decode: decodeParameter,
       }),
-      response: responses(
-        { [jsonType]: arrayOf(schemaRef('ListedTransaction')) },
-        { headers: ['Link'] },
-      ),
+      response: returnsPage('ListedTransaction'),
     },
     config: { isLarge: true, readsNewest: ({ block }) => block === 'latest' },
     async handler({
@@ -104,10 +99,7 @@ export async function transactionListRoutes(app: App): Promise<void> {
         limit: limitParameter,
         decode: decodeParameter,
       }),
-      response: responses(
-        { [jsonType]: arrayOf(schemaRef('ListedTransaction')) },
-        { headers: ['Link'] },
-      ),
+      response: returnsPage('ListedTransaction'),
     },
     config: { isLarge: true, readsNewest: ({ from }) => from === 'latest' },
     async handler({ channel, location: { basePath }, query, getSignal }) {

@@ -19,7 +19,7 @@ import { placeIn } from '../block-head.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
-import { responses } from '../schemas/operations.ts';
+import { responses, returnsJson } from '../schemas/operations.ts';
 import { named, query } from '../schemas/parameters.ts';
 import { schemaRef } from '../schemas.ts';
 import {
@@ -115,7 +115,7 @@ export async function transactionRoutes(app: App): Promise<void> {
       operationId: 'getReceipt',
       summary: 'Proof that a transaction is in the chain, verifiable offline; 404 until certified',
       params: idParams,
-      response: responses({ [jsonType]: schemaRef('Receipt') }),
+      response: returnsJson('Receipt'),
     },
     config: { isLarge: true },
     async handler({ channel, params }) {

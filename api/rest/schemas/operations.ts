@@ -1,6 +1,15 @@
 /** Builds the schemas of bodies, responses and headers, which describe a route in `/openapi.json`. */
-import { problemType } from '../../http/media-types.ts';
-import { described, type Schema, type Typed, text, uint, uint64 } from '../../json-schema.ts';
+import { jsonType, problemType } from '../../http/media-types.ts';
+import {
+  arrayOf,
+  described,
+  type Schema,
+  type Typed,
+  text,
+  uint,
+  uint64,
+} from '../../json-schema.ts';
+import { type SchemaName, schemaRef } from '../schemas.ts';
 import { named } from './parameters.ts';
 
 /** Schemas by media type. The first is the default. */
@@ -39,7 +48,7 @@ export const responseHeaders = {
 const problemResponse = {
   description: 'A problem document; `code` identifies the problem',
   headers: { 'Retry-After': described(uint, 'Seconds after which the same request may succeed') },
-  ...mediaTypes({ [problemType]: { $ref: '#/components/schemas/Problem' } }),
+  ...mediaTypes({ [problemType]: schemaRef('Problem') }),
 };
 
 type ResponseOptions = {
@@ -60,6 +69,14 @@ export function responses(
   ]);
   return { ...Object.fromEntries(entries), default: problemResponse };
 }
+
+/** The responses of a route that returns only JSON, of this schema. */
+export const returnsJson = (name: SchemaName, options?: ResponseOptions) =>
+  responses({ [jsonType]: schemaRef(name) }, options);
+
+/** The same for a page of items, which has a link to the next one. */
+export const returnsPage = (item: SchemaName) =>
+  responses({ [jsonType]: arrayOf(schemaRef(item)) }, { headers: ['Link'] });
 
 /** The media types in a result of `bodyOf`. */
 export const bodyTypesOf = (body: unknown): string[] => Object.keys((body as MediaTypes).content);
