@@ -5,7 +5,7 @@ import { attempt } from '../../ledger/attempt.ts';
 import { identitySignerFromKey, nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { readMsp } from '../../ledger/msp/msp.ts';
-import { SettingsError } from '../../orderer/settings/settings-reader.ts';
+import { inSetting, SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { readMspFolder, readPemFiles } from './msp-folder.ts';
 
 /** The identity with which this orderer signs configs and blocks. */
@@ -34,7 +34,10 @@ export function loadLocalMsp({
   folder,
   keystore = join(folder, 'keystore'),
 }: LocalMspSettings): { readonly identity: LocalIdentity; readonly warnings: readonly string[] } {
-  const msp = readOrganisation(folder, id);
+  const config = readMspFolder(folder, id);
+  const msp = inSetting(`MSP folder ${folder} is invalid`, () =>
+    readMsp(nodeCrypto, config, 'v3.0'),
+  );
   const signcerts = join(folder, 'signcerts');
   const [pem] = readPemFiles(signcerts);
   if (pem === undefined)
@@ -47,28 +50,13 @@ export function loadLocalMsp({
   }
   const certificate = new X509Certificate(member.certificate);
   const privateKey = createPrivateKey(findPrivateKey(keystore, certificate));
-  const signer = createSigner(privateKey, keystore);
+  const signer = inSetting(`the key in ${keystore} cannot sign`, () =>
+    identitySignerFromKey(privateKey),
+  );
   const identity = { mspId: id, certificate: certificate.toString(), signer, privateKey };
   const invalid = member.validate();
   const warnings = invalid === undefined ? [] : [`identity of this orderer is invalid: ${invalid}`];
   return { identity, warnings };
-}
-
-function readOrganisation(folder: string, id: string): ReturnType<typeof readMsp> {
-  const config = readMspFolder(folder, id);
-  try {
-    return readMsp(nodeCrypto, config, 'v3.0');
-  } catch (error) {
-    throw new SettingsError(`MSP folder ${folder} is invalid: ${(error as Error).message}`);
-  }
-}
-
-function createSigner(key: KeyObject, keystore: string): Signer {
-  try {
-    return identitySignerFromKey(key);
-  } catch (error) {
-    throw new SettingsError(`the key in ${keystore} cannot sign: ${(error as Error).message}`);
-  }
 }
 
 /** The key may have any file name. PKCS #8 and SEC 1 are accepted. */

@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { attempt } from '../../ledger/attempt.ts';
 import { nodeRoles, type OuIdentifier, roleField, roleKey } from '../../ledger/msp/msp-config.ts';
 import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 import { readPem } from '../../ledger/x509/pem.ts';
@@ -49,11 +50,7 @@ export function readPemFiles(folder: string): Buffer[] {
 
 /** Empty if there is no such file, or it cannot be read. */
 function readIfPossible(file: string): Buffer {
-  try {
-    return statSync(file).isFile() ? readFileSync(file) : Buffer.alloc(0);
-  } catch {
-    return Buffer.alloc(0);
-  }
+  return attempt(() => statSync(file).isFile() && readFileSync(file)) || Buffer.alloc(0);
 }
 
 /** Units of which each member must have one. */

@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseDuration } from '../../ledger/fabric/duration.ts';
 import type { Parser } from '../../orderer/settings/parsers.ts';
-import { parseSetting, SettingsError } from '../../orderer/settings/settings-reader.ts';
+import { inSetting, parseSetting, SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { isSection, readYaml, type Section } from './yaml-file.ts';
 
 const fileNames = ['orderer.yaml', 'orderer.yml'];
@@ -209,13 +209,8 @@ export class SettingsFile {
 const variableOf = (key: string): string => `ORDERER_${key.toUpperCase().replaceAll('.', '_')}`;
 
 function readValueFile(path: string, source: string): string {
-  try {
-    return readFileSync(path, 'utf8').trim();
-  } catch (error) {
-    throw new SettingsError(
-      `${source} names a file that cannot be read: ${(error as Error).message}`,
-    );
-  }
+  const context = `${source} names a file that cannot be read`;
+  return inSetting(context, () => readFileSync(path, 'utf8').trim());
 }
 
 /** The member with this name, or else one that differs in case only. */

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { succeeds } from '../../ledger/attempt.ts';
 import { readKeyPair } from '../../orderer/files/tls-files.ts';
-import { SettingsError } from '../../orderer/settings/settings-reader.ts';
+import { inSetting, SettingsError } from '../../orderer/settings/settings-reader.ts';
 import type { OrdererSettings } from './orderer-settings.ts';
 import type { TlsSettings } from './tls-settings.ts';
 
@@ -53,12 +53,10 @@ export function readTlsFiles(section: string, settings: TlsSettings): TlsFiles |
   if (!settings.enabled) return undefined;
   const { clientAuthRequired, clientRootCas, handshakeTimeShiftMs = 0 } = settings;
   const clientRoots = readRoots(`${section}.ClientRootCAs`, clientRootCas);
-  try {
-    const { certificate, key: privateKey } = readKeyPair(settings.certificate, settings.privateKey);
-    return { certificate, privateKey, clientAuthRequired, clientRoots, handshakeTimeShiftMs };
-  } catch (error) {
-    throw new SettingsError(`${section}: ${(error as Error).message}`);
-  }
+  const { certificate, key: privateKey } = inSetting(section, () =>
+    readKeyPair(settings.certificate, settings.privateKey),
+  );
+  return { certificate, privateKey, clientAuthRequired, clientRoots, handshakeTimeShiftMs };
 }
 
 /** The files that have a certificate. Charts write empty ones, which Fabric accepts. */
@@ -79,9 +77,5 @@ function readPem(key: string, file: string): string {
 }
 
 function readFile(key: string, file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (error) {
-    throw new SettingsError(`${key} cannot be read: ${(error as Error).message}`);
-  }
+  return inSetting(`${key} cannot be read`, () => readFileSync(file, 'utf8'));
 }

@@ -1,5 +1,5 @@
 /** The settings of TLS, and of the connections between orderers. */
-import type { Address, SettingsFile } from './settings-file.ts';
+import type { SettingsFile } from './settings-file.ts';
 
 /** TLS of one server. The texts are paths. */
 export type TlsSettings = {
@@ -10,20 +10,6 @@ export type TlsSettings = {
   readonly clientRootCas: readonly string[];
   /** Certificates of clients may have expired this long ago. */
   readonly handshakeTimeShiftMs?: number;
-};
-
-export type ServerSettings = { readonly listen: Address; readonly tls: TlsSettings };
-
-/** Connections between orderers. Empty texts and port 0 if the file does not name them. */
-export type ClusterSettings = {
-  readonly listen: Address;
-  /** Undefined if that port is off, or has the certificate of `General.TLS`. */
-  readonly serverTls: TlsSettings | undefined;
-  readonly clientCertificate: string;
-  readonly clientPrivateKey: string;
-  readonly rootCas: readonly string[];
-  /** Certificates of other orderers may have expired this long ago. */
-  readonly handshakeTimeShiftMs: number;
 };
 
 export function readTls(file: SettingsFile, section: string): TlsSettings {
@@ -45,7 +31,8 @@ export function readTls(file: SettingsFile, section: string): TlsSettings {
   return tls;
 }
 
-export function readCluster(file: SettingsFile, general: TlsSettings): ClusterSettings {
+/** Connections between orderers. Empty texts and port 0 if the file does not name them. */
+export function readCluster(file: SettingsFile, general: TlsSettings) {
   const listen = {
     host: file.host('General.Cluster.ListenAddress'),
     port: file.integer('General.Cluster.ListenPort', 0, 65_535),
@@ -61,7 +48,7 @@ export function readCluster(file: SettingsFile, general: TlsSettings): ClusterSe
   }
   const generalShiftMs = general.handshakeTimeShiftMs ?? 0;
   const ownShiftMs = file.milliseconds('General.Cluster.TLSHandshakeTimeShift', 0);
-  const serverTls = {
+  const serverTls: TlsSettings = {
     ...general,
     enabled: true,
     certificate: file.path('General.Cluster.ServerCertificate'),
@@ -78,11 +65,13 @@ export function readCluster(file: SettingsFile, general: TlsSettings): ClusterSe
   const generalRootCas = file.paths('General.TLS.RootCAs');
   return {
     listen,
+    /** Undefined if that port is off, or has the certificate of `General.TLS`. */
     serverTls: listen.port !== 0 && hasTls && !isLikeGeneral ? serverTls : undefined,
     clientCertificate,
     clientPrivateKey: file.path('General.Cluster.ClientPrivateKey'),
     rootCas: [...(general.enabled ? generalRootCas : []), ...file.paths('General.Cluster.RootCAs')],
-    // Fabric takes the first with a port for the cluster, and otherwise the second.
+    // Certificates of other orderers may have expired this long ago. Fabric takes the first with a
+    // port for the cluster, and otherwise the second.
     handshakeTimeShiftMs: Math.max(ownShiftMs, generalShiftMs),
   };
 }

@@ -8,7 +8,7 @@ import {
 } from '../../orderer/settings/host-settings.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import type { SettingsFile } from './settings-file.ts';
-import { readTls, type ServerSettings } from './tls-settings.ts';
+import { readTls } from './tls-settings.ts';
 
 /** The path of a Unix socket has at most 107 bytes, and the folder must leave room for a name. */
 const socketFolderBytesMax = 90;
@@ -53,7 +53,7 @@ function optionalIpAddress(value: unknown): string | undefined {
  * Undefined if the REST interface is off. By default it has no access control, so an address without
  * a host is a loopback address.
  */
-export function readRest(file: SettingsFile): ServerSettings | undefined {
+export function readRest(file: SettingsFile) {
   const { host, port } = file.address('Verbatim.ListenAddress', { host: '', port: 0 });
   const tls = readTls(file, 'Verbatim.TLS');
   if (file.text('Verbatim.ListenAddress') === '') return undefined;

@@ -34,6 +34,15 @@ export function parseSetting<T>(source: string, parse: Parser<T>, value: unknown
   }
 }
 
+/** Runs `action`. An error becomes a SettingsError, with `context` before its message. */
+export function inSetting<T>(context: string, action: () => T): T {
+  try {
+    return action();
+  } catch (error) {
+    throw new SettingsError(`${context}: ${(error as Error).message}`);
+  }
+}
+
 /** Reads settings from their sources, and remembers which names exist. */
 export class SettingsReader {
   readonly #file: ReadonlyMap<string, unknown>;
