@@ -36,11 +36,10 @@ function start() {
   const version = readVersion();
   const settings = loadOrdererSettings(process.env);
   log({ level: 'info', message: 'starting', settings: settings.file, ...version });
-  const hasDebugLog = levels.isEnabled('orderer.consensus', 'debug');
   const starting = startOrderer({
     settings,
     readSettings: (previous) => readOrdererSettings(settings.file, process.env, previous).host,
-    openChannels: (options) => openRegistrar({ ...options, hasDebugLog, ports: new SharedPorts() }),
+    openChannels: (options) => openRegistrar({ ...options, ports: new SharedPorts() }),
     logs,
     levels,
     metrics,

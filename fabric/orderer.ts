@@ -34,7 +34,7 @@ export type OrdererChannels = Registrar &
   };
 
 export type OpenChannels = (
-  options: Required<Omit<RegistrarOptions, 'ports' | 'hasDebugLog'>>,
+  options: Required<Omit<RegistrarOptions, 'ports'>>,
 ) => Promise<OrdererChannels>;
 
 export type OrdererOptions = {

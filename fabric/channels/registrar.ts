@@ -33,8 +33,6 @@ export type RegistrarOptions = Credentials<LocalIdentity> &
     readonly folder: string;
     readonly settings: HostSettings;
     readonly ports: SharedPorts;
-    /** True if the channels write lines of the level debug. */
-    readonly hasDebugLog?: boolean;
   };
 
 /** Opens the channels that were joined before. */
@@ -103,9 +101,9 @@ export class FabricRegistrar implements Registrar {
   }
 
   #createChannel(name: string, config: FabricConfig | undefined): FabricChannel {
-    const { log, ports, hasDebugLog = false } = this.#options;
+    const { log, ports } = this.#options;
     const folder = join(this.#options.folder, name);
-    const start = { name, folder, setup: () => this.#setup, log, hasDebugLog };
+    const start = { name, folder, setup: () => this.#setup, log };
     return new FabricChannel({
       ...this.#options,
       name,

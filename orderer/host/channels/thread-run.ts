@@ -13,7 +13,7 @@ import type {
 } from './channel-run.ts';
 import { movableBuffers, type RunRequest, type ToMain, type ToThread } from './thread-messages.ts';
 
-export type ThreadStart = RunStart<unknown> & ProxyOptions & { readonly hasDebugLog?: boolean };
+export type ThreadStart = RunStart<unknown> & ProxyOptions;
 
 export type ThreadRun = ChannelRun & {
   /** Ends the run with this error, after its thread has ended. */
@@ -28,7 +28,7 @@ export function runInThread<Event, Calls extends ChannelCalls>(
   start: ThreadStart & { readonly kindUrl: string },
   onEvent: (event: RunEvent<Event, RunningChannel<Calls>>) => void,
 ): ThreadRun {
-  const { kindUrl, name, folder, log, hasDebugLog = false, sharedPorts } = start;
+  const { kindUrl, name, folder, log, sharedPorts } = start;
   const { port1: port, port2 } = new MessageChannel();
   const send = (message: ToThread, buffers?: ArrayBuffer[]) => port.postMessage(message, buffers);
   const stopping = new AbortController();
@@ -104,7 +104,7 @@ export function runInThread<Event, Calls extends ChannelCalls>(
     name,
     folder,
     setup,
-    hasDebugLog,
+    hasDebugLog: log.debug !== undefined,
     port: port2,
     sharedPorts,
   };

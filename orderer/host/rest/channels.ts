@@ -31,25 +31,17 @@ export type RestChannelsOptions = {
   readonly onFatal: (error: Error) => void;
 };
 
-export type RestChannels = {
-  readonly port: Port;
-  readonly first: HostedChannel;
-  readonly registry: ChannelRegistry<{ readonly hosted: HostedChannel }>;
-  /** False if the only channel does not allow pruning. Further channels may allow it. */
-  isPruningAllowed(): boolean;
-  /** Of the first channel; undefined if it has failed. */
-  readonly incarnation: number | undefined;
-};
+export type RestChannels = Awaited<ReturnType<typeof openRestChannels>>;
 
 /** For this time after its start, an orderer is ready only if all channels are that it has resumed. */
 const startMsMax = 30_000;
 
 /** Resolves when the first channel is open. Throws its error if there is no other. */
-export async function openRestChannels(options: RestChannelsOptions): Promise<RestChannels> {
+export async function openRestChannels(options: RestChannelsOptions) {
   const { config, host, firstChannel, peerFetch, log } = options;
   const parent = channelsFolderOf(config.home);
   const names = (await listChannelFolders(parent)).filter((name) => name !== firstChannel);
-  const registry: RestChannels['registry'] = new ChannelRegistry();
+  const registry = new ChannelRegistry<{ readonly hosted: HostedChannel }>();
   const ports = new SharedPorts();
   const threads = new ChannelThreads(
     new URL('./channel-kind.js', import.meta.url),
@@ -76,14 +68,7 @@ export async function openRestChannels(options: RestChannelsOptions): Promise<Re
     }
   };
   const createChannel = (name: string) => {
-    const start = {
-      name,
-      folder: join(parent, name),
-      setup,
-      log,
-      hasDebugLog: log.debug !== undefined,
-      findSigner: findClientSigner,
-    };
+    const start = { name, folder: join(parent, name), setup, log, findSigner: findClientSigner };
     const hosted: HostedChannel = new HostedChannel({
       name,
       log,
@@ -125,7 +110,7 @@ export async function openRestChannels(options: RestChannelsOptions): Promise<Re
   }
 
   const isStarting = watchStart(resumed.map(({ hosted }) => hosted));
-  const port: RestChannels['port'] = {
+  const port: Port = {
     version,
     defaultChannel: firstChannel,
     ...registry.port,
@@ -137,6 +122,7 @@ export async function openRestChannels(options: RestChannelsOptions): Promise<Re
       return [...checks, channelsCheck(registry.port.channels(), isStarting())];
     },
   };
+  /** False if the only channel does not allow pruning. Further channels may allow it. */
   const isPruningAllowed = (): boolean =>
     registry.size > 1 || firstRun?.epochs.channel.config.settings.pruning === 'allowed';
   return { port, first, registry, isPruningAllowed, incarnation: firstRun?.incarnation };

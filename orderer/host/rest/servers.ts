@@ -9,17 +9,8 @@ import { listen } from '../listen.ts';
 import { closeHttpServer } from '../operations/management-server.ts';
 import { metricsRoute } from '../operations/operations-server.ts';
 
-export type ApiServers = {
-  /** Base URL of the REST API. */
-  readonly url: string;
-  close(): Promise<void>;
-};
-
-export async function openApiServers(
-  config: OrdererConfig,
-  port: Port,
-  options: ApiServerOptions,
-): Promise<ApiServers> {
+/** `url` is the base URL of the REST API. */
+export async function openApiServers(config: OrdererConfig, port: Port, options: ApiServerOptions) {
   const { host, getTls, log } = options;
   const names = ownHostNames(config);
   const server = buildApiServer(port, names, options);
