@@ -6,8 +6,9 @@ import { attempt } from '../../ledger/attempt.ts';
 import { nodeRoles, type OuIdentifier, roleField, roleKey } from '../../ledger/msp/msp-config.ts';
 import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 import { readPem } from '../../ledger/x509/pem.ts';
+import { isSection, type Section } from '../../orderer/settings/parsers.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
-import { isSection, readYaml, type Section } from './yaml-file.ts';
+import { readYaml } from './yaml-file.ts';
 
 /** What the YAML reader of Fabric takes for true in `config.yaml`. */
 const truePattern = /^(true|yes|y|on)$/i;

@@ -5,9 +5,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseDuration } from '../../ledger/fabric/duration.ts';
-import type { Parser } from '../../orderer/settings/parsers.ts';
+import { isSection, type Parser, type Section } from '../../orderer/settings/parsers.ts';
 import { inSetting, parseSetting, SettingsError } from '../../orderer/settings/settings-reader.ts';
-import { isSection, readYaml, type Section } from './yaml-file.ts';
+import { readYaml } from './yaml-file.ts';
 
 const fileNames = ['orderer.yaml', 'orderer.yml'];
 

@@ -5,13 +5,6 @@ import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 
 const fileBytesMax = 1_048_576;
 
-/** A mapping of YAML. */
-export type Section = Readonly<Record<string, unknown>>;
-
-export function isSection(value: unknown): value is Section {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 /** The first document of the file; undefined if it is empty. */
 export function readYaml(file: string): unknown {
   try {

@@ -4,7 +4,10 @@ import { isIP } from 'node:net';
 /** Throws an Error. Its message follows the name of the setting, such as `must be host:port`. */
 export type Parser<T> = (value: unknown) => T;
 
-export function isObject(value: unknown): value is object {
+/** An object of JSON, or a mapping of YAML. */
+export type Section = Readonly<Record<string, unknown>>;
+
+export function isSection(value: unknown): value is Section {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
@@ -89,7 +92,7 @@ export function perConsenter(value: unknown): Readonly<Record<number, string>> {
   const entries =
     typeof value === 'string'
       ? value.split(',').map((item) => item.split(/=(.*)/s, 2))
-      : Object.entries(isObject(value) ? value : { '': '' });
+      : Object.entries(isSection(value) ? value : { '': '' });
   if (
     !entries.every(
       ([id, item]) => /^[1-9]\d{0,9}$/.test(id ?? '') && typeof item === 'string' && item,

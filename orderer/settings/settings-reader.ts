@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { closest } from 'fastest-levenshtein';
 import { attempt } from '../../ledger/attempt.ts';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
-import { isObject, nonEmptyString, type Parser } from './parsers.ts';
+import { isSection, nonEmptyString, type Parser } from './parsers.ts';
 
 /** What to do if `orderer.json` is lost or damaged. */
 export const settingsRemedy =
@@ -100,14 +100,14 @@ function parseObject(json: string): object {
     const fault = `orderer.json is not valid JSON at ${locateJsonFault(json)}`;
     throw new SettingsError(`${fault}: correct it, or ${settingsRemedy}`);
   }
-  if (!isObject(value)) throw new SettingsError('orderer.json must be an object');
+  if (!isSection(value)) throw new SettingsError('orderer.json must be an object');
   return value;
 }
 
 /** Settings by their dotted names. Sections have one level. */
 export function flatten(settings: object): [string, unknown][] {
   return Object.entries(settings).flatMap(([name, value]): [string, unknown][] =>
-    isObject(value)
+    isSection(value)
       ? Object.entries(value).map(([key, inner]) => [`${name}.${key}`, inner])
       : [[name, value]],
   );
