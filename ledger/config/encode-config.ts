@@ -4,14 +4,13 @@
  * again and compare.
  */
 
-import { serializedIdentity } from '../envelope.ts';
+import { blockValidationPolicy } from '../fabric/block-validation.ts';
 import {
   type ConfigGroup,
   encodeConfig as encodeTree,
   type Policy,
 } from '../fabric/config-tree.ts';
 import { capability, newChannelGroup, newGroup } from '../fabric/new-group.ts';
-import { byzantineFaultModel } from '../fault-model.ts';
 import { empty } from '../protobuf.ts';
 import { encodeMessage } from '../protobuf-messages.ts';
 import type { ChannelConfig } from './config.ts';
@@ -43,7 +42,6 @@ function ordererGroup(
   policies: Record<string, Policy>,
 ): ConfigGroup {
   const metadata = encodeConsensusMetadata(settings);
-  const identities = consenters.map(({ mspId, identity }) => serializedIdentity(mspId, identity));
   return newGroup({
     values: {
       BatchSize: encodeMessage('BatchSize', {
@@ -60,7 +58,7 @@ function ordererGroup(
     policies: {
       ...policies,
       // Fabric's peers verify block signatures by this policy.
-      BlockValidation: signaturePolicy(byzantineFaultModel(consenters.length).quorum, identities),
+      BlockValidation: blockValidationPolicy(consenters),
     },
   });
 }

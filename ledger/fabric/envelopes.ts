@@ -10,25 +10,13 @@ import type { SignedData } from '../msp/msp.ts';
 import { concat } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { layouts } from '../protobuf-layouts.ts';
-import { type ConfigGroup, parseGroup } from './config-tree.ts';
+import { parseGroup } from './config-tree.ts';
 import { ConfigError, inContext, Message, parseMessage } from './message.ts';
-
-/** The parts of a common.Envelope, as views. */
-export type OpenedEnvelope = {
-  readonly payload: Uint8Array;
-  readonly signature: Uint8Array;
-  readonly channel: string;
-  readonly epoch: number;
-  /** msp.SerializedIdentity */
-  readonly creator: Uint8Array;
-  readonly nonce: Uint8Array;
-  readonly data: Uint8Array;
-};
 
 type HeaderType = (typeof headerTypes)[keyof typeof headerTypes];
 
-/** Opens an envelope that must have this type. */
-export function openEnvelope(bytes: Uint8Array, expected: HeaderType): OpenedEnvelope {
+/** Opens a common.Envelope that must have this type. Its parts are views. */
+export function openEnvelope(bytes: Uint8Array, expected: HeaderType) {
   const envelope = inContext('error unmarshalling Envelope', () => new Message(bytes));
   const payload = envelope.bytes(proto.Envelope.payload);
   const { header, data } = inContext('error unmarshalling Payload', () => {
@@ -64,6 +52,7 @@ export function openEnvelope(bytes: Uint8Array, expected: HeaderType): OpenedEnv
     signature: envelope.bytes(proto.Envelope.signature),
     channel,
     epoch,
+    /** msp.SerializedIdentity */
     creator: signatureHeader.bytes(proto.SignatureHeader.creator),
     nonce: signatureHeader.bytes(proto.SignatureHeader.nonce),
     data,
@@ -78,15 +67,11 @@ function parseData(data: Uint8Array, type: HeaderType): Message {
   return inContext(context, () => new Message(data));
 }
 
-/** The parts of a common.ConfigEnvelope, as views. */
-export type ConfigEnvelope = {
-  /** common.Config */
-  readonly config: Uint8Array;
-  /** common.Envelope; undefined in block 0. */
-  readonly lastUpdate: Uint8Array | undefined;
-};
-
-export function parseConfigEnvelope(data: Uint8Array): ConfigEnvelope {
+/**
+ * The parts of a common.ConfigEnvelope, as views: a common.Config, and the common.Envelope of its
+ * update, which block 0 does not have.
+ */
+export function parseConfigEnvelope(data: Uint8Array) {
   const message = parseData(data, headerTypes.config);
   const config = message.message(proto.ConfigEnvelope.config);
   if (config === undefined) throw new ConfigError('channelconfig Config cannot be nil');
@@ -113,15 +98,8 @@ export function openConfigUpdate(envelope: Uint8Array): ConfigUpdateEnvelope {
   };
 }
 
-export type ConfigUpdate = {
-  readonly channel: string;
-  /** Undefined if absent, which is not the same as a group with version 0. */
-  readonly readSet: ConfigGroup | undefined;
-  readonly writeSet: ConfigGroup | undefined;
-};
-
-/** Parses common.ConfigUpdate. */
-export function parseConfigUpdate(bytes: Uint8Array): ConfigUpdate {
+/** Parses common.ConfigUpdate. An absent set is undefined, which differs from a group of version 0. */
+export function parseConfigUpdate(bytes: Uint8Array) {
   const { channelId, readSet, writeSet } = parseMessage('ConfigUpdate', bytes);
   return {
     channel: channelId,

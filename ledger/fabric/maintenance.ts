@@ -82,11 +82,7 @@ function checkMigration(current: FabricConfig, next: FabricConfig): void {
   const options = inContext('failed to unmarshal BFT metadata configuration', () =>
     parseMessage('BftOptions', next.consensus.metadata),
   );
-  try {
-    checkBftOptions(options);
-  } catch (error) {
-    throw new ConfigError(`invalid BFT metadata configuration: ${(error as Error).message}`);
-  }
+  inContext('invalid BFT metadata configuration', () => checkBftOptions(options));
   const raft = parseRaftMetadata(current.consensus.metadata).consenters;
   const bft = next.consenters;
   const invalid = (reason: string) =>
