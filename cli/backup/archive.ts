@@ -50,15 +50,17 @@ const recordBytesMax = 128 << 20;
 const recordHeadBytes = 5;
 const chunkBytes = 1 << 20;
 
+export type Output = (bytes: Uint8Array) => Promise<void>;
+
 export class ArchiveWriter {
-  readonly #write: (bytes: Uint8Array) => Promise<void>;
+  readonly #write: Output;
   readonly #hash = createHash('sha256').update(magic);
   #parts: Uint8Array[] = [magic];
   #waitingBytes = 0;
   /** Length of all records so far. */
   bytes = magic.length;
 
-  constructor(write: (bytes: Uint8Array) => Promise<void>) {
+  constructor(write: Output) {
     this.#write = write;
   }
 

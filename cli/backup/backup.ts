@@ -1,6 +1,6 @@
 /** `verbatim backup`: copies and verifies the chain of an orderer, running or not, with its keys. */
 import { existsSync, readFileSync } from 'node:fs';
-import { basename, isAbsolute, join, relative, resolve } from 'node:path';
+import { basename, isAbsolute, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { empty } from '../../ledger/protobuf.ts';
@@ -14,10 +14,10 @@ import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ordererHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
-import type { ArchiveWriter, ChannelEntry, Contents } from './archive.ts';
+import { ArchiveWriter, type ChannelEntry, type Output } from './archive.ts';
 import { checkChain } from './chain-check.ts';
 import {
-  findDefaultHome,
+  findHome,
   findLocalNetwork,
   findOrderer,
   folderIn,
@@ -41,12 +41,7 @@ export async function findSource(
   given: string | undefined,
   id: number | undefined,
 ): Promise<BackupSource> {
-  const home = given === undefined ? findDefaultHome(['rest', 'fabric']) : resolve(given);
-  if (home === undefined)
-    throw new Failure(
-      'configuration',
-      'No orderer was found on this machine. Name its folder with --home.',
-    );
+  const home = findHome(given, ['rest', 'fabric']);
   const network = findLocalNetwork(home);
   if (network !== undefined) {
     const folders = id === undefined ? [...network.orderers.values()] : [folderIn(network, id)];
@@ -83,7 +78,8 @@ async function countBlocks(orderer: OrdererLocation): Promise<number> {
   return heights.reduce((sum: number, height = 0) => sum + height, 0);
 }
 
-export async function writeBackup(source: BackupSource, archive: ArchiveWriter): Promise<Contents> {
+export async function writeBackup(source: BackupSource, output: Output) {
+  const archive = new ArchiveWriter(output);
   const { kind, home, network } = source;
   const time = new Date().toISOString();
   const folders = channelFolders(source);
@@ -107,7 +103,7 @@ export async function writeBackup(source: BackupSource, archive: ArchiveWriter):
     for (const [index, channel] of channels.entries())
       await copyBlocks(folders[index]!, ledgers[index]!, channel, archive);
     await archive.finish();
-    return contents;
+    return { contents, bytes: archive.bytes };
   } finally {
     for (const ledger of ledgers) await ledger.close();
   }

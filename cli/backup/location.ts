@@ -82,8 +82,13 @@ export function readLedgerFolder(home: string): string | undefined {
   return readingSettings('', () => readOrdererSettings(file, process.env).ledgerFolder);
 }
 
-/** The folder that is meant without `--home`; undefined if there is none. */
-export function findDefaultHome(kinds: readonly Contents['kind'][]): string | undefined {
+/** The folder that `--home` names, or else the one that is meant. `fallback`: if this machine has none. */
+export function findHome(
+  given: string | undefined,
+  kinds: readonly Contents['kind'][],
+  fallback?: string,
+): string {
+  if (given !== undefined) return resolve(given);
   const { VERBATIM_ORDERER_HOME: own, FABRIC_CFG_PATH: fabricSettings } = process.env;
   if (own) return resolve(own);
   const networks = [...new Set(kinds.map(defaultNetworkHome))].filter(
@@ -100,7 +105,10 @@ export function findDefaultHome(kinds: readonly Contents['kind'][]): string | un
       (folder) => findOrderer(folder) !== undefined,
     ),
   ];
-  return networks[0] ?? (others[0] && resolve(others[0]));
+  const home = networks[0] ?? (others[0] && resolve(others[0])) ?? fallback;
+  if (home !== undefined) return home;
+  const problem = 'No orderer was found on this machine. Name its folder with --home.';
+  throw new Failure('configuration', problem);
 }
 
 /** True for a name like those that orderers have in a network and in the unit's layout. */

@@ -10,7 +10,7 @@ import { Failure } from '../terminal/failure.ts';
 import type { Contents } from './archive.ts';
 import {
   defaultNetworkHome,
-  findDefaultHome,
+  findHome,
   findLocalNetwork,
   findOrderer,
   folderIn,
@@ -60,12 +60,7 @@ export function planRestore(
     : kind === 'rest' && existsSync(unitHome)
       ? unitHome
       : undefined;
-  const home = given === undefined ? (findDefaultHome([kind]) ?? fallback) : resolve(given);
-  if (home === undefined)
-    throw new Failure(
-      'configuration',
-      'No orderer was found on this machine. Name its folder with --home.',
-    );
+  const home = findHome(given, [kind], fallback);
   const network = findLocalNetwork(home);
   if (network !== undefined) return planInNetwork(contents, network, ids);
   if (ids !== undefined)

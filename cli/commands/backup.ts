@@ -4,7 +4,7 @@ import { open, realpath, rename } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { Command, Option } from 'commander';
 import { syncEntry, syncFile } from '../../ledger/io/durable-folder.ts';
-import { ArchiveReader, ArchiveWriter, type Contents, magic } from '../backup/archive.ts';
+import { ArchiveReader, type Contents, magic, type Output } from '../backup/archive.ts';
 import { findSource, formatBytes, writeBackup } from '../backup/backup.ts';
 import { startAdvice } from '../backup/location.ts';
 import { type RestoreResult, readChannel, readSmallFiles, restore } from '../backup/restore.ts';
@@ -44,40 +44,31 @@ const backup = new Command('backup')
   )
   .action(async (file, flags) => {
     const source = await findSource(flags.home, flags.orderer);
-    const write = async (archive: ArchiveWriter) => ({
-      contents: await writeBackup(source, archive),
-      archive,
-    });
-    const { contents, archive } = await (file === '-'
-      ? toStandardOutput(write)
-      : toFile(file, write));
+    const write = (output: Output) => writeBackup(source, output);
+    const { contents, bytes } = await (file === '-' ? write(openStdout()) : toFile(file, write));
     const hasKeys = contents.files.some(({ path }) => /(key\.pem|\.key|_sk)$/.test(path));
     const keys = source.network ? 'all keys of the network' : 'the keys of the orderer';
     (file === '-' ? console.error : console.log)(
-      `${file === '-' ? 'The backup' : file} has ${describeChannels(contents)}, verified: ${formatBytes(archive.bytes)}.\n` +
+      `${file === '-' ? 'The backup' : file} has ${describeChannels(contents)}, verified: ${formatBytes(bytes)}.\n` +
         (hasKeys
           ? `It contains ${keys}: keep it secret.`
           : "It contains no key, because the orderer's folder has none."),
     );
   });
 
-function toStandardOutput<T>(write: (archive: ArchiveWriter) => Promise<T>): Promise<T> {
+function openStdout(): Output {
   if (process.stdout.isTTY)
     throw new Failure('usage', 'A backup is not written to a terminal. Name a file.');
   // Other commands end with 0 when the reader closes their output. An incomplete backup must not.
   process.stdout.removeAllListeners('error').on('error', () => {});
-  return write(
-    new ArchiveWriter(
-      (bytes) =>
-        new Promise((resolve, reject) =>
-          process.stdout.write(bytes, (error) => (error ? reject(error) : resolve())),
-        ),
-    ),
-  );
+  return (bytes) =>
+    new Promise((resolve, reject) =>
+      process.stdout.write(bytes, (error) => (error ? reject(error) : resolve())),
+    );
 }
 
 /** An earlier backup of this name is replaced only by a complete one. */
-async function toFile<T>(name: string, write: (archive: ArchiveWriter) => Promise<T>): Promise<T> {
+async function toFile<T>(name: string, write: (output: Output) => Promise<T>): Promise<T> {
   const file = await realpath(name).catch(() => name);
   if (existsSync(name) && !(await isReplaceable(name)))
     throw new Failure(
@@ -91,7 +82,7 @@ async function toFile<T>(name: string, write: (archive: ArchiveWriter) => Promis
   process.on('exit', () => rmSync(unfinished, { force: true }));
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(130));
   try {
-    const result = await write(new ArchiveWriter((bytes) => output.writeFile(bytes)));
+    const result = await write((bytes) => output.writeFile(bytes));
     await syncFile(output.fd);
     await rename(unfinished, file);
     await syncEntry(dirname(file));
