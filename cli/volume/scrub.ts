@@ -22,11 +22,13 @@ export type ScrubResult = {
   readonly damaged: number;
 };
 
+/** Called for each damaged block. */
+type OnMessage = (message: string) => void;
+
 /** A channel of an orderer. `name` is undefined for its first one. */
 export type ScrubbedChannel = {
-  readonly name?: string;
-  /** `onMessage` is called for each damaged block. */
-  readonly scrub: (onMessage: (message: string) => void) => Promise<ScrubResult>;
+  readonly name: string | undefined;
+  readonly scrub: (onMessage: OnMessage) => Promise<ScrubResult>;
 };
 
 /** Blocks read in parallel. */
@@ -36,15 +38,10 @@ const repairTimeoutMs = 10_000;
 
 export function channelsOfStopped(folder: string): ScrubbedChannel[] {
   const parent = furtherChannelsIn(folder);
-  return [
-    { scrub: (onMessage) => scrubStopped(folder, onMessage) },
-    ...listChannelFolders(parent).map(
-      (name): ScrubbedChannel => ({
-        name,
-        scrub: (onMessage) => scrubStopped(join(parent, name), onMessage),
-      }),
-    ),
-  ];
+  return [undefined, ...listChannelFolders(parent)].map((name) => ({
+    name,
+    scrub: (onMessage) => scrubStopped(name === undefined ? folder : join(parent, name), onMessage),
+  }));
 }
 
 export async function channelsOfRunning(url: string): Promise<ScrubbedChannel[]> {
@@ -55,44 +52,30 @@ export async function channelsOfRunning(url: string): Promise<ScrubbedChannel[]>
   });
   const further = listed.filter((channel) => !channel.default).map(({ name }) => name);
   return [undefined, ...further].map((name) => ({
-    ...(name !== undefined && { name }),
+    name,
     scrub: (onMessage) => scrubRunning(channelUrl(url, name), onMessage),
   }));
 }
 
-async function scrubStopped(
-  folder: string,
-  onMessage: (message: string) => void,
-): Promise<ScrubResult> {
+async function scrubStopped(folder: string, onMessage: OnMessage): Promise<ScrubResult> {
   // Opening a store would create it.
   for (const path of [folder, join(folder, 'ledger')]) {
     if (!existsSync(path)) throw new Error(`${path} is missing`);
   }
   // It creates files, too, which the orderer must be able to open.
-  return asOwner(folder, () => scrubStore(folder, onMessage));
+  return asOwner(folder, async () => {
+    const home = diskFolder(folder);
+    const store = await openStore({ home, crypto: nodeCrypto, onNote: onMessage });
+    for (const note of store.notes) onMessage(note);
+    const scrubbed = await store.scrub((number, damage) => {
+      if (damage !== undefined) onMessage(`block ${number}: ${damage}`);
+    });
+    await store.close();
+    return scrubbed;
+  });
 }
 
-async function scrubStore(
-  folder: string,
-  onMessage: (message: string) => void,
-): Promise<ScrubResult> {
-  const store = await openStore({
-    home: diskFolder(folder),
-    crypto: nodeCrypto,
-    onNote: onMessage,
-  });
-  for (const note of store.notes) onMessage(note);
-  const scrubbed = await store.scrub((number, damage) => {
-    if (damage !== undefined) onMessage(`block ${number}: ${damage}`);
-  });
-  await store.close();
-  return scrubbed;
-}
-
-async function scrubRunning(
-  url: string,
-  onMessage: (message: string) => void,
-): Promise<ScrubResult> {
+async function scrubRunning(url: string, onMessage: OnMessage): Promise<ScrubResult> {
   const chain = await new Client({ orderers: [url], firstRetryMs: 0 }).chain();
   const [oldest, height] = [Number(chain.oldest), Number(chain.height)];
   let damaged = 0;
@@ -110,11 +93,7 @@ async function scrubRunning(
 }
 
 /** Reads a block, and retries while it is damaged. Returns false if it is not repaired in time. */
-async function readRepaired(
-  url: string,
-  number: number,
-  onMessage: (message: string) => void,
-): Promise<boolean> {
+async function readRepaired(url: string, number: number, onMessage: OnMessage): Promise<boolean> {
   const deadline = performance.now() + repairTimeoutMs;
   for (let attempts = 0; performance.now() < deadline; attempts++) {
     try {
