@@ -6,16 +6,11 @@ import { contendersAmong } from '../../coordination/client/recipes.ts';
 import { ignoring, type Lock } from '../../coordination/client/types.ts';
 import { childPath, parentOf, sequenceOf } from '../../coordination/wire/paths.ts';
 import { formatId } from '../../coordination/wire/protocol.ts';
+import { interruption } from '../machine/processes.ts';
 import { Failure } from '../terminal/failure.ts';
 import { integerParser, printJson, printTable } from '../terminal/output.ts';
 import { runUnderLock } from './guarded-command.ts';
-import {
-  clientCommand,
-  interruption,
-  quoteData,
-  type SessionFlags,
-  withSession,
-} from './session.ts';
+import { clientCommand, quoteData, type SessionFlags, withSession } from './session.ts';
 
 type WaitFlags = SessionFlags & { readonly timeout?: number };
 const timeoutOption = [

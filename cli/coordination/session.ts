@@ -77,14 +77,6 @@ function toFailure({ code, message }: CoordinationError): Failure {
   return new Failure(isAbsent ? 'failed' : 'rejected', `${message} (${code})`);
 }
 
-/** Aborts at the first signal that ends a command. Its reason is the name of the signal. */
-export function interruption(): AbortSignal {
-  const controller = new AbortController();
-  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'])
-    process.on(name, () => controller.abort(name));
-  return controller.signal;
-}
-
 /** Data for a terminal: a string in JSON, without control characters. */
 export const quoteData = (data: Uint8Array): string =>
   escapeControls(JSON.stringify(Object.values(dataJson(data))[0]));

@@ -72,6 +72,14 @@ export function signalPid(pid: number, signal: NodeJS.Signals): boolean {
   return succeeds(() => process.kill(pid, signal));
 }
 
+/** Aborts at the first signal that ends a command. Its reason is the name of the signal. */
+export function interruption(): AbortSignal {
+  const controller = new AbortController();
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+    process.on(name, () => controller.abort(name));
+  return controller.signal;
+}
+
 /**
  * Returns the Node processes with `home` in their arguments. For folders with a random, unique
  * name.

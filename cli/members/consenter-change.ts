@@ -65,10 +65,8 @@ export function replaceMember(
 ): ConfigChange {
   const added = member === undefined ? [] : [member];
   const index = consenters.findIndex((consenter) => consenter.id === id);
-  const next =
-    index < 0
-      ? [...consenters, ...added]
-      : [...consenters.slice(0, index), ...added, ...consenters.slice(index + 1)];
+  const next: ConsenterEntry[] = [...consenters];
+  next.splice(index < 0 ? next.length : index, 1, ...added);
   if (settings.writers === 'anyone') return { consenters: next };
   const identityOf = (consenter: ConsenterEntry) =>
     serializedIdentity(consenter.mspId, consenter.identity);

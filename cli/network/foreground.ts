@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { lockedMemoryWarning } from '../machine/locked-memory.ts';
 import { idsUpTo } from '../machine/orderer-ids.ts';
 import { requireFreePorts, restPorts } from '../machine/ports.ts';
-import { acquireLock } from '../machine/processes.ts';
+import { acquireLock, interruption } from '../machine/processes.ts';
 import { describeInstalled } from '../machine/unit.ts';
 import { hasQuorum } from '../supervisor/supervisor.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
@@ -41,11 +41,8 @@ export async function runNetwork(
       `The network in ${home} is already running in another terminal. Stop it there with Ctrl-C.`,
     );
   }
-  const stop = new AbortController();
-  const stopped = once(stop.signal, 'abort').then(() => undefined);
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(signal, () => stop.abort());
-  }
+  const stop = interruption();
+  const stopped = once(stop, 'abort').then(() => undefined);
   const begin = performance.now();
   const network = await prepareNetwork(home, options);
   try {
@@ -54,13 +51,13 @@ export async function runNetwork(
       ...(program && { program }),
     });
     const failures = (await Promise.race([starting, stopped]))?.failures ?? new Map();
-    if (!stop.signal.aborted) {
+    if (!stop.aborted) {
       if (!hasQuorum(network.orderers, failures)) throwFailures(failures.values());
       for (const { message } of failures.values()) console.error(message);
       console.log(readyMessage(network, (performance.now() - begin) / 1000));
-      await Promise.race([watchUntilStopped(network, stop.signal), stopped]);
+      await Promise.race([watchUntilStopped(network, stop), stopped]);
     }
-    console.log(stop.signal.aborted ? '\nStopping …' : 'All orderers have exited.');
+    console.log(stop.aborted ? '\nStopping …' : 'All orderers have exited.');
   } finally {
     const killed = await supervise(network).stop();
     if (killed.length > 0) console.log(`Killed after a timeout: ${killed.join(', ')}.`);

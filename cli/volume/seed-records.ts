@@ -44,17 +44,13 @@ export function kubernetesRecords(environment: NodeJS.ProcessEnv): SeedRecords {
     async add(name) {
       const { status, body } = await createConfigMap(host, port, name);
       if (status === 201) return true;
-      const { reason, message } = parseStatus(body);
+      // The response may not be from Kubernetes, such as that of a proxy.
+      const { reason, message } = attempt(() => JSON.parse(body)) ?? {};
       if (status === 409 && reason === 'AlreadyExists') return false;
       const why = message ?? `status ${status}`;
       throw new Failure('rejected', `ConfigMap ${name} was not created: ${why}.`);
     },
   };
-}
-
-/** Empty if the response is not from Kubernetes, such as that of a proxy. */
-function parseStatus(body: string): { readonly reason?: string; readonly message?: string } {
-  return attempt(() => JSON.parse(body)) ?? {};
 }
 
 function createConfigMap(
