@@ -59,7 +59,7 @@ function defaultSnapshots(): string {
   return join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'verbatim-coordination');
 }
 
-export function followerOptions(flags: ChainFlags, log: Log) {
+export function followerOptions(flags: ChainFlags, log: Log = () => {}) {
   const urls = networkUrls();
   const genesis = readTrustedGenesis(flags.genesis);
   const { config, hash } = readGenesis(fastestCrypto, genesis);

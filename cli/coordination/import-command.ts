@@ -33,16 +33,12 @@ export const importCommand = chainCommand('import')
   .action(async (path, flags) => {
     try {
       const source = await readZooKeeper(path, flags.logs);
-      const count = await importZooKeeper(
-        source,
-        followerOptions(flags, () => {}),
-        {
-          isForced: flags.force,
-          isCheckOnly: flags.check,
-          onWarning: (text) => console.error(`Warning: ${text}.`),
-          onProgress: showProgress,
-        },
-      );
+      const count = await importZooKeeper(source, followerOptions(flags), {
+        isForced: flags.force,
+        isCheckOnly: flags.check,
+        onWarning: (text) => console.error(`Warning: ${text}.`),
+        onProgress: showProgress,
+      });
       const verb = flags.check ? 'Can import' : 'Imported';
       console.log(
         `${verb} ${count} nodes from ${describeSource(source)}. Ephemeral nodes left out: ${source.ephemeralCount}.`,

@@ -26,7 +26,7 @@ export const snapshotCommand = chainCommand('snapshot')
     ),
   )
   .action(async (source, flags) => {
-    const options = followerOptions(flags, () => {});
+    const options = followerOptions(flags);
     try {
       const { file, appliedChain, digest } = await installSnapshot(source, options, flags.digest);
       const { state, head } = appliedChain;

@@ -28,8 +28,7 @@ import { Failure } from '../terminal/failure.ts';
 import { isListed } from './consenter-change.ts';
 import { keepOldFolder } from './procedure.ts';
 import { createRemoteSettings, mostFrequent, type RemoteOptions } from './remote-settings.ts';
-import type { Addresses } from './remote-steps.ts';
-import { addressFlags } from './remote-steps.ts';
+import { type Addresses, addressFlags } from './remote-steps.ts';
 
 /** The content of the file `joining`. Earlier versions leave it empty. */
 type JoiningRecord = {

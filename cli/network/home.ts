@@ -90,9 +90,6 @@ export const findOrdererFolders = (home: string): number[] =>
     .sort((a, b) => a - b);
 export const apiPort = ({ basePort, hosts, addresses }: Endpoints, id: number): number =>
   hosts === undefined ? basePort + id - 1 : Number(addresses?.[id]?.split(':').at(-1) ?? basePort);
-/** The port of `GET /metrics` in a local network. */
-export const operationsPort = (network: Endpoints, id: number): number =>
-  apiPort(network, id) + operationsPortOffset;
 export const apiHost = ({ hosts, addresses }: Endpoints, id: number): string =>
   addresses?.[id]?.replace(/:\d+$/, '') ?? hosts?.[id - 1] ?? '127.0.0.1';
 export const apiUrl = (network: Endpoints, id: number): string =>

@@ -11,17 +11,11 @@ import { Client } from '../../api/client/client.ts';
 import { type Credentials, createFetch } from '../../api/client/credentials.ts';
 import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { findRunningPid } from '../../cli/machine/processes.ts';
-import {
-  apiPort,
-  apiUrl,
-  clientsFile,
-  openNetwork,
-  operationsPort,
-  ordererHome,
-} from '../../cli/network/home.ts';
+import { apiPort, apiUrl, clientsFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
 import { readSettings, settingsFile, writeJson } from '../../cli/network/orderer-settings.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
+import { operationsPort } from '../support/operations-port.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });

@@ -5,10 +5,11 @@ import t from 'tap';
 import type { ClusterJson } from '../../api/json-types.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
 import { startBenchNetwork } from '../../bench/rest/network.ts';
-import { apiUrl, operationsPort } from '../../cli/network/home.ts';
+import { apiUrl } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
 import { buildNextVersion, greetingText, nextProtocol } from '../support/next-version.ts';
+import { operationsPort } from '../support/operations-port.ts';
 import { ClientLoad } from './client-load.ts';
 import { ServedChains } from './served-chains.ts';
 
