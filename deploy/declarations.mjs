@@ -3,7 +3,7 @@
  * in one file. It is committed, because a package that is installed from git without install scripts
  * has no compiler.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
@@ -37,11 +37,7 @@ export function joinDeclarations(folder, entry, target) {
   for (const text of exports) addUsed(entry, text);
   const body = [...used.values()].map(({ comment, text }) => comment + text);
   const content = `${[header, ...body, exports.join('\n')].join('\n\n')}\n`;
-  try {
-    if (readFileSync(target, 'utf8') === content) return;
-  } catch {
-    // It does not exist yet.
-  }
+  if (existsSync(target) && readFileSync(target, 'utf8') === content) return;
   writeFileSync(target, content);
 }
 

@@ -70,7 +70,8 @@ export function compileJavaScript() {
         }
       }
       writeReleasedModules(unfinished);
-      tryToBuildDashboard(unfinished);
+      const warning = buildDashboard(unfinished);
+      if (warning) console.error(warning.trimEnd());
       renameSync(unfinished, out);
     } finally {
       rmSync(unfinished, { recursive: true, force: true });
@@ -78,15 +79,6 @@ export function compileJavaScript() {
   } catch (error) {
     if (existsSync(join(out, 'package/node.js'))) return; // another process was faster
     throw explain(error);
-  }
-}
-
-/** esbuild's program is an optional package. Everything but the dashboard works without it. */
-function tryToBuildDashboard(out) {
-  try {
-    buildDashboard(out);
-  } catch (error) {
-    console.error(`The dashboard was not built: ${error.message}`);
   }
 }
 

@@ -225,14 +225,9 @@ async function dashboard(out) {
     return [join(root, 'package-lock.json'), ...sources];
   };
   const results = () => listFiles(assetsFolder(out));
-  await runIfChanged('dashboard', 'Bundling the dashboard', { inputs, results }, async () => {
-    try {
-      buildDashboard(out);
-    } catch (error) {
-      // Orderers work without it.
-      return `The dashboard was not built: ${error.message}\n`;
-    }
-  });
+  await runIfChanged('dashboard', 'Bundling the dashboard', { inputs, results }, () =>
+    buildDashboard(out),
+  );
 }
 
 async function main() {

@@ -10,8 +10,16 @@ import { brotliCompressSync, gzipSync } from 'node:zlib';
 /** The folder that `assets.ts` reads, below the folder of the compiled code. */
 export const assetsFolder = (out) => join(out, 'api/dashboard/assets');
 
-/** Throws if a source cannot be bundled, or esbuild has no program for this machine. */
+/** Returns a warning if it fails: esbuild's program is an optional package, and all else works without it. */
 export function buildDashboard(out) {
+  try {
+    bundle(out);
+  } catch (error) {
+    return `The dashboard was not built: ${error.message}\n`;
+  }
+}
+
+function bundle(out) {
   // Loaded here, because this file is imported before the packages are installed.
   const { buildSync } = createRequire(import.meta.url)('esbuild');
   const folder = assetsFolder(out);
