@@ -5,12 +5,12 @@
 import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
 import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
 import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
+import { metaPolicy, rolePolicy } from '../../ledger/fabric/encode-policy.ts';
 import { capability, newChannelGroup, newGroup } from '../../ledger/fabric/new-group.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 import { formatAddress } from '../machine/addresses.ts';
-import { metaPolicy, rolePolicy } from './config-group.ts';
 
 export type Address = { readonly host: string; readonly port: number };
 

@@ -98,3 +98,8 @@ export interface Registrar {
   /** Called after a channel was joined or removed, got another config, or lost or found its leader. */
   onChange(listener: () => void): () => void;
 }
+
+/** True if Broadcast and Deliver serve the channel. For clients, the others do not exist. */
+export function isServed({ relation, status }: Channel): boolean {
+  return relation === 'consenter' && status !== 'onboarding';
+}

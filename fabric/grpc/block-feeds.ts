@@ -1,7 +1,7 @@
 /** The feeds of all channels that are served. */
 import type { Channel, Registrar } from '../channels/channel.ts';
+import { isServed } from '../channels/channel.ts';
 import { BlockFeed } from './block-feed.ts';
-import { isServed } from './served-channel.ts';
 
 export class BlockFeeds {
   readonly #registrar: Registrar;

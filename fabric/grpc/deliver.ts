@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { equalBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import { isLeaderless } from '../channels/channel.ts';
+import { isLeaderless, isServed } from '../channels/channel.ts';
 import {
   type Envelope,
   type EnvelopeHeaders,
@@ -22,7 +22,6 @@ import type { Call, CallHandler } from './http2/call.ts';
 import type { ServiceOptions } from './options.ts';
 import { createReaderCheck } from './reader-access.ts';
 import { encodeDeliverStatus, malformedMessage, type Status } from './responses.ts';
-import { isServed } from './served-channel.ts';
 import { signerDetails } from './signer-details.ts';
 import type { UnreadBlocks } from './unread-blocks.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import { headerTypes } from '../../ledger/envelope.ts';
-import { type Channel, isLeaderless, isRaft } from '../channels/channel.ts';
+import { type Channel, isLeaderless, isRaft, isServed } from '../channels/channel.ts';
 import { submitConfigUpdate } from '../channels/config-update.ts';
 import {
   checkEnvelope,
@@ -27,7 +27,6 @@ import type { CallPort } from './http2/call.ts';
 import type { ServiceOptions } from './options.ts';
 import type { RecentEnvelopes } from './recent-envelopes.ts';
 import { malformedMessage } from './responses.ts';
-import { isServed } from './served-channel.ts';
 import { type SignerDetails, signerDetails } from './signer-details.ts';
 
 export type SubmissionDependencies = ServiceOptions & {

@@ -2,10 +2,10 @@
  * `BlockDataReader` in TypeScript, for implementations of `Crypto` without native code. Uses the
  * functions for single envelopes.
  */
-import { splitBlockData } from '../block.ts';
+import { parseRawDataBlock, splitBlockData } from '../block.ts';
 import type { BlockDataReader, Crypto } from '../crypto-interface.ts';
 import { computeEnvelopeId, parseEnvelope } from '../envelope.ts';
-import { concat } from '../protobuf.ts';
+import { concat, empty } from '../protobuf.ts';
 
 export function createBlockDataReader(sha256: Crypto['sha256']): BlockDataReader {
   return {
@@ -19,4 +19,13 @@ export function createBlockDataReader(sha256: Crypto['sha256']): BlockDataReader
       return concat(envelopes.map((envelope) => computeEnvelopeId(sha256, envelope)));
     },
   };
+}
+
+/**
+ * Reads the envelope IDs of a certified block, 32 bytes each. Block 0 has none, because its
+ * envelope is unsigned.
+ */
+export function readEnvelopeIds(reader: BlockDataReader, block: Uint8Array): Uint8Array {
+  const parsed = parseRawDataBlock(block);
+  return (parsed && reader.envelopeIds(parsed.data)) ?? empty;
 }

@@ -1,9 +1,20 @@
-/** Encodes signature policies of the form "at least n of these principals", as Fabric's tools do. */
-import { principalKinds } from '../msp/principal.ts';
-import { bytesField, concat, messageField, uintField, varint, wireTypes } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
+/** Encodes policies as Fabric's tools do. */
 
-/** Returns a common.SignaturePolicyEnvelope. `principals`: msp.MSPRole or msp.SerializedIdentity. */
+import { mspRoles, principalKinds } from '../msp/principal.ts';
+import {
+  bytesField,
+  concat,
+  messageField,
+  textField,
+  uintField,
+  varint,
+  wireTypes,
+} from '../protobuf.ts';
+import { proto } from '../protobuf-fields.ts';
+import { encodeMessage } from '../protobuf-messages.ts';
+import { type Policy, policyTypes } from './config-tree.ts';
+
+/** The SignaturePolicyEnvelope "at least n of these". `principals`: MSPRole or SerializedIdentity. */
 export function encodeThreshold(
   threshold: number,
   kind: keyof typeof principalKinds,
@@ -24,4 +35,21 @@ export function encodeThreshold(
     ),
   );
   return concat([messageField(proto.SignaturePolicyEnvelope.rule, rule), ...identities]);
+}
+
+const metaRules = { ANY: 0, ALL: 1, MAJORITY: 2 } as const;
+
+/** Combines the policies with the name `subPolicy` of all groups below. */
+export function metaPolicy(rule: keyof typeof metaRules, subPolicy: string): Policy {
+  const value = encodeMessage('ImplicitMetaPolicy', { subPolicy, rule: metaRules[rule] });
+  return { type: policyTypes.implicitMeta, value };
+}
+
+/** Requires one signature by an identity of the organisation with one of these roles. */
+export function rolePolicy(mspId: string, ...roles: readonly (typeof mspRoles)[number][]): Policy {
+  const organisation = textField(proto.MSPRole.mspIdentifier, mspId);
+  const principals = roles.map((role) =>
+    concat([organisation, uintField(proto.MSPRole.role, mspRoles.indexOf(role))]),
+  );
+  return { type: policyTypes.signature, value: encodeThreshold(1, 'role', principals) };
 }

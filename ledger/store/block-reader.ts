@@ -1,5 +1,5 @@
 /** Reads whole blocks: the newest ones from memory, all others from the disk, where each is verified. */
-import { readEnvelopeIds } from '../bulk/block-envelope-ids.ts';
+import { readEnvelopeIds } from '../bulk/block-data-reader.ts';
 import { fromHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 import { entryError, intactBlocks } from './block-integrity.ts';

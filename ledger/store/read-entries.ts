@@ -1,5 +1,5 @@
 /** Reads entries from the places that their records name. Neighbours in a file share one read. */
-import { readEnvelopeIds } from '../bulk/block-envelope-ids.ts';
+import { readEnvelopeIds } from '../bulk/block-data-reader.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import type { BlockFiles } from './block-files.ts';
 import { integrityError } from './block-integrity.ts';

@@ -6,8 +6,7 @@
 import { constructedTag, contextTag, DerReader } from '../der.ts';
 import { empty } from '../protobuf.ts';
 import type { AlternativeNames } from './alternative-names.ts';
-import { isDomainConstraint, isDomainName } from './host-name.ts';
-import { parseMailAddress } from './mail-address.ts';
+import { isDomainConstraint, isDomainName, parseMailAddress } from './host-name.ts';
 import { decodeLatin1, isAscii } from './text.ts';
 import { isIpAddress } from './uri.ts';
 

@@ -4,7 +4,7 @@
  * many as have at most `envelopeIdsMax` envelopes together, a setting of the channel. It is a
  * function of the chain, and is rebuilt from the ledger after a start.
  */
-import { readEnvelopeIds } from '../../ledger/bulk/block-envelope-ids.ts';
+import { readEnvelopeIds } from '../../ledger/bulk/block-data-reader.ts';
 import type { BulkOperations, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { BlockDataReader } from '../../ledger/crypto-interface.ts';
 import type { Store } from '../../ledger/store/store.ts';

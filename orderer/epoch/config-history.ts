@@ -4,7 +4,7 @@
  * block backwards.
  */
 import { headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
-import { readEnvelopeIds } from '../../ledger/bulk/block-envelope-ids.ts';
+import { readEnvelopeIds } from '../../ledger/bulk/block-data-reader.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { metaPolicy } from '../../../cli/fabric/config-group.ts';
 import { submitConfigUpdate } from '../../../fabric/channels/config-update.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { validateWrappedConfig } from '../../../ledger/fabric/update.ts';
 import {
   batchSize,

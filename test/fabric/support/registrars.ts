@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { createEnvelope } from '../../../api/client/create-envelope.ts';
-import { metaPolicy } from '../../../cli/fabric/config-group.ts';
 import { createFabricNetwork } from '../../../cli/fabric/create-network.ts';
 import {
   administratorMspFolder,
@@ -34,6 +33,7 @@ import { certificateMetadata, metadataValue } from '../../../ledger/certificate.
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodePayload, parseHeaders } from '../../../ledger/envelope.ts';
 import { encodeConfig, parseConfig } from '../../../ledger/fabric/config-tree.ts';
+import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { bytesField, empty, getBytes, messageField } from '../../../ledger/protobuf.ts';
 import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
 import type { LogEntry } from '../../../orderer/observability/log.ts';

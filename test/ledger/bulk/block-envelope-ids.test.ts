@@ -4,7 +4,7 @@
  */
 import t from 'tap';
 import { parseBlock, parseRawDataBlock } from '../../../ledger/block.ts';
-import { readEnvelopeIds } from '../../../ledger/bulk/block-envelope-ids.ts';
+import { readEnvelopeIds } from '../../../ledger/bulk/block-data-reader.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { computeEnvelopeId } from '../../../ledger/envelope.ts';

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { metaPolicy } from '../../../cli/fabric/config-group.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { readFabricConfig } from '../../../ledger/fabric/config.ts';
 import { type ConfigGroup, parseConfig } from '../../../ledger/fabric/config-tree.ts';
+import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { concat, messageField, textField, uintField } from '../../../ledger/protobuf.ts';
 import { vector } from '../vectors.ts';
 import {

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { metaPolicy } from '../../../cli/fabric/config-group.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';
+import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { SignaturePolicy } from '../../../ledger/fabric/signature-policy.ts';
 import type { Identity, MspManager } from '../../../ledger/msp/msp.ts';
 import { concat, toUtf8 } from '../../../ledger/protobuf.ts';

@@ -1,5 +1,4 @@
 import t from 'tap';
-import { metaPolicy } from '../../../cli/fabric/config-group.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { readFabricConfig } from '../../../ledger/fabric/config.ts';
 import {
@@ -8,6 +7,7 @@ import {
   encodeConfig,
   parseConfig,
 } from '../../../ledger/fabric/config-tree.ts';
+import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { ConfigError } from '../../../ledger/fabric/message.ts';
 import { proposeUpdate, validateWrappedConfig } from '../../../ledger/fabric/update.ts';
 import { equalBytes, textField } from '../../../ledger/protobuf.ts';

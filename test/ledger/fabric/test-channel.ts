@@ -1,6 +1,5 @@
 /** Builds channel configs of organisations, with the keys of their members. */
 import { createConfigBlock } from '../../../cli/fabric/config-block.ts';
-import { rolePolicy } from '../../../cli/fabric/config-group.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import {
   type FabricConfig,
@@ -14,6 +13,7 @@ import {
   parseConfig,
   policyTypes,
 } from '../../../ledger/fabric/config-tree.ts';
+import { rolePolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { capability, newGroup } from '../../../ledger/fabric/new-group.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import {

@@ -1,5 +1,4 @@
 import t from 'tap';
-import { metaPolicy } from '../../../cli/fabric/config-group.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { CertificateCrypto, Crypto } from '../../../ledger/crypto-interface.ts';
 import {
@@ -10,6 +9,7 @@ import {
 } from '../../../ledger/envelope.ts';
 import { type FabricConfig, readFabricConfig } from '../../../ledger/fabric/config.ts';
 import { type ConfigGroup, encodeConfig, parseConfig } from '../../../ledger/fabric/config-tree.ts';
+import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import {
   proposeUpdate,
   type ValidUpdate,

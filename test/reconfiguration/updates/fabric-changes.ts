@@ -1,5 +1,5 @@
 /** Random changes of a channel under Fabric's rules: usual ones, and an administrator's mistakes. */
-import { metaPolicy, rolePolicy } from '../../../cli/fabric/config-group.ts';
+import { metaPolicy, rolePolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { concat, messageField, textField, uintField } from '../../../ledger/protobuf.ts';
 import { TestAuthority } from '../../fabric/support/certificates.ts';
 import {

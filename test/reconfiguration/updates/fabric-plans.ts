@@ -1,7 +1,8 @@
 /** Channels under Fabric's rules as plain descriptions, and the orderers that can run them. */
-import { metaPolicy } from '../../../cli/fabric/config-group.ts';
+
 import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
 import type { ConfigGroup } from '../../../ledger/fabric/config-tree.ts';
+import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import type { TestCertificate } from '../../fabric/support/certificates.ts';
 import type { TestIdentity } from '../../fabric/support/organisation.ts';
