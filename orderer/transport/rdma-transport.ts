@@ -13,9 +13,9 @@ import {
   registerBytes,
   rings,
 } from '../../rdma-binding/interface.ts';
+import { repeatAligned } from '../runtime/aligned-timers.ts';
 import { Connections } from './connections.ts';
 import { FrameReader, FrameWriter, frameBytesMax } from './frames.ts';
-import { onHeartbeat } from './heartbeat.ts';
 import { Listener } from './listener.ts';
 import { NicMonitor } from './nic-monitor.ts';
 import { type RdmaOptions, type RdmaSettings, withDefaults } from './rdma-options.ts';
@@ -27,6 +27,8 @@ import {
   type Transport,
   unknownPeer,
 } from './transport.ts';
+
+const heartbeatMs = 500;
 
 /** Reasons in the debug log. */
 const notConnected = 'the peer is not connected';
@@ -98,7 +100,8 @@ class RdmaTransport implements Transport {
     this.#connections.start();
     const nicMonitor =
       provider === 'verbs' ? new NicMonitor((alarm) => this.#count(alarm), log) : undefined;
-    this.#stopHeartbeats = onHeartbeat(() => {
+    // Aligned, so that the heartbeats of all channels of a thread reach a peer together.
+    this.#stopHeartbeats = repeatAligned(heartbeatMs, () => {
       if (!device.heartbeat()) listener.listenAgain();
       this.#connections?.heartbeat();
       nicMonitor?.heartbeat();
