@@ -12,8 +12,6 @@ import { checkTransfers, type TransferResult } from './transfer-check.ts';
 export type NicReport = {
   readonly queuePairsMax: number;
   readonly memoryRegionsMax: number;
-  /** Largest size of one region. */
-  readonly memoryRegionBytesMax: number;
   /** True if the NIC supports memory windows that bind a key to one connection (type 2B). */
   readonly hasMemoryWindows: boolean;
   /** Time that it takes to register memory of each size. */

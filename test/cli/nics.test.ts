@@ -13,7 +13,6 @@ import { makeTempFolder } from '../support/temp-folder.ts';
 const report = {
   queuePairsMax: 1,
   memoryRegionsMax: 1,
-  memoryRegionBytesMax: 1,
   hasMemoryWindows: true,
   registrationCosts: [],
 };

@@ -17,7 +17,6 @@ Napi::Value probeNic(Call& call, const std::string& name) {
   Napi::Object object = Napi::Object::New(env);
   object.Set("queuePairsMax", report->queuePairsMax);
   object.Set("memoryRegionsMax", report->memoryRegionsMax);
-  object.Set("memoryRegionBytesMax", report->memoryRegionBytesMax);
   object.Set("hasMemoryWindows", report->hasMemoryWindows);
   object.Set("registrationCosts", registrationCosts);
   return object;

@@ -52,7 +52,6 @@ Result<NicReport> probe(const std::string& name) noexcept {
   }
   NicReport report{static_cast<uint64_t>(attributes.max_qp),
                    static_cast<uint64_t>(attributes.max_mr),
-                   attributes.max_mr_size,
                    (attributes.device_cap_flags & IBV_DEVICE_MEM_WINDOW_TYPE_2B) != 0,
                    {}};
   for (size_t i = 0; i < sizes.size(); ++i) {

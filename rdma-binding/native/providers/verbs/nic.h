@@ -11,7 +11,6 @@ namespace rdma::verbs {
 struct NicReport {
   uint64_t queuePairsMax;
   uint64_t memoryRegionsMax;
-  uint64_t memoryRegionBytesMax;
   /** True if a key can be bound to one connection. */
   bool hasMemoryWindows;
   struct Cost {
