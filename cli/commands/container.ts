@@ -40,7 +40,7 @@ const seed = new Command('seed')
       home: resolve(home),
       settings: resolve(settings),
       key,
-      records: records === 'kubernetes' ? kubernetesRecords(process.env) : folderRecords(records),
+      addRecord: records === 'kubernetes' ? kubernetesRecords(process.env) : folderRecords(records),
       environment: process.env,
       onWarning: (message) => console.error(message),
     });

@@ -7,24 +7,20 @@ import { attempt } from '../../ledger/attempt.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 
-export type SeedRecords = {
-  /** True if this call has created the record. Of all calls with one name, at most one does. */
-  add(name: string): Promise<boolean>;
-};
+/** True if this call has created the record. Of all calls with one name, at most one does. */
+export type AddRecord = (name: string) => Promise<boolean>;
 
 /** Files in a folder. It must exist: a missing one may be a volume that is not mounted. */
-export function folderRecords(folder: string): SeedRecords {
-  return {
-    async add(name) {
-      try {
-        await writeDurably(join(folder, name), `${new Date().toISOString()}\n`, { isNew: true });
-        return true;
-      } catch (error) {
-        if (errorCode(error) === 'EEXIST') return false;
-        if (errorCode(error) !== 'ENOENT') throw error;
-        throw new Failure('configuration', `The folder of the records, ${folder}, is missing.`);
-      }
-    },
+export function folderRecords(folder: string): AddRecord {
+  return async (name) => {
+    try {
+      await writeDurably(join(folder, name), `${new Date().toISOString()}\n`, { isNew: true });
+      return true;
+    } catch (error) {
+      if (errorCode(error) === 'EEXIST') return false;
+      if (errorCode(error) !== 'ENOENT') throw error;
+      throw new Failure('configuration', `The folder of the records, ${folder}, is missing.`);
+    }
   };
 }
 
@@ -32,7 +28,7 @@ const serviceAccountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
 const kubernetesTimeoutMs = 15_000;
 
 /** ConfigMaps in the namespace of the pod. Its service account needs only the right to create them. */
-export function kubernetesRecords(environment: NodeJS.ProcessEnv): SeedRecords {
+export function kubernetesRecords(environment: NodeJS.ProcessEnv): AddRecord {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = environment;
   if (!host) {
     throw new Failure(
@@ -40,16 +36,14 @@ export function kubernetesRecords(environment: NodeJS.ProcessEnv): SeedRecords {
       '--records kubernetes works only in a pod: KUBERNETES_SERVICE_HOST is not set.',
     );
   }
-  return {
-    async add(name) {
-      const { status, body } = await createConfigMap(host, port, name);
-      if (status === 201) return true;
-      // The response may not be from Kubernetes, such as that of a proxy.
-      const { reason, message } = attempt(() => JSON.parse(body)) ?? {};
-      if (status === 409 && reason === 'AlreadyExists') return false;
-      const why = message ?? `status ${status}`;
-      throw new Failure('rejected', `ConfigMap ${name} was not created: ${why}.`);
-    },
+  return async (name) => {
+    const { status, body } = await createConfigMap(host, port, name);
+    if (status === 201) return true;
+    // The response may not be from Kubernetes, such as that of a proxy.
+    const { reason, message } = attempt(() => JSON.parse(body)) ?? {};
+    if (status === 409 && reason === 'AlreadyExists') return false;
+    const why = message ?? `status ${status}`;
+    throw new Failure('rejected', `ConfigMap ${name} was not created: ${why}.`);
   };
 }
 

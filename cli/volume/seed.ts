@@ -18,7 +18,7 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { createOrdererFolder } from '../network/create-network.ts';
 import { settingsFile } from '../network/orderer-settings.ts';
-import type { SeedRecords } from './seed-records.ts';
+import type { AddRecord } from './seed-records.ts';
 
 export type SeedOptions = {
   readonly home: string;
@@ -26,7 +26,7 @@ export type SeedOptions = {
   readonly settings: string;
   /** Copied to the file that the setting `key` names. */
   readonly key?: string | undefined;
-  readonly records: SeedRecords;
+  readonly addRecord: AddRecord;
   readonly environment: NodeJS.ProcessEnv;
   readonly onWarning: (message: string) => void;
 };
@@ -35,7 +35,7 @@ export type SeedOptions = {
 export type SeedResult = { readonly id: number; readonly kind: 'first' | 'again' | 'kept' };
 
 export async function seedOrderer(options: SeedOptions): Promise<SeedResult> {
-  const { home, settings, key, records, environment, onWarning } = options;
+  const { home, settings, key, addRecord, environment, onWarning } = options;
   // All inputs first: a start that fails for one of them must not use up the first folder.
   const config = readFolderConfig(home, readTextFile(settings), {
     environment,
@@ -49,9 +49,9 @@ export async function seedOrderer(options: SeedOptions): Promise<SeedResult> {
   let kind: SeedResult['kind'] = 'kept';
   if (existsSync(home) && readdirSync(home).length > 0) {
     // The folder may come from another place, which has its record. Its start needs none.
-    await records.add(record).catch(({ message }: Error) => onWarning(message));
+    await addRecord(record).catch(({ message }: Error) => onWarning(message));
   } else {
-    kind = await createFolder(config, genesis, settings, () => records.add(record));
+    kind = await createFolder(config, genesis, settings, () => addRecord(record));
   }
   await linkSettings(home, settings);
   if (keys !== undefined) await writeKeys(config.key, keys);

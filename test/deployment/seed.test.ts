@@ -19,7 +19,7 @@ async function prepare(t: Test) {
     home,
     settings: join(network, 'orderer1/orderer.json'),
     key: join(network, 'orderer1/key.pem'),
-    records: folderRecords(records),
+    addRecord: folderRecords(records),
     environment: { VERBATIM_GENESIS: join(network, 'genesis.block') },
     onWarning: (message) => warnings.push(message),
   };
@@ -56,7 +56,7 @@ t.test('seed: a failure leaves no folder, and does not use up the first one', as
   await t.rejects(seed({ key: missing }), /missing/);
   await t.rejects(seed({ environment: { VERBATIM_GENESIS: options.settings } }), /not a block 0/);
   await t.rejects(seed({ environment: { VERBATIM_ID: 'x' } }), /VERBATIM_ID must be/);
-  await t.rejects(seed({ records: folderRecords(missing) }), /records.* is missing/);
+  await t.rejects(seed({ addRecord: folderRecords(missing) }), /records.* is missing/);
   t.throws(() => kubernetesRecords({}), /only in a pod/);
   t.strictSame([readdirSync(folder).sort(), readdirSync(records)], [['network', 'records'], []]);
   t.equal(await seed(), 'first');
