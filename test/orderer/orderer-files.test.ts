@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import { locateJsonFault } from '../../ledger/json-fault.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { localMetrics } from '../../orderer/host/operations/host-metrics.ts';
-import { openOrdererFiles } from '../../orderer/host/rest/orderer-files.ts';
+import { openOrdererFiles } from '../../orderer/host/rest/orderer.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
 import { intermediate, pemOf, root, server, serverKey } from '../runtime/certificate-chains.ts';
