@@ -28,7 +28,7 @@ export function readTime(reader: DerReader): number | undefined {
     month >= 1 &&
     month <= 12 &&
     day >= 1 &&
-    day <= (monthDays[month - 1] as number) + (month === 2 && isLeapYear(year) ? 1 : 0) &&
+    day <= daysOf(year, month) &&
     hour < 24 &&
     minute < 60 &&
     second < 60 &&
@@ -42,8 +42,9 @@ export function readTime(reader: DerReader): number | undefined {
   return daysSince1970(year, month, day) * dayMs + (minutes * 60 + second) * 1000;
 }
 
-function isLeapYear(year: number): boolean {
-  return year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0);
+function daysOf(year: number, month: number): number {
+  const isLeapYear = year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0);
+  return month === 2 && isLeapYear ? 29 : (monthDays[month - 1] as number);
 }
 
 /** Of a day in the Gregorian calendar. */
@@ -51,8 +52,8 @@ function daysSince1970(year: number, month: number, day: number): number {
   const leapDays = (before: number) =>
     Math.floor(before / 4) - Math.floor(before / 100) + Math.floor(before / 400);
   let days = (year - 1970) * 365 + leapDays(year - 1) - leapDays(1969) + day - 1;
-  for (let index = 0; index < month - 1; index++) days += monthDays[index] as number;
-  return month > 2 && isLeapYear(year) ? days + 1 : days;
+  for (let earlier = 1; earlier < month; earlier++) days += daysOf(year, earlier);
+  return days;
 }
 
 /** For example `2026-11-23T07:57:00Z`. */
@@ -62,12 +63,7 @@ export function formatTime(timeMs: number): string {
   while (daysSince1970(year + 1, 1, 1) <= days) year++;
   days -= daysSince1970(year, 1, 1);
   let month = 1;
-  for (;;) {
-    const length = (monthDays[month - 1] as number) + (month === 2 && isLeapYear(year) ? 1 : 0);
-    if (days < length) break;
-    days -= length;
-    month++;
-  }
+  while (days >= daysOf(year, month)) days -= daysOf(year, month++);
   const seconds = Math.floor(timeMs / 1000) - Math.floor(timeMs / dayMs) * 86_400;
   const two = (value: number) => String(Math.floor(value)).padStart(2, '0');
   const date = `${String(year).padStart(4, '0')}-${two(month)}-${two(days + 1)}`;
