@@ -1,9 +1,10 @@
 /** The service orderer.AtomicBroadcast, with what its calls share. */
+import type { Socket } from 'node:net';
+import { type PeerCertificate, TLSSocket } from 'node:tls';
 
 import { BlockFeeds } from './block-feeds.ts';
 import { BroadcastCall, type LimitRate } from './broadcast.ts';
 import { createBroadcastMetrics } from './broadcast-metrics.ts';
-import { clientCertificate } from './client-certificate.ts';
 import { type DeliverDependencies, serveDeliver } from './deliver.ts';
 import { createDeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
@@ -75,4 +76,16 @@ export class AtomicBroadcast {
     this.#clients.close();
     this.#organisations.close();
   }
+}
+
+const certificates = new WeakMap<Socket, PeerCertificate>();
+
+/** Undefined without TLS, or if the client has presented no certificate. Cached: reading takes long. */
+function clientCertificate(socket: Socket): PeerCertificate | undefined {
+  const known = certificates.get(socket);
+  if (known !== undefined || !(socket instanceof TLSSocket)) return known;
+  const certificate = socket.getPeerCertificate();
+  if (certificate?.raw === undefined) return undefined;
+  certificates.set(socket, certificate);
+  return certificate;
 }
