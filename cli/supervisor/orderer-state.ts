@@ -78,7 +78,8 @@ export function watchState(
       );
     }
     if (!progress.hasTimedOut) return false;
-    const message = `Orderer ${id} is not ${name} after ${timeoutMs / 1000} s: ${why || state}.`;
+    const cause = (why || state).replace(/\.$/, '');
+    const message = `Orderer ${id} is not ${name} after ${timeoutMs / 1000} s: ${cause}.`;
     throw new Failure('timeout', advice === undefined ? message : `${message} ${advice}`);
   };
 }

@@ -22,3 +22,13 @@ t.test('supervisor: waits for a start as long as the log shows a migration going
   t.strictSame(printed().at(-1), ['Orderer 1 opens its ledger, indexing: 3 of 9 blocks']);
   t.throws(() => pollAfter(60_000), /is not ready after 60 s/);
 });
+
+t.test('supervisor: the message of a timeout ends with one full stop', async (t) => {
+  let nowMs = 0;
+  t.capture(performance, 'now', () => nowMs);
+  const isReached = watchState(1, { timeoutMs: 60_000 });
+  nowMs = 61_000;
+  t.throws(() => isReached({ state: 'unreachable', why: 'Nothing listens there.' }), {
+    message: /60 s: Nothing listens there\.$/,
+  });
+});
