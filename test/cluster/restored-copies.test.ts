@@ -1,7 +1,7 @@
 /** Folders of orderers that were copied while the network ran, and are put back later. */
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { Client } from '../../api/client/client.ts';
@@ -11,6 +11,7 @@ import { fetchHealth } from '../../cli/network/health.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
+import { copyLiveFolder } from '../support/live-copy.ts';
 
 const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });
 t.teardown(() => own.close());
@@ -21,7 +22,7 @@ const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: network.home 
 const copyOf = (id: number): string => `${ordererHome(network.home, id)}.copy`;
 
 function copyFolder(id: number): void {
-  cpSync(ordererHome(network.home, id), copyOf(id), { recursive: true, preserveTimestamps: true });
+  copyLiveFolder(ordererHome(network.home, id), copyOf(id));
 }
 
 function putBack(id: number): void {

@@ -1,6 +1,6 @@
 /** Old copies of three orderers vote again while the intact one is down: there are two chains. */
 
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
@@ -9,6 +9,7 @@ import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
+import { copyLiveFolder } from '../support/live-copy.ts';
 
 const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });
 t.teardown(() => own.close());
@@ -27,7 +28,7 @@ const submit = async (id: number, count: number): Promise<string[]> => {
 t.test('two chains: the intact orderer reports the conflict, and serves its blocks', async (t) => {
   const before = await submit(1, 3);
   const folders = [1, 2, 3].map((id) => ordererHome(network.home, id));
-  for (const folder of folders) cpSync(folder, `${folder}.copy`, { recursive: true });
+  for (const folder of folders) copyLiveFolder(folder, `${folder}.copy`);
   const lost = await submit(1, 3);
   await supervise(network).stop();
   const intact = ordererHome(network.home, 4);

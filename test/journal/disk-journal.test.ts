@@ -9,6 +9,7 @@ import type { JournalOptions } from '../../orderer/journal/journal-options.ts';
 import { type JournalUnderTest, journalSuite } from '../conformance/journal.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { VirtualDisk } from '../simulation/virtual-disk.ts';
+import { copyLiveFolder } from '../support/live-copy.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const genesis = new Uint8Array(32).fill(7);
@@ -33,7 +34,7 @@ async function createSubject(t: Test): Promise<JournalUnderTest> {
     async crash() {
       const { path } = location().folder;
       incarnation += 1;
-      await cp(path, location().folder.path, { recursive: true });
+      copyLiveFolder(path, location().folder.path);
     },
   };
 }

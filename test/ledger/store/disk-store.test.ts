@@ -1,4 +1,3 @@
-import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
@@ -6,6 +5,7 @@ import { diskFolder } from '../../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../../ledger/store/disk-store.ts';
 import type { Store } from '../../../ledger/store/store.ts';
 import { type StoreUnderTest, storeSuite } from '../../conformance/store.ts';
+import { copyLiveFolder } from '../../support/live-copy.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
 /** Simulates a crash by copying the files: later writes of the old store do not affect the copy. */
@@ -26,7 +26,7 @@ async function inFolder(t: Test): Promise<StoreUnderTest> {
       if (store !== undefined) crashed.push(store);
       const { path } = home();
       incarnation += 1;
-      await cp(path, home().path, { recursive: true });
+      copyLiveFolder(path, home().path);
     },
   };
 }
