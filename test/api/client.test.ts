@@ -152,7 +152,14 @@ t.test('submitData: tries the next orderer only if the data was not accepted', a
   );
   await t.rejects(new Client({ orderers: [late.url, url] }).submitData(data));
   const silentOrderer = await startFakeOrderer(t, failingToSubmit(silent));
-  const waiting = new Client({ orderers: [silentOrderer.url, url], silenceMs: 20 });
+  // The request before the submission is answered without the network. If it took longer than the
+  // silence, the client would rightly send the data to the next orderer.
+  const waiting = new Client({
+    orderers: [silentOrderer.url, url],
+    silenceMs: 20,
+    fetch: async (target, init) =>
+      String(target).endsWith('/chain') ? Response.json({}) : fetch(target, init),
+  });
   await t.rejects(waiting.submitData(data, { timeoutSeconds: 0 }), { name: 'TimeoutError' });
   const disconnecting = await startFakeOrderer(
     t,
