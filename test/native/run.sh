@@ -4,14 +4,13 @@
 #
 #   run.sh [SECONDS]     duration of each fuzzer (30)
 #
-# Needs clang with libFuzzer. Builds the addon with sanitizers for one part, and again without them
-# at the end.
+# Needs clang with libFuzzer.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 seconds=${1:-30}
 native=rdma-binding/native
 build=$(mktemp -d)
-trap 'rm -rf "$build"; node deploy/setup.mjs native' EXIT
+trap 'rm -rf "$build"' EXIT
 
 passed=0 failed=0
 try() {
@@ -62,11 +61,16 @@ missing_openssl() {
   "$build/missing-openssl"
 }
 
-sanitized_suites() {
-  CXXFLAGS="${sanitizers[*]}" CXX=g++ node deploy/setup.mjs native
+# In a copy, so that the checkout keeps its own addons and can be used meanwhile.
+sanitized_suites() (
+  mkdir -p "$build/checkout/node_modules"
+  ln -s "$PWD"/node_modules/* "$build/checkout/node_modules"
+  tar -c --exclude=build --exclude=node_modules -- * | tar -x -C "$build/checkout"
+  cd "$build/checkout"
+  CXXFLAGS="${sanitizers[*]}" CXX=g++ node deploy/setup.mjs native || exit
   LD_PRELOAD=$(g++ -print-file-name=libasan.so) ASAN_OPTIONS=detect_leaks=0 \
     node out/test/run.js rdma-binding/ transport/ ledger/bulk/ ledger/urgent-writes
-}
+)
 
 try 'double fetch: a register changes during 10^8 reads' double_fetch
 try 'data races: rings and name lookups under ThreadSanitizer' data_races
