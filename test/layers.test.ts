@@ -104,7 +104,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'fabric/grpc/': { imports: [...forFabric, '@grpc/grpc-js', 'lru-cache', 'p-limit'] },
   'fabric/grpc/http2/': { imports: ['api/limits/', 'node:'] },
   'fabric/operations/': { imports: forFabric },
-  'fabric/channels/': { imports: [...forFabric, '@grpc/grpc-js'] },
+  'fabric/channels/': { imports: [...forFabric, '@grpc/grpc-js', 'lru-cache'] },
   'fabric/tls/': { imports: forFabric },
   'fabric/settings/': { imports: [...forFabric, 'yaml'] },
 
@@ -174,7 +174,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'api/access/': { imports: ['api/', 'ledger', 'node:'] },
   'api/http/': { imports: ['api/', 'node:'] },
   'api/metrics/': { imports: [] },
-  'api/limits/': { imports: ['node:'] },
+  'api/limits/': { imports: ['ledger', 'node:'] },
   'api/dashboard/browser/': { imports: ['api/dashboard/', 'api', ...pureLedger, 'ledger/crypto/'] },
   'api/dashboard/': { imports: ['api', 'node:'] },
   api: { imports: pureLedger, types: ['ledger/store/'] },

@@ -3,6 +3,7 @@
  * channel that cannot open a file of its ledger fails.
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { attempt } from '../../ledger/attempt.ts';
 
 /** The limit of this process; infinite on a system that does not show it. */
 export const descriptorsMax: number = readLimit();
@@ -40,20 +41,13 @@ export function takeSpareDescriptors(count: number): boolean {
 }
 
 function readLimit(): number {
-  try {
-    const limits = readFileSync('/proc/self/limits', 'utf8');
-    return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? Number.POSITIVE_INFINITY);
-  } catch {
-    return Number.POSITIVE_INFINITY;
-  }
+  const limits = attempt(() => readFileSync('/proc/self/limits', 'utf8')) ?? '';
+  return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? Number.POSITIVE_INFINITY);
 }
 
+/** Returns the limit if no descriptor is left to read the folder that lists them. */
 export function countOpenDescriptors(): number {
-  try {
-    // From Linux 6.2 on, the size of the folder is the number of its entries.
-    return statSync('/proc/self/fd').size || readdirSync('/proc/self/fd').length;
-  } catch {
-    // No descriptor was left to read the folder.
-    return descriptorsMax;
-  }
+  const folder = '/proc/self/fd';
+  // From Linux 6.2 on, the size of the folder is the number of its entries.
+  return attempt(() => statSync(folder).size || readdirSync(folder).length) ?? descriptorsMax;
 }

@@ -1,8 +1,7 @@
 /** The metrics that every orderer has, besides those that a channel collects itself. */
-import { readdirSync } from 'node:fs';
+import { countOpenDescriptors } from '../../../api/limits/descriptors.ts';
 import { counter, gauge, type Metric, withLabels } from '../../../api/metrics/metric.ts';
 import { type Check, type LocalStatus, passesAll } from '../../../api/port.ts';
-import { attempt } from '../../../ledger/attempt.ts';
 
 /** A channel, as the main thread sees it. */
 export type MonitoredChannel = {
@@ -130,12 +129,7 @@ export function processMetrics(): Metric[] {
   return [
     counter('process_cpu_seconds_total', 'CPU time of all threads in seconds.', cpuSeconds),
     gauge('process_resident_memory_bytes', 'Resident memory in bytes.', process.memoryUsage.rss()),
-    gauge('process_open_fds', 'Open file descriptors.', countDescriptors()),
+    gauge('process_open_fds', 'Open file descriptors.', countOpenDescriptors()),
     gauge('process_start_time_seconds', 'Start of the process in Unix time.', startSeconds),
   ];
-}
-
-/** Undefined without `/proc`, or if no descriptor is left to read it. */
-function countDescriptors(): number | undefined {
-  return attempt(() => readdirSync('/proc/self/fd').length);
 }
