@@ -39,12 +39,7 @@ export type ChannelGroup = {
   readonly hasConsortiums: boolean;
 };
 
-/** `previous` saves reading organisations again that did not change. */
-export function readChannelGroup(
-  crypto: Crypto,
-  channel: ConfigGroup,
-  previous?: ChannelGroup,
-): ChannelGroup {
+export function readChannelGroup(crypto: Crypto, channel: ConfigGroup): ChannelGroup {
   checkCapabilityOrder(channel);
   return inContext('initializing channelconfig failed', () => {
     const values = readValues(channel, channelValues);
@@ -63,7 +58,7 @@ export function readChannelGroup(
       const error = 'global OrdererAddresses are not allowed with V3_0 capability';
       throw new ConfigError(`${error}, use org specific addresses only`);
     }
-    const msps = new MspReader(crypto, mspLevel(capabilities), previous?.msps);
+    const msps = new MspReader(crypto, mspLevel(capabilities));
     const readGroup = <Result>(name: string, read: (group: ConfigGroup) => Result) => {
       const group = channel.groups.get(name);
       const context = `could not create channel ${name} sub-group config`;

@@ -44,14 +44,14 @@ export class FabricConfig {
   readonly #signers = new WeakMap<Identity, Signers>();
 
   /** Throws an error in Fabric's words if the config is invalid. */
-  constructor(crypto: Crypto, channel: string, bytes: Uint8Array, previous?: FabricConfig) {
+  constructor(crypto: Crypto, channel: string, bytes: Uint8Array, { isUpdate = false } = {}) {
     this.#crypto = crypto;
     this.channel = channel;
     this.bytes = bytes;
     const { sequence, channelGroup } = parseConfig(bytes);
     this.sequence = sequence;
     this.channelGroup = channelGroup;
-    const values = readChannelGroup(crypto, channelGroup, previous?.values);
+    const values = readChannelGroup(crypto, channelGroup);
     this.msps = new MspManager(values.msps.msps);
     this.policies = inContext(
       'initializing policymanager failed',
@@ -62,7 +62,7 @@ export class FabricConfig {
       if (nameError !== undefined) throw new ConfigError(`bad channel ID: ${nameError}`);
       return inContext('error converting config to map', () => mapConfig(channelGroup));
     });
-    if (previous === undefined && values.hasConsortiums) {
+    if (!isUpdate && values.hasConsortiums) {
       throw new ConfigError('invalid config: contains consortiums: system channel not supported');
     }
     const { orderer } = values;
@@ -71,7 +71,7 @@ export class FabricConfig {
         capabilityError('Channel', values.capabilities))
       : 'config does not contain orderer config';
     if (orderer === undefined || unsupported !== undefined) {
-      throw new ConfigError(`${previous ? 'config update is not compatible: ' : ''}${unsupported}`);
+      throw new ConfigError(`${isUpdate ? 'config update is not compatible: ' : ''}${unsupported}`);
     }
     this.values = { ...values, orderer };
     this.capabilities = { channel: values.capabilities, orderer: orderer.capabilities };

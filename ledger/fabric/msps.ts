@@ -1,27 +1,28 @@
 /**
  * The organisations of a channel config. One organisation can be in several groups, with the same
- * definition. Definitions that did not change since the previous config are not read again.
+ * definition. Reading one takes milliseconds, so the configs and channels that have it share the result.
  */
 
+import { ByteCache } from '../byte-cache.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { type Msp, type MspLevel, readMsp } from '../msp/msp.ts';
-import { equalBytes } from '../protobuf.ts';
+import { equalBytes, toUtf8 } from '../protobuf.ts';
 import { ConfigError, inContext, parseMessage } from './message.ts';
 
 type Definition = { readonly bytes: Uint8Array; readonly msp: Msp };
 
+/** By the hash of level and definition. A usual definition has 5 kB. */
+const caches = new WeakMap<Crypto, ByteCache<Msp>>();
+const cachedBytesMax = 65_536;
+
 export class MspReader {
   readonly #crypto: Crypto;
-  readonly level: MspLevel;
-  readonly #previous: ReadonlyMap<string, Definition>;
-  /** By the name of the group that defined the organisation first. */
-  readonly byGroup = new Map<string, Definition>();
+  readonly #level: MspLevel;
   readonly #byId = new Map<string, Definition>();
 
-  constructor(crypto: Crypto, level: MspLevel, previous?: MspReader) {
+  constructor(crypto: Crypto, level: MspLevel) {
     this.#crypto = crypto;
-    this.level = level;
-    this.#previous = previous?.level === level ? previous.byGroup : new Map();
+    this.#level = level;
   }
 
   /** Each organisation once. */
@@ -31,16 +32,26 @@ export class MspReader {
 
   /** Reads the organisation of a group. `bytes`: msp.MSPConfig */
   read(group: string, bytes: Uint8Array): Msp {
-    const found = this.#previous.get(group) ?? this.byGroup.get(group);
-    const msp = found && equalBytes(found.bytes, bytes) ? found.msp : this.#define(bytes);
+    const msp = bytes.length > cachedBytesMax ? this.#define(bytes) : this.#defineOnce(bytes);
     if (msp.id === '') throw new ConfigError(`MSP for org ${group} has empty MSP ID`);
     const definition = this.#byId.get(msp.id) ?? { bytes, msp };
     if (!equalBytes(definition.bytes, bytes)) {
       throw new ConfigError(`Attempted to define two different versions of MSP: ${msp.id}`);
     }
     this.#byId.set(msp.id, definition);
-    this.byGroup.set(group, definition);
     return definition.msp;
+  }
+
+  #defineOnce(bytes: Uint8Array): Msp {
+    const cache = caches.get(this.#crypto) ?? new ByteCache<Msp>(256);
+    caches.set(this.#crypto, cache);
+    const key = this.#crypto.sha256(toUtf8(`${this.#level} `), bytes);
+    const cached = cache.get(key);
+    if (cached !== undefined) return cached;
+    // A copy, so that the cache does not keep the whole config.
+    const msp = this.#define(Uint8Array.from(bytes));
+    cache.set(key, msp);
+    return msp;
   }
 
   #define(bytes: Uint8Array): Msp {
@@ -51,7 +62,7 @@ export class MspReader {
       inContext(context, () => parseMessage('FabricMSPConfig', config));
     }
     try {
-      return readMsp(this.#crypto, bytes, this.level);
+      return readMsp(this.#crypto, bytes, this.#level);
     } catch (error) {
       throw new ConfigError((error as Error).message);
     }

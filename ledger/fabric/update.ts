@@ -75,7 +75,7 @@ export function proposeUpdate(
 
 function computeNext(crypto: Crypto, current: FabricConfig, updateEnvelope: Uint8Array) {
   const config = encodeConfig(applyUpdate(current, updateEnvelope));
-  const next = new FabricConfig(crypto, current.channel, config, current);
+  const next = new FabricConfig(crypto, current.channel, config, { isUpdate: true });
   checkTransition(current, next);
   if (current.consensus.type === 'etcdraft') {
     inContext('consensus metadata update for channel config update is invalid', () =>

@@ -17,6 +17,7 @@ import {
   ordererOrg,
   policy,
   read,
+  readAs,
   signaturePolicy,
   signedBy,
   testChannelGroup,
@@ -301,4 +302,12 @@ t.test('config: a system channel is recognised before its other groups are', asy
     undefined,
   );
   t.throws(() => read(system), { message: /^invalid config: contains consortiums/ });
+});
+
+t.test('config: channels with the same organisation read it once', async (t) => {
+  const [first, second] = ['first', 'second'].map((name) => readAs(name, channel, 0).msps.msps);
+  t.ok(first!.length > 0);
+  for (const [index, msp] of first!.entries()) t.equal(second![index], msp);
+  const earlierRules = changed(channel, 'values/Capabilities', value(capabilities('V2_0')));
+  t.not(read(earlierRules).msps.msps[0], first![0], 'other capabilities have other rules');
 });
