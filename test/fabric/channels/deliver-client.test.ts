@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
+import { ChannelCredentials } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
 import { DeliverClient } from '../../../fabric/channels/deliver-client.ts';
 import { bytesField, messageField } from '../../../ledger/protobuf.ts';
@@ -136,4 +137,27 @@ t.test('deliver client: verifies the certificate of the orderer by Fabric’s ru
   await t.rejects(heightAt(expired, intermediate), { message: /expired/ });
   await t.rejects(heightAt({}, new TestAuthority('other')), { message: /unknown authority/ });
   await t.rejects(heightAt({ hosts: ['other'] }, intermediate), { message: /does not match/ });
+});
+
+t.test('deliver client: further attempts reuse the credentials, and connect anew', async (t) => {
+  const authority = new TestAuthority('root');
+  const own = authority.issue({ name: 'x', hosts: ['localhost', '127.0.0.1'] });
+  const files = { certificate: own.certificate, privateKey: own.privateKeyPem };
+  let connections = 0;
+  const server = createServer((socket) => {
+    connections++;
+    socket.destroy();
+  }).listen(0, '127.0.0.1');
+  t.teardown(() => server.close());
+  await once(server, 'listening');
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const created = t.capture(ChannelCredentials, 'createSsl', ChannelCredentials.createSsl);
+  for (let attempt = 0; attempt < 3; attempt++) {
+    const tls = { ...files, roots: [authority.certificate] };
+    const client = new DeliverClient({ address, channel: 'mychannel', identity, tls });
+    t.teardown(() => client.close());
+    await t.rejects(client.height(-1));
+  }
+  t.equal(created().length, 1);
+  t.ok(connections >= 3, 'no client waits for the pause of an earlier one');
 });
