@@ -20,10 +20,11 @@ const jobsPerCore = 1.5;
 /** Tests that need the native addons. `npm run test:portable` skips them. */
 const nativeTests = /^(rdma-binding|cluster|ledger\/bulk)\/|transport-(shm|tcp)|p256-verifier/;
 
-/** These take about fifteen minutes together. */
+/** Without these, `npm test` stays under ten minutes on two slow cores. */
 const longTests = [
   'backup/commands',
   'bench/fabric',
+  'cli/fabric',
   'cluster/access',
   'cluster/applications',
   'cluster/backup',
@@ -31,16 +32,20 @@ const longTests = [
   'cluster/bench-coordination',
   'cluster/channels',
   'cluster/coordination-clients',
+  'cluster/coordination-commands',
   'cluster/coordination-faults',
   'cluster/coordination-gateway',
+  'cluster/dashboard',
   'cluster/disk-damage',
   'cluster/fabric',
   'cluster/fabric-restart',
   'cluster/four-hosts',
+  'cluster/hosts',
   'cluster/interrupted-changes',
   'cluster/lost-orderers',
   'cluster/manual',
   'cluster/network-channels',
+  'cluster/operator-restart',
   'cluster/other-languages',
   'cluster/power-cuts',
   'cluster/pruning',
@@ -48,7 +53,9 @@ const longTests = [
   'cluster/released-formats',
   'cluster/remote-administration',
   'cluster/restored-copies',
+  'cluster/tcp-fallback',
   'cluster/two-chains',
+  'cluster/unreadable-files',
   'cluster/upgrade',
   'cluster/zookeeper-migration',
   'coordination/import-ensemble',
@@ -78,6 +85,8 @@ const longTests = [
   'reconfiguration/updates/fabric-updates',
   'reconfiguration/updates/hazards-in-order',
   'reconfiguration/updates/own-updates',
+  'simulation/byzantine/impact',
+  'simulation/reconfigure',
 ].map((name) => `${name}.test.js`);
 
 const here = import.meta.dirname;
