@@ -42,6 +42,11 @@ export type ChannelSettings = {
    * `duplicateWindow` cannot grow, because the blocks of a larger window may have been deleted.
    */
   readonly pruning: 'forbidden' | 'allowed';
+  /**
+   * True if one round of votes decides when all orderers vote alike. The view change must preserve
+   * such decisions, so only orderers that know this setting may take part.
+   */
+  readonly fastPath: boolean;
 };
 
 const mebibyte = 1024 * 1024;
@@ -65,6 +70,7 @@ export const defaultSettings: ChannelSettings = {
   verify: 'weak-quorum',
   writers: 'listed',
   pruning: 'forbidden',
+  fastPath: false,
 };
 
 /**
@@ -92,6 +98,8 @@ const verifyField = 1010;
 const verifyAll = 1;
 const pruningField = 1011;
 const pruningAllowed = 1;
+const fastPathField = 1012;
+const fastPathOn = 1;
 
 /**
  * Encodes Verbatim's part of ConsensusType.metadata. It contains every setting, so that changed
@@ -102,6 +110,7 @@ export function encodeConsensusMetadata(settings: ChannelSettings): Uint8Array {
     ...settingFields.map(([name, number]) => uintField(number, settings[name])),
     uintField(verifyField, settings.verify === 'all' ? verifyAll : 0),
     uintField(pruningField, settings.pruning === 'allowed' ? pruningAllowed : 0),
+    uintField(fastPathField, settings.fastPath ? fastPathOn : 0),
   ]);
 }
 
@@ -127,6 +136,7 @@ function readMetadata(metadata: Uint8Array): Partial<ChannelSettings> {
     ...Object.fromEntries(values.filter(([, value]) => value > 0)),
     verify: getUint(metadata, verifyField) === verifyAll ? 'all' : 'weak-quorum',
     pruning: getUint(metadata, pruningField) === pruningAllowed ? 'allowed' : 'forbidden',
+    fastPath: getUint(metadata, fastPathField) === fastPathOn,
   };
 }
 

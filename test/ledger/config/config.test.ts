@@ -70,6 +70,7 @@ t.test('channel config: has every setting of the genesis options', async (t) => 
     duplicateWindow: 1_000,
     verify: 'all',
     pruning: 'allowed',
+    fastPath: true,
   } as const;
   const config = read(makeGenesis({ ...options, settings, writers: 'anyone' }));
   t.strictSame(config.settings, { ...settings, writers: 'anyone' });
