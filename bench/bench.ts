@@ -7,14 +7,13 @@ import { describeComparison, measureComparison } from './comparison.ts';
 import { coordinationCommand } from './coordination/bench.ts';
 import type { Timing } from './harness/measure.ts';
 import { runAndPrint, showProgress } from './harness/report.ts';
-import type { LoadOptions } from './harness/request-load.ts';
 import { warnIfInMemory } from './harness/temporary-home.ts';
 import { catchUpCommand } from './ledger/catch-up.ts';
 import { lookupsCommand } from './ledger/lookups.ts';
 import { type BenchOptions, benchOptions } from './options.ts';
 import { lanesCommand } from './rdma/lanes.ts';
 import { linesCommand } from './rdma/lines.ts';
-import type { Conditions } from './rest/conditions.ts';
+import type { Conditions, Submissions } from './rest/conditions.ts';
 import { describeFailovers, measureFailovers } from './rest/failover.ts';
 import { describeIdle, measureIdleNetwork } from './rest/idle.ts';
 import { type BenchNetwork, clientOf, startBenchNetwork } from './rest/network.ts';
@@ -79,12 +78,12 @@ function benchOneNetwork(
   return runAndPrint(options, measure, describeThroughput);
 }
 
-function chooseLoad(options: BenchOptions): LoadOptions {
+function chooseLoad(options: BenchOptions): Submissions {
   const { size = 300, perRequest, connections, rate } = { ...defaultLoad(options), ...options };
-  return { envelopeBytes: size, perRequest, connections, rate };
+  return { envelopeBytes: size, perRequest, connections, rate, wait: options.wait };
 }
 
-function defaultLoad(options: BenchOptions): Omit<LoadOptions, 'envelopeBytes'> {
+function defaultLoad(options: BenchOptions): Omit<Submissions, 'envelopeBytes' | 'wait'> {
   // During failovers, requests are always in flight, and none waits for long.
   if (options.killPrimary ?? options.stopPrimary)
     return { perRequest: 20, connections: 32, rate: 2_000 };

@@ -1,13 +1,15 @@
 /** The options of `verbatim bench`. */
-import { Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import type { Provider } from '../cli/network/home.ts';
 import { durabilityOption, integerParser, providerOption } from '../cli/terminal/output.ts';
+import type { Wait } from './rest/submissions.ts';
 
 export type BenchOptions = {
   readonly size?: number;
   readonly perRequest?: number;
   readonly rate?: number;
   readonly connections?: number;
+  readonly wait: Wait;
   readonly duration: number;
   readonly warmup: number;
   readonly writers: 'anyone' | 'listed';
@@ -31,10 +33,16 @@ export type BenchOptions = {
 };
 
 const positiveInteger = integerParser(1, 1_000_000);
-const durationSeconds = integerParser(1, 24 * 3600);
+const [secondsMin, secondsMax] = [0.1, 24 * 3600];
+
+function durationSeconds(text: string): number {
+  const seconds = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
+  if (seconds >= secondsMin && seconds <= secondsMax) return seconds;
+  throw new InvalidArgumentError(`It must be a number from ${secondsMin} to ${secondsMax}.`);
+}
 
 const faultOptions = ['killPrimary', 'stopPrimary', 'overload', 'idle'];
-const loadOptions = ['perRequest', 'connections', 'rate', 'oneInFlight'];
+const loadOptions = ['perRequest', 'connections', 'rate', 'oneInFlight', 'wait'];
 const networkOptions = ['writers', 'durability', 'provider', 'orderers'];
 const otherServices = ['compareEtcd', 'compareZookeeper'];
 
@@ -54,6 +62,9 @@ export const benchOptions: readonly Option[] = [
     '--rate <number>',
     'transactions offered per second (default: as many as the orderers accept; 2000 with --kill-primary or --stop-primary)',
   ).argParser(positiveInteger),
+  new Option('--wait <state>', 'answer a request when its transactions are decided, or certified')
+    .choices(['decided', 'certified'])
+    .default('certified'),
   new Option('--duration <seconds>', 'length of the measurement')
     .argParser(durationSeconds)
     .default(10),
@@ -71,7 +82,7 @@ export const benchOptions: readonly Option[] = [
   ).conflicts(['perRequest', 'connections', 'rate']),
   new Option(
     '--kill-primary <times>',
-    'kill the primary under load, and measure the ms until others certify new transactions',
+    'kill the primary under load, and measure the ms until others confirm new transactions',
   )
     .argParser(positiveInteger)
     .conflicts('oneInFlight'),

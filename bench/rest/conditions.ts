@@ -1,6 +1,7 @@
 /** The conditions under which a REST network is measured. Its report contains them. */
 import { formatCount, type Line } from '../harness/report.ts';
 import type { LoadOptions } from '../harness/request-load.ts';
+import type { Wait } from './submissions.ts';
 
 export type Conditions = {
   readonly cores: number;
@@ -10,9 +11,11 @@ export type Conditions = {
   readonly provider: string;
 };
 
-export type Run = Conditions & LoadOptions;
+export type Submissions = LoadOptions & { readonly wait: Wait };
 
-export function describeRun(run: Conditions & Partial<LoadOptions> & { mode: string }): Line[] {
+export type Run = Conditions & Submissions;
+
+export function describeRun(run: Conditions & Partial<Submissions> & { mode: string }): Line[] {
   const { mode, orderers, writers, durability, provider, envelopeBytes, rate } = run;
   const network = `${mode}, ${orderers} orderers, writers ${writers}, ${durability}, ${provider}`;
   if (envelopeBytes === undefined) return [['run', network]];
@@ -20,6 +23,6 @@ export function describeRun(run: Conditions & Partial<LoadOptions> & { mode: str
   const offered = rate ? `, ${formatCount(rate)} tx/s offered` : '';
   return [
     ['run', network],
-    ['load', `${envelopeBytes}-byte envelopes, ${requests}${offered}`],
+    ['load', `${envelopeBytes}-byte envelopes, ${requests}${offered}, until ${run.wait}`],
   ];
 }

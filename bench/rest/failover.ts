@@ -1,6 +1,6 @@
 /**
  * `verbatim bench --kill-primary` and `--stop-primary`: kills or suspends the primary under load,
- * repeatedly, and measures the time until another orderer certifies a transaction that was submitted
+ * repeatedly, and measures the time until another orderer confirms a transaction that was submitted
  * after the fault. Afterwards the chains of all orderers are audited.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -36,7 +36,7 @@ export async function measureFailovers(network: Network, run: Run, fault: Fault)
   const plans = planSubmissions(network, { ...run, isAudited: true });
   const certifiedIds = await withLoad(plans, async (load) => {
     await load.start();
-    const ownIds = await failPrimaries(network, fault, durations);
+    const ownIds = await failPrimaries(network, { ...run, ...fault }, durations);
     return [...ownIds, ...((await load.stop()) as string[][][]).flat(2)];
   });
   showProgress('Auditing the blocks of all orderers …');
@@ -45,11 +45,15 @@ export async function measureFailovers(network: Network, run: Run, fault: Fault)
 }
 
 /** Records the duration of each failover. Returns the IDs of the transactions that it has submitted. */
-async function failPrimaries(network: Network, { mode, times }: Fault, durations: Histogram) {
+async function failPrimaries(
+  network: Network,
+  { mode, times, wait }: Run & Fault,
+  durations: Histogram,
+) {
   const { orderers } = network;
   const supervisor = supervise(network);
   const envelopes = clientEnvelopes(network, 300);
-  const submission = prepareSubmission(envelopes.createList());
+  const submission = prepareSubmission(envelopes.createList(), wait);
   const certifiedIds: string[] = [];
   for (let round = 0; round < times; round++) {
     showProgress(`Primary ${round + 1} of ${times}   p50 ${durations.percentile(0.5)} ms`);
@@ -106,7 +110,7 @@ export function describeFailovers(report: Awaited<ReturnType<typeof measureFailo
   return {
     lines: [
       ...describeRun(report),
-      ['certified', describeSummary(failoverMs)],
+      [report.wait, describeSummary(failoverMs)],
       ['', `after a ${signals[mode]} of the primary, ${times} times`],
       ['chain', `${chain}: the same on all orderers, no transaction lost or repeated`],
     ],

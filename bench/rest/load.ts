@@ -1,4 +1,4 @@
-/** The load of REST orderers: lists of transactions, each of which is submitted until it is certified. */
+/** The load of REST orderers: lists of transactions, each of which is submitted until it is confirmed. */
 import { readFileSync } from 'node:fs';
 import { apiPort, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
 import { signerFromPem } from '../../ledger/crypto/node.ts';
@@ -12,10 +12,11 @@ import { createRequestLoad, planRequests, type Schedule } from '../harness/reque
 import { measureVerification } from './baseline.ts';
 import type { Conditions, Run } from './conditions.ts';
 import { EnvelopeGenerator, transactionIdsOf } from './envelope-generator.ts';
-import { createSubmissionSender, prepareSubmission } from './submissions.ts';
+import { createSubmissionSender, prepareSubmission, type Wait } from './submissions.ts';
 
 type Plan = Schedule & {
   readonly network: Network;
+  readonly wait: Wait;
   readonly isSigned: boolean;
   readonly isAudited?: true;
   /** For all processes together. */
@@ -51,7 +52,7 @@ export const verifiablePerSecond = (
   verifyMicros: number,
 ): number => (1e6 * cores) / ((byzantineFaultModel(orderers).f + 1) * verifyMicros);
 
-/** With `isAudited`, `Load.stop` returns the IDs of the certified transactions, by list. */
+/** With `isAudited`, `Load.stop` returns the IDs of the confirmed transactions, by list. */
 export function openLoad(plan: Plan, results: Results): Load {
   const envelopes = clientEnvelopes(
     plan.network,
@@ -63,7 +64,7 @@ export function openLoad(plan: Plan, results: Results): Load {
   const sender = createSubmissionSender(plan.ports);
   const certifiedIds: string[][] = [];
   return createRequestLoad(plan, results, {
-    create: () => prepareSubmission(envelopes.createList()),
+    create: () => prepareSubmission(envelopes.createList(), plan.wait),
     renew: ({ body }) => envelopes.renewList(body),
     send: (request) => sender.sendUntilConfirmed(request),
     onConfirmed: ({ body }) => plan.isAudited && certifiedIds.push(transactionIdsOf(body)),

@@ -31,7 +31,7 @@ export async function measureOverload(network: Network, run: Run, timing: Timing
 export function comparePhases(before: Measurement, during: Measurement, after: Measurement) {
   const qualityOf = ({ transactions, seconds, latencies, lastAttempts }: Measurement) => ({
     transactionsPerSecond: Math.round(transactions / seconds),
-    /** From the last attempt to send a list until it was certified. */
+    /** From the last attempt to send a list until it was confirmed. */
     p99Ms: lastAttempts.percentile(0.99),
     /** The same, including the earlier attempts that were rejected. */
     wholeP99Ms: latencies.percentile(0.99),
@@ -50,7 +50,7 @@ export function describeOverload(report: Awaited<ReturnType<typeof measureOverlo
   const { before, during, after, times, viewChanges } = report;
   const describe = ({ transactionsPerSecond: rate, p99Ms }: typeof before): string => {
     const percent = formatCount((100 * rate) / before.transactionsPerSecond);
-    return `${formatCount(rate)} tx/s, certified p99 ${formatCount(p99Ms)} ms: ${percent} %`;
+    return `${formatCount(rate)} tx/s, ${report.wait} p99 ${formatCount(p99Ms)} ms: ${percent} %`;
   };
   const offered = formatCount(report.offeredPerSecond);
   return {

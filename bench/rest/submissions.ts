@@ -11,10 +11,13 @@ import {
 
 const responseBytesMax = 1 << 26;
 
+/** The state of its transactions at which a list is confirmed. */
+export type Wait = 'decided' | 'certified';
+
 /** A request that submits a copy of this list. Its body may be changed between two submissions. */
-export function prepareSubmission(list: Uint8Array): PreparedRequest {
+export function prepareSubmission(list: Uint8Array, wait: Wait = 'certified'): PreparedRequest {
   const lines = [
-    'POST /v1/transactions?wait=certified&results=refused HTTP/1.1',
+    `POST /v1/transactions?wait=${wait}&results=refused HTTP/1.1`,
     'host: 127.0.0.1',
     'content-type: application/vnd.verbatim.envelopes',
     `content-length: ${list.length}`,
@@ -24,7 +27,7 @@ export function prepareSubmission(list: Uint8Array): PreparedRequest {
   return { bytes, body: bytes.subarray(head.length) };
 }
 
-/** Submits to the orderers with these API ports. A list is confirmed when all of it is certified. */
+/** Submits to the orderers with these API ports. A list is confirmed only as a whole. */
 export const createSubmissionSender = (ports: readonly number[]): RequestSender =>
   new RequestSender(ports, (onOutcome, close) => {
     const reader = new ResponseReader(responseBytesMax);

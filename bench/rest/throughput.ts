@@ -93,7 +93,7 @@ export function createThroughputReport(
     loadCpuMicrosPerTransaction: measurement.loadCpuMicros / transactions,
     ...baseline,
     floorMultiple: cpuMicrosPerTransaction / baseline.floorMicrosPerTransaction,
-    /** From the time at which a list was due until it was certified. */
+    /** From the time at which a list was due until it was confirmed. */
     latencyMs: { p50, p99, p999 },
     /** Of the largest orderer. */
     rssMiB: measurement.residentBytes / 2 ** 20,
@@ -118,7 +118,7 @@ export function describeThroughput(report: ReturnType<typeof createThroughputRep
   const lines: Line[] = [
     ...describeRun(report),
     ['ordered', `${formatCount(report.transactionsPerSecond)} tx/s in ${blocks}`],
-    ['certified', `p50 ${latencyMs.p50} ms, p99 ${latencyMs.p99} ms, p99.9 ${latencyMs.p999} ms`],
+    [report.wait, `p50 ${latencyMs.p50} ms, p99 ${latencyMs.p99} ms, p99.9 ${latencyMs.p999} ms`],
     ['CPU', `${cpu}, ${report.loadCpuMicrosPerTransaction} µs for the load generator`],
     ['floor', `${floor}; the orderers used ${report.floorMultiple} times that`],
     ['memory', `${report.rssMiB} MiB in the largest orderer; ${growth}`],

@@ -103,7 +103,13 @@ t.test('load: rejects an envelope size below the minimum', async (t) => {
 
 const run = {
   ...({ cores: 2, orderers: 4, writers: 'listed', durability: 'sync', provider: 'shm' } as const),
-  ...{ envelopeBytes: 300, perRequest: 500, connections: 32, rate: null },
+  ...{
+    envelopeBytes: 300,
+    perRequest: 500,
+    connections: 32,
+    rate: null,
+    wait: 'certified' as const,
+  },
 };
 const floor = { floorMicrosPerTransaction: 2, durableWriteMs: 0.2341, verifyMicros: 100 };
 const measured = {
