@@ -236,6 +236,10 @@ export const cluster = object(
     ),
     provider: text,
     durability: enumOf('sync', 'memory'),
+    fastPath: described(
+      bool,
+      'The channel setting: one round of votes decides when all orderers vote alike. Earlier versions, which do not know it, omit it.',
+    ),
     members: arrayOf(member),
     disk: described(
       object({ freeBytes: uint64, totalBytes: uint64 }),
@@ -248,7 +252,7 @@ export const cluster = object(
     ),
     warnings: arrayOf(warning),
   },
-  ['disk', 'certificateExpires', 'clientsDigest', 'warnings'],
+  ['fastPath', 'disk', 'certificateExpires', 'clientsDigest', 'warnings'],
 );
 
 const latency = described(

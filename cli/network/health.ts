@@ -29,7 +29,7 @@ const readinessByCheck = {
 /** What an orderer reports about its disk and its files. Earlier versions report none of it. */
 type LocalState = Pick<ClusterJson, 'disk' | 'certificateExpires' | 'clientsDigest' | 'warnings'>;
 
-type ReachableOrderer = Pick<ClusterJson, 'role' | 'view' | 'transactionsPerSecond'> &
+type ReachableOrderer = Pick<ClusterJson, 'role' | 'view' | 'transactionsPerSecond' | 'fastPath'> &
   LocalState & {
     /** The failed checks, if it is not ready. */
     readonly why?: string;
@@ -105,13 +105,14 @@ async function fetchOrdererStatus(
   // Version 0.1 does not list versions, and uses protocol 1.
   const { height = '0', version = await fetchVersion(url), protocol = 1 } = own;
   const readiness = readinessOf(health);
-  const { disk, certificateExpires, clientsDigest, warnings } = cluster;
+  const { fastPath, disk, certificateExpires, clientsDigest, warnings } = cluster;
   const peers = members.filter((member) => member.connected && member.id !== id);
   const providers = Object.fromEntries(peers.map((peer) => [peer.id, peer.provider]));
   const why = withReasons && readiness !== 'ready' ? notReadyReasons(health) : '';
   return {
     ...{ id, role, view, height, transactionsPerSecond, version, protocol, readiness, providers },
     ...(why && { why }),
+    ...(fastPath !== undefined && { fastPath }),
     ...(disk && { disk }),
     ...(certificateExpires && { certificateExpires }),
     ...(clientsDigest && { clientsDigest }),

@@ -29,16 +29,25 @@ export type ProposalRejection = ConfigRejection & {
   readonly isHazard?: boolean;
 };
 
-/** Takes the arguments of `validateUpdate`. Undefined if the config may be ordered. */
+/**
+ * Takes the arguments of `validateUpdate`, and the reasons for which the fast path cannot be switched
+ * on. Undefined if the config may be ordered.
+ */
 export function checkProposedUpdate(
   crypto: Crypto,
   configBlock: Uint8Array,
   envelope: Uint8Array,
   blockTimeMs: number,
+  fastPathObstacles: readonly string[] = [],
 ): ProposalRejection | undefined {
   const verdict = validateUpdate(crypto, configBlock, envelope, blockTimeMs);
   if (verdict.kind === 'rejected') return verdict;
-  const why = findHazard(crypto, configOf(crypto, configBlock), verdict.config, envelope);
+  const current = configOf(crypto, configBlock);
+  const isSwitchedOn = verdict.config.settings.fastPath && !current.settings.fastPath;
+  const why =
+    isSwitchedOn && fastPathObstacles.length > 0
+      ? `fastPath can be switched on only while all orderers run a version that knows it: ${fastPathObstacles.join(', ')}`
+      : findHazard(crypto, current, verdict.config, envelope);
   return why === undefined
     ? undefined
     : { kind: 'rejected', code: 'config-invalid', why, isHazard: true };

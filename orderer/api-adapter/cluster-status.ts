@@ -22,6 +22,7 @@ export function clusterStatus(dependencies: ApiDependencies): ClusterJson {
     transactionsPerSecond: Math.round(metrics.statistics.transactionsPerSecond * 10) / 10,
     provider: transport.name,
     durability,
+    fastPath: config.settings.fastPath,
     members: members(dependencies),
   };
 }

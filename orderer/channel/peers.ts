@@ -2,6 +2,7 @@
 import type { ConsensusStatus } from '../consensus/status.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
+import { fastPathProtocolMin } from '../encoding/protocol-versions.ts';
 import { type Equivocation, EquivocationDetector } from '../evidence/equivocation.ts';
 import { ConsensusReporter } from '../observability/consensus-reporter.ts';
 import type { PeerId } from '../transport/transport.ts';
@@ -29,6 +30,17 @@ export class Peers {
 
   broadcast(kind: number, bytes: Uint8Array): void {
     for (const peer of this.others) this.#dependencies.transport.send(peer, kind, bytes);
+  }
+
+  /** Names each of these peers that is not connected, or does not know the fast path. */
+  findFastPathObstacles(peers: readonly PeerId[]): string[] {
+    const { transport, epoch } = this.#dependencies;
+    return peers.flatMap((peer) => {
+      const name = `orderer ${epoch.config.consenters[peer]?.id}`;
+      if (!transport.isConnected(peer)) return `${name} is not connected`;
+      const { protocol } = transport.peerInfo(peer);
+      return protocol < fastPathProtocolMin ? `${name} runs an earlier version` : [];
+    });
   }
 
   #onEquivocation(equivocation: Equivocation): void {

@@ -38,7 +38,7 @@ import { type AssembledSequence, BlocksStage } from '../blocks/blocks.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import { CatchUp } from '../catch-up/catch-up.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
-import type { CheckpointCertificate } from '../consensus/types.ts';
+import type { CheckpointCertificate, ReplicaId } from '../consensus/types.ts';
 import { DeliverService } from '../deliver/deliver.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import { codecContext } from '../epoch/epoch.ts';
@@ -153,7 +153,7 @@ export class Stages {
       },
       trace,
       onFatal,
-      validateConfig: (envelope) => this.#checkProposedConfig(envelope, 0),
+      validateConfig: (envelope) => this.#checkProposedConfig(envelope, 0, this.peers.others),
       chain: {
         recentEnvelopeIds: this.blocks.duplicates.table,
         mayHave: (envelopeIds, count, maybe) => store.mayHave(envelopeIds, count, maybe),
@@ -179,7 +179,7 @@ export class Stages {
   }
 
   #makePayload(): PayloadStage {
-    const { epoch } = this.#dependencies;
+    const { epoch, transport } = this.#dependencies;
     const { self, poolBytesMax } = this.#options;
     const { settings, consenters, sequence } = epoch.config;
     return new PayloadStage(
@@ -205,9 +205,11 @@ export class Stages {
             this.replica.input({ kind: 'ready', reference, isConfig });
             this.#port.scheduleTurn();
           },
-          // The origin's clock may be ahead of the local one.
-          validateConfig: (envelope) => {
-            const rejection = this.#checkProposedConfig(envelope, clockAheadMsMax);
+          // The origin's clock may be ahead of the local one. The origin has checked the versions
+          // of all orderers, unless its own is an earlier one.
+          validateConfig: (envelope, origin) => {
+            const peers = transport.isConnected(origin) ? [origin] : [];
+            const rejection = this.#checkProposedConfig(envelope, clockAheadMsMax, peers);
             return rejection?.isHazard ? 'hazard' : rejection?.code;
           },
           onFetched: () => this.#port.scheduleTurn(),
@@ -375,11 +377,19 @@ export class Stages {
     metrics.statistics.advance(store.height, this.consensus.view, this.pool.envelopes);
   }
 
-  /** Why a config envelope must not be ordered `aheadMs` from now; undefined if it may be. */
-  #checkProposedConfig(envelope: Uint8Array, aheadMs: number): ProposalRejection | undefined {
+  /**
+   * Why a config envelope must not be ordered `aheadMs` from now; undefined if it may be. If it
+   * switches the fast path on, `peers` must know that setting.
+   */
+  #checkProposedConfig(
+    envelope: Uint8Array,
+    aheadMs: number,
+    peers: readonly ReplicaId[],
+  ): ProposalRejection | undefined {
     const timeMs = this.#ledgerClock(this.blocks.state.timeMs) + aheadMs;
     const { crypto, epoch } = this.#dependencies;
-    return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs);
+    const obstacles = this.peers.findFastPathObstacles(peers);
+    return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs, obstacles);
   }
 
   /**

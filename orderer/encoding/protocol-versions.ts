@@ -24,10 +24,13 @@ export type PeerVersion = {
   readonly newestProtocol: number;
 };
 
-/** The versions that this build announces. */
-export const versionOf = (release: string): PeerVersion => ({
+/**
+ * The versions that this build announces. In an epoch with the fast path it speaks no earlier
+ * protocol: the view change of an earlier version could undo a fast decision.
+ */
+export const versionOf = (release: string, hasFastPath = false): PeerVersion => ({
   release,
-  oldestProtocol,
+  oldestProtocol: hasFastPath ? fastPathProtocolMin : oldestProtocol,
   newestProtocol,
 });
 
@@ -61,4 +64,13 @@ export function decodeVersion(bytes: Uint8Array): PeerVersion | undefined {
 export function commonProtocol(a: PeerVersion, b: PeerVersion): number | undefined {
   const newest = Math.min(a.newestProtocol, b.newestProtocol);
   return newest >= Math.max(a.oldestProtocol, b.oldestProtocol) ? newest : undefined;
+}
+
+/** Why two orderers have no protocol in common, and the remedy. */
+export function describeMismatch(own: PeerVersion, peer: PeerVersion): string {
+  const isPeerOlder = peer.newestProtocol < own.oldestProtocol;
+  if (isPeerOlder && own.oldestProtocol === fastPathProtocolMin)
+    return `the channel setting fastPath needs protocol ${fastPathProtocolMin}, and the peer speaks ${peer.newestProtocol}: upgrade the peer, or switch the setting off`;
+  const [older, newer] = isPeerOlder ? ['the peer', 'this orderer'] : ['this orderer', 'the peer'];
+  return `no common protocol version: upgrade ${older} to a release between its own and that of ${newer}`;
 }

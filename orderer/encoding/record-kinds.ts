@@ -11,4 +11,9 @@ export const recordKinds = {
   epochStart: 9,
   /** The same block again, written before the `epochStart` record is trimmed. */
   epochRepeated: 10,
+  /**
+   * Empty, and in the journal throughout an epoch with the fast path. Earlier versions refuse a
+   * record that they do not know, and so cannot continue from votes that may be a decision.
+   */
+  fastPath: 12,
 } as const;

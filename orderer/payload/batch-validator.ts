@@ -136,7 +136,7 @@ export class BatchValidator {
       return;
     }
     this.#configCooldownTicks[origin] = configIntervalTicks;
-    const rejection = this.#dependencies.port.validateConfig(envelopes);
+    const rejection = this.#dependencies.port.validateConfig(envelopes, origin);
     if (rejection !== undefined) this.#explain('config not valid', rejection, stored);
     if (rejection === 'hazard') this.#hazards.add(stored);
     else if (rejection !== 'restart-too-soon')

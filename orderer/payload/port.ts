@@ -49,7 +49,10 @@ export interface PayloadPort {
    * Undefined if the config in force permits this config envelope now. `hazard`: it does, but the
    * channel could not work afterwards.
    */
-  validateConfig(envelope: Uint8Array): ConfigRejection['code'] | 'hazard' | undefined;
+  validateConfig(
+    envelope: Uint8Array,
+    origin: ReplicaId,
+  ): ConfigRejection['code'] | 'hazard' | undefined;
   /** A batch arrived that had been requested. */
   onFetched(reference: Reference): void;
   /** Sends an attestation to all replicas, by the vote board. */

@@ -41,6 +41,7 @@ export class JournalReplay {
   #batches: JournalRecord[] = [];
 
   visit(replayed: JournalRecord): void {
+    if (replayed.kind === recordKinds.fastPath) return;
     const record = { ...replayed, bytes: Uint8Array.from(replayed.bytes) };
     const { kind, sequence, bytes } = record;
     if (kind === recordKinds.epochStart) this.#clear();

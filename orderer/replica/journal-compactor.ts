@@ -52,6 +52,22 @@ export class JournalCompactor {
     this.#journal.append(kind, keptUntil ?? sequence, view, [bytes]);
   }
 
+  /**
+   * Keeps earlier versions from opening the journal of an epoch with the fast path. Call before the
+   * first vote.
+   */
+  markFastPath(): void {
+    if (!this.#epoch.config.settings.fastPath) return;
+    this.#journal.append(recordKinds.fastPath, this.#horizon(), 0, []);
+    this.#journal.whenDurable(() => {});
+  }
+
+  /** A record with this sequence outlasts the trim at the current checkpoint. */
+  #horizon(): number {
+    const { config, protocol } = this.#epoch;
+    return protocol.status(this.#state).lowWatermark + config.settings.window;
+  }
+
   /** Trims the journal if there is a new stable checkpoint. Call at the end of each turn. */
   trim(): void {
     if (this.#checkpointSequence === 0) return;
@@ -59,10 +75,11 @@ export class JournalCompactor {
     this.#checkpointSequence = 0;
     this.#port.beforeTrim(sequence);
     const { configBlock, config, protocol } = this.#epoch;
-    const horizon = protocol.status(this.#state).lowWatermark + config.settings.window;
+    const horizon = this.#horizon();
     for (const record of protocol.retainedRecords(this.#state)) this.#write(record, horizon);
     if (config.block > 0)
       this.#journal.append(recordKinds.epochRepeated, horizon, 0, [configBlock]);
+    this.markFastPath();
     this.#port.afterTrim(sequence);
     this.#journal.whenDurable(() => this.#journal.trim(sequence));
   }

@@ -185,7 +185,7 @@ function createTransport(
     signer,
     cluster: epoch.id,
     registerCount: epoch.board.registerCount,
-    version: versionOf(version),
+    version: versionOf(version, epoch.config.settings.fastPath),
     nic: settings(),
     log: (message, peer, details) => log({ level: 'info', message, ...about(peer), ...details }),
     trace:

@@ -16,9 +16,9 @@ import {
 import {
   commonProtocol,
   decodeVersion,
+  describeMismatch,
   encodeVersion,
   legacyVersion,
-  type PeerVersion,
 } from '../encoding/protocol-versions.ts';
 import {
   encodeDialRequest,
@@ -295,12 +295,4 @@ function decodeNicAddress(region: Uint8Array): Pick<PeerInfo, 'nicAddress'> {
   const field = Buffer.from(region.subarray(regionBytes - nicAddressBytes, regionBytes));
   const [nicAddress = ''] = field.toString('latin1').split('\0');
   return isIP(nicAddress) === 0 ? {} : { nicAddress };
-}
-
-function describeMismatch(own: PeerVersion, peer: PeerVersion): string {
-  const [older, newer] =
-    own.newestProtocol < peer.oldestProtocol
-      ? ['this orderer', 'the peer']
-      : ['the peer', 'this orderer'];
-  return `no common protocol version: upgrade ${older} to a release between its own and that of ${newer}`;
 }

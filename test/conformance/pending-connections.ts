@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { legacyVersion } from '../../orderer/encoding/protocol-versions.ts';
+import { legacyVersion, versionOf } from '../../orderer/encoding/protocol-versions.ts';
 import { Handshake, type Identity } from '../../orderer/transport/handshake.ts';
 import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
@@ -12,6 +12,7 @@ import type { Transport } from '../../orderer/transport/transport.ts';
 import { linkTokensBytes, rings } from '../../rdma-binding/interface.ts';
 import { RecordingDevice } from '../support/recording-device.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
+import { until } from '../support/test-api.ts';
 import { createTransportGroup, type Provider } from '../support/transport-group.ts';
 
 type Member = { transport: Transport; recorder: RecordingReceiver };
@@ -120,6 +121,23 @@ export function pendingConnectionSuite(provider: Provider): void {
       t.equal(second.recorder.arrivals.length, 1);
     },
   );
+
+  t.test(`${provider} handshake: the fast path keeps earlier versions out`, async (t) => {
+    const { options, close } = createTransportGroup(provider, 4, 64);
+    t.teardown(close);
+    const earlier = { ...versionOf(''), newestProtocol: 3 };
+    const versions = [earlier, versionOf('', true), earlier, versionOf('', true)];
+    const members = await Promise.all(
+      versions.map((version, self) => start(t, { ...options[self]!, version })),
+    );
+    const { transport } = members[1]!;
+    const reason = /fastPath needs protocol 4, and the peer speaks 3/;
+    for (const peer of [0, 2])
+      await until(() => reason.test(`${transport.peerInfo(peer).problem}`));
+    await until(() => transport.isConnected(3));
+    t.notOk(transport.isConnected(0), 'one that dials');
+    t.notOk(transport.isConnected(2), 'one that is dialled');
+  });
 
   t.test(`${provider} handshake: a peer with an invalid proof gets no memory`, async (t) => {
     const { options, close } = createTransportGroup(provider, 2, 64);

@@ -4,7 +4,9 @@ import t, { type Test } from 'tap';
 import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import { fastPathProtocolMin } from '../../orderer/encoding/protocol-versions.ts';
 import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
+import { unknownPeer } from '../../orderer/transport/transport.ts';
 import { Auditor } from '../support/auditor.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
@@ -156,6 +158,52 @@ t.test('reconfiguration: journal records of an earlier epoch are void', async (t
     (kind) => kind === recordKinds.epochStart || kind === recordKinds.epochRepeated,
   );
   t.ok(named === 0 || kinds[named] === recordKinds.epochStart, kinds.join(' '));
+});
+
+t.test('fast path: is switched on only while all orderers are known to support it', async (t) => {
+  const cluster = new TestCluster(4);
+  t.teardown(() => cluster.close());
+  for (const self of [0, 1, 2]) await cluster.start(self);
+  const [first] = cluster.orderers as [TestOrderer];
+  const switchOn = async () => {
+    const config = createUpdate(cluster, first, { settings: { fastPath: true } });
+    return (await first.channel.admission.submit(encodeList([config]), certified))?.item(0);
+  };
+  await until(() => [1, 2].every((peer) => first.transport.isConnected(peer)));
+  t.match(await switchOn(), { code: 'config-invalid', why: /it: orderer 4 is not connected$/ });
+
+  await cluster.start(3);
+  await until(() => first.transport.isConnected(3));
+  const { restore } = t.capture(first.transport, 'peerInfo', (peer: number) => ({
+    ...unknownPeer,
+    protocol: peer === 1 ? fastPathProtocolMin - 1 : fastPathProtocolMin,
+  }));
+  t.match(await switchOn(), { why: /it: orderer 2 runs an earlier version$/ });
+  restore();
+  t.match(await switchOn(), { kind: 'admitted', status: 'certified' });
+});
+
+t.test('fast path: its record is in the journal until it is switched off', async (t) => {
+  const settings = { fastPath: true, window: 8, checkpointInterval: 4, depth: 4 };
+  const cluster = new TestCluster(4, { settings });
+  t.teardown(() => cluster.close());
+  for (const self of [0, 1, 2, 3]) await cluster.start(self);
+  /** Restarts the last orderer. True if its journal had the record in the newest epoch. */
+  const hasRecord = async (): Promise<boolean> => {
+    const crashed = cluster.crash(3);
+    const kinds: number[] = [];
+    const { journal } = crashed.journal.reopen(({ kind }) => kinds.push(kind));
+    await cluster.start(3, { journal, store: crashed.store });
+    return kinds.lastIndexOf(recordKinds.fastPath) > kinds.lastIndexOf(recordKinds.epochStart);
+  };
+  await expectProgress(t, cluster, [1]);
+  t.ok(await hasRecord(), 'in the epoch of block 0');
+  await expectProgress(t, cluster, Array(20).fill(1));
+  t.ok(await hasRecord(), 'after trims');
+  await change(t, cluster, { settings: { fastPath: false } });
+  await until(() => cluster.orderers.every((orderer) => orderer?.channel.config.sequence === 1));
+  await expectProgress(t, cluster, Array(10).fill(1));
+  t.notOk(await hasRecord());
 });
 
 t.test('reconfiguration: of two concurrent updates, one is rejected', async (t) => {

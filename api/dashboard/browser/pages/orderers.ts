@@ -62,13 +62,14 @@ export function createOrderersPage({ monitor, signal }: PageContext): Page {
 }
 
 function drawSummary({ cluster }: Status): Child {
-  const { view, primary, role, quorum, n, f, durability } = cluster;
+  const { view, primary, role, quorum, n, f, durability, fastPath } = cluster;
   const figures = [
     ['View', view],
     ['Primary', role === 'changing' ? 'changing …' : `Orderer ${primary}`],
     ['Quorum', `${quorum} of ${n}`],
     ['Faults tolerated', f],
     ['Durability', durability],
+    ['Fast path', fastPath ? 'on' : 'off'],
   ] as const;
   return h(
     'dl.card.summary',
