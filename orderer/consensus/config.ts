@@ -18,6 +18,8 @@ export type ReplicaConfig = FaultModel & {
   readonly blockBytesMax: number;
   /** Payload bytes, decided and not certified, from which on no new proposals are accepted. */
   readonly uncertifiedBytesMax: number;
+  /** True if a proposal for which all n replicas vote is decided after one round of votes. */
+  readonly fastPath?: boolean | undefined;
   /** Local: T₀, and the interval between proposals that are not full, in ticks. */
   readonly viewTimeoutTicks: number;
   readonly paceTicks: number;

@@ -44,6 +44,8 @@ export type ConsensusStatus = PeerStatus & {
   /** The highest stable checkpoint that this replica has reached: its sequence, and its certificate. */
   readonly lowWatermark: Sequence;
   readonly stableCheckpoint: CheckpointCertificate;
+  /** How many sequences the fast path has decided here since the start of the replica or epoch. */
+  readonly fastDecisions: number;
   /** True if no timer runs, so that ticks may come less often. */
   readonly isIdle: boolean;
   /** True if this replica has voted for this batch in a sequence that is not certified. */

@@ -148,14 +148,14 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M71',
     bug: 'new-view: condition A1 ignores conflicting proposals of the same view',
-    file: `${core}/new-view`,
+    file: `${core}/view-start`,
     was: 'entry.view > view || (entry.view === view && entry.digest !== digest)',
     becomes: 'entry.view > view',
   },
   {
     id: 'M72',
     bug: 'new-view: leaves out null requests at the end',
-    file: `${core}/new-view`,
+    file: `${core}/view-start`,
     was: 'return { checkpoint, choices };',
     becomes:
       'while (choices.length > 0 && choices.at(-1).digest === config.digests.proposal(nullProposal(choices.at(-1).sequence))) choices.pop(); return { checkpoint, choices };',

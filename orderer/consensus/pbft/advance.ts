@@ -5,8 +5,9 @@
  */
 
 import type { Sequence } from '../types.ts';
-import { commit, decide, emitNextDecision } from './commit.ts';
+import { commit, decide, emitDecisions } from './commit.ts';
 import type { Effect } from './effect.ts';
+import { decideFast } from './fast-path.ts';
 import { accept } from './pre-prepare.ts';
 import { prepare } from './prepare.ts';
 import { getOrCreateSlot, isKnownSequence } from './slot.ts';
@@ -15,14 +16,16 @@ import type { Replica } from './state.ts';
 export function advance(state: Replica, sequence: Sequence, out: Effect[]): void {
   let slot = getOrCreateSlot(state, sequence);
   while (slot !== undefined) {
+    const { decided } = state;
     accept(state, slot);
     prepare(state, slot, out);
+    // A fast decision is emitted before a COMMIT, so that it does not wait for the COMMIT's record.
+    if (decideFast(state, slot)) emitDecisions(state, out);
     commit(state, slot, out);
     decide(state, slot);
-    let hasMoved = false;
-    while (emitNextDecision(state, out)) hasMoved = true;
+    emitDecisions(state, out);
     // The lowest undecided sequence may proceed even when there is no room, and it has changed.
-    slot = hasMoved ? getOrCreateSlot(state, state.decided + 1) : undefined;
+    slot = state.decided > decided ? getOrCreateSlot(state, state.decided + 1) : undefined;
   }
 }
 

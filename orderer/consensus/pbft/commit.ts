@@ -7,14 +7,16 @@
 import type { Digest, ReplicaId, View } from '../types.ts';
 import { isPayloadReady } from './batch-pool.ts';
 import type { Effect } from './effect.ts';
+import { withholdsCommit } from './fast-path.ts';
 import { assert } from './invariants.ts';
-import type { Decided } from './message.ts';
+import type { Decided, Prepare } from './message.ts';
 import { findProposal, isBlockedByConfig, reasons } from './pre-prepare.ts';
-import { preparedDigest, votedDigest } from './prepare.ts';
-import { agreedValue, countVotes } from './quorum.ts';
+import { countPrepares, votedDigest } from './prepare.ts';
+import { agreedValue } from './quorum.ts';
 import { isNonVoting } from './rollback-check.ts';
 import { boardOf, getOrCreateSlot } from './slot.ts';
 import { isViewActive, type Replica, type Slot } from './state.ts';
+import { countVoteRound } from './vote-round.ts';
 
 /**
  * Sets P, and removes entries of other digests with lower views from Q, which keeps Q bounded
@@ -38,10 +40,8 @@ export function commit(state: Replica, slot: Slot, out: Effect[]): void {
   const digest = votedDigest(prepares[config.self], view, sequence);
   if (digest === undefined || votedDigest(commits[config.self], view, sequence) !== undefined)
     return;
-  const prepared = countVotes(config.n, digest, (replica) =>
-    preparedDigest(state, sequence, replica),
-  );
-  if (prepared < quorum) return;
+  const prepared = countPrepares(state, prepares[config.self] as Prepare);
+  if (prepared < quorum || withholdsCommit(state, slot, prepared)) return;
   assert(slot.accepted === digest, 'a replica commits only the proposal it accepted');
   assert(
     (slot.decided ?? digest) === digest,
@@ -67,30 +67,39 @@ export function onDecided(state: Replica, from: ReplicaId, { sequence, digest }:
 
 /** Decides on a quorum of COMMITs of the active view, or on f+1 `decided` messages. */
 export function decide(state: Replica, slot: Slot): void {
-  if (slot.decided !== undefined) return;
+  if (slot.decided !== undefined && slot.committedAt === 0) return;
   const { config, view, quorum, weakQuorum } = state;
   const { sequence, reportedDecisions } = slot;
   const { commits } = boardOf(state, sequence);
   if (isViewActive(state)) {
-    slot.decided = agreedValue(config.n, quorum, (replica) =>
+    const committed = agreedValue(config.n, quorum, (replica) =>
       votedDigest(commits[replica], view, sequence),
     );
-    if (slot.decided !== undefined) measureRound(state, slot);
+    if (committed !== undefined) {
+      if (slot.decided === undefined) state.fastPath.isFaster = false;
+      slot.decided ??= committed;
+      measureRound(state, slot);
+    }
   }
   const reported = agreedValue(config.n, weakQuorum, (replica) => reportedDecisions[replica]);
   slot.decided ??= reported;
   assert((reported ?? slot.decided) === slot.decided, 'f+1 replicas report the same decision');
 }
 
-/** Keeps the longest recent round: each shorter one reduces it by 1/32 of the difference. */
-function measureRound({ timers, elapsedTicks }: Replica, { committedAt }: Slot): void {
-  if (committedAt === 0) return;
-  const round = elapsedTicks - committedAt;
-  timers.voteRound = Math.max(round, timers.voteRound - Math.ceil((timers.voteRound - round) / 32));
+/** Call at a quorum of COMMITs, also after a fast decision. */
+function measureRound({ timers, elapsedTicks }: Replica, slot: Slot): void {
+  if (slot.committedAt === 0) return;
+  countVoteRound(timers, elapsedTicks - slot.committedAt);
+  slot.committedAt = 0;
+}
+
+/** Emits the decisions that follow the last one without a gap. */
+export function emitDecisions(state: Replica, out: Effect[]): void {
+  while (emitNextDecision(state, out));
 }
 
 /** Emits the next decision if it is known and its payload is here. Returns false if not. */
-export function emitNextDecision(state: Replica, out: Effect[]): boolean {
+function emitNextDecision(state: Replica, out: Effect[]): boolean {
   // A state transfer replaces the state that the next block would build on.
   if (state.transferTarget > 0) return false;
   const sequence = state.decided + 1;

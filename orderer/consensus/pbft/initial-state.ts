@@ -89,6 +89,7 @@ export function initialState(
       doublings: 0,
       // No round was measured yet: allow for a cluster that is still starting.
       voteRound: viewTimeoutTicks,
+      lastVoteRound: viewTimeoutTicks,
       diskTimeout: 0,
       noProgress: 0,
       primaryLost: 0,
@@ -100,6 +101,7 @@ export function initialState(
       quorumConnected: 0,
       slowPrimary: 0,
     },
+    fastPath: { isFaster: false, lateTicks: 0, pausedTo: 0, decisions: 0 },
     nullRequestsTo: 0,
     proposedAt: 0,
     lastStatus: undefined,

@@ -1,95 +1,20 @@
 /**
- * Starts a view (protocol.md §8; conditions A1 and A2 of Castro and Liskov, TOCS 2002). The next
- * primary computes the initial proposals from a quorum of view-changes and sends a new-view.
+ * Starts a view (protocol.md §8). The next primary computes the initial proposals from a quorum of
+ * view-changes (`view-start.ts`) and sends a new-view.
  * Backups recompute them before they enter the view. A new-view contains only digests of the
  * view-changes: a backup requests those that it lacks (`data-requests.ts`).
  */
 
-import type { CheckpointCertificate, Digest, ReplicaId, Sequence } from '../types.ts';
+import type { Digest, ReplicaId } from '../types.ts';
 import { freeUndecided } from './batch-pool.ts';
 import { onCheckpointCertificate } from './checkpoint.ts';
-import type { CoreConfig } from './config.ts';
 import type { Effect } from './effect.ts';
 import { resetFairness } from './fairness.ts';
 import { assert } from './invariants.ts';
-import type { Entry, NewView, ViewChange, ViewChangeRequest } from './message.ts';
-import { nullProposal } from './pre-prepare.ts';
+import type { NewView, ViewChange, ViewChangeRequest } from './message.ts';
 import { nonVotingReason } from './rollback-check.ts';
 import { type Peer, primaryOf, type Replica } from './state.ts';
-
-export type ViewStart = {
-  /** The highest checkpoint in the view-changes: the view begins above it. */
-  readonly checkpoint: CheckpointCertificate;
-  readonly choices: NewView['choices'];
-};
-
-/**
- * Chooses a digest for every sequence above the highest checkpoint in these view-changes, up to the
- * highest sequence in any P or Q. Returns undefined if they do not suffice for some sequence.
- * Depends on its arguments only, so all replicas compute the same.
- */
-export function computeViewStart(
-  config: CoreConfig,
-  viewChanges: readonly ViewChange[],
-): ViewStart | undefined {
-  const [first, ...rest] = viewChanges.map(({ checkpoint }) => checkpoint);
-  if (first === undefined) return undefined;
-  const checkpoint = rest.reduce((a, b) => (b.sequence > a.sequence ? b : a), first);
-  const prepared = bySequence(viewChanges.flatMap((message) => message.prepared));
-  const prePrepared = bySequence(viewChanges.flatMap((message) => message.prePrepared));
-  const highestSequence = Math.max(checkpoint.sequence, ...prepared.keys(), ...prePrepared.keys());
-  const choices: { sequence: Sequence; digest: Digest }[] = [];
-  for (let sequence = checkpoint.sequence + 1; sequence <= highestSequence; sequence++) {
-    const digest = chooseDigest(
-      config,
-      viewChanges.length,
-      sequence,
-      prepared.get(sequence) ?? [],
-      prePrepared.get(sequence) ?? [],
-    );
-    if (digest === undefined) return undefined;
-    choices.push({ sequence, digest });
-  }
-  return { checkpoint, choices };
-}
-
-function bySequence(entries: readonly Entry[]): Map<Sequence, Entry[]> {
-  const groups = new Map<Sequence, Entry[]>();
-  for (const entry of entries) {
-    const group = groups.get(entry.sequence);
-    if (group === undefined) groups.set(entry.sequence, [entry]);
-    else group.push(entry);
-  }
-  return groups;
-}
-
-/**
- * `prepared` has at most one entry of each of the `count` view-changes, `prePrepared` at most one
- * per view-change and digest.
- */
-function chooseDigest(
-  config: CoreConfig,
-  count: number,
-  sequence: Sequence,
-  prepared: readonly Entry[],
-  prePrepared: readonly Entry[],
-): Digest | undefined {
-  const { quorum } = config;
-  const candidates = [...prepared].sort(
-    (a, b) => b.view - a.view || (a.digest < b.digest ? -1 : 1),
-  );
-  for (const { digest, view } of candidates) {
-    const conflicting = prepared.filter(
-      (entry) => entry.view > view || (entry.view === view && entry.digest !== digest),
-    );
-    const supporting = prePrepared.filter((entry) => entry.digest === digest && entry.view >= view);
-    const a1 = count - conflicting.length >= quorum;
-    const a2 = supporting.length >= config.f + 1;
-    if (a1 && a2) return digest;
-  }
-  const isNothingPrepared = count - prepared.length >= quorum;
-  return isNothingPrepared ? config.digests.proposal(nullProposal(sequence)) : undefined;
-}
+import { computeViewStart, type ViewStart } from './view-start.ts';
 
 /** As the primary of the requested view, drafts a new-view once the view-changes suffice. */
 export function draftNewView(state: Replica, out: Effect[]): void {
@@ -263,6 +188,7 @@ export function installView(
   state.chosenAbove = checkpoint.sequence;
   state.chosenTo = checkpoint.sequence + choices.length;
   state.proposed = 0;
+  state.fastPath.isFaster = false;
   state.accepted = Math.max(state.decided, state.chosenTo);
   state.newViews.forEach((newView, signer) => {
     if ((newView?.view ?? 0) <= state.view) state.newViews[signer] = undefined;

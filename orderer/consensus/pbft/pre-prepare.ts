@@ -193,6 +193,8 @@ export function accept(state: Replica, slot: Slot): void {
   assert(proposal.sequence === slot.sequence, 'an accepted proposal is for its own sequence');
   slot.accepted = digest;
   slot.acceptedView = state.view;
+  slot.heldAt = undefined;
+  slot.committedAt = 0;
   state.accepted = Math.max(state.accepted, slot.sequence);
   state.agreedTime = Math.max(state.agreedTime, proposal.time);
   if (slot.sequence > state.assembled) assignSequence(state, proposal.references, slot.sequence);

@@ -74,6 +74,28 @@ export function preparedDigest(
   );
 }
 
+/** This replica's PREPARE for the sequence, if it is of the active view. */
+export function ownPrepare(state: Replica, { sequence }: Slot): Prepare | undefined {
+  const vote = boardOf(state, sequence).prepares[state.config.self];
+  const isCurrent = vote?.sequence === sequence && vote.view === state.view;
+  return isCurrent && isViewActive(state) ? vote : undefined;
+}
+
+/** The number of replicas that prepared the same as this vote of the current view. */
+export function countPrepares(state: Replica, { sequence, digest }: Prepare): number {
+  let votes = 0;
+  for (let replica = 0; replica < state.config.n; replica++)
+    if (preparedDigest(state, sequence, replica) === digest) votes++;
+  return votes;
+}
+
+/** True if any replica has voted COMMIT for the sequence in this view. */
+export function hasAnyCommit(state: Replica, { sequence }: Slot): boolean {
+  for (const vote of boardOf(state, sequence).commits)
+    if (vote?.sequence === sequence && vote.view === state.view) return true;
+  return false;
+}
+
 /** Adds a digest to Q, or raises its view. A restart applies its journal record with this, too. */
 export function recordPrePrepared(
   slot: Slot,

@@ -12,10 +12,11 @@ import type { CoreRecord } from './effect.ts';
 import { initialState } from './initial-state.ts';
 import { assert } from './invariants.ts';
 import type { NewView, ViewChange } from './message.ts';
-import { computeViewStart, installView } from './new-view.ts';
+import { installView } from './new-view.ts';
 import { recordPrePrepared } from './prepare.ts';
 import { boardOf, getOrCreateSlot } from './slot.ts';
 import type { Peer, Replica } from './state.ts';
+import { computeViewStart } from './view-start.ts';
 
 /**
  * `certificate`: the checkpoint of ledger and channel state, unless the records contain a later

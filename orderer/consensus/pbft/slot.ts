@@ -49,6 +49,8 @@ export function getOrCreateSlot(state: Replica, sequence: Sequence): Slot | unde
     proposals: new Map(),
     accepted: undefined,
     acceptedView: -1,
+    heldAt: undefined,
+    isCommitWanted: false,
     committedAt: 0,
     prepared: undefined,
     prePrepared: [],

@@ -117,6 +117,7 @@ export type Replica = {
   /** Wall clock at the last tick, ms. */
   clock: number;
   readonly timers: Timers;
+  readonly fastPath: FastPath;
   /** The primary proposes null requests up to this sequence. */
   nullRequestsTo: Sequence;
   /** `elapsedTicks` at the last proposal. */
@@ -175,8 +176,10 @@ export type SuspicionCause =
 export type Timers = {
   /** k: the view timeout is T₀·2^k. */
   doublings: number;
-  /** From our own COMMIT to the decision: one round of votes, as measured lately. */
+  /** From our own COMMIT to a quorum of them: one round of votes, as measured lately. */
   voteRound: number;
+  /** The round that was measured last. */
+  lastVoteRound: number;
   /** Lower limit of the view timeout because of slow disks. Falls by one per tick. */
   diskTimeout: number;
   /** Work was pending and no batch took effect. */
@@ -201,6 +204,18 @@ export type Timers = {
   slowPrimary: number;
 };
 
+/** What a replica has learned about waiting for all PREPAREs (`fast-path.ts`). */
+export type FastPath = {
+  /** True if all PREPAREs came before a quorum of COMMITs in the last race of this view. */
+  isFaster: boolean;
+  /** Ticks that fell into a hold, less those that were forgiven. */
+  lateTicks: number;
+  /** No COMMIT is held up to this sequence. */
+  pausedTo: Sequence;
+  /** The number of sequences that it decided. */
+  decisions: number;
+};
+
 /**
  * The last message of each replica for one slot (sequence mod W) of the order lane. Only a higher
  * (sequence, view) replaces one. So votes for later views and windows are kept, one per sender and
@@ -222,7 +237,11 @@ export type Slot = {
   /** The one proposal accepted in `acceptedView`. */
   accepted: Digest | undefined;
   acceptedView: View;
-  /** `elapsedTicks` at our last COMMIT. */
+  /** The tick in which this replica began to hold its COMMIT in `acceptedView`. */
+  heldAt: number | undefined;
+  /** True if a status showed a replica that makes no progress below this sequence. */
+  isCommitWanted: boolean;
+  /** `elapsedTicks` at our COMMIT in `acceptedView`, until its round is measured; else 0. */
   committedAt: number;
   /** P: prepared here, in the highest view. */
   prepared: Entry | undefined;

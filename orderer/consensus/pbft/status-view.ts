@@ -97,6 +97,10 @@ export class StatusView implements ConsensusStatus {
     return this.#state.timers.quorumConnected > 0;
   }
 
+  get fastDecisions() {
+    return this.#state.fastPath.decisions;
+  }
+
   get isIdle() {
     return isIdle(this.#state);
   }

@@ -5,6 +5,7 @@
  */
 
 import type { ReplicaId, Sequence, View } from '../types.ts';
+import { advance } from './advance.ts';
 import type { Effect } from './effect.ts';
 import type { Message, Status } from './message.ts';
 import { lastReceivedVotes } from './rollback-check.ts';
@@ -71,6 +72,22 @@ export function onStatus(state: Replica, from: ReplicaId, status: Status, out: E
   if (checkedStatus === undefined) return;
   for (const message of missingMessages(state, checkedStatus, status)) {
     out.push({ kind: 'send', to: from, message });
+  }
+  if (status.decided === checkedStatus.decided) sendWithheldCommits(state, status, out);
+}
+
+/**
+ * The other replica makes no progress, and may lack a COMMIT that the fast path withheld. Its own
+ * COMMIT would have asked for that, but may be lost, and nobody repeats it to a replica that decided.
+ */
+function sendWithheldCommits(state: Replica, { decided }: Status, out: Effect[]): void {
+  if (state.config.fastPath !== true) return;
+  const to = Math.min(state.accepted, decided + state.config.checkpointInterval);
+  for (let sequence = Math.max(decided, state.lowWatermark) + 1; sequence <= to; sequence++) {
+    const slot = findSlot(state, sequence);
+    if (slot === undefined) continue;
+    slot.isCommitWanted = true;
+    advance(state, sequence, out);
   }
 }
 

@@ -19,6 +19,7 @@ import {
 } from './data-requests.ts';
 import type { Effect, Input } from './effect.ts';
 import { explainStandstill } from './explain.ts';
+import { watchHolds } from './fast-path.ts';
 import { checkInvariants } from './invariants.ts';
 import type { Message } from './message.ts';
 import { draftNewView, onNewView, processNewViews } from './new-view.ts';
@@ -201,6 +202,7 @@ function onTick(
   watchLaggingPeers(state, hasPendingWork(state));
   countSuspicions(state, out);
   watchViewChange(state, out);
+  for (const sequence of watchHolds(state)) advance(state, sequence, out);
   requestMissing(state, out);
   requestStateTransfer(state, out);
   if (state.ticks - state.lastStatusAt >= state.config.statusTicks) explainStandstill(state);

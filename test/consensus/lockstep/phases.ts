@@ -4,7 +4,7 @@
  */
 import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
 import type { Entry, NewView, ViewChange } from '../../../orderer/consensus/pbft/message.ts';
-import { computeViewStart } from '../../../orderer/consensus/pbft/new-view.ts';
+import { computeViewStart } from '../../../orderer/consensus/pbft/view-start.ts';
 import type { Digest, ReplicaId } from '../../../orderer/consensus/types.ts';
 import { digests } from '../readable-digests.ts';
 import { configOf, type Lockstep, proposalBy } from './lockstep.ts';

@@ -1,0 +1,96 @@
+/**
+ * The fast path (protocol.md §3a). If all n replicas vote PREPARE for one proposal, it is decided
+ * without COMMITs, after one durable write instead of two. Safety rests on `decideFast` here, and on
+ * rule B in `view-start.ts`, which carries such a decision into later views.
+ *
+ * The rest of this file says when a replica sends its COMMIT, and affects only speed. A COMMIT that
+ * is sent at once costs the second write. One that is held costs time if the last PREPARE is late.
+ */
+
+import type { Sequence } from '../types.ts';
+import { countPrepares, hasAnyCommit, ownPrepare } from './prepare.ts';
+import { findSlot } from './slot.ts';
+import type { Replica, Slot } from './state.ts';
+import { countVoteRound } from './vote-round.ts';
+
+/** A hold runs out in its second tick: the first may follow at once. */
+const holdTicksMax = 2;
+/** No COMMIT is held at multiples of this sequence. Both paths race, which reveals a slow replica. */
+const raceInterval = 16;
+/** One late tick is forgiven in this many sequences: a hold may last an eighth of a tick on average. */
+const forgivenessInterval = 8;
+/** From this number of late ticks on, each starts a pause of 2^lateTicks sequences without holds. */
+const lateTicksToPause = 4;
+const lateTicksMax = 10;
+
+/** Decides if all n replicas, this one included, have voted for one digest in the active view. */
+export function decideFast(state: Replica, slot: Slot): boolean {
+  const { config, fastPath } = state;
+  if (config.fastPath !== true || slot.decided !== undefined) return false;
+  const vote = ownPrepare(state, slot);
+  if (vote === undefined || countPrepares(state, vote) < config.n) return false;
+  slot.decided = vote.digest;
+  fastPath.decisions++;
+  // No COMMITs will be measured. Without this, the view timeout would fall only in races.
+  if (slot.committedAt === 0) countVoteRound(state.timers, state.timers.lastVoteRound);
+  // A decision that was waited for does not show which path is faster.
+  if (slot.heldAt === undefined) fastPath.isFaster = true;
+  if (slot.sequence > fastPath.pausedTo && slot.sequence % forgivenessInterval === 0)
+    fastPath.lateTicks = Math.max(0, fastPath.lateTicks - 1);
+  return true;
+}
+
+/**
+ * True if this replica sends no COMMIT for the present, although it has a quorum of `prepares`. The
+ * first rule that applies counts.
+ */
+export function withholdsCommit(state: Replica, slot: Slot, prepares: number): boolean {
+  if (state.config.fastPath !== true) return false;
+  // Another replica lacks a PREPARE and needs a quorum of COMMITs, even if this one has decided.
+  if (slot.isCommitWanted || hasAnyCommit(state, slot)) return false;
+  if (prepares === state.config.n) return true;
+  if (!expectsAllPrepares(state, slot)) return false;
+  slot.heldAt ??= state.ticks;
+  return true;
+}
+
+function expectsAllPrepares({ fastPath, ticks }: Replica, slot: Slot): boolean {
+  const { sequence, heldAt = ticks } = slot;
+  return (
+    fastPath.isFaster &&
+    ticks - heldAt < holdTicksMax &&
+    sequence > fastPath.pausedTo &&
+    sequence % raceInterval !== 0 &&
+    slot.decided === undefined &&
+    // Null requests and configs are rare, and come when a replica lags or is about to leave.
+    slot.proposals.get(slot.accepted ?? '')?.content === 'batches'
+  );
+}
+
+/**
+ * Call once per tick. Returns the sequences whose COMMIT is held: advance them.
+ *
+ * A Byzantine replica can be prompt in every race and late in every hold. The core has no finer
+ * clock than ticks, but the longer holds last, the more ticks fall into them. Such late ticks stop
+ * the holds for a growing number of sequences.
+ */
+export function watchHolds(state: Replica): Sequence[] {
+  const { fastPath, ticks } = state;
+  const held: Sequence[] = [];
+  for (const peer of state.peers) if (!peer.connected) fastPath.isFaster = false;
+  for (let sequence = state.decided + 1; sequence <= state.accepted; sequence++) {
+    const slot = findSlot(state, sequence);
+    if (slot?.heldAt === undefined || !isStillHeld(state, slot)) continue;
+    held.push(sequence);
+    if (ticks - slot.heldAt >= holdTicksMax) fastPath.isFaster = false;
+    fastPath.lateTicks = Math.min(fastPath.lateTicks + 1, lateTicksMax);
+    if (fastPath.lateTicks >= lateTicksToPause)
+      fastPath.pausedTo = sequence + 2 ** fastPath.lateTicks;
+  }
+  return held;
+}
+
+function isStillHeld(state: Replica, slot: Slot): boolean {
+  const isVoting = ownPrepare(state, slot) !== undefined;
+  return isVoting && slot.decided === undefined && slot.prepared?.view !== state.view;
+}
