@@ -126,7 +126,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'orderer/reconfiguration/': { imports: ['orderer/', 'ledger/', 'node:assert'] },
   'orderer/channel/': { imports: ['orderer/', ...base], types: services },
-  'orderer/admission/': { ...stage, types: [...stage.types!, 'api'] },
+  'orderer/admission/': { ...stage, imports: [...stage.imports, 'api'] },
   'orderer/replica/': stage,
   'orderer/blocks/': stage,
   'orderer/deliver/': stage,

@@ -3,6 +3,7 @@
  * in this order: one pass over the bytes (shape, channel, size, type, writer), the signature,
  * duplicates under way or in the chain, room in the pool. Rejected envelopes are not stored
  * anywhere. A config envelope is validated against the config in force and gets a batch of its own.
+ * All this happens in one call, unless a list must wait for a worker thread or the next epoch.
  *
  * One instance serves all epochs of a channel, so that a waiting client gets its response even if
  * the config changes meanwhile. Next step: `own-batches.ts` seals the open batch.
@@ -10,27 +11,37 @@
 
 import type { RejectionCode } from '../../api/json-types.ts';
 import type { SubmitOptions } from '../../api/port.ts';
-import type { Columns } from '../../ledger/bulk/bulk.ts';
-import { countItems } from '../../ledger/envelope.ts';
+import { countExactItems, countItems } from '../../ledger/envelope.ts';
 import { validationCodes } from '../../ledger/envelope-rule.ts';
-import { admitConfig, admitRows, admitRun, scanList } from './admit-rows.ts';
-import { type ChainLookup, findConflicts, findPlace, findPlaces } from './chain-lookup.ts';
+import { admitConfig, admitRows, admitRun, hasValidRow, scanList } from './admit-rows.ts';
+import {
+  type ChainLookup,
+  type ChainView,
+  findConflicts,
+  findPlace,
+  findPlaces,
+} from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
+import type { PendingBatch } from './envelope-pool.ts';
 import { Resubmitter } from './resubmission.ts';
-import { SubmissionQueue } from './submission-queue.ts';
-import { type ChainView, SubmissionResult } from './submission-result.ts';
+import { StageWaits } from './stage-waits.ts';
+import { type Submission, SubmissionQueue } from './submission-queue.ts';
+import { SubmissionResult } from './submission-result.ts';
 
 /** Submissions that may wait for their result at a time. */
 const waitersMax = 10_000;
+
+/** Verdicts on the signatures of a list. They hold only in the epoch in which they were made. */
+type Verified = { readonly verdicts: Uint8Array; readonly epoch: AdmissionDependencies };
 
 export class Admission {
   #dependencies: AdmissionDependencies;
   /** The way of all lists that clients submit. */
   readonly queue = new SubmissionQueue(this);
-  #waiters = 0;
+  readonly #waits = new StageWaits();
   readonly #incoming = { envelopes: 0, bytes: 0 };
   /** Set between two epochs. */
-  #pause: { readonly over: Promise<void>; readonly end: () => void } | undefined;
+  #pause: { readonly over: Promise<undefined>; readonly end: () => void } | undefined;
   readonly #resubmitter = new Resubmitter((list) =>
     this.submit(list, { wait: 'admitted', timeoutMs: 0 }),
   );
@@ -51,8 +62,8 @@ export class Admission {
   /** Ends the epoch: submissions wait until `resume`. */
   pause(): void {
     let end = (): void => {};
-    const over = new Promise<void>((resolve) => {
-      end = resolve;
+    const over = new Promise<undefined>((resolve) => {
+      end = () => resolve(undefined);
     });
     this.#pause ??= { over, end };
   }
@@ -81,132 +92,149 @@ export class Admission {
     return this.#incoming;
   }
 
-  async #trackIncoming<T>(promise: Promise<T>, envelopes: number, bytes: number): Promise<T> {
-    this.#incoming.envelopes += envelopes;
-    this.#incoming.bytes += bytes;
-    const value = await promise;
-    this.#incoming.envelopes -= envelopes;
-    this.#incoming.bytes -= bytes;
-    return value;
+  get waiters(): number {
+    return this.#waits.count;
   }
 
-  get waiters(): number {
-    return this.#waiters;
+  /** True if no envelope of this orderer is on its way to a decision. */
+  get isIdle(): boolean {
+    const { pool } = this.#dependencies;
+    return this.#incoming.bytes === 0 && pool.openBatch.count === 0 && pool.undecidedCount === 0;
   }
 
   /**
    * Submits a client's list. The bytes must not change until the promise is settled. Undefined if
    * they cannot be split into envelopes.
    */
-  async submit(list: Uint8Array, options: SubmitOptions): Promise<SubmissionResult | undefined> {
-    const result = await this.admit(list, options.wait === 'admitted' ? 0 : 1);
-    return result && this.settle(list, result, options);
+  submit(list: Uint8Array, options: SubmitOptions): Promise<SubmissionResult | undefined> {
+    return new Promise((resolve, reject) =>
+      this.admit([{ list, count: countExactItems(list), options, resolve, reject }]),
+    );
   }
 
-  /**
-   * The first half of `submit`: validates the envelopes, and admits the valid ones that are not in
-   * the chain. The lists of several clients can be joined for it: pass each one's part of the result
-   * to `settle`. `waiters`: how many of them will wait for a later stage.
-   */
-  async admit(list: Uint8Array, waiters: number): Promise<SubmissionResult | undefined> {
-    let verdicts: Uint8Array | undefined;
-    let dependencies: AdmissionDependencies | undefined;
-    // Repeated if the epoch changes during the verification: the verdicts belong to the old config.
-    while (dependencies !== this.#dependencies || this.#pause !== undefined) {
-      if (this.#pause !== undefined)
-        await this.#trackIncoming(this.#pause.over, countItems(list), list.length);
-      dependencies = this.#dependencies;
-      const { rows, signatureVerifiers } = dependencies;
-      if (signatureVerifiers === undefined) continue;
-      const count = scanList(this.#dependencies, list);
-      if (count < 0) return undefined;
-      // Skip the verification if every envelope is rejected anyway.
-      const needsVerification =
-        this.#dependencies.closedReason() === undefined &&
-        rows.code.subarray(0, count).some((code) => code === validationCodes.valid);
-      if (!needsVerification) {
-        // No `await` until the rejection: the pool could have room again, and would admit envelopes
-        // with unverified signatures.
-        verdicts = new Uint8Array(count);
-        continue;
-      }
-      const pendingVerdicts = signatureVerifiers.verify('clients', list);
-      if (pendingVerdicts === undefined) return this.#rejectAll(rows, count, 'pool-full');
-      verdicts = await this.#trackIncoming(pendingVerdicts, count, list.length);
+  /** Admits the lists in one pass, and settles each submission when its result is known. */
+  admit(submissions: readonly Submission[]): void {
+    try {
+      const joined =
+        submissions.length === 1
+          ? (submissions[0] as Submission).list
+          : Buffer.concat(submissions.map(({ list }) => list));
+      this.#admitJoined(joined, submissions, undefined);
+    } catch (error) {
+      for (const { reject } of submissions) reject(error);
     }
-    const { rows } = this.#dependencies;
-    const count = scanList(this.#dependencies, list);
-    if (count < 0) return undefined;
-    const hasTooManyWaiters = waiters > 0 && this.#waiters + waiters > waitersMax;
-    const rejection =
-      this.#dependencies.closedReason() ?? (hasTooManyWaiters ? 'too-many-waiters' : undefined);
-    if (rejection !== undefined) return this.#rejectAll(rows, count, rejection);
-    const result = SubmissionResult.create(rows.envelopeId.slice(0, 32 * count), this.#chainView);
-    admitRows(this.#dependencies, list, count, verdicts, result);
-    this.#dependencies.onAdmitted();
-    return result;
   }
 
-  /**
-   * The second half of `submit`: looks up possible duplicates in the chain, and waits for the
-   * requested stage. `list` has the envelopes of this result.
-   */
-  async settle(
+  /** `verified`: the verdicts of a worker thread, for which an earlier call has waited. */
+  #admitJoined(
     list: Uint8Array,
-    result: SubmissionResult,
-    options: SubmitOptions,
-  ): Promise<SubmissionResult> {
-    const unresolved = result.takeUnresolved();
-    if (unresolved.length > 0)
-      await this.#admitPossibleDuplicates(list, unresolved, result, options.timeoutMs);
-    const earlyRejections = this.#explainRejections(result);
-    if (options.wait === 'admitted') return result;
-    await this.#wait(result, options);
-    for (const [row, code] of result.lateRejections()) result.reject(row, code);
-    // An envelope ID that the chain had before may belong to an envelope with other content.
-    const possibleDuplicates = result.possibleDuplicates();
-    if (possibleDuplicates.length > 0) {
-      const { chain } = this.#dependencies;
-      const duplicates = possibleDuplicates.flatMap((row) => {
-        const place = findPlace(chain.recentEnvelopeIds, result.envelopeId(row));
-        return place === undefined ? [] : [[row, place] as const];
-      });
-      const conflicts = await findConflicts(chain, list, duplicates, options.timeoutMs);
-      for (const { row, place, code } of conflicts) result.reject(row, code, place);
+    submissions: readonly Submission[],
+    verified: Verified | undefined,
+  ): void {
+    if (this.#pause !== undefined) {
+      void this.#admitAfter(this.#pause.over, list, submissions);
+      return;
     }
-    if (result.rejectedCount > earlyRejections) this.#explainRejections(result);
-    return result;
+    const dependencies = this.#dependencies;
+    const { rows, signatureVerifiers } = dependencies;
+    const count = scanList(dependencies, list);
+    if (count < 0) {
+      for (const { resolve } of submissions) resolve(undefined);
+      return;
+    }
+    const awaited = { decided: false, certified: false };
+    let waiters = 0;
+    for (const { options } of submissions) {
+      if (options.wait === 'admitted') continue;
+      awaited[options.wait] = true;
+      waiters++;
+    }
+    let rejection = dependencies.closedReason() ?? this.#checkWaiters(waiters);
+    let verdicts = verified?.epoch === dependencies ? verified.verdicts : undefined;
+    if (signatureVerifiers !== undefined && rejection === undefined && verdicts === undefined) {
+      const answer = hasValidRow(rows, count)
+        ? signatureVerifiers.verify('clients', list)
+        : new Uint8Array(count);
+      if (answer instanceof Promise) {
+        void this.#admitAfter(answer, list, submissions);
+        return;
+      }
+      if (answer === undefined) rejection = 'pool-full';
+      verdicts = answer;
+    }
+    const envelopeIds = rows.envelopeId.slice(0, 32 * count);
+    const result = new SubmissionResult(envelopeIds, count, awaited, this.#chainView);
+    if (rejection === undefined) {
+      admitRows(dependencies, list, count, verdicts, result);
+      dependencies.onAdmitted();
+    } else for (let row = 0; row < count; row++) result.reject(row, rejection);
+    let from = 0;
+    for (const submission of submissions) {
+      const to = from + submission.count;
+      this.#settle(submission, submissions.length === 1 ? result : result.slice(from, to));
+      from = to;
+    }
   }
 
-  /** Returns the number of rejected envelopes. The log has one line for each code. */
-  #explainRejections(result: SubmissionResult): number {
-    const { trace } = this.#dependencies;
-    if (trace !== undefined)
-      for (const [reason, envelopes] of result.rejectionCounts())
-        trace('envelopes rejected', { reason, envelopes, submitted: result.count });
-    return result.rejectedCount;
+  #checkWaiters(count: number): RejectionCode | undefined {
+    return count > 0 && this.#waits.count + count > waitersMax ? 'too-many-waiters' : undefined;
   }
 
-  #rejectAll(rows: Columns, count: number, code: RejectionCode): SubmissionResult {
-    const result = SubmissionResult.create(rows.envelopeId.slice(0, 32 * count), this.#chainView);
-    for (let row = 0; row < count; row++) result.reject(row, code);
-    return result;
+  /** Admits the list when a pause is over, or its signatures are verified. */
+  async #admitAfter(
+    event: Promise<Uint8Array | undefined>,
+    list: Uint8Array,
+    submissions: readonly Submission[],
+  ): Promise<void> {
+    const epoch = this.#dependencies;
+    const count = countItems(list);
+    this.#incoming.envelopes += count;
+    this.#incoming.bytes += list.length;
+    try {
+      const verdicts = await event;
+      this.#incoming.envelopes -= count;
+      this.#incoming.bytes -= list.length;
+      this.#admitJoined(list, submissions, verdicts && { verdicts, epoch });
+    } catch (error) {
+      for (const { reject } of submissions) reject(error);
+    }
+  }
+
+  /** Looks up possible duplicates in the chain, and waits for the requested stage. */
+  #settle(submission: Submission, result: SubmissionResult): void {
+    const { options, resolve, reject } = submission;
+    const unresolved = result.takeUnresolved();
+    if (unresolved !== undefined) {
+      this.#admitPossibleDuplicates(submission, unresolved, result)
+        .then(() => this.#settle(submission, result))
+        .catch(reject);
+      return;
+    }
+    if (result.rejectedCount > 0) this.#explainRejections(result);
+    if (options.wait === 'admitted') {
+      resolve(result);
+      return;
+    }
+    const batches = result.pendingBatches();
+    this.#waits.add(batches, options, (isComplete) => {
+      result.isComplete = isComplete;
+      if (batches.some(mayRejectLate)) this.#rejectLate(submission, result).then(resolve, reject);
+      else resolve(result);
+    });
   }
 
   /** Looks up the unresolved rows in the ledger, and admits those that are not in the chain. */
   async #admitPossibleDuplicates(
-    list: Uint8Array,
+    { list, options }: Submission,
     possibleDuplicates: readonly number[],
     result: SubmissionResult,
-    timeoutMs: number,
   ): Promise<void> {
     const dependencies = this.#dependencies;
     const { chain, rows } = dependencies;
     const { places, newRows } = await findPlaces(chain, possibleDuplicates, result);
     for (const [row, place] of places) result.markOrdered(row, place);
-    for (const { row, place, code } of await findConflicts(chain, list, places, timeoutMs)) {
-      result.reject(row, code, place);
-    }
+    const conflicts = await findConflicts(chain, list, places, options.timeoutMs);
+    for (const { row, place, code } of conflicts) result.reject(row, code, place);
     if (newRows.length === 0) return;
     // Other lists have overwritten `rows` meanwhile.
     scanList(this.#dependencies, list);
@@ -221,32 +249,34 @@ export class Admission {
     this.#dependencies.onAdmitted();
   }
 
-  /** Resolves when the admitted envelopes have reached the stage, or after the timeout. */
-  async #wait(result: SubmissionResult, { wait, timeoutMs, signal }: SubmitOptions): Promise<void> {
-    const pendingBatches = result.pendingBatches();
-    if (pendingBatches.length === 0) return;
-    if (signal?.aborted) {
-      result.isComplete = false;
-      return;
-    }
-    this.#waiters++;
-    await new Promise<void>((resolve) => {
-      let remaining = pendingBatches.length;
-      const finish = (): void => {
-        clearTimeout(timer);
-        signal?.removeEventListener('abort', finish);
-        result.isComplete = remaining === 0;
-        resolve();
-      };
-      const timer = setTimeout(finish, timeoutMs);
-      signal?.addEventListener('abort', finish);
-      for (const pending of pendingBatches) {
-        pending.whenReached(wait, () => {
-          remaining--;
-          if (remaining === 0) finish();
-        });
-      }
+  /** Rejects the envelopes that were admitted, and have not taken effect as they were sent. */
+  async #rejectLate(
+    { list, options }: Submission,
+    result: SubmissionResult,
+  ): Promise<SubmissionResult> {
+    // The chain is read only after the turn of the channel in which the wait has ended.
+    await Promise.resolve();
+    const earlyRejections = result.rejectedCount;
+    for (const [row, code] of result.lateRejections()) result.reject(row, code);
+    // An envelope ID that the chain had before may belong to an envelope with other content.
+    const { chain } = this.#dependencies;
+    const duplicates = result.possibleDuplicates().flatMap((row) => {
+      const place = findPlace(chain.recentEnvelopeIds, result.envelopeId(row));
+      return place === undefined ? [] : [[row, place] as const];
     });
-    this.#waiters--;
+    const conflicts = await findConflicts(chain, list, duplicates, options.timeoutMs);
+    for (const { row, place, code } of conflicts) result.reject(row, code, place);
+    if (result.rejectedCount > earlyRejections) this.#explainRejections(result);
+    return result;
+  }
+
+  /** The log has one line for each code. */
+  #explainRejections(result: SubmissionResult): void {
+    const { trace } = this.#dependencies;
+    if (trace === undefined) return;
+    for (const [reason, envelopes] of result.rejectionCounts())
+      trace('envelopes rejected', { reason, envelopes, submitted: result.count });
   }
 }
+
+const mayRejectLate = (batch: PendingBatch): boolean => batch.hasRejections || batch.hasDuplicates;

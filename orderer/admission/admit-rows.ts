@@ -25,6 +25,10 @@ const rejectionCodes: Record<Exclude<ValidationCode, 0>, RejectionCode> = {
  */
 const configsPerListMax = 4;
 
+/** Marks of `admitRows`, one for each row. Passing new arrays to the addon takes longer than its work. */
+let mayBeInLedger = new Uint8Array(1);
+let inWindow = new Uint8Array(1);
+
 /**
  * Fills `rows` and returns their number, negative if the list cannot be split. The scanner leaves
  * out IDs of envelopes that are not transactions; they may be configs, so they are added here.
@@ -41,6 +45,12 @@ export function scanList(dependencies: AdmissionDependencies, list: Uint8Array):
   return count;
 }
 
+/** True if one of the first `count` rows is valid. */
+export function hasValidRow({ code }: Columns, count: number): boolean {
+  for (let row = 0; row < count; row++) if (code[row] === validationCodes.valid) return true;
+  return false;
+}
+
 /**
  * Admits valid rows and rejects invalid ones. The rest stays unresolved: only the ledger can tell
  * if the chain has their ID already.
@@ -53,8 +63,10 @@ export function admitRows(
   result: SubmissionResult,
 ): void {
   const { rows, chain } = dependencies;
-  const mayBeInLedger = new Uint8Array(count);
-  const inWindow = new Uint8Array(count);
+  if (mayBeInLedger.length < count) {
+    mayBeInLedger = new Uint8Array(rows.rowsMax);
+    inWindow = new Uint8Array(rows.rowsMax);
+  }
   const suspectCount =
     chain.mayHave(rows.envelopeId, count, mayBeInLedger) +
     chain.recentEnvelopeIds.has(rows.envelopeId, 0, count, inWindow);
@@ -131,6 +143,7 @@ export function admitRun(
       (rows.length[at + count - 1] as number);
     const pending = pool.openBatch;
     if (pool.hasRoom(bytes, count) && pool.add(list, rows, at, count)) {
+      pending.markAwaited(result.awaited);
       result.addRun(at, at + count, pending);
       at += count;
     } else if (count > 1) {
@@ -160,8 +173,10 @@ function joinOrReject(
     return;
   }
   const envelope = envelopeAt(list, rows, row);
-  if (equalBytes(envelope, pool.envelope(pending, entry.low))) result.markPending(row, pending);
-  else result.reject(row, 'identity-conflict');
+  if (equalBytes(envelope, pool.envelope(pending, entry.low))) {
+    pending.markAwaited(result.awaited);
+    result.markPending(row, pending);
+  } else result.reject(row, 'identity-conflict');
 }
 
 function envelopeAt(list: Uint8Array, rows: Columns, row: number): Uint8Array {

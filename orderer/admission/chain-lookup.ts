@@ -5,7 +5,14 @@ import { splitList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { Place } from '../../ledger/types.ts';
-import type { ChainView } from './submission-result.ts';
+
+/** The chain, as far as results depend on it. */
+export interface ChainView {
+  /** Number of certified blocks. */
+  height(): number;
+  /** Envelope IDs in the duplicate window → (block, index). */
+  readonly recentEnvelopeIds: EnvelopeIdTable;
+}
 
 /** The chain as admission needs it. */
 export interface ChainLookup extends ChainView, Pick<Store, 'mayHave' | 'transaction'> {

@@ -12,7 +12,8 @@ import type { BulkOperations, Columns, EnvelopeIdTable } from '../../ledger/bulk
 import { encodeList } from '../../ledger/envelope.ts';
 import type { Batch, UnsealedBatch } from '../payload/batch.ts';
 
-const progressOrder: readonly TransactionStage[] = ['admitted', 'decided', 'certified'];
+/** True for each stage for which a client waits. */
+export type AwaitedStages = { readonly decided: boolean; readonly certified: boolean };
 
 /** An own batch, from its first envelope to the certificate of its block. */
 export class PendingBatch {
@@ -34,10 +35,12 @@ export class PendingBatch {
   hasDuplicates = false;
   /** True if the batch holds a config envelope, which must be its only one. */
   hasConfig = false;
-  /** Envelopes that were rejected after admission, by transaction id. */
-  readonly rejections = new Map<string, RejectionCode>();
+  #rejections: Map<string, RejectionCode> | undefined;
   #progress: TransactionStage = 'admitted';
-  #waiters: { readonly target: TransactionStage; readonly callback: () => void }[] = [];
+  readonly #awaited = { decided: false, certified: false };
+  /** Callbacks, by the stage for which they wait. */
+  #onDecided: (() => void)[] = [];
+  #onCertified: (() => void)[] = [];
 
   constructor(id: number) {
     this.id = id;
@@ -47,17 +50,54 @@ export class PendingBatch {
     return this.#progress;
   }
 
-  /** Calls back once, as soon as the batch has reached `target`; at once if it has. */
-  whenReached(target: TransactionStage, callback: () => void): void {
-    if (progressOrder.indexOf(this.#progress) >= progressOrder.indexOf(target)) callback();
-    else this.#waiters.push({ target, callback });
+  /** Envelopes that were rejected after admission, by transaction id. */
+  get rejections(): Map<string, RejectionCode> {
+    this.#rejections ??= new Map();
+    return this.#rejections;
   }
 
-  advanceTo(progress: TransactionStage): void {
+  get hasRejections(): boolean {
+    return this.#rejections !== undefined && this.#rejections.size > 0;
+  }
+
+  /**
+   * True if a client waits for exactly this stage of the batch, from the moment at which one of its
+   * envelopes is added or found here. It stays true if the client gives up.
+   */
+  isAwaited(stage: keyof AwaitedStages): boolean {
+    return this.#awaited[stage];
+  }
+
+  markAwaited({ decided, certified }: AwaitedStages): void {
+    this.#awaited.decided ||= decided;
+    this.#awaited.certified ||= certified;
+  }
+
+  /** Calls back once, as soon as the batch has reached `target`; at once if it has. */
+  whenReached(target: TransactionStage, callback: () => void): void {
+    if (target === 'certified' && this.#progress !== 'certified') this.#onCertified.push(callback);
+    else if (target === 'decided' && this.#progress === 'admitted') this.#onDecided.push(callback);
+    else callback();
+  }
+
+  /** Takes back a callback of `whenReached`. */
+  forget(callback: () => void): void {
+    for (const callbacks of [this.#onDecided, this.#onCertified]) {
+      const index = callbacks.indexOf(callback);
+      if (index >= 0) callbacks.splice(index, 1);
+    }
+  }
+
+  /** `hasDuplicates` and `rejections` must be set before: the callbacks read them. */
+  advanceTo(progress: keyof AwaitedStages): void {
     this.#progress = progress;
-    const waiters = this.#waiters;
-    this.#waiters = [];
-    for (const { target, callback } of waiters) this.whenReached(target, callback);
+    const onDecided = this.#onDecided;
+    this.#onDecided = [];
+    for (const callback of onDecided) callback();
+    if (progress === 'decided') return;
+    const onCertified = this.#onCertified;
+    this.#onCertified = [];
+    for (const callback of onCertified) callback();
   }
 }
 
@@ -93,8 +133,9 @@ export class EnvelopePool {
   openBatch: PendingBatch;
   /** Large batches that may wait now. */
   #queuedBatchesMax = queuedBatchesMin;
-  /** Bytes of envelopes that are sealed and not certified. */
-  #bytes = 0;
+  /** Envelopes that are sealed and not certified, and their bytes. */
+  #sealedEnvelopes = 0;
+  #sealedBytes = 0;
 
   constructor(bulk: BulkOperations, limits: PoolLimits, clock: () => number) {
     this.#bulk = bulk;
@@ -143,11 +184,11 @@ export class EnvelopePool {
   }
 
   get bytes(): number {
-    return this.#bytes + this.openBatch.bytes;
+    return this.#sealedBytes + this.openBatch.bytes;
   }
 
   get envelopes(): number {
-    return this.pendingEnvelopeIds.size;
+    return this.#sealedEnvelopes + this.openBatch.count;
   }
 
   /**
@@ -174,9 +215,7 @@ export class EnvelopePool {
   /** True if the pool's fixed limits allow these envelopes. */
   hasRoom(bytes: number, count: number): boolean {
     const { poolBytesMax, poolEnvelopesMax } = this.#limits;
-    return (
-      this.bytes + bytes <= poolBytesMax && this.pendingEnvelopeIds.size + count <= poolEnvelopesMax
-    );
+    return this.bytes + bytes <= poolBytesMax && this.envelopes + count <= poolEnvelopesMax;
   }
 
   /** How many of the rows [from, to) fit into the open batch. 0 if it must be sealed first. */
@@ -201,7 +240,6 @@ export class EnvelopePool {
    */
   add(bytes: Uint8Array, rows: Columns, from: number, count: number): boolean {
     const { openBatch } = this;
-    const sizeBefore = this.pendingEnvelopeIds.size;
     const added = this.pendingEnvelopeIds.add(
       rows.envelopeId,
       from,
@@ -211,8 +249,7 @@ export class EnvelopePool {
     );
     if (added < count) {
       // Remove only what this call added: the other envelope IDs belong to earlier envelopes.
-      if (this.pendingEnvelopeIds.size > sizeBefore)
-        this.#removeAdded(rows, from, count, openBatch.id, openBatch.count);
+      if (added > 0) this.#removeAdded(rows, from, count, openBatch.id, openBatch.count);
       return false;
     }
     const offsets = rows.offset.subarray(from, from + count);
@@ -277,7 +314,8 @@ export class EnvelopePool {
     const pending = this.openBatch;
     pending.batch = batch;
     pending.sealedAtMs = this.#clock();
-    this.#bytes += pending.bytes;
+    this.#sealedEnvelopes += pending.count;
+    this.#sealedBytes += pending.bytes;
     this.#sealedByNumber.set(batch.reference.number, pending);
     this.openBatch = this.#createPending();
     return pending;
@@ -289,7 +327,8 @@ export class EnvelopePool {
     if (batch === undefined || !this.#pendingBatches.delete(pending.id)) return;
     this.#adaptQueueLimit(pending);
     this.#sealedByNumber.delete(batch.reference.number);
-    this.#bytes -= pending.bytes;
+    this.#sealedEnvelopes -= pending.count;
+    this.#sealedBytes -= pending.bytes;
     this.pendingEnvelopeIds.remove(batch.envelopeIds, 0, pending.count);
     pending.batch = undefined;
   }

@@ -1,6 +1,8 @@
 /**
  * Joins the lists that clients submit in one turn of the event loop, so that many small requests
  * cost one pass of admission. Large lists are spread over turns, because they would delay consensus.
+ * A lone client has nothing to be joined with: its list is admitted at once.
+ *
  * Queued envelopes count towards the limit of the pool: a separate limit would make clients wait for
  * two full queues.
  */
@@ -8,117 +10,88 @@ import type { SubmitOptions } from '../../api/port.ts';
 import { countExactItems } from '../../ledger/envelope.ts';
 import type { SubmissionResult } from './submission-result.ts';
 
-type Result = SubmissionResult | undefined;
-/** The methods of `Admission` that the queue calls. */
-type AdmissionSteps = {
-  submit(list: Uint8Array, options: SubmitOptions): Promise<Result>;
-  admit(list: Uint8Array, waiters: number): Promise<Result>;
-  settle(list: Uint8Array, result: SubmissionResult, options: SubmitOptions): Promise<Result>;
-};
-
-type Submission = {
+/** A client's list on its way through admission. */
+export type Submission = {
   readonly list: Uint8Array;
-  /** 0 if the list cannot be split into envelopes: admission answers it alone. */
+  /** Its envelopes; −1 if it cannot be split. */
   readonly count: number;
   readonly options: SubmitOptions;
-  readonly resolve: (result: Result | Promise<Result>) => void;
+  readonly resolve: (result: SubmissionResult | undefined) => void;
   readonly reject: (error: unknown) => void;
+};
+
+/** The members of `Admission` that the queue uses. */
+type AdmissionPort = {
+  readonly isIdle: boolean;
+  admit(submissions: readonly Submission[]): void;
 };
 
 /** Envelopes that are admitted in one turn, unless a single list has more: a full batch. */
 const envelopesPerTurn = 500;
-/** Size of the buffer for joined lists that is used again. */
-const keptBytes = 1 << 18;
 
 export class SubmissionQueue {
-  readonly #admission: AdmissionSteps;
+  readonly #admission: AdmissionPort;
   envelopes = 0;
   bytes = 0;
-  #waiting: Submission[] = [];
-  /** For joined lists. Undefined while an admission uses it. */
-  #buffer: Uint8Array | undefined;
+  readonly #waiting: Submission[] = [];
+  /**
+   * True if the last list found this orderer idle. Of clients that submit together, the first one
+   * finds it idle, too, but the last one does not.
+   */
+  #wasAlone = false;
 
-  constructor(admission: AdmissionSteps) {
+  constructor(admission: AdmissionPort) {
     this.#admission = admission;
   }
 
-  /** As `Admission.submit`, in one of the next turns. */
-  submit(list: Uint8Array, options: SubmitOptions): Promise<Result> {
+  /** As `Admission.submit`, at once or in one of the next turns. */
+  submit(list: Uint8Array, options: SubmitOptions): Promise<SubmissionResult | undefined> {
     return new Promise((resolve, reject) => {
-      const count = Math.max(0, countExactItems(list));
-      this.envelopes += count;
-      this.bytes += list.length;
-      if (this.#waiting.push({ list, count, options, resolve, reject }) === 1)
-        setImmediate(() => this.#admitNext());
+      const submission = { list, count: countExactItems(list), options, resolve, reject };
+      const isAlone = this.#waiting.length === 0 && this.#admission.isIdle;
+      if (isAlone && this.#wasAlone && submission.count < envelopesPerTurn) {
+        this.#admission.admit([submission]);
+        // Rejected lists leave the orderer idle, and a flood of them must share its passes, too.
+        this.#wasAlone = !this.#admission.isIdle;
+      } else {
+        this.#wasAlone = isAlone;
+        this.#enqueue(submission);
+      }
     });
   }
 
-  #admitNext(): void {
-    const submissions = this.#takeTurn();
-    if (this.#waiting.length > 0) setImmediate(() => this.#admitNext());
-    for (const { count, list } of submissions) {
-      this.envelopes -= count;
-      this.bytes -= list.length;
-    }
-    const joinable = submissions.filter(({ count }) => count > 0);
-    // The number of clients that wait is limited, and the others are not concerned.
-    const waiting = joinable.filter(({ options }) => options.wait !== 'admitted');
-    const others = joinable.filter(({ options }) => options.wait === 'admitted');
-    void this.#admitJoined(waiting, waiting.length);
-    void this.#admitJoined(others, 0);
-    for (const { count, list, options, resolve } of submissions)
-      if (count === 0) resolve(this.#admission.submit(list, options));
+  #enqueue(submission: Submission): void {
+    this.envelopes += Math.max(0, submission.count);
+    this.bytes += submission.list.length;
+    if (this.#waiting.push(submission) === 1) setImmediate(this.#admitNext);
   }
+
+  readonly #admitNext = (): void => {
+    const submissions = this.#takeTurn();
+    if (this.#waiting.length > 0) setImmediate(this.#admitNext);
+    // The number of clients that wait is limited, and the others are not concerned.
+    const waiting: Submission[] = [];
+    const others: Submission[] = [];
+    for (const submission of submissions) {
+      // A list that cannot be split would spoil those that are joined with it.
+      if (submission.count <= 0) this.#admission.admit([submission]);
+      else (submission.options.wait === 'admitted' ? others : waiting).push(submission);
+    }
+    if (waiting.length > 0) this.#admission.admit(waiting);
+    if (others.length > 0) this.#admission.admit(others);
+  };
 
   /** Takes the submissions of one turn from the queue. */
   #takeTurn(): readonly Submission[] {
+    let taken = 0;
     let envelopes = 0;
-    const next = this.#waiting.findIndex(({ count }, index) => {
-      envelopes += count;
-      return index > 0 && envelopes > envelopesPerTurn;
-    });
-    const submissions = this.#waiting;
-    this.#waiting = next < 0 ? [] : submissions.splice(next);
-    return submissions;
-  }
-
-  async #admitJoined(submissions: readonly Submission[], waiters: number): Promise<void> {
-    const [first] = submissions;
-    if (first === undefined) return;
-    if (submissions.length === 1) {
-      first.resolve(this.#admission.submit(first.list, first.options));
-      return;
+    for (const { count, list } of this.#waiting) {
+      if (taken > 0 && envelopes + count > envelopesPerTurn) break;
+      taken++;
+      envelopes += Math.max(0, count);
+      this.bytes -= list.length;
     }
-    try {
-      const buffer = this.#join(submissions);
-      const bytes = submissions.reduce((sum, { list }) => sum + list.length, 0);
-      const result = await this.#admission.admit(buffer.subarray(0, bytes), waiters);
-      if (buffer.length === keptBytes) this.#buffer = buffer;
-      let from = 0;
-      for (const { list, count, options, resolve } of submissions) {
-        const own = result?.slice(from, from + count);
-        resolve(own && this.#admission.settle(list, own, options));
-        from += count;
-      }
-    } catch (error) {
-      for (const { reject } of submissions) reject(error);
-    }
-  }
-
-  /** Copies the lists into a buffer, one after the other. */
-  #join(submissions: readonly Submission[]): Uint8Array {
-    const bytes = submissions.reduce((sum, { list }) => sum + list.length, 0);
-    const spare = this.#buffer;
-    this.#buffer = undefined;
-    const buffer =
-      spare !== undefined && spare.length >= bytes
-        ? spare
-        : new Uint8Array(Math.max(keptBytes, bytes));
-    let at = 0;
-    for (const { list } of submissions) {
-      buffer.set(list, at);
-      at += list.length;
-    }
-    return buffer;
+    this.envelopes -= envelopes;
+    return this.#waiting.splice(0, taken);
   }
 }

@@ -5,11 +5,11 @@
  */
 import type { RejectionCode } from '../../api/json-types.ts';
 import type { ItemResult } from '../../api/port.ts';
-import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { Place } from '../../ledger/types.ts';
 import { toHex } from '../encoding/bytes.ts';
-import type { PendingBatch } from './envelope-pool.ts';
+import { type ChainView, findPlace } from './chain-lookup.ts';
+import type { AwaitedStages, PendingBatch } from './envelope-pool.ts';
 
 export type EnvelopeResult =
   | Extract<ItemResult, { kind: 'admitted' }>
@@ -22,78 +22,63 @@ export type EnvelopeResult =
       readonly place: Place | undefined;
     };
 
-/** The chain, as far as results depend on it. */
-export interface ChainView {
-  /** Number of certified blocks. */
-  height(): number;
-  /** Envelope IDs in the duplicate window → (block, index). */
-  readonly recentEnvelopeIds: EnvelopeIdTable;
-}
-
 /** Rows [from, to) were added to `pending`. */
 type Run = { readonly from: number; readonly to: number; readonly pending: PendingBatch };
 
-/** What is known of each row of a list. Results of several clients can share it. */
-class Rows {
-  readonly envelopeIds: Uint8Array;
-  readonly rejections = new Map<number, RejectionCode>();
-  readonly reasons = new Map<number, string>();
-  /** Places in the chain of rows that are duplicates or conflicts. */
-  readonly places = new Map<number, Place>();
-  /** Rows that repeat an envelope in the pool, with the batch that has it. */
-  readonly pendingDuplicates = new Map<number, PendingBatch>();
-  readonly runs: Run[] = [];
-  /** Rows that may be in the chain already, until they were looked up there. */
-  unresolved: number[] = [];
+/** What is known of a row that was not simply added to a batch. */
+type Exception =
+  /** `why`: what is wrong with a config. `place`: where the chain has its ID. */
+  | {
+      readonly kind: 'rejected';
+      readonly code: RejectionCode;
+      readonly why: string | undefined;
+      readonly place: Place | undefined;
+    }
+  /** The same envelope is in the pool already, in this batch. */
+  | { readonly kind: 'pending'; readonly pending: PendingBatch }
+  /** The same envelope is in the chain already, at this place. */
+  | { readonly kind: 'ordered'; readonly place: Place }
+  /** Only the ledger can tell if the chain has this envelope already. */
+  | { readonly kind: 'unresolved' };
 
-  constructor(envelopeIds: Uint8Array) {
-    this.envelopeIds = envelopeIds;
-  }
-}
+/** An array that is passed to the addon for the first time is moved out of V8's heap. */
+const itemId = new Uint8Array(32);
 
 export class SubmissionResult {
   readonly count: number;
-  readonly #rows: Rows;
-  /** The first one of `#rows` that belongs to this result. */
-  readonly #first: number;
-  readonly #chain: ChainView;
+  /** What the clients of this list wait for. The batches that get its envelopes must know. */
+  readonly awaited: AwaitedStages;
+  readonly runs: Run[] = [];
+  rejectedCount = 0;
   /** True if every admitted envelope has reached the stage that the client waits for. */
   isComplete = true;
+  /** 32 bytes per row, from row `#firstId` on. The results of joined lists share them. */
+  readonly #envelopeIds: Uint8Array;
+  #firstId = 0;
+  readonly #chain: ChainView;
+  /** By row. Most lists have none. */
+  #exceptions: Map<number, Exception> | undefined;
 
-  private constructor(rows: Rows, first: number, count: number, chain: ChainView) {
-    this.#rows = rows;
-    this.#first = first;
+  constructor(envelopeIds: Uint8Array, count: number, awaited: AwaitedStages, chain: ChainView) {
+    this.#envelopeIds = envelopeIds;
     this.count = count;
+    this.awaited = awaited;
     this.#chain = chain;
   }
 
-  /** `envelopeIds`: 32 bytes per row. */
-  static create(envelopeIds: Uint8Array, chain: ChainView): SubmissionResult {
-    return new SubmissionResult(new Rows(envelopeIds), 0, envelopeIds.length / 32, chain);
-  }
-
-  /** The result for rows [from, to), the list of one client among several. */
+  /** A copy of the result for rows [from, to), the list of one client among several. */
   slice(from: number, to: number): SubmissionResult {
-    return new SubmissionResult(this.#rows, this.#first + from, to - from, this.#chain);
-  }
-
-  /** True if this row of `#rows` belongs to this result. */
-  #has(row: number): boolean {
-    return row >= this.#first && row < this.#first + this.count;
-  }
-
-  get rejectedCount(): number {
-    const { rejections } = this.#rows;
-    if (rejections.size === 0 || this.count === this.#rows.envelopeIds.length / 32)
-      return rejections.size;
-    return [...rejections.keys()].filter((row) => this.#has(row)).length;
-  }
-
-  rejectionCounts(): ReadonlyMap<RejectionCode, number> {
-    const counts = new Map<RejectionCode, number>();
-    for (const [row, code] of this.#rows.rejections)
-      if (this.#has(row)) counts.set(code, (counts.get(code) ?? 0) + 1);
-    return counts;
+    const part = new SubmissionResult(this.#envelopeIds, to - from, this.awaited, this.#chain);
+    part.#firstId = this.#firstId + from;
+    for (const run of this.runs) {
+      if (run.from < to && run.to > from)
+        part.addRun(Math.max(run.from, from) - from, Math.min(run.to, to) - from, run.pending);
+    }
+    for (let row = from; this.#exceptions !== undefined && row < to; row++) {
+      const exception = this.#exceptions.get(row);
+      if (exception !== undefined) part.#setException(row - from, exception);
+    }
+    return part;
   }
 
   get admittedCount(): number {
@@ -101,71 +86,74 @@ export class SubmissionResult {
   }
 
   envelopeId(row: number): Uint8Array {
-    const at = 32 * (this.#first + row);
-    return this.#rows.envelopeIds.subarray(at, at + 32);
+    const at = 32 * (this.#firstId + row);
+    return this.#envelopeIds.subarray(at, at + 32);
   }
 
+  // What admission has done with a row. A later call replaces an earlier one.
+
   addRun(from: number, to: number, pending: PendingBatch): void {
-    this.#rows.runs.push({ from: this.#first + from, to: this.#first + to, pending });
+    this.runs.push({ from, to, pending });
   }
 
   reject(row: number, code: RejectionCode, place?: Place): void {
-    this.#rows.rejections.set(this.#first + row, code);
-    if (place !== undefined) this.#rows.places.set(this.#first + row, place);
+    this.#setException(row, { kind: 'rejected', code, why: undefined, place });
   }
 
   rejectConfig(row: number, { code, why }: ConfigRejection): void {
-    this.reject(row, code);
-    this.#rows.reasons.set(this.#first + row, why);
+    this.#setException(row, { kind: 'rejected', code, why, place: undefined });
   }
 
-  /** The same envelope is in the pool already, in this batch. */
   markPending(row: number, pending: PendingBatch): void {
-    this.#rows.pendingDuplicates.set(this.#first + row, pending);
+    this.#setException(row, { kind: 'pending', pending });
   }
 
-  /** The same envelope is in the chain already, at this place. */
   markOrdered(row: number, place: Place): void {
-    this.#rows.places.set(this.#first + row, place);
+    this.#setException(row, { kind: 'ordered', place });
   }
 
-  /** Only the ledger can tell if the chain has this envelope already. */
   markUnresolved(row: number): void {
-    this.#rows.unresolved.push(this.#first + row);
+    this.#setException(row, { kind: 'unresolved' });
   }
 
-  /** Returns the unresolved rows, which the caller resolves. */
-  takeUnresolved(): readonly number[] {
-    const { unresolved } = this.#rows;
-    if (unresolved.length === 0) return unresolved;
-    this.#rows.unresolved = unresolved.filter((row) => !this.#has(row));
-    return unresolved.filter((row) => this.#has(row)).map((row) => row - this.#first);
+  #setException(row: number, exception: Exception): void {
+    this.#exceptions ??= new Map();
+    if (this.#exceptions.get(row)?.kind === 'rejected') this.rejectedCount--;
+    if (exception.kind === 'rejected') this.rejectedCount++;
+    this.#exceptions.set(row, exception);
   }
 
-  /** Rows [from, to) were added to `pending`. */
-  get runs(): readonly Run[] {
-    const { runs } = this.#rows;
-    const end = this.#first + this.count;
-    return runs
-      .filter(({ from, to }) => from < end && to > this.#first)
-      .map(({ from, to, pending }) => ({
-        from: Math.max(0, from - this.#first),
-        to: Math.min(to, end) - this.#first,
-        pending,
-      }));
+  /** Returns the unresolved rows, which the caller resolves. Undefined if there are none. */
+  takeUnresolved(): readonly number[] | undefined {
+    if (this.#exceptions === undefined) return undefined;
+    const rows: number[] = [];
+    for (const [row, { kind }] of this.#exceptions) if (kind === 'unresolved') rows.push(row);
+    for (const row of rows) this.#exceptions.delete(row);
+    return rows.length > 0 ? rows : undefined;
+  }
+
+  rejectionCounts(): ReadonlyMap<RejectionCode, number> {
+    const counts = new Map<RejectionCode, number>();
+    for (const exception of this.#exceptions?.values() ?? []) {
+      if (exception.kind === 'rejected')
+        counts.set(exception.code, (counts.get(exception.code) ?? 0) + 1);
+    }
+    return counts;
   }
 
   /** The batches that hold the admitted envelopes: a client waits for their progress. */
   pendingBatches(): readonly PendingBatch[] {
     const batches = this.runs.map(({ pending }) => pending);
-    for (const [row, pending] of this.#rows.pendingDuplicates)
-      if (this.#has(row)) batches.push(pending);
+    if (this.#exceptions !== undefined) {
+      for (const exception of this.#exceptions.values())
+        if (exception.kind === 'pending') batches.push(exception.pending);
+    }
     return batches.length > 1 ? [...new Set(batches)] : batches;
   }
 
   /** Rows that were rejected after admission. */
   lateRejections(): [number, RejectionCode][] {
-    const pendingBatches = this.pendingBatches().filter(({ rejections }) => rejections.size > 0);
+    const pendingBatches = this.pendingBatches().filter(({ hasRejections }) => hasRejections);
     if (pendingBatches.length === 0) return [];
     const rejections: [number, RejectionCode][] = [];
     for (let row = 0; row < this.count; row++) {
@@ -185,24 +173,22 @@ export class SubmissionResult {
   }
 
   item(row: number): EnvelopeResult {
-    const { rejections, places, reasons, pendingDuplicates, runs } = this.#rows;
-    const sharedRow = this.#first + row;
-    const code = rejections.get(sharedRow);
-    const knownPlace = places.get(sharedRow);
-    const envelopeId = this.envelopeId(row);
-    const id = toHex(envelopeId);
-    if (code !== undefined) {
-      const why = reasons.get(sharedRow);
-      const reportedId = code === 'bad-envelope' ? undefined : id;
-      return { kind: 'rejected', id: reportedId, code, why, place: knownPlace };
+    const at = 32 * (this.#firstId + row);
+    for (let i = 0; i < 32; i++) itemId[i] = this.#envelopeIds[at + i] as number;
+    const id = toHex(itemId);
+    const exception = this.#exceptions?.get(row);
+    if (exception?.kind === 'rejected') {
+      const { code, why, place } = exception;
+      return { kind: 'rejected', id: code === 'bad-envelope' ? undefined : id, code, why, place };
     }
-    const joined = pendingDuplicates.get(sharedRow);
-    const duplicate = knownPlace !== undefined || joined !== undefined;
+    const duplicate = exception?.kind === 'ordered' || exception?.kind === 'pending';
     const pending =
-      joined ?? runs.find(({ from, to }) => from <= sharedRow && sharedRow < to)?.pending;
-    const found =
-      pending?.progress === 'admitted' ? undefined : this.#chain.recentEnvelopeIds.find(envelopeId);
-    const place = knownPlace ?? (found && { block: found.high, index: found.low });
+      exception?.kind === 'pending'
+        ? exception.pending
+        : this.runs.find(({ from, to }) => from <= row && row < to)?.pending;
+    let place = exception?.kind === 'ordered' ? exception.place : undefined;
+    if (pending?.progress !== 'admitted')
+      place ??= findPlace(this.#chain.recentEnvelopeIds, itemId);
     if (place === undefined) return { kind: 'admitted', id, duplicate, status: 'admitted', place };
     const status = place.block < this.#chain.height() ? 'certified' : 'decided';
     return { kind: 'admitted', id, duplicate, status, place };

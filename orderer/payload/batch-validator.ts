@@ -193,7 +193,7 @@ export class BatchValidator {
       return;
     }
     stored.isVerifying = true;
-    verdicts
+    Promise.resolve(verdicts)
       .then((verdicts) => this.#onVerified(stored, verdicts))
       .catch(this.#dependencies.onFatal);
   }

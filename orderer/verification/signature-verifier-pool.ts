@@ -115,18 +115,19 @@ export class SignatureVerifierPool {
 
   /**
    * Verifies envelopes, which are copied before this returns. The result has 1 for each envelope that
-   * is valid and signed by its creator, else 0. Undefined if the queue of this source is full.
+   * is valid and signed by its creator, else 0. It is a promise if the worker verifies them, and
+   * undefined if the queue of this source is full.
    */
   verify(
     source: RequestSource,
     bytes: Uint8Array,
     lengths?: Uint8Array,
-  ): Promise<Uint8Array> | undefined {
+  ): Uint8Array | Promise<Uint8Array> | undefined {
     const queue = this.#queues.get(source) ?? { waiting: [], bytes: 0, servedBytes: 0 };
     this.#queues.set(source, queue);
     if (queue.bytes > 0 && queue.bytes + bytes.length > this.#queueBytesMax) return undefined;
     const validity = this.#verifyHere(bytes, lengths);
-    if (validity !== undefined) return Promise.resolve(validity);
+    if (validity !== undefined) return validity;
     // An idle source gains no priority.
     if (queue.bytes === 0) queue.servedBytes = Math.max(queue.servedBytes, this.#virtualTime);
     queue.bytes += bytes.length;

@@ -1,7 +1,10 @@
 import t from 'tap';
+import { ClientSignal } from '../../api/http/client-signal.ts';
+import type { TransactionStage } from '../../api/json-types.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
 import { type ChainLookup, findConflicts } from '../../orderer/admission/chain-lookup.ts';
+import type { PendingBatch } from '../../orderer/admission/envelope-pool.ts';
 import { createAdmission, envelope } from '../support/admission.ts';
 
 const { sha256 } = referenceBulk;
@@ -213,3 +216,40 @@ t.test(
     t.same(admission.incoming, { envelopes: 2, bytes: list.length }, 'waiting for the next epoch');
   },
 );
+
+t.test('admission: a batch knows the stage that a client awaits before it is sealed', async (t) => {
+  const { admission, pool } = createAdmission({ batch: 2 });
+  const awaited = (pending: PendingBatch) =>
+    (['decided', 'certified'] as const).filter((stage) => pending.isAwaited(stage));
+  const atSealing: string[][] = [];
+  const markSealed = pool.markSealed.bind(pool);
+  pool.markSealed = (batch) => {
+    atSealing.push(awaited(pool.openBatch));
+    return markSealed(batch);
+  };
+  const submit = (wait: TransactionStage, ...nonces: string[]) =>
+    admission.submit(encodeList(nonces.map((nonce) => envelope(nonce))), { wait, timeoutMs: 0 });
+  await submit('admitted', '1', '2');
+  await submit('decided', '3', '4', '5');
+  t.strictSame(atSealing, [[], ['decided']]);
+  await submit('certified', '1');
+  t.strictSame(pool.uncertifiedBatches.map(awaited), [['certified'], ['decided'], ['decided']]);
+});
+
+t.test('admission: a batch keeps nothing of the clients that have given up', async (t) => {
+  const { admission, pool } = createAdmission();
+  const signal = new ClientSignal();
+  const removeListener = t.capture(signal, 'removeEventListener', signal.removeEventListener);
+  const options = { wait: 'certified', timeoutMs: 0, signal } as const;
+  t.match(await admission.submit(encodeList([envelope('1')]), options), { isComplete: false });
+  pool.openBatch.advanceTo('certified');
+  t.equal(removeListener().length, 1, 'the wait has ended once');
+});
+
+t.test('admission: verdicts of the calling thread are used at once', async (t) => {
+  const signatureVerifiers = { verify: () => Uint8Array.of(0, 1) };
+  const { admission, pool } = createAdmission({ signatureVerifiers });
+  const result = admission.submit(encodeList([envelope('1'), envelope('2')]), admitted);
+  t.equal(pool.openBatch.count, 1);
+  t.match((await result)?.item(0), { kind: 'rejected', code: 'bad-signature' });
+});

@@ -1,6 +1,5 @@
 import t from 'tap';
 import { encodeList } from '../../ledger/envelope.ts';
-import type { Admission } from '../../orderer/admission/admission.ts';
 import { SubmissionQueue } from '../../orderer/admission/submission-queue.ts';
 import type { SignatureVerifier } from '../../orderer/verification/signature-verifier-pool.ts';
 import { createAdmission, envelope } from '../support/admission.ts';
@@ -9,19 +8,22 @@ const admitted = { wait: 'admitted', timeoutMs: 1000 } as const;
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** The number of envelopes that are admitted in each turn of the event loop. */
-async function envelopesByTurn(sizes: readonly number[]): Promise<number[]> {
-  const turns: number[] = [];
-  const admit = (list: Uint8Array): Promise<undefined> => {
-    turns.push(list.length / 2);
-    return Promise.resolve(undefined);
-  };
-  const admission = { submit: admit, admit } as unknown as Admission;
-  const queue = new SubmissionQueue(admission);
-  const lists = sizes.map((size) => encodeList(Array(size).fill(Uint8Array.of(1))));
+/** The number of envelopes in each pass of admission. A list that cannot be split has −1. */
+async function envelopesByPass(lists: readonly Uint8Array[]): Promise<number[]> {
+  const passes: number[] = [];
+  const queue = new SubmissionQueue({
+    isIdle: true,
+    admit(submissions) {
+      passes.push(submissions.reduce((sum, { count }) => sum + count, 0));
+      for (const { resolve } of submissions) resolve(undefined);
+    },
+  });
   await Promise.all(lists.map((list) => queue.submit(list, admitted)));
-  return turns;
+  return passes;
 }
+
+const listOf = (size: number): Uint8Array => encodeList(Array(size).fill(Uint8Array.of(1)));
+const envelopesByTurn = (sizes: readonly number[]) => envelopesByPass(sizes.map(listOf));
 
 t.test('submission queue: each large list gets a turn of its own', async (t) => {
   t.strictSame(await envelopesByTurn([500, 500, 10_000, 500]), [500, 500, 10_000, 500]);
@@ -32,22 +34,28 @@ t.test('submission queue: small lists are admitted together', async (t) => {
 });
 
 t.test('submission queue: lists that cannot be split make no room for others', async (t) => {
-  const { admission } = createAdmission();
-  const admitted: number[] = [];
-  const queue = new SubmissionQueue({
-    submit: () => Promise.resolve(undefined),
-    admit: (list) => {
-      admitted.push(list.length / 2);
-      return Promise.resolve(undefined);
-    },
-    settle: (...parameters) => admission.settle(...parameters),
-  });
-  const lists = [
-    ...Array.from({ length: 600 }, () => Uint8Array.of(200, 1)),
-    ...Array.from({ length: 1_100 }, () => encodeList([Uint8Array.of(1)])),
-  ];
-  await Promise.all(lists.map((list) => queue.submit(list, { wait: 'admitted', timeoutMs: 0 })));
-  t.strictSame(admitted, [500, 500, 100]);
+  const lists = [...Array(600).fill(Uint8Array.of(200, 1)), ...Array(1_100).fill(listOf(1))];
+  t.strictSame(await envelopesByPass(lists), [...Array(600).fill(-1), 500, 500, 100]);
+});
+
+t.test('submission queue: only the list of a lone client is admitted at once', async (t) => {
+  const { admission, pool, seal } = createAdmission();
+  let nonce = 0;
+  /** Submits lists together, and has them decided. Returns how many were admitted at once. */
+  const round = async (count: number, channel = 'main'): Promise<number> => {
+    const results = Array.from({ length: count }, () =>
+      admission.queue.submit(encodeList([envelope(`${nonce++}`, 'data', channel)]), admitted),
+    );
+    const queued = admission.queue.envelopes;
+    await Promise.all(results);
+    if (pool.openBatch.count > 0) seal();
+    for (const pending of pool.sealedBatches) pending.advanceTo('decided');
+    return count - queued;
+  };
+  const atOnce: number[] = [];
+  for (const count of [1, 1, 1, 3, 3, 3, 1, 1]) atOnce.push(await round(count));
+  t.strictSame(atOnce, [0, 1, 1, 1, 0, 0, 0, 1]);
+  t.equal(await round(5, 'elsewhere'), 1, 'rejected lists share a pass, too');
 });
 
 t.test('submission queue: counts the waiting envelopes and bytes', async (t) => {
@@ -133,9 +141,10 @@ t.test('submission queue: lists of later turns do not change those being verifie
 });
 
 t.test('submission queue: an error of admission reaches every client', async (t) => {
-  const admit = () => Promise.reject(new Error('defect'));
-  const admission = { submit: admit, admit } as unknown as Admission;
-  const queue = new SubmissionQueue(admission);
+  const closedReason = () => {
+    throw new Error('defect');
+  };
+  const { queue } = createAdmission({ closedReason }).admission;
   const lists = ['1', '2'].map((nonce) => encodeList([envelope(nonce)]));
   for (const result of lists.map((list) => queue.submit(list, admitted)))
     await t.rejects(result, { message: 'defect' });

@@ -78,8 +78,9 @@ const list = (bytes: number): Uint8Array => encodeList([new Uint8Array(bytes)]);
 t.test('signature verifiers: a source with many requests does not delay the others', async (t) => {
   const verifiers = createVerifiers(t, 2 ** 24);
   const completed: string[] = [];
-  const verify = (source: number | 'clients', bytes: number) =>
-    verifiers.verify(source, list(bytes))?.then(() => completed.push(`${source}`));
+  const verify = async (source: number | 'clients', bytes: number) => {
+    if ((await verifiers.verify(source, list(bytes))) !== undefined) completed.push(`${source}`);
+  };
   const flood = Array.from({ length: 100 }, () => verify(3, 100_000));
   const others = [verify('clients', 1000), verify(1, 100_000), verify('clients', 1000)];
   await Promise.all([...flood, ...others]);
