@@ -22,7 +22,7 @@ import {
   findPlaces,
 } from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
-import type { PendingBatch } from './envelope-pool.ts';
+import type { PendingBatch } from './pending-batch.ts';
 import { Resubmitter } from './resubmission.ts';
 import { StageWaits } from './stage-waits.ts';
 import { type Submission, SubmissionQueue } from './submission-queue.ts';

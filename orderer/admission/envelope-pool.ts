@@ -7,99 +7,10 @@
  * admits about as much as is certified in half a second, because a longer queue adds latency and no
  * throughput. So while nothing is ordered, clients are soon rejected.
  */
-import type { RejectionCode, TransactionStage } from '../../api/json-types.ts';
 import type { BulkOperations, Columns, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import type { Batch, UnsealedBatch } from '../payload/batch.ts';
-
-/** True for each stage for which a client waits. */
-export type AwaitedStages = { readonly decided: boolean; readonly certified: boolean };
-
-/** An own batch, from its first envelope to the certificate of its block. */
-export class PendingBatch {
-  /**
-   * Key in the table of pending envelope IDs. A batch gets its own number only when it is sealed.
-   */
-  readonly id: number;
-  count = 0;
-  bytes = 0;
-  ageTicks = 0;
-  /** Wall clock, ms. */
-  sealedAtMs = 0;
-  /** Undefined while this is the open batch. */
-  batch: Batch | undefined;
-  /**
-   * True if the chain had envelope IDs of this batch before it took effect. The envelopes there may
-   * have other content.
-   */
-  hasDuplicates = false;
-  /** True if the batch holds a config envelope, which must be its only one. */
-  hasConfig = false;
-  #rejections: Map<string, RejectionCode> | undefined;
-  #progress: TransactionStage = 'admitted';
-  readonly #awaited = { decided: false, certified: false };
-  /** Callbacks, by the stage for which they wait. */
-  #onDecided: (() => void)[] = [];
-  #onCertified: (() => void)[] = [];
-
-  constructor(id: number) {
-    this.id = id;
-  }
-
-  get progress(): TransactionStage {
-    return this.#progress;
-  }
-
-  /** Envelopes that were rejected after admission, by transaction id. */
-  get rejections(): Map<string, RejectionCode> {
-    this.#rejections ??= new Map();
-    return this.#rejections;
-  }
-
-  get hasRejections(): boolean {
-    return this.#rejections !== undefined && this.#rejections.size > 0;
-  }
-
-  /**
-   * True if a client waits for exactly this stage of the batch, from the moment at which one of its
-   * envelopes is added or found here. It stays true if the client gives up.
-   */
-  isAwaited(stage: keyof AwaitedStages): boolean {
-    return this.#awaited[stage];
-  }
-
-  markAwaited({ decided, certified }: AwaitedStages): void {
-    this.#awaited.decided ||= decided;
-    this.#awaited.certified ||= certified;
-  }
-
-  /** Calls back once, as soon as the batch has reached `target`; at once if it has. */
-  whenReached(target: TransactionStage, callback: () => void): void {
-    if (target === 'certified' && this.#progress !== 'certified') this.#onCertified.push(callback);
-    else if (target === 'decided' && this.#progress === 'admitted') this.#onDecided.push(callback);
-    else callback();
-  }
-
-  /** Takes back a callback of `whenReached`. */
-  forget(callback: () => void): void {
-    for (const callbacks of [this.#onDecided, this.#onCertified]) {
-      const index = callbacks.indexOf(callback);
-      if (index >= 0) callbacks.splice(index, 1);
-    }
-  }
-
-  /** `hasDuplicates` and `rejections` must be set before: the callbacks read them. */
-  advanceTo(progress: keyof AwaitedStages): void {
-    this.#progress = progress;
-    const onDecided = this.#onDecided;
-    this.#onDecided = [];
-    for (const callback of onDecided) callback();
-    if (progress === 'decided') return;
-    const onCertified = this.#onCertified;
-    this.#onCertified = [];
-    for (const callback of onCertified) callback();
-  }
-}
+import { PendingBatch } from './pending-batch.ts';
 
 /** From this size on, a batch is *large*: its envelopes cost about as much as the batch itself. */
 export const largeBatchEnvelopes = 500;

@@ -7,7 +7,8 @@ import type { RejectionCode } from '../../api/json-types.ts';
 import type { Reference, ReplicaId } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { Batch, UnsealedBatch } from '../payload/batch.ts';
-import { type EnvelopePool, largeBatchEnvelopes, type PendingBatch } from './envelope-pool.ts';
+import { type EnvelopePool, largeBatchEnvelopes } from './envelope-pool.ts';
+import type { PendingBatch } from './pending-batch.ts';
 
 export type OwnBatchesOptions = {
   readonly self: ReplicaId;

@@ -4,7 +4,8 @@
  * ones.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
-import type { EnvelopePool, PendingBatch } from './envelope-pool.ts';
+import type { EnvelopePool } from './envelope-pool.ts';
+import type { PendingBatch } from './pending-batch.ts';
 import type { SubmissionResult } from './submission-result.ts';
 
 type Resubmission = { readonly pending: PendingBatch; readonly list: Uint8Array };

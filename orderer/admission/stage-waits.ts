@@ -1,7 +1,7 @@
 /** The clients that wait until the batches with their envelopes are decided or certified. */
 import { Deadlines } from '../../api/deadlines.ts';
 import type { SubmitOptions } from '../../api/port.ts';
-import type { PendingBatch } from './envelope-pool.ts';
+import type { PendingBatch } from './pending-batch.ts';
 
 export class StageWaits {
   readonly #deadlines = new Deadlines();

@@ -9,7 +9,7 @@ import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { Place } from '../../ledger/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import { type ChainView, findPlace } from './chain-lookup.ts';
-import type { AwaitedStages, PendingBatch } from './envelope-pool.ts';
+import type { AwaitedStages, PendingBatch } from './pending-batch.ts';
 
 export type EnvelopeResult =
   | Extract<ItemResult, { kind: 'admitted' }>

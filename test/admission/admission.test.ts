@@ -4,7 +4,7 @@ import type { TransactionStage } from '../../api/json-types.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
 import { type ChainLookup, findConflicts } from '../../orderer/admission/chain-lookup.ts';
-import type { PendingBatch } from '../../orderer/admission/envelope-pool.ts';
+import type { PendingBatch } from '../../orderer/admission/pending-batch.ts';
 import { createAdmission, envelope } from '../support/admission.ts';
 
 const { sha256 } = referenceBulk;
