@@ -7,18 +7,19 @@
  *   8 number u64 · 16 digest, 32 bytes · zeros, if the protocol has longer registers
  */
 
-import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
+import { allocateBytes, readU32, readU64, writeU32, writeU64 } from '../encoding/bytes.ts';
+import { digestBytes, readDigest, writeHex } from '../encoding/hex.ts';
 import type { VoteCodec } from './interface.ts';
 import type { Attestation } from './types.ts';
 
 const attestationPhase = 3;
-const attestationBytes = 48;
+const offsets = { phase: 2, incarnation: 4, number: 8, digest: 16 } as const;
 
 export class VoteBoard {
   readonly registerCount: number;
   readonly #window: number;
   readonly #voteSections: number;
-  readonly #padding: Uint8Array;
+  readonly #registerBytes: number;
 
   constructor(
     votes: Pick<VoteCodec<unknown>, 'sections' | 'registerBytes'>,
@@ -28,7 +29,7 @@ export class VoteBoard {
     this.registerCount = (votes.sections + n) * window;
     this.#window = window;
     this.#voteSections = votes.sections;
-    this.#padding = new Uint8Array(votes.registerBytes - attestationBytes);
+    this.#registerBytes = votes.registerBytes;
   }
 
   /** True if the register belongs to the protocol. */
@@ -41,24 +42,23 @@ export class VoteBoard {
   }
 
   encodeAttestation({ incarnation, number, digest }: Attestation): Uint8Array {
-    const writer = new ByteWriter(attestationBytes + this.#padding.length);
-    writer.u16(0).u8(attestationPhase).u8(0).u32(incarnation).u64(number);
-    return writer.digest(digest).raw(this.#padding).finish();
+    const bytes = allocateBytes(this.#registerBytes);
+    bytes[offsets.phase] = attestationPhase;
+    writeU32(bytes, offsets.incarnation, incarnation);
+    writeU64(bytes, offsets.number, number);
+    writeHex(bytes, offsets.digest, digestBytes, digest);
+    return bytes;
   }
 
   /** Undefined if the bytes are invalid at this index. */
   decodeAttestation(index: number, bytes: Uint8Array): Attestation | undefined {
-    const reader = new ByteReader(bytes);
-    reader.u16();
-    const phase = reader.u8();
-    reader.u8();
-    const incarnation = reader.u32();
-    const number = reader.u64();
-    const digest = reader.digest();
-    for (let at = 0; at < this.#padding.length; at++) reader.u8();
-    if (!reader.isComplete() || phase !== attestationPhase || number < 1) return undefined;
-    if (number % this.#window !== index % this.#window) return undefined;
+    if (bytes.length !== this.#registerBytes || bytes[offsets.phase] !== attestationPhase)
+      return undefined;
+    const number = readU64(bytes, offsets.number);
+    if (number < 1 || number % this.#window !== index % this.#window) return undefined;
     const origin = Math.floor(index / this.#window) - this.#voteSections;
+    const incarnation = readU32(bytes, offsets.incarnation);
+    const digest = readDigest(bytes, offsets.digest);
     return { kind: 'attest', origin, incarnation, number, digest };
   }
 }

@@ -1,8 +1,10 @@
 /**
  * Writer and reader for the little-endian layouts of messages and journal records (protocol.md
  * §16). The reader does not throw: it returns zeros after an error, and `isComplete` is false. A
- * u64 must be a safe integer.
+ * u64 must be a safe integer. Layouts with fixed offsets use the functions beneath both directly.
  */
+
+import { digestBytes, readDigest, writeHex } from './hex.ts';
 
 /** The global is a getter, which each use would call. */
 const { Buffer } = globalThis;
@@ -15,7 +17,7 @@ function asBuffer(bytes: Uint8Array): Buffer {
 /** V8 keeps arrays of this size in its heap, and moves one out when its `buffer` is used. */
 const shortBytes = Buffer.alloc(64);
 
-/** Lowercase hex. */
+/** Lowercase hex. For a digest that messages carry, `readDigest` is faster. */
 export function toHex(bytes: Uint8Array): string {
   if (bytes.length > shortBytes.length) return asBuffer(bytes).toString('hex');
   shortBytes.set(bytes);
@@ -24,7 +26,9 @@ export function toHex(bytes: Uint8Array): string {
 
 /** Decodes valid hex. Use `parseDigest` for text from clients or peers. */
 export function fromHex(hex: string): Uint8Array {
-  return new Uint8Array(Buffer.from(hex, 'hex'));
+  const bytes = new Uint8Array(hex.length >> 1);
+  const count = writeHex(bytes, 0, bytes.length, hex);
+  return count === bytes.length ? bytes : bytes.slice(0, count);
 }
 
 /** Decodes 64 lowercase hex digits; undefined for any other text. */
@@ -32,65 +36,107 @@ export function parseDigest(text: string): Uint8Array | undefined {
   return /^[0-9a-f]{64}$/.test(text) ? fromHex(text) : undefined;
 }
 
+/** The caller has checked that the bytes exist, as for the three functions below. */
+export function readU32(bytes: Uint8Array, at: number): number {
+  return (
+    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
+  );
+}
+
+/** Returns -1 if the value is not a safe integer. */
+export function readU64(bytes: Uint8Array, at: number): number {
+  const low = readU32(bytes, at);
+  const high = readU32(bytes, at + 4);
+  if (high === 0) return low;
+  return high < 2 ** 21 ? high * 2 ** 32 + low : -1;
+}
+
+export function writeU32(bytes: Uint8Array, at: number, value: number): void {
+  if (value < 0 || value > 0xffff_ffff) throw new RangeError(`${value} does not fit into 32 bits`);
+  bytes[at] = value;
+  bytes[at + 1] = value >>> 8;
+  bytes[at + 2] = value >>> 16;
+  bytes[at + 3] = value >>> 24;
+}
+
+export function writeU64(bytes: Uint8Array, at: number, value: number): void {
+  writeU32(bytes, at, value >>> 0);
+  writeU32(bytes, at + 4, Math.floor(value / 2 ** 32));
+}
+
+const slabBytes = 8 << 10;
+let slab = new ArrayBuffer(slabBytes);
+let slabOffset = 0;
+
+/**
+ * Zeros for a message. Short ones are parts of a shared buffer, which takes a third of the time of a
+ * new one. No part is given out twice.
+ */
+export function allocateBytes(count: number): Uint8Array {
+  if (count > slabBytes / 2) return new Uint8Array(count);
+  if (slabOffset + count > slabBytes) {
+    slab = new ArrayBuffer(slabBytes);
+    slabOffset = 0;
+  }
+  const bytes = new Uint8Array(slab, slabOffset, count);
+  slabOffset += count;
+  return bytes;
+}
+
 export class ByteWriter {
-  #bytes: Buffer;
+  #bytes: Uint8Array;
   #offset = 0;
 
+  /** With the exact capacity, `finish` needs no further view. */
   constructor(capacity = 256) {
-    // From Node's pool, in a third of the time of a new allocation. Not cleared: `finish` returns
-    // only bytes that were written.
-    this.#bytes = Buffer.allocUnsafe(capacity);
+    this.#bytes = allocateBytes(capacity);
   }
 
-  #reserve(count: number): void {
-    if (this.#offset + count <= this.#bytes.length) return;
-    const larger = Buffer.alloc(Math.max(2 * this.#bytes.length, this.#offset + count));
-    larger.set(this.#bytes.subarray(0, this.#offset));
-    this.#bytes = larger;
+  /** Returns the offset of the next `count` bytes. It may replace `#bytes`. */
+  #advance(count: number): number {
+    const offset = this.#offset;
+    this.#offset = offset + count;
+    if (this.#offset > this.#bytes.length) {
+      const larger = allocateBytes(Math.max(2 * this.#bytes.length, this.#offset));
+      larger.set(this.#bytes);
+      this.#bytes = larger;
+    }
+    return offset;
   }
 
   u8(value: number): this {
-    this.#reserve(1);
-    this.#bytes[this.#offset] = value;
-    this.#offset += 1;
+    const at = this.#advance(1);
+    this.#bytes[at] = value;
     return this;
   }
 
   u16(value: number): this {
-    this.#reserve(2);
-    this.#bytes.writeUInt16LE(value, this.#offset);
-    this.#offset += 2;
-    return this;
+    if (value < 0 || value > 0xffff) throw new RangeError(`${value} does not fit into 16 bits`);
+    return this.u8(value).u8(value >>> 8);
   }
 
   u32(value: number): this {
-    this.#reserve(4);
-    this.#bytes.writeUInt32LE(value, this.#offset);
-    this.#offset += 4;
+    const at = this.#advance(4);
+    writeU32(this.#bytes, at, value);
     return this;
   }
 
   u64(value: number): this {
-    this.#reserve(8);
-    this.#bytes.writeUInt32LE(value % 2 ** 32, this.#offset);
-    this.#bytes.writeUInt32LE(Math.floor(value / 2 ** 32), this.#offset + 4);
-    this.#offset += 8;
+    const at = this.#advance(8);
+    writeU64(this.#bytes, at, value);
     return this;
   }
 
   raw(bytes: Uint8Array): this {
-    this.#reserve(bytes.length);
-    this.#bytes.set(bytes, this.#offset);
-    this.#offset += bytes.length;
+    const at = this.#advance(bytes.length);
+    this.#bytes.set(bytes, at);
     return this;
   }
 
   /** Writes the 32 bytes of a digest in hex. */
   digest(hex: string): this {
-    this.#reserve(32);
-    const written = this.#bytes.write(hex, this.#offset, 32, 'hex');
-    if (written < 32) this.#bytes.fill(0, this.#offset + written, this.#offset + 32);
-    this.#offset += 32;
+    const at = this.#advance(digestBytes);
+    writeHex(this.#bytes, at, digestBytes, hex);
     return this;
   }
 
@@ -100,13 +146,15 @@ export class ByteWriter {
   }
 
   text(ascii: string): this {
-    this.#reserve(ascii.length);
-    for (let i = 0; i < ascii.length; i++) this.#bytes[this.#offset++] = ascii.charCodeAt(i);
+    const at = this.#advance(ascii.length);
+    for (let i = 0; i < ascii.length; i++) this.#bytes[at + i] = ascii.charCodeAt(i);
     return this;
   }
 
   finish(): Uint8Array {
-    return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset, this.#offset);
+    return this.#offset === this.#bytes.length
+      ? this.#bytes
+      : this.#bytes.subarray(0, this.#offset);
   }
 }
 
@@ -133,30 +181,25 @@ export class ByteReader {
     return offset;
   }
 
-  /** Without a DataView, which takes longer to create than a vote takes to read. */
-  #uint(count: number): number {
-    const offset = this.#advance(count);
-    if (offset < 0) return 0;
-    let value = 0;
-    for (let at = offset + count - 1; at >= offset; at--) value = 256 * value + this.#bytes[at]!;
-    return value;
-  }
-
   u8(): number {
-    return this.#uint(1);
+    const at = this.#advance(1);
+    return at < 0 ? 0 : this.#bytes[at]!;
   }
 
   u16(): number {
-    return this.#uint(2);
+    const at = this.#advance(2);
+    return at < 0 ? 0 : this.#bytes[at]! | (this.#bytes[at + 1]! << 8);
   }
 
   u32(): number {
-    return this.#uint(4);
+    const at = this.#advance(4);
+    return at < 0 ? 0 : readU32(this.#bytes, at);
   }
 
   u64(): number {
-    const value = this.#uint(8);
-    if (value <= Number.MAX_SAFE_INTEGER) return value;
+    const at = this.#advance(8);
+    const value = at < 0 ? 0 : readU64(this.#bytes, at);
+    if (value >= 0) return value;
     this.#isValid = false;
     return 0;
   }
@@ -168,7 +211,8 @@ export class ByteReader {
   }
 
   digest(): string {
-    return toHex(this.raw(32));
+    const at = this.#advance(digestBytes);
+    return at < 0 ? '' : readDigest(this.#bytes, at);
   }
 
   /** A u32 length of at most `max`, then a view of that many bytes. */

@@ -308,8 +308,8 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M45',
     bug: 'rounds integers above 2^53',
     file: 'orderer/encoding/bytes',
-    was: 'if (value <= Number.MAX_SAFE_INTEGER)',
-    becomes: 'if (true)',
+    was: 'high < 2 ** 21 ?',
+    becomes: 'true ?',
   },
   {
     id: 'M46',

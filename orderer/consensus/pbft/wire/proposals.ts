@@ -1,12 +1,18 @@
 /** The encoding of proposals and pre-prepares, and the digest of a proposal (protocol.md §16). */
 
-import { ByteReader, ByteWriter, toHex } from '../../../encoding/bytes.ts';
+import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
+import { readDigest } from '../../../encoding/hex.ts';
 import type { CodecContext } from '../../interface.ts';
 import type { Digest, Proposal, Reference } from '../../types.ts';
 import type { PrePrepare } from '../message.ts';
 
 const contentKinds = ['batches', 'config', 'null'] as const;
+/** Content, sequence, time and the number of references. */
+const headBytes = 21;
 const referenceBytes = 56;
+/** In a pre-prepare, the view precedes the proposal. */
+const viewBytes = 4;
+const digestDomain = new ByteWriter().text('verbatim/proposal/1').finish();
 
 function writeReference(writer: ByteWriter, reference: Reference): void {
   writer
@@ -53,16 +59,22 @@ export function readProposal(reader: ByteReader, context: CodecContext): Proposa
   return { content: content ?? 'null', sequence, time, references };
 }
 
+const lengthOf = ({ references }: Proposal): number =>
+  headBytes + referenceBytes * references.length;
+
 /** The digest of a proposal. It does not cover the view, so that it survives a view change. */
 export function proposalDigest(context: CodecContext, proposal: Proposal): Digest {
-  const writer = new ByteWriter(72 + referenceBytes * proposal.references.length);
-  writer.text('verbatim/proposal/1').raw(context.epoch);
+  const writer = new ByteWriter(lengthOf(proposal));
   writeProposal(writer, proposal);
-  return toHex(context.sha256(writer.finish()));
+  return digestOf(context, writer.finish());
+}
+
+function digestOf(context: CodecContext, encodedProposal: Uint8Array): Digest {
+  return readDigest(context.sha256(digestDomain, context.epoch, encodedProposal), 0);
 }
 
 export function encodePrePrepare(message: PrePrepare): Uint8Array {
-  const writer = new ByteWriter(32 + referenceBytes * message.proposal.references.length);
+  const writer = new ByteWriter(viewBytes + lengthOf(message.proposal));
   writer.u32(message.view);
   writeProposal(writer, message.proposal);
   return writer.finish();
@@ -73,5 +85,7 @@ export function decodePrePrepare(context: CodecContext, bytes: Uint8Array): PreP
   const view = reader.u32();
   const proposal = readProposal(reader, context);
   if (!reader.isComplete()) return undefined;
-  return { kind: 'pre-prepare', view, proposal, digest: proposalDigest(context, proposal) };
+  // A proposal has one encoding, so the bytes need not be written again.
+  const digest = digestOf(context, bytes.subarray(viewBytes));
+  return { kind: 'pre-prepare', view, proposal, digest };
 }

@@ -5,12 +5,14 @@
  *   8 sequence u64 · 16 digest, 32 bytes
  */
 
-import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
+import { allocateBytes, readU32, readU64, writeU32, writeU64 } from '../../../encoding/bytes.ts';
+import { digestBytes, readDigest, writeHex } from '../../../encoding/hex.ts';
 import type { VoteCodec } from '../../interface.ts';
 import type { Commit, Prepare } from '../message.ts';
 
 /** Phase 3 is that of attestations. */
 const phases = { prepare: 1, commit: 2 } as const;
+const offsets = { phase: 2, view: 4, sequence: 8, digest: 16 } as const;
 const registerBytes = 48;
 
 export const voteCodec: VoteCodec<Prepare | Commit> = {
@@ -20,20 +22,20 @@ export const voteCodec: VoteCodec<Prepare | Commit> = {
   indexOf: (window, { kind, sequence }) => (kind === 'prepare' ? 0 : window) + (sequence % window),
 
   encode({ kind, view, sequence, digest }) {
-    const writer = new ByteWriter(registerBytes).u16(0).u8(phases[kind]).u8(0);
-    return writer.u32(view).u64(sequence).digest(digest).finish();
+    const bytes = allocateBytes(registerBytes);
+    bytes[offsets.phase] = phases[kind];
+    writeU32(bytes, offsets.view, view);
+    writeU64(bytes, offsets.sequence, sequence);
+    writeHex(bytes, offsets.digest, digestBytes, digest);
+    return bytes;
   },
 
   decode(window, index, bytes) {
-    const reader = new ByteReader(bytes);
-    reader.u16();
-    const phase = reader.u8();
-    reader.u8();
-    const view = reader.u32();
-    const sequence = reader.u64();
-    const digest = reader.digest();
     const kind = index < window ? 'prepare' : 'commit';
-    if (!reader.isComplete() || sequence < 1 || phase !== phases[kind]) return undefined;
-    return sequence % window === index % window ? { kind, view, sequence, digest } : undefined;
+    if (bytes.length !== registerBytes || bytes[offsets.phase] !== phases[kind]) return undefined;
+    const sequence = readU64(bytes, offsets.sequence);
+    if (sequence < 1 || sequence % window !== index % window) return undefined;
+    const view = readU32(bytes, offsets.view);
+    return { kind, view, sequence, digest: readDigest(bytes, offsets.digest) };
   },
 };
