@@ -3,30 +3,17 @@
  * the certificate (protocol.md §3.9). Votes do not wait for this, and a signature is verified only
  * while its block lacks a quorum. A replica signs a block only after the decision, so signatures
  * made in different views can be combined.
- *
- * A repeated signature is a request: a replica that lacks signatures sends its own again for the
- * first block that it cannot certify. The answer holds the signatures of that block and of many
- * after it.
  */
 
-import { headerDer, parseBlock } from '../../ledger/block.ts';
-import {
-  parseCertificate,
-  type SignerName,
-  signBlock,
-  signedBytes,
-  signerHeader,
-} from '../../ledger/certificate.ts';
+import { type SignerName, signBlock, signedBytes, signerHeader } from '../../ledger/certificate.ts';
 import type { PublicKey } from '../../ledger/crypto-interface.ts';
-import { equalBytes, FieldReader } from '../../ledger/protobuf.ts';
-import { proto } from '../../ledger/protobuf-fields.ts';
-import type { Store } from '../../ledger/store/store.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { ReplicaId } from '../consensus/types.ts';
-import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Services } from '../services/services.ts';
 import type { DecidedBlock } from './assembler.ts';
+import { nonceBytes, noSignature, readSignatureFrame, signatureFrame } from './signature-frames.ts';
 
 export type Signatory = SignerName & { readonly key: PublicKey };
 
@@ -48,9 +35,6 @@ type ReceivedSignature = {
   readonly signature: BlockSignature;
 };
 
-/** The parts of a block that a signature covers. */
-export type SignedBlock = Pick<DecidedBlock, 'number' | 'headerDer' | 'metadataValue'>;
-
 type UncertifiedBlock = {
   readonly block: DecidedBlock;
   readonly signatures: BlockSignature[];
@@ -62,40 +46,6 @@ type UncertifiedBlock = {
 
 /** Ticks after which a signature is sent again while its block has no certificate. */
 const resendTicks = 20;
-/** Blocks that one request returns signatures for, and bytes of blocks that are read for it. */
-export const blocksPerResponseMax = 64;
-const bytesPerResponseMax = 4 * 2 ** 20;
-const metadataValueBytesMax = 128;
-const headerDerBytesMax = 128;
-const nonceBytes = 24;
-const signatureBytesMax = 80;
-
-/**
- * Sent in place of a signature by a recovering replica, which signs nothing and only requests
- * signatures.
- */
-const noSignature = { identifierHeader: new Uint8Array(0), signature: new Uint8Array(0) };
-
-/**
- * Encodes a block signature with everything that it covers, so that it can be verified, and used as
- * evidence, without the block. `isRequest`: the sender requests signatures for this block and the
- * following ones.
- */
-export function signatureFrame(
-  { number, headerDer, metadataValue }: SignedBlock,
-  { identifierHeader, signature }: Pick<BlockSignature, 'identifierHeader' | 'signature'>,
-  isRequest: boolean,
-): Uint8Array {
-  const writer = new ByteWriter(384).u64(number).u8(isRequest ? 1 : 0);
-  writer.lengthPrefixed(identifierHeader).lengthPrefixed(signature);
-  return writer.lengthPrefixed(metadataValue).lengthPrefixed(headerDer).finish();
-}
-
-/** Requests the signatures of the blocks from this number on. */
-export function signatureRequest(number: number): Uint8Array {
-  const noBlock = { number, headerDer: new Uint8Array(0), metadataValue: new Uint8Array(0) };
-  return signatureFrame(noBlock, noSignature, true);
-}
 
 export class Certifier {
   readonly #options: CertifierOptions;
@@ -161,14 +111,16 @@ export class Certifier {
    * block is certified here, and the sender requests signatures, which `readSignatures` returns.
    */
   onSignature(from: ReplicaId, bytes: Uint8Array): 'handled' | 'malformed' | 'request' {
-    const reader = new ByteReader(bytes);
-    const number = reader.u64();
-    const isRequest = reader.u8() === 1;
-    const identifier = reader.lengthPrefixed(this.#headerBytesMax);
-    const signature = reader.lengthPrefixed(signatureBytesMax);
-    const metadataValue = reader.lengthPrefixed(metadataValueBytesMax);
-    const headerDer = reader.lengthPrefixed(headerDerBytesMax);
-    if (!reader.isComplete()) return 'malformed';
+    const frame = readSignatureFrame(bytes, this.#headerBytesMax);
+    if (frame === undefined) return 'malformed';
+    const {
+      number,
+      isRequest,
+      identifierHeader: identifier,
+      signature,
+      metadataValue,
+      headerDer,
+    } = frame;
     const isRequestOnly = isRequest && signature.length === 0;
     const prefix = identifier.subarray(0, -nonceBytes);
     const signer = this.#prefixes.findIndex((expected) => equalBytes(expected, prefix));
@@ -302,41 +254,4 @@ export class Certifier {
     }
     return due;
   }
-}
-
-/**
- * True if the nonce has the usual length. A Byzantine replica can put a signature with a longer
- * nonce into a certificate without invalidating it. Such a signature must not be forwarded: the
- * receiver would take this replica for faulty.
- */
-function hasStandardNonce({ consenter, identifierHeader }: BlockSignature): boolean {
-  const header = new FieldReader(identifierHeader);
-  if (consenter === 0) header.bytes(proto.SignatureHeader.creator);
-  else header.uint(proto.IdentifierHeader.identifier);
-  return header.bytes(proto.IdentifierHeader.nonce).length === nonceBytes;
-}
-
-/**
- * Answers a request for signatures: returns those of the requested block and of the following ones,
- * as frames.
- */
-export async function readSignatures(
-  request: Uint8Array,
-  store: Pick<Store, 'block'>,
-): Promise<Uint8Array[]> {
-  const frames: Uint8Array[] = [];
-  const first = new ByteReader(request).u64();
-  for (let number = first, bytes = 0; number < first + blocksPerResponseMax; number++) {
-    const found = await store.block(number);
-    const block = found.kind === 'block' ? parseBlock(found.bytes) : undefined;
-    const certificate = block && parseCertificate(block.metadata);
-    if (found.kind !== 'block' || block === undefined || certificate === undefined) break;
-    const { value: metadataValue, signatures } = certificate;
-    const signed = { number, metadataValue, headerDer: headerDer(block.header) };
-    for (const signature of signatures)
-      if (hasStandardNonce(signature)) frames.push(signatureFrame(signed, signature, false));
-    bytes += found.bytes.length;
-    if (bytes >= bytesPerResponseMax) break;
-  }
-  return frames;
 }

@@ -4,7 +4,11 @@
  */
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { BlocksStage } from '../blocks/blocks.ts';
-import { blocksPerResponseMax, readSignatures, signatureRequest } from '../blocks/certifier.ts';
+import {
+  blocksPerResponseMax,
+  readSignatures,
+  signatureRequest,
+} from '../blocks/signature-frames.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { ReplicaRunner } from '../replica/replica-runner.ts';
 import type { Services } from '../services/services.ts';

@@ -3,7 +3,7 @@
  * batches with one ID.
  */
 import { identifierHeader } from '../../../ledger/certificate.ts';
-import { signatureFrame } from '../../../orderer/blocks/certifier.ts';
+import { signatureFrame } from '../../../orderer/blocks/signature-frames.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { type Batch, type BatchHeader, sealBatch } from '../../../orderer/payload/batch.ts';

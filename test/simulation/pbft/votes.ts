@@ -1,6 +1,6 @@
 /** Attacks with votes and block signatures: for what, when, and to whom they are sent. */
 import { signedBytes } from '../../../ledger/certificate.ts';
-import { signatureFrame } from '../../../orderer/blocks/certifier.ts';
+import { signatureFrame } from '../../../orderer/blocks/signature-frames.ts';
 import type { Commit, Prepare } from '../../../orderer/consensus/pbft/message.ts';
 import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
 import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.ts';
