@@ -120,34 +120,39 @@ export async function* streamChain<Read extends object>(
   let [next, index] = [first, firstIndex];
   const resume = (reason: string): string =>
     formatEvent('resume', { from: String(next), ...(index > 0 && { index }), reason });
-  while (inTime && !signal.aborted) {
-    if (until !== undefined && next > until) {
-      // An EventSource reconnects after the end. With this position, that request gets 204.
-      yield (next === first ? formatPosition(next - 1) : '') + formatEvent('end', {});
-      return;
+  const heights = heightWaiters.watch(heartbeatIntervalMs, signal);
+  try {
+    while (inTime && !signal.aborted) {
+      if (until !== undefined && next > until) {
+        // An EventSource reconnects after the end. With this position, that request gets 204.
+        yield (next === first ? formatPosition(next - 1) : '') + formatEvent('end', {});
+        return;
+      }
+      if (next >= port.height) {
+        const hasBlock = await heights.waitFor(next + 1);
+        if (!hasBlock && !signal.aborted) inTime = yield heartbeat;
+        continue;
+      }
+      const wanted = Math.min((await format.skipBlocks?.(next)) ?? next, (until ?? Infinity) + 1);
+      if (wanted > next) {
+        [next, index] = [wanted, 0];
+        inTime = yield formatPosition(next - 1);
+        continue;
+      }
+      const block = await format.read(blockCache, next);
+      if (isProblem(block)) {
+        yield resume(block.code);
+        return;
+      }
+      do {
+        const events = await format.events(block, index);
+        if (events.chunk.length > 0) inTime = yield events.chunk;
+        index = events.next ?? 0;
+      } while (index > 0 && inTime && !signal.aborted);
+      if (index === 0) next++;
     }
-    if (next >= port.height) {
-      const hasBlock = await heightWaiters.waitFor(next + 1, heartbeatIntervalMs, signal);
-      if (!hasBlock && !signal.aborted) inTime = yield heartbeat;
-      continue;
-    }
-    const wanted = Math.min((await format.skipBlocks?.(next)) ?? next, (until ?? Infinity) + 1);
-    if (wanted > next) {
-      [next, index] = [wanted, 0];
-      inTime = yield formatPosition(next - 1);
-      continue;
-    }
-    const block = await format.read(blockCache, next);
-    if (isProblem(block)) {
-      yield resume(block.code);
-      return;
-    }
-    do {
-      const events = await format.events(block, index);
-      if (events.chunk.length > 0) inTime = yield events.chunk;
-      index = events.next ?? 0;
-    } while (index > 0 && inTime && !signal.aborted);
-    if (index === 0) next++;
+  } finally {
+    heights.close();
   }
   yield resume(inTime ? 'restart' : 'slow');
 }

@@ -2,9 +2,9 @@
 
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { ClientSignal } from '../http/client-signal.ts';
-import type { CancelSignal, ChannelPort, Port } from '../port.ts';
-import { waitFor } from '../waits.ts';
+import type { ChannelPort, Port } from '../port.ts';
 import { BlockCache, createSharedCache, type SharedCache } from './block-cache.ts';
+import { HeightWaiters } from './height-waiters.ts';
 
 export type ChannelContext = {
   readonly port: ChannelPort;
@@ -64,24 +64,5 @@ export class ChannelContexts {
       for (const [signal, awaited] of [...this.#waits]) if (awaited === port) signal.abort();
     });
     return context;
-  }
-}
-
-/** Counts the requests that wait for a height of one channel: reads with `minHeight`, and streams. */
-export class HeightWaiters {
-  count = 0;
-  readonly #port: ChannelPort;
-
-  constructor(port: ChannelPort) {
-    this.#port = port;
-  }
-
-  /** Resolves to true when the channel has `height` blocks, to false on timeout or abort. */
-  async waitFor(height: number, timeoutMs: number, signal: CancelSignal): Promise<boolean> {
-    if (this.#port.height >= height) return true;
-    const subscribe = (onReached: () => void) =>
-      this.#port.onHeight((newHeight) => newHeight >= height && onReached());
-    this.count++;
-    return waitFor(subscribe, timeoutMs, signal).finally(() => this.count--);
   }
 }

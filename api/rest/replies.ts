@@ -89,6 +89,9 @@ function sendStream(reply: FastifyReply, stream: StreamResponse): void {
     const client = access.identify(reply.request.raw);
     return !isProblem(client) && client.roles.has('reader');
   };
+  // The items of a binary stream have lengths, and it ends with its connection. Chunks of HTTP would
+  // only make four writes of each one.
+  if (stream.type !== undefined) reply.raw.removeHeader('transfer-encoding');
   hijack(reply, { ...eventStreamHeaders, ...(stream.type && { 'content-type': stream.type }) });
   streams.add(stream);
   writeStream(reply.raw, stream.chunks, buffers, { slowReaderTimeoutMs, mayRead })

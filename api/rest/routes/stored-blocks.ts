@@ -118,11 +118,16 @@ async function* streamStored(
   heartbeatIntervalMs: number,
   signal: CancelSignal,
 ): AsyncGenerator<Uint8Array, void, boolean> {
-  for (let next = from; !signal.aborted; ) {
-    const hasBlock = await heightWaiters.waitFor(next + 1, heartbeatIntervalMs, signal);
-    const blocks = hasBlock ? await port.ledger.blocks(next, 1000, partBytes) : [];
-    if (hasBlock && blocks.length === 0) return;
-    next += blocks.length;
-    if (!(yield hasBlock ? encodeList(blocks) : heartbeat)) return;
+  const heights = heightWaiters.watch(heartbeatIntervalMs, signal);
+  try {
+    for (let next = from; !signal.aborted; ) {
+      const hasBlock = await heights.waitFor(next + 1);
+      const blocks = hasBlock ? await port.ledger.blocks(next, 1000, partBytes) : [];
+      if (hasBlock && blocks.length === 0) return;
+      next += blocks.length;
+      if (!(yield hasBlock ? encodeList(blocks) : heartbeat)) return;
+    }
+  } finally {
+    heights.close();
   }
 }
