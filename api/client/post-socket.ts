@@ -5,13 +5,14 @@
  * The response may come from a Byzantine orderer. Only its status and length are parsed, its size and
  * time are bounded, and the connection is closed after any response of another form.
  */
-import { connect, isIP, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
-import { type Credentials, tlsOptionsOf } from './credentials.ts';
+import type { Socket } from 'node:net';
+import type { Credentials } from './credentials.ts';
 import { type HttpResponse, headerIn, ResponseReader } from './http-response.ts';
+import { beginRequest, openHttpSocket } from './http-socket.ts';
 import { ResponseError } from './request.ts';
 
 const responseBytesMax = 1 << 16;
+const readBytes = 1 << 12;
 const timeoutMs = 10_000;
 
 export class PostSocket {
@@ -22,26 +23,10 @@ export class PostSocket {
   /** Not the socket's timeout, which a server could put off with a byte now and then. */
   readonly #timer = setTimeout(() => this.#fail(new Error('timeout')), timeoutMs).unref();
 
-  constructor(
-    { protocol, host, hostname, port, pathname }: URL,
-    type: string,
-    credentials: Credentials = {},
-  ) {
-    const address = { host: hostname.replace(/^\[|\]$/g, '') };
-    this.#socket =
-      protocol === 'https:'
-        ? connectTls({
-            ...address,
-            ...tlsOptionsOf(credentials),
-            port: Number(port || 443),
-            ...(!isIP(address.host) && { servername: address.host }),
-          })
-        : connect({ ...address, port: Number(port || 80) });
-    const { token } = credentials;
-    const authorization = token === undefined ? '' : `authorization: Bearer ${token}\r\n`;
-    this.#head = `POST ${pathname} HTTP/1.1\r\nhost: ${host}\r\n${authorization}content-type: ${type}\r\ncontent-length: `;
-    this.#socket.setNoDelay(true);
-    this.#socket.on('data', (chunk: Buffer) => this.#onData(chunk));
+  constructor(url: URL, type: string, credentials: Credentials = {}) {
+    const onBytes = (bytes: Buffer): void => this.#onBytes(bytes);
+    this.#socket = openHttpSocket(url, credentials, Buffer.allocUnsafe(readBytes), onBytes);
+    this.#head = `${beginRequest('POST', url, credentials)}content-type: ${type}\r\ncontent-length: `;
     this.#socket.on('error', (error) => this.#fail(error));
     this.#socket.on('end', () => this.#fail(new ResponseError('the connection was closed', true)));
   }
@@ -57,16 +42,19 @@ export class PostSocket {
   }
 
   post(body: Uint8Array): Promise<HttpResponse> {
+    const head = `${this.#head}${body.length}\r\n\r\n`;
+    const request = Buffer.allocUnsafe(head.length + body.length);
+    request.set(body, request.write(head, 'latin1'));
+    this.#socket.write(request);
     this.#timer.refresh();
-    this.#socket.write(Buffer.concat([Buffer.from(`${this.#head}${body.length}\r\n\r\n`), body]));
     return new Promise((resolve, reject) => {
       this.#request = { resolve, reject };
     });
   }
 
-  #onData(chunk: Buffer): void {
+  #onBytes(bytes: Buffer): void {
     const request = this.#request;
-    const response = this.#reader.read(chunk);
+    const response = this.#reader.read(bytes);
     if (request === undefined || response === 'malformed') {
       this.#fail(new ResponseError('the response is not HTTP, or too long'));
       return;

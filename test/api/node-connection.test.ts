@@ -42,6 +42,21 @@ t.test('node connection: reads stored blocks, then new ones, and submits', async
   t.strictSame(stopped.errors, []);
 });
 
+t.test('node connection: a stream has one subscription for all of its blocks', async (t) => {
+  const { url, port } = await startTestApi(t);
+  const { heightCallbacks } = port.main;
+  const { blocks, stop } = follow(new NodeConnection(url, 'main'), port.main.height);
+  await until(() => heightCallbacks.size === 1);
+  const subscriptions = [...heightCallbacks];
+  for (const count of [1, 2, 3]) {
+    port.main.extend(writer.envelope(`${count}`));
+    await until(() => blocks.length === count);
+  }
+  t.ok(heightCallbacks.size === 1 && heightCallbacks.has(subscriptions[0]!));
+  stop();
+  await until(() => heightCallbacks.size === 0);
+});
+
 t.test(
   'node connection: splits a stream however it arrives, up to a length beyond the limit',
   async (t) => {
