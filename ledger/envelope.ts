@@ -53,8 +53,8 @@ import {
   empty,
   equalBytes,
   FieldReader,
+  fieldParts,
   fromUtf8,
-  messageField,
   readVarint,
   textField,
   toUtf8,
@@ -89,9 +89,14 @@ export function parseEnvelope(bytes: Uint8Array): Envelope | undefined {
 
 export function encodeEnvelope(payload: Uint8Array, signature: Uint8Array): Uint8Array {
   return concat([
-    bytesField(proto.Envelope.payload, payload),
-    bytesField(proto.Envelope.signature, signature),
+    ...bytesParts(proto.Envelope.payload, [payload]),
+    ...bytesParts(proto.Envelope.signature, [signature]),
   ]);
+}
+
+/** As `bytesField`, but not copied, so that a nested message is allocated once. */
+function bytesParts(number: number, parts: readonly Uint8Array[]): Uint8Array[] {
+  return parts.some((part) => part.length > 0) ? fieldParts(number, parts) : [];
 }
 
 /** The headers and data of an envelope. The byte arrays are views of the payload. */
@@ -143,25 +148,25 @@ export function signedEnvelope(signer: Signer, fields: PayloadFields): Uint8Arra
 
 /** Encodes a payload in the form that all protobuf encoders produce. */
 export function encodePayload(headers: PayloadFields): Uint8Array {
-  const channelHeader = concat([
+  const channelHeader = [
     uintField(proto.ChannelHeader.type, headers.type),
     uintField(proto.ChannelHeader.version, headers.version ?? 0),
     bytesField(proto.ChannelHeader.timestamp, timestamp(headers.timestampMs)),
     textField(proto.ChannelHeader.channelId, headers.channel),
-    textField(proto.ChannelHeader.txId, headers.txId ?? ''),
+    headers.txId ? textField(proto.ChannelHeader.txId, headers.txId) : empty,
     bytesField(proto.ChannelHeader.tlsCertHash, headers.tlsCertificateHash ?? empty),
-  ]);
-  const signatureHeader = concat([
-    bytesField(proto.SignatureHeader.creator, headers.creator),
-    bytesField(proto.SignatureHeader.nonce, headers.nonce),
-  ]);
-  const header = concat([
-    bytesField(proto.Header.channelHeader, channelHeader),
-    bytesField(proto.Header.signatureHeader, signatureHeader),
-  ]);
+  ];
+  const signatureHeader = [
+    ...bytesParts(proto.SignatureHeader.creator, [headers.creator]),
+    ...bytesParts(proto.SignatureHeader.nonce, [headers.nonce]),
+  ];
+  const header = [
+    ...bytesParts(proto.Header.channelHeader, channelHeader),
+    ...bytesParts(proto.Header.signatureHeader, signatureHeader),
+  ];
   return concat([
-    messageField(proto.Payload.header, header),
-    bytesField(proto.Payload.data, headers.data),
+    ...fieldParts(proto.Payload.header, header),
+    ...bytesParts(proto.Payload.data, [headers.data]),
   ]);
 }
 
@@ -278,7 +283,8 @@ export function parseSerializedIdentity(
   return reader.isFinished ? { mspId, idBytes } : undefined;
 }
 
-type HeaderViews = Omit<Headers, 'channel' | 'txId' | 'timestampMs'> & {
+/** `Headers` whose texts and time are not decoded. */
+export type HeaderViews = Omit<Headers, 'channel' | 'txId' | 'timestampMs'> & {
   readonly channel: Uint8Array;
   readonly txId: Uint8Array;
   readonly timestamp: Uint8Array;
@@ -290,7 +296,8 @@ const headerFields = Object.values(proto.Header);
 const channelFields = [time, channelId, txId];
 const signatureFields = Object.values(proto.SignatureHeader);
 
-function headerViews(payloadBytes: Uint8Array): HeaderViews | undefined {
+/** As `parseHeaders`, and decodes nothing. */
+export function headerViews(payloadBytes: Uint8Array): HeaderViews | undefined {
   const payload = readFields(payloadBytes, payloadFields);
   const header = payload && readFields(payload[proto.Payload.header] ?? empty, headerFields);
   if (header === undefined) return undefined;
