@@ -35,7 +35,7 @@ export class AppliedChain {
     const { config } = this.head;
     const audited = auditNextBlock(this.#crypto, this.head, bytes);
     if (typeof audited === 'string') return audited;
-    const content = readBlockContent(config, bytes);
+    const content = readBlockContent(config, audited);
     for (const event of apply(this.state, content)) onEvent(event);
     this.envelopeCount += content.envelopeCount;
     this.head = audited.head;

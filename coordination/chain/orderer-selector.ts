@@ -50,7 +50,11 @@ export class OrdererSelector {
   #timeoutMs: number = timeoutMs.first;
   #envelope: Uint8Array | undefined;
   #stopFollowing: (() => void) | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  /** The height when the envelope was last sent. */
+  #sentAtHeight = 0;
+  /** Starts again with each submission, and may find no envelope: a timer for each would cost more. */
+  #envelopeTimer: NodeJS.Timeout | undefined;
+  #restartTimer: NodeJS.Timeout | undefined;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
   /** The orderers that were left at this height, each with the cause. */
   #left = { height: 0, causes: new Map<OrdererConnection, Cause>() };
@@ -102,8 +106,8 @@ export class OrdererSelector {
   confirm(): void {
     this.#envelope = undefined;
     this.#failures = 0;
+    if (this.#timeoutMs !== timeoutMs.first) this.#stopEnvelopeTimer();
     this.#timeoutMs = timeoutMs.first;
-    clearTimeout(this.#timer);
   }
 
   #send(): void {
@@ -112,13 +116,23 @@ export class OrdererSelector {
     this.orderer.submit(envelope).catch((error) => {
       if (envelope === this.#envelope) this.#leave(attempt, describeError(error));
     });
-    const height = this.#port.height();
-    this.#timer = setTimeout(() => {
-      const why = `a transaction is in no block after ${this.#timeoutMs} ms`;
-      this.#timeoutMs = Math.min(timeoutMs.max, 2 * this.#timeoutMs);
-      // Also if blocks arrive: a Byzantine orderer could send old ones slowly for ever.
-      this.#leave(attempt, why, this.#port.height() > height ? 'catching-up' : 'fault');
-    }, this.#timeoutMs);
+    this.#sentAtHeight = this.#port.height();
+    this.#envelopeTimer =
+      this.#envelopeTimer?.refresh() ?? setTimeout(() => this.#onTimeout(), this.#timeoutMs);
+  }
+
+  #onTimeout(): void {
+    if (this.#envelope === undefined) return;
+    const why = `a transaction is in no block after ${this.#timeoutMs} ms`;
+    this.#timeoutMs = Math.min(timeoutMs.max, 2 * this.#timeoutMs);
+    // Also if blocks arrive: a Byzantine orderer could send old ones slowly for ever.
+    const hasProgressed = this.#port.height() > this.#sentAtHeight;
+    this.#leave(this.#attempt, why, hasProgressed ? 'catching-up' : 'fault');
+  }
+
+  #stopEnvelopeTimer(): void {
+    clearTimeout(this.#envelopeTimer);
+    this.#envelopeTimer = undefined;
   }
 
   #leave(attempt: number, reason: string, cause: Cause = 'fault'): void {
@@ -139,12 +153,13 @@ export class OrdererSelector {
       this.#log({ level: 'warn', message: 'orderer left for the next one', orderer: url, why });
     }
     this.#port.onLeft();
-    this.#timer = setTimeout(() => this.start(), hasTriedAll ? retryPauseMs : 0);
+    this.#restartTimer = setTimeout(() => this.start(), hasTriedAll ? retryPauseMs : 0);
   }
 
   #stop(): void {
     this.#attempt++;
-    clearTimeout(this.#timer);
+    this.#stopEnvelopeTimer();
+    clearTimeout(this.#restartTimer);
     this.#stopFollowing?.();
     this.#stopFollowing = undefined;
   }

@@ -65,6 +65,8 @@ export class Sequencer {
   #results: number | undefined;
   #isHeartbeatDue = false;
   #isScheduled = false;
+  /** True if the last bundle had at most one operation, and none has had to wait for it. */
+  #isQuiet = false;
   /** Number of lanes in the last bundle, and of those that have had to wait for it. */
   #expectedLanes = 0;
   /** The lanes of the last bundle, and the number of them that were also in the one before. */
@@ -100,24 +102,29 @@ export class Sequencer {
     this.#schedule();
   }
 
-  /** Sends at the end of this turn of the event loop, with all that other sockets bring in it. */
-  #schedule(): void {
-    if (this.#sent !== undefined || this.#isScheduled) return;
-    if (this.#lingerTimer !== undefined && this.#lanes.size < this.#expectedLanes) return;
-    this.#isScheduled = true;
-    setImmediate(() => {
-      this.#isScheduled = false;
-      this.#sendNext();
-    });
+  get #hasWork(): boolean {
+    return this.#lanes.size > 0 || this.#large !== undefined || this.#isHeartbeatDue;
   }
 
-  #sendNext(): void {
+  /**
+   * Sends at the end of this turn of the event loop, with all that other sockets bring in it. A quiet
+   * gateway does not wait for these.
+   */
+  #schedule(): void {
+    if (this.#sent !== undefined || this.#isScheduled || !this.#hasWork) return;
+    if (this.#lingerTimer !== undefined && this.#lanes.size < this.#expectedLanes) return;
+    this.#isScheduled = true;
+    if (this.#isQuiet) process.nextTick(this.#sendNext);
+    else setImmediate(this.#sendNext);
+  }
+
+  readonly #sendNext = (): void => {
+    this.#isScheduled = false;
     this.#stopLingering();
-    if (this.#lanes.size === 0 && this.#large === undefined && !this.#isHeartbeatDue) return;
+    if (!this.#hasWork) return;
     this.#isHeartbeatDue = false;
     this.#expectedLanes = this.#lanes.size;
-    this.#repeatedLanes = [...this.#lanes].filter((lane) => this.#lastLanes.has(lane)).length;
-    this.#lastLanes = new Set(this.#lanes);
+    this.#countRepeatedLanes();
     const writer = new JuteWriter();
     const callbacks: (OnResult | undefined)[] = [];
     const bytesMax = this.#port.bytesMax();
@@ -125,6 +132,13 @@ export class Sequencer {
     if (this.#large !== undefined) this.#takePiece(this.#large, writer, callbacks, bytesMax);
     if (callbacks.length === 0) this.heartbeats++;
     this.#send({ operations: writer.finish(), callbacks, sentAtMs: performance.now() });
+  };
+
+  #countRepeatedLanes(): void {
+    this.#repeatedLanes = 0;
+    for (const lane of this.#lanes) if (this.#lastLanes.has(lane)) this.#repeatedLanes++;
+    this.#lastLanes.clear();
+    for (const lane of this.#lanes) this.#lastLanes.add(lane);
   }
 
   #takeOperations(writer: JuteWriter, callbacks: unknown[], bytesMax: number): void {
@@ -194,6 +208,7 @@ export class Sequencer {
     this.#results = undefined;
     this.confirmedAtMs = sent.sentAtMs;
     this.#port.onConfirmed(performance.now() - sent.sentAtMs);
+    this.#isQuiet = sent.callbacks.length <= 1 && !this.#hasWork;
     this.#linger();
     this.#schedule();
   }

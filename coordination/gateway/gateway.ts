@@ -80,9 +80,12 @@ export class Gateway {
   /** Connections with output that is sent after the next confirmed bundle. */
   readonly #held = new Set<Connection>();
   readonly #timers: NodeJS.Timeout[] = [];
-  #onReady = (): void => {};
+  /** Undefined once it was called. */
+  #onReady: (() => void) | undefined;
   #hasWritten = false;
   #isServingScheduled = false;
+  /** True from the first bundle of a block until the connections are served at its end. */
+  #isInBlock = false;
 
   private constructor(options: GatewayOptions, follower: Follower) {
     const { log, getTls, connectionsMax = 10_000, probes = [], probeIntervalMs = 2_000 } = options;
@@ -161,6 +164,7 @@ export class Gateway {
       onBlockEnd: () => {
         this.#checkObstacle();
         this.#serveDue();
+        this.#isInBlock = false;
       },
     });
     this.view.readiness.start();
@@ -172,6 +176,7 @@ export class Gateway {
   }
 
   #onBundle({ gateway, isAccepted }: BundleVerdict): void {
+    this.#isInBlock = true;
     if (!isAccepted) return;
     if (gateway === this.follower.sequencer.gateway) this.#hasWritten = true;
     else if (this.#hasWritten) this.view.hasSeenOthers = true;
@@ -199,12 +204,15 @@ export class Gateway {
     const { obstacle, sequencer } = this.follower;
     if (obstacle !== undefined)
       for (const connection of this.#bySession.values()) connection.close(obstacle);
-    else if (sequencer.confirmedAtMs > 0) this.#onReady();
+    else if (sequencer.confirmedAtMs > 0) {
+      this.#onReady?.();
+      this.#onReady = undefined;
+    }
   }
 
   #serveSoon(connection: Connection): void {
     this.#due.add(connection);
-    if (this.#isServingScheduled) return;
+    if (this.#isInBlock || this.#isServingScheduled) return;
     this.#isServingScheduled = true;
     setImmediate(() => {
       this.#isServingScheduled = false;

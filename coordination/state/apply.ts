@@ -2,14 +2,16 @@
  * The state machine: applies a certified block to the state. It has no clock, randomness or I/O, so
  * that every gateway reaches the same state and the same results.
  */
-import { parseBlock } from '../../ledger/block.ts';
-import { type ChannelConfig, timeOfBlock } from '../../ledger/config/config.ts';
+import { splitBlockData } from '../../ledger/block.ts';
+import { parseConsenterMetadata } from '../../ledger/certificate.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import {
   headerTypes,
+  headerViews,
   parseEnvelope,
-  parseHeaders,
   parseSerializedIdentity,
 } from '../../ledger/envelope.ts';
+import type { CertifiedBlock } from '../../ledger/verify/audit.ts';
 import { fromBlob, toBlob } from '../wire/jute.ts';
 import { codes } from '../wire/protocol.ts';
 import { type Context, createReplyWriter, createResult, execute, type Result } from './execute.ts';
@@ -47,19 +49,20 @@ export function isOrdererIdentity({ consenters }: ChannelConfig, creator: Uint8A
 }
 
 /** The bundles in a verified block. Other transactions of the channel are left out. */
-export function readBlockContent(config: ChannelConfig, blockBytes: Uint8Array): BlockContent {
-  const block = parseBlock(blockBytes)!;
-  const bundles = block.data.flatMap((bytes) => {
+export function readBlockContent(config: ChannelConfig, block: CertifiedBlock): BlockContent {
+  const envelopes = splitBlockData(block.data)!;
+  const bundles: BlockContent['bundles'][number][] = [];
+  for (const bytes of envelopes) {
     const envelope = parseEnvelope(bytes);
-    const headers = envelope && parseHeaders(envelope.payload);
+    const headers = envelope && headerViews(envelope.payload);
     const bundle = headers?.type === headerTypes.message ? parseBundle(headers.data) : undefined;
-    if (!headers || !bundle || isOrdererIdentity(config, headers.creator)) return [];
-    return [{ creator: toBlob(headers.creator), bundle }];
-  });
+    if (!headers || !bundle || isOrdererIdentity(config, headers.creator)) continue;
+    bundles.push({ creator: toBlob(headers.creator), bundle });
+  }
   return {
-    number: block.header.number,
-    timeMs: timeOfBlock(block),
-    envelopeCount: block.data.length,
+    number: block.newBlock.number,
+    timeMs: parseConsenterMetadata(block.certificate.consenterMetadata)?.timeMs ?? 0,
+    envelopeCount: envelopes.length,
     bundles,
   };
 }

@@ -44,6 +44,12 @@ export type ChainHead = {
 /** A valid block: the head of the chain that ends with it, and the block as a ledger appends it. */
 export type AuditedBlock = { readonly head: ChainHead; readonly newBlock: NewBlock };
 
+/** With the parts that were parsed for the audit. `data`: the encoded common.BlockData. */
+export type CertifiedBlock = AuditedBlock & {
+  readonly data: Uint8Array;
+  readonly certificate: Certificate;
+};
+
 /** `hash`: the header hash of block 0, which identifies the chain. */
 export type Genesis = AuditedBlock & { readonly config: ChannelConfig; readonly hash: Uint8Array };
 
@@ -52,7 +58,7 @@ export function auditNextBlock(
   crypto: Crypto,
   { height, tip, config }: ChainHead,
   blockBytes: Uint8Array,
-): AuditedBlock | string {
+): CertifiedBlock | string {
   const name = `block ${height}`;
   const block = parseRawDataBlock(blockBytes);
   if (block === undefined) return `${name} is not a canonically encoded block`;
@@ -109,7 +115,7 @@ export function auditBlock(
   config: ChannelConfig,
   blockBytes: Uint8Array,
   parsed = parseRawDataBlock(blockBytes),
-): AuditedBlock | string {
+): CertifiedBlock | string {
   if (parsed === undefined) return 'a block is not canonically encoded';
   const { header, data, metadata } = parsed;
   const name = `block ${header.number}`;
@@ -149,6 +155,8 @@ export function auditBlock(
   return {
     head: { height: header.number + 1, tip, config: inForce },
     newBlock: { number: header.number, headerHash: tip, parts: [blockBytes], envelopeIds },
+    data,
+    certificate,
   };
 }
 

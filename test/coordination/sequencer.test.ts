@@ -42,8 +42,10 @@ t.afterEach(() => mock.timers.reset());
 
 t.test('sequencer: a lone client does not wait', async (t) => {
   const { sent, write } = await afterBundles(1);
-  await write(0, 1);
-  t.strictSame(sent, [1]);
+  const written = write(0, 1);
+  await new Promise((resolve) => process.nextTick(resolve));
+  t.strictSame(sent, [1], 'not even for the end of the turn');
+  await written;
 });
 
 t.test('sequencer: clients that were answered together share the next bundle', async (t) => {

@@ -23,7 +23,7 @@ import {
   writeEndOfParts,
   writePartHeader,
 } from '../../coordination/wire/protocol.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
+import { auditBlock, type CertifiedBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { createBody, jute } from './raw-client.ts';
@@ -118,7 +118,9 @@ t.test(
       }),
       createEnvelope({ channel: 'main', signer, data }),
     );
-    const { bundles } = readBlockContent(readGenesis(crypto, genesis).config, chain.blocks[1]!);
+    const { config } = readGenesis(crypto, genesis);
+    const block = auditBlock(crypto, config, chain.blocks[1]!) as CertifiedBlock;
+    const { bundles } = readBlockContent(config, block);
     t.strictSame(
       bundles.map(({ creator }) => creator.includes('ClientMSP')),
       [true],

@@ -1,0 +1,34 @@
+/** When the selector leaves an orderer. The timers are real, because mocked ones cannot start again. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import t from 'tap';
+import {
+  type OrdererConnection,
+  OrdererSelector,
+} from '../../coordination/chain/orderer-selector.ts';
+import { until } from '../support/test-api.ts';
+
+t.test(
+  'orderer selector: only an envelope that waits makes it leave, also after a pause',
+  async (t) => {
+    const submitted: string[] = [];
+    const silentOrderer = (url: string): OrdererConnection => ({
+      url,
+      submit: async ([number]) => void submitted.push(`${number} to ${url}`),
+      follow: () => () => {},
+      blocks: async () => [],
+      close: () => {},
+    });
+    const port = { height: () => 1, append: () => undefined, onLeft: () => {} };
+    const selector = new OrdererSelector(['a', 'b'].map(silentOrderer), port, () => {});
+    t.teardown(() => selector.close());
+    selector.start();
+    selector.submit(Uint8Array.of(1));
+    selector.confirm();
+    await sleep(350);
+    t.equal(selector.lastFailure, '');
+    selector.submit(Uint8Array.of(2));
+    await until(() => submitted.length >= 3);
+    t.strictSame(submitted.slice(0, 3), ['1 to a', '2 to a', '2 to b']);
+    t.equal(selector.lastFailure, 'a: a transaction is in no block after 300 ms');
+  },
+);
