@@ -17,11 +17,12 @@ import { measureInTurns } from '../harness/rounds.ts';
 import { givenOptions, subcommand } from '../harness/subcommand.ts';
 import { warnIfInMemory } from '../harness/temporary-home.ts';
 import { nodeData } from './frames.ts';
-import { type CoordinationService, startWithGateway } from './gateways.ts';
+import { type CoordinationService, type Service, startWithGateway } from './gateways.ts';
 import { holderTimeoutMs, measureHandOver } from './hand-over.ts';
 import { measureTree } from './large-tree.ts';
 import { type LoadName, loadNames, loads, planLoad } from './loads.ts';
 import { measureLoneWrites } from './lone-writes.ts';
+import { measureWrites } from './writes.ts';
 import { findZooKeeper, startZooKeeper } from './zookeeper.ts';
 
 type Options = {
@@ -30,10 +31,8 @@ type Options = {
   readonly warmup: number;
   readonly rounds: number;
   readonly nodes: number;
+  readonly writes?: true;
 };
-
-/** `nodes`: the size of the tree that the service must be able to hold. */
-type Service = { readonly name: string; start(nodes: number): Promise<CoordinationService> };
 
 /**
  * The limit of ZooKeeper's heap: the default of Apache's distribution, or 1.5 KiB for each node if
@@ -41,7 +40,7 @@ type Service = { readonly name: string; start(nodes: number): Promise<Coordinati
  */
 const heapMebibytesFor = (nodes: number): number => Math.max(1000, Math.ceil((1.5 * nodes) / 1024));
 
-async function measure({ compareZookeeper, duration, warmup, rounds, nodes }: Options) {
+async function measure({ compareZookeeper, duration, warmup, rounds, nodes, writes }: Options) {
   const timing = { warmupSeconds: warmup, seconds: duration };
   const services: Service[] = [{ name: 'verbatim', start: startWithGateway }];
   if (compareZookeeper !== undefined) {
@@ -53,6 +52,19 @@ async function measure({ compareZookeeper, duration, warmup, rounds, nodes }: Op
     });
   }
   warnIfInMemory();
+  const run = { dataBytes: nodeData.length, ...timing, rounds };
+  if (writes) return { ...run, results: await measureWrites(services, timing, rounds) };
+  const results = await measureAll(services, timing, rounds, nodes);
+  const zooKeeperHeapMiB = services.length > 1 ? heapMebibytesFor(nodes) : undefined;
+  return { ...run, nodes, zooKeeperHeapMiB, results };
+}
+
+async function measureAll(
+  services: readonly Service[],
+  timing: Timing,
+  rounds: number,
+  nodes: number,
+) {
   const turns = await measureInTurns(services, rounds, async ({ name, start }) => {
     const running = await start(0);
     return measureRound(name, running, timing).finally(running.close);
@@ -67,8 +79,7 @@ async function measure({ compareZookeeper, duration, warmup, rounds, nodes }: Op
       tree: await measureTree(running, nodes).finally(running.close),
     });
   }
-  const zooKeeperHeapMiB = services.length > 1 ? heapMebibytesFor(nodes) : undefined;
-  return { dataBytes: nodeData.length, ...timing, rounds, nodes, zooKeeperHeapMiB, results };
+  return results;
 }
 
 async function measureRound(service: string, running: CoordinationService, timing: Timing) {
@@ -84,9 +95,9 @@ async function measureRound(service: string, running: CoordinationService, timin
 }
 
 type Report = Awaited<ReturnType<typeof measure>>;
-type ServiceRow = Row<Report['results'][number]>;
+type AllFigures = Awaited<ReturnType<typeof measureAll>>[number];
 
-function loadRows(name: LoadName): ServiceRow[] {
+function loadRows<Name extends LoadName>(name: Name): Row<Record<Name, LoadFigures>>[] {
   const { operation, clients, outstanding } = loads[name];
   const title = `${operation}/s, ${clients} clients with ${outstanding} outstanding`;
   return [
@@ -98,24 +109,19 @@ function loadRows(name: LoadName): ServiceRow[] {
   ];
 }
 
-function describe(report: Report): Text {
-  const {
-    dataBytes,
-    warmupSeconds,
-    seconds,
-    rounds,
-    nodes,
-    zooKeeperHeapMiB: heap,
-    results,
-  } = report;
-  const source = results[0]?.tree.secondGateway?.hasSnapshot ? 'a snapshot' : 'block 0';
-  const rows: ServiceRow[] = [
+const loneWriteRows: Row<Pick<AllFigures, 'loneWrite'>>[] = [
+  ['one setData alone, p50, ms', ({ loneWrite }) => loneWrite.p50Ms],
+  ['  p99, ms', ({ loneWrite }) => loneWrite.p99Ms],
+  ['  one transaction at the orderers, p50, ms', ({ loneWrite }) => loneWrite.orderingP50Ms],
+  ['  at the fastest orderer, p50, ms', ({ loneWrite }) => loneWrite.fastestOrdererP50Ms],
+  ['  added to that of the orderers, ms', ({ loneWrite }) => loneWrite.addedP50Ms],
+];
+
+function allRows(nodes: number, hasSnapshot: boolean): Row<AllFigures>[] {
+  const source = hasSnapshot ? 'a snapshot' : 'block 0';
+  return [
     ...loadNames.flatMap(loadRows),
-    ['one setData alone, p50, ms', ({ loneWrite }) => loneWrite.p50Ms],
-    ['  p99, ms', ({ loneWrite }) => loneWrite.p99Ms],
-    ['  one transaction at the orderers, p50, ms', ({ loneWrite }) => loneWrite.orderingP50Ms],
-    ['  at the fastest orderer, p50, ms', ({ loneWrite }) => loneWrite.fastestOrdererP50Ms],
-    ['  added to that of the orderers, ms', ({ loneWrite }) => loneWrite.addedP50Ms],
+    ...loneWriteRows,
     [`lock hand-over beyond ${holderTimeoutMs / 1000} s, p50, ms`, (each) => each.handOver.p50Ms],
     ['  at most, ms', ({ handOver }) => handOver.maxMs],
     [`${nodes.toLocaleString('en')} nodes, MiB of one process`, ({ tree }) => tree.residentMiB],
@@ -127,13 +133,24 @@ function describe(report: Report): Text {
     ],
     ['  MiB of that gateway', ({ tree }) => tree.secondGateway?.residentMiB],
   ];
+}
+
+function describe(report: Report): Text {
+  const { dataBytes, warmupSeconds, seconds, rounds } = report;
   const timing = `${seconds} s of each load after ${warmupSeconds} s, rounds: ${rounds}`;
   const lines: Line[] = [
     ['run', 'coordination, 1 gateway, 4 orderers, writers listed, sync'],
     ['load', `${dataBytes}-byte nodes, ${timing}`],
   ];
+  if (!('nodes' in report))
+    return {
+      lines,
+      table: compareServices([...loadRows('writes'), ...loneWriteRows], report.results),
+    };
+  const { nodes, zooKeeperHeapMiB: heap, results } = report;
   if (heap)
     lines.push(['ZooKeeper', `3 servers, with at most ${heap} MiB of heap for the large tree`]);
+  const rows = allRows(nodes, results[0]?.tree.secondGateway?.hasSnapshot === true);
   return { lines, table: compareServices(rows, results) };
 }
 
@@ -150,6 +167,7 @@ export const coordinationCommand = subcommand('coordination', {
   examples: [
     'verbatim bench coordination --rounds 1 --nodes 100000',
     'verbatim bench coordination --compare-zookeeper /usr/share/zookeeper/bin/zkServer.sh',
+    'verbatim bench coordination --writes --rounds 5 --duration 1',
   ],
   measure,
   describe,
@@ -167,4 +185,5 @@ export const coordinationCommand = subcommand('coordination', {
     integerParser(1, 10_000_000),
     1_000_000,
   )
+  .option('--writes', 'only setData by one client and by 64; the servers start and warm up once')
   .hook('preAction', rejectOtherOptions);

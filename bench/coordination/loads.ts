@@ -3,6 +3,7 @@
  * no promise or other object for a request.
  */
 
+import { randomBytes } from 'node:crypto';
 import type { Load, Results } from '../harness/load.ts';
 import type { LoadPlans } from '../harness/load-processes.ts';
 import { encodeCreate, encodeGetData, encodeSetData } from './frames.ts';
@@ -52,11 +53,13 @@ export function openClients(
   name: string,
   encode: (path: string) => Buffer,
 ): Promise<Client[]> {
+  // A service may get the same load several times.
+  const prefix = `/${name}-${randomBytes(3).toString('hex')}`;
   return Promise.all(
     Array.from({ length }, async (_, index) => {
       const connection = await SessionConnection.open(ports[index % ports.length]!);
-      await connection.request(encodeCreate(`/${name}-${index}`));
-      return { connection, frame: encode(`/${name}-${index}`) };
+      await connection.request(encodeCreate(`${prefix}-${index}`));
+      return { connection, frame: encode(`${prefix}-${index}`) };
     }),
   );
 }
