@@ -42,8 +42,11 @@ type PendingRequest = {
 
 /** Bytes sent to the worker in advance, so that it does not wait for the thread of the channel. */
 const dispatchedBytesMax = 2 ** 18;
-/** Requests that the calling thread verifies: at most so large, and for so long in each second. */
-const local = { bytesMax: 32_768, rowsMax: 32, msPerSecondMax: 100 } as const;
+/**
+ * Requests that the calling thread verifies: at most so large, and for so long in each second. The
+ * time suffices for a lone client that submits more than a thousand transactions a second.
+ */
+const local = { bytesMax: 32_768, rowsMax: 32, msPerSecondMax: 250 } as const;
 /**
  * The same for requests that arrive together, as the batches of one turn do. Otherwise a Byzantine
  * origin could have the time of a whole second spent at once, which is near the view timeout.
@@ -106,12 +109,15 @@ export class SignatureVerifierPool {
     const validity = this.#localCheck.verify(bytes, lengths);
     const spentMs = this.#clock() - startMs;
     this.#localTime.ms += spentMs;
+    // `queueMicrotask` would create an async resource each time.
+    if (this.#localBurstMs === 0) void Promise.resolve().then(this.#endBurst);
     this.#localBurstMs += spentMs;
-    queueMicrotask(() => {
-      this.#localBurstMs = 0;
-    });
     return validity;
   }
+
+  readonly #endBurst = (): void => {
+    this.#localBurstMs = 0;
+  };
 
   /**
    * Verifies envelopes, which are copied before this returns. The result has 1 for each envelope that
@@ -123,11 +129,11 @@ export class SignatureVerifierPool {
     bytes: Uint8Array,
     lengths?: Uint8Array,
   ): Uint8Array | Promise<Uint8Array> | undefined {
+    const validity = this.#verifyHere(bytes, lengths);
+    if (validity !== undefined) return validity;
     const queue = this.#queues.get(source) ?? { waiting: [], bytes: 0, servedBytes: 0 };
     this.#queues.set(source, queue);
     if (queue.bytes > 0 && queue.bytes + bytes.length > this.#queueBytesMax) return undefined;
-    const validity = this.#verifyHere(bytes, lengths);
-    if (validity !== undefined) return validity;
     // An idle source gains no priority.
     if (queue.bytes === 0) queue.servedBytes = Math.max(queue.servedBytes, this.#virtualTime);
     queue.bytes += bytes.length;

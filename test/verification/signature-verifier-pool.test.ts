@@ -62,11 +62,11 @@ t.test('signature verifiers: a light load is verified without a worker', async (
   const onWorker = () => workers++;
   process.on('worker', onWorker);
   t.teardown(() => process.off('worker', onWorker));
-  await verify(20);
+  await verify(50);
   await new Promise(setImmediate);
   t.equal(workers, 0);
   await verify(20);
-  t.equal(workers, 1, 'after 100 ms in one second');
+  t.equal(workers, 1, 'after 250 ms in one second');
   nowMs = 1000;
   await verify(1);
   t.equal(nowMs, 1010, 'in the next second the calling thread verifies again');
