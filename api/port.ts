@@ -56,7 +56,7 @@ export type CancelSignal = Pick<
 export type SubmitOptions = {
   readonly wait: TransactionStage;
   readonly timeoutMs: number;
-  readonly signal?: CancelSignal;
+  readonly signal?: CancelSignal | undefined;
   /** False if `item` is called only for a list with rejected envelopes. Default: true. */
   readonly needsItems?: boolean;
 };

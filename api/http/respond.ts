@@ -34,19 +34,26 @@ export function sendProblem(
 /** Returns a complete HTTP response, for a connection on which no valid request was received. */
 export function rawProblemResponse(problem: Problem, requestId: string): string {
   const headers = { 'x-request-id': requestId, connection: 'close' };
-  return formatResponse(problemResponse(problem, requestId), headers);
+  return formatResponse(problemResponse(problem, requestId), formatHeaders(headers));
 }
 
-/** A complete HTTP response, whose body is text. Headers must not come from a client. */
+/** The lines of these headers, which must not come from a client. */
+export function formatHeaders(headers: ResponseHeaders): string {
+  let lines = '';
+  for (const name in headers) lines += `${name}: ${headers[name]}\r\n`;
+  return lines;
+}
+
+/** A complete HTTP response, whose body is text. `moreLines`: a result of `formatHeaders`. */
 export function formatResponse(
   { status, type, body, headers }: HttpResponse,
-  moreHeaders: ResponseHeaders,
+  moreLines: string,
 ): string {
-  let text = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n`;
-  for (const name in moreHeaders) text += `${name}: ${moreHeaders[name]}\r\n`;
-  for (const name in headers) text += `${name}: ${headers[name]}\r\n`;
-  text += `content-type: ${type}\r\ndate: ${httpDate()}\r\n`;
-  return `${text}content-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
+  return (
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${moreLines}${formatHeaders(headers)}` +
+    `content-type: ${type}\r\ndate: ${httpDate()}\r\n` +
+    `content-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`
+  );
 }
 
 const lastDate = { second: 0, text: '' };

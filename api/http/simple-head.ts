@@ -10,14 +10,17 @@ export type SimpleHead = {
   readonly contentLength: number;
 };
 
+/** Among them are all that curl and Node's `fetch` send by themselves. */
 const headerNames = [
   'accept',
   'accept-encoding',
+  'accept-language',
   'authorization',
   'connection',
   'content-length',
   'content-type',
   'host',
+  'sec-fetch-mode',
   'user-agent',
 ];
 

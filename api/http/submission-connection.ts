@@ -5,12 +5,16 @@
  * parser on an open port, which tests compare with Node's.
  */
 import type { Socket } from 'node:net';
+import type { Deadline, Deadlines } from '../deadlines.ts';
 import { ClientSignal } from './client-signal.ts';
 import type { Limits } from './limits.ts';
 import type { ResponseBufferLimit } from './response-buffers.ts';
+import { compactText } from './responses.ts';
 
 /** What all requests with the same head have in common. */
 export type Submission = {
+  /** With the empty line at its end. */
+  readonly head: Uint8Array;
   readonly contentLength: number;
   /** Resolves to the complete response, and never rejects. */
   readonly respond: (socket: Socket, body: Uint8Array, signal: ClientSignal) => Promise<string>;
@@ -19,6 +23,8 @@ export type Submission = {
 export type ConnectionOptions = {
   readonly limits: Pick<Limits, 'headersTimeoutMs' | 'keepAliveTimeoutMs'>;
   readonly responseBuffers: ResponseBufferLimit;
+  /** Shared by all connections. The timer of a socket is set anew by each read and each write. */
+  readonly deadlines: Deadlines;
   /** Undefined if Node's server has to serve requests with this head. */
   readonly findSubmission: (head: string) => Submission | undefined;
   /** Shared by all connections: bytes that their incomplete bodies may still take. */
@@ -38,7 +44,6 @@ const noBytes = Buffer.alloc(0);
 type PartialRequest = {
   readonly submission: Submission;
   readonly bytes: Buffer;
-  readonly startedAtMs: number;
   filled: number;
 };
 
@@ -50,6 +55,10 @@ export class SubmissionConnection {
   /** Of the request being served. */
   #signal: ClientSignal | undefined;
   #partial: PartialRequest | undefined;
+  /** Of the last request. A client mostly repeats its head. */
+  #lastSubmission: Submission | undefined;
+  /** Set while the client has to send something. */
+  #deadline: Deadline | undefined;
   #isEnding = false;
   readonly #listeners: readonly (readonly [event: string, listener: (chunk: Buffer) => void])[];
 
@@ -59,12 +68,12 @@ export class SubmissionConnection {
     this.#listeners = [
       ['data', (chunk) => this.#onData(chunk)],
       ['end', () => this.#onEnd()],
-      ['timeout', () => this.#onTimeout()],
+      ['timeout', this.#onIdle],
       ['close', () => this.#onClose()],
       ['error', () => {}], // `close` follows.
     ];
     for (const [event, listener] of this.#listeners) socket.on(event, listener);
-    socket.setTimeout(options.limits.headersTimeoutMs);
+    this.#setDeadline(options.limits.headersTimeoutMs, this.#handOver);
   }
 
   /** Closes the connection after the response that is due, if there is one. */
@@ -83,6 +92,7 @@ export class SubmissionConnection {
   }
 
   #onClose(): void {
+    this.#cancelDeadline();
     this.#dropPartial();
     this.#signal?.abort();
   }
@@ -101,20 +111,16 @@ export class SubmissionConnection {
   #serveNext(): void {
     const received = this.#received;
     if (received.length === 0 || this.#isEnding) return;
-    const headEnd = received.indexOf('\r\n\r\n');
-    const submission =
-      headEnd > 0 && headEnd <= headBytesMax
-        ? this.#options.findSubmission(received.toString('latin1', 0, headEnd))
-        : undefined;
+    const submission = this.#findSubmission(received);
     if (submission === undefined) {
       this.#handOver();
       return;
     }
-    const start = headEnd + 4;
+    const start = submission.head.length;
     const end = start + submission.contentLength;
     if (end <= received.length) {
       this.#received = end === received.length ? noBytes : received.subarray(end);
-      void this.#serve(submission, received.subarray(start, end));
+      this.#serve(submission, received.subarray(start, end));
       return;
     }
     const { bodyBudget } = this.#options;
@@ -125,23 +131,29 @@ export class SubmissionConnection {
     bodyBudget.bytes -= end;
     const bytes = Buffer.allocUnsafe(end);
     const filled = received.copy(bytes);
-    this.#partial = { submission, bytes, filled, startedAtMs: performance.now() };
+    this.#partial = { submission, bytes, filled };
     this.#received = noBytes;
-    this.#socket.setTimeout(partialTimeoutMs);
+    // A client that sends a byte now and then must not keep the memory.
+    this.#setDeadline(partialTimeoutMs, this.#handOver);
+  }
+
+  #findSubmission(received: Buffer): Submission | undefined {
+    const last = this.#lastSubmission;
+    if (last !== undefined && startsWith(received, last.head)) return last;
+    const headEnd = received.indexOf('\r\n\r\n');
+    if (headEnd <= 0 || headEnd > headBytesMax) return undefined;
+    this.#lastSubmission = this.#options.findSubmission(received.toString('latin1', 0, headEnd));
+    return this.#lastSubmission;
   }
 
   #continuePartial(partial: PartialRequest, chunk: Buffer): void {
-    const { submission, bytes, startedAtMs } = partial;
+    const { submission, bytes } = partial;
     const copied = chunk.copy(bytes, partial.filled);
     partial.filled += copied;
-    if (partial.filled < bytes.length) {
-      // A client that sends a byte now and then must not keep the memory.
-      if (performance.now() - startedAtMs >= partialTimeoutMs) this.#handOver();
-      return;
-    }
+    if (partial.filled < bytes.length) return;
     this.#dropPartial();
     this.#received = copied === chunk.length ? noBytes : chunk.subarray(copied);
-    if (!this.#isEnding) void this.#serve(submission, bytes.subarray(-submission.contentLength));
+    if (!this.#isEnding) this.#serve(submission, bytes.subarray(-submission.contentLength));
   }
 
   /** Returns the memory of a partial request to the budget, and its bytes to `#received`. */
@@ -153,48 +165,62 @@ export class SubmissionConnection {
     this.#received = partial.bytes.subarray(0, partial.filled);
   }
 
-  async #serve({ respond }: Submission, body: Uint8Array): Promise<void> {
-    const signal = new ClientSignal();
-    this.#signal = signal;
+  #serve({ respond }: Submission, body: Uint8Array): void {
+    this.#cancelDeadline();
+    this.#signal = new ClientSignal();
+    void respond(this.#socket, body, this.#signal).then(this.#send);
+  }
+
+  readonly #send = (response: string): void => {
     const socket = this.#socket;
-    const response = await respond(socket, body, signal);
     if (socket.destroyed) return;
     this.#signal = undefined;
-    const isSent = socket.write(response, isAscii(response) ? 'latin1' : 'utf8');
-    if (this.#isEnding) socket.end();
-    else if (isSent) this.#continue();
-    else {
-      // A client that reads nothing gets no further response.
-      const { responseBuffers } = this.#options;
-      socket.pause();
-      responseBuffers.add(socket);
-      socket.once('drain', () => {
-        responseBuffers.remove(socket);
-        this.#continue();
-      });
+    if (socket.write(compactText(response)) && !this.#isEnding) {
+      this.#continue();
+      return;
     }
+    // Only the timer of the socket knows whether a client is still reading.
+    socket.setTimeout(this.#options.limits.keepAliveTimeoutMs);
+    if (this.#isEnding) socket.end();
+    else this.#waitUntilRead();
+  };
+
+  /** A client that reads nothing gets no further response. */
+  #waitUntilRead(): void {
+    const socket = this.#socket;
+    const { responseBuffers } = this.#options;
+    socket.pause();
+    responseBuffers.add(socket);
+    socket.once('drain', () => {
+      responseBuffers.remove(socket);
+      socket.setTimeout(0);
+      this.#continue();
+    });
   }
 
   #continue(): void {
-    const socket = this.#socket;
-    const { keepAliveTimeoutMs } = this.#options.limits;
-    if (socket.timeout !== keepAliveTimeoutMs) socket.setTimeout(keepAliveTimeoutMs);
-    if (socket.isPaused()) socket.resume();
+    this.#setDeadline(this.#options.limits.keepAliveTimeoutMs, this.#onIdle);
+    if (this.#socket.isPaused()) this.#socket.resume();
     this.#serveNext();
   }
 
-  #onTimeout(): void {
-    if (this.#signal !== undefined) return;
-    const isIdle = this.#socket.timeout === this.#options.limits.keepAliveTimeoutMs;
-    if (isIdle && this.#received.length === 0 && this.#partial === undefined)
-      this.#socket.destroy();
-    else this.#handOver();
+  #setDeadline(ms: number, onExpiry: () => void): void {
+    this.#cancelDeadline();
+    this.#deadline = this.#options.deadlines.add(ms, onExpiry);
   }
 
-  #handOver(): void {
+  #cancelDeadline(): void {
+    if (this.#deadline !== undefined) this.#options.deadlines.cancel(this.#deadline);
+    this.#deadline = undefined;
+  }
+
+  /** The client has neither sent nor read anything for `keepAliveTimeoutMs`. */
+  readonly #onIdle = (): void => void this.#socket.destroy();
+
+  readonly #handOver = (): void => {
     const socket = this.#socket;
     for (const [event, listener] of this.#listeners) socket.off(event, listener);
-    socket.setTimeout(0);
+    this.#cancelDeadline();
     socket.pause();
     this.#dropPartial();
     // Copied: the memory of a partial request is larger than what has arrived.
@@ -202,7 +228,10 @@ export class SubmissionConnection {
     this.#received = noBytes;
     this.#options.handOver(socket);
     socket.resume();
-  }
+  };
 }
 
-const isAscii = (text: string): boolean => Buffer.byteLength(text) === text.length;
+function startsWith(bytes: Uint8Array, start: Uint8Array): boolean {
+  for (let at = 0; at < start.length; at++) if (bytes[at] !== start[at]) return false;
+  return true;
+}

@@ -7,10 +7,19 @@ import { headerHash, parseBlock } from '../../ledger/block.ts';
 import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import type { BlockNumber } from '../../ledger/types.ts';
+import type { BlockNumber, Place } from '../../ledger/types.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
+import type { PlaceJson } from '../json-types.ts';
 import type { ChannelPort, Unreadable } from '../port.ts';
-import { type BlockHead, blockText, toBlockHead } from './block-head.ts';
+import {
+  type BlockHead,
+  type BlockStamp,
+  blockText,
+  placeIn,
+  placeJson,
+  toBlockHead,
+  toBlockStamp,
+} from './block-head.ts';
 import { base64, formatNumber, hex } from './text.ts';
 
 /** How much of its transactions the JSON of a block contains. */
@@ -106,6 +115,10 @@ export class BlockCache {
   readonly #cache: SharedCache;
   /** Not the name of the channel: after its removal, another chain may get that name. */
   readonly #keyPrefix = `${cacheCount++} `;
+  /** The clients that have waited for one block ask for their places together, and only once. */
+  #stampRead:
+    | { readonly number: BlockNumber; readonly stamp: Promise<BlockStamp | undefined> }
+    | undefined;
 
   constructor(port: ChannelPort, sha256: Crypto['sha256'], cache: SharedCache) {
     this.#port = port;
@@ -116,6 +129,15 @@ export class BlockCache {
   /** From the ledger's database: the block is not read. */
   readHead(number: BlockNumber): Promise<BlockHead | Problem> {
     return this.#fetch(`head ${number}`, () => this.#loadHead(number));
+  }
+
+  /** The place of a certified transaction, with hash and time of its block if these can be read. */
+  async readPlace(place: Place): Promise<PlaceJson> {
+    const number = place.block;
+    if (this.#stampRead?.number !== number)
+      this.#stampRead = { number, stamp: this.#loadStamp(number) };
+    const header = await this.#stampRead.stamp;
+    return header === undefined ? placeJson(place) : placeIn({ header }, place.index);
   }
 
   read(number: BlockNumber): Promise<ParsedBlock | Problem> {
@@ -143,6 +165,16 @@ export class BlockCache {
 
   #fetch<T extends Entry>(name: string, load: () => Promise<T>): Promise<T> {
     return this.#cache.fetch(this.#keyPrefix + name, { context: load }) as Promise<T>;
+  }
+
+  /** Its readers share it only while it is under way, so that a failure is not kept. */
+  async #loadStamp(number: BlockNumber): Promise<BlockStamp | undefined> {
+    try {
+      const record = await this.#port.record(number);
+      return 'kind' in record ? undefined : toBlockStamp(record);
+    } finally {
+      if (this.#stampRead?.number === number) this.#stampRead = undefined;
+    }
   }
 
   async #loadHead(number: BlockNumber): Promise<BlockHead | Problem> {

@@ -6,7 +6,9 @@ import {
   parseConsenterMetadata,
 } from '../../ledger/certificate.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import type { BlockNumber } from '../../ledger/types.ts';
+import { empty, getBytes } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
+import type { BlockNumber, Place } from '../../ledger/types.ts';
 import type { BlockJson, CertificateJson, HeaderJson, PlaceJson } from '../json-types.ts';
 import { base64, formatTime, hex } from './text.ts';
 
@@ -50,8 +52,25 @@ export function toBlockHead(
   return { number, lastConfig, header: json, count, size, etagPrefix };
 }
 
-export function placeIn({ header: { number, hash, time } }: BlockHead, index: number): PlaceJson {
-  return { number, index, hash, ...(time !== null && { time }) };
+/** What the place of a transaction says about its block, once that is certified. */
+export type BlockStamp = Pick<HeaderJson, 'number' | 'hash' | 'time'>;
+
+/** Reads no signature, which is most of the work for a head. */
+export function toBlockStamp({ number, hash, metadata: [slot = empty] }: BlockRecord): BlockStamp {
+  const value = getBytes(slot, proto.Metadata.value);
+  const agreed = parseConsenterMetadata(
+    getBytes(value, proto.OrdererBlockMetadata.consenterMetadata),
+  );
+  return { number: String(number), hash, time: agreed ? formatTime(agreed.timeMs) : null };
+}
+
+export const placeJson = ({ block, index }: Place): PlaceJson => ({ number: String(block), index });
+
+export function placeIn(
+  { header: { number, hash, time } }: { readonly header: BlockStamp },
+  index: number,
+): PlaceJson {
+  return time === null ? { number, index, hash } : { number, index, hash, time };
 }
 
 /** `BlockJson` as text. */

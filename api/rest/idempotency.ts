@@ -11,7 +11,13 @@ import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Client } from '../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
-import type { ItemResult, ListResult, SignedForClient, SubmitOptions } from '../port.ts';
+import type {
+  CancelSignal,
+  ItemResult,
+  ListResult,
+  SignedForClient,
+  SubmitOptions,
+} from '../port.ts';
 import { ParsedBlock } from './block-cache.ts';
 import { placeIn } from './block-head.ts';
 import type { ChannelContext } from './channel-contexts.ts';
@@ -40,7 +46,7 @@ type Request = {
   readonly client: Client;
   readonly api: Pick<Api, 'crypto' | 'limits'>;
 };
-type Options = Required<Omit<SubmitOptions, 'needsItems'>>;
+type Options = Pick<SubmitOptions, 'wait' | 'timeoutMs'> & { readonly signal: CancelSignal };
 /** `index`: in the array of the request. */
 type Input = { readonly index: number; readonly data: Uint8Array };
 type Outcome = ItemResult | Problem;

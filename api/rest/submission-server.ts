@@ -5,16 +5,22 @@
  */
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
+import { Deadlines } from '../deadlines.ts';
 import { isProblem, type Problem } from '../http/errors.ts';
 import { rejectOnSocket } from '../http/http-server.ts';
-import { formatResponse } from '../http/respond.ts';
+import { formatHeaders, formatResponse } from '../http/respond.ts';
 import { type HttpResponse, problemResponse } from '../http/responses.ts';
 import { parseSimpleHead, type SimpleHead } from '../http/simple-head.ts';
 import { type Submission, SubmissionConnection } from '../http/submission-connection.ts';
 import { locateChannel, missingChannelProblem, withoutBaseUrl } from './channel-urls.ts';
 import { failureProblem } from './replies.ts';
 import { authorise, checkBodyType, checkPool, checkRequest, negotiate } from './request-checks.ts';
-import { type SubmitRequest, submit, submitSchema } from './routes/submit.ts';
+import {
+  createSubmitHandler,
+  type SubmitHead,
+  type SubmitResult,
+  submitSchema,
+} from './routes/submit.ts';
 import { bodyTypesOf, responseTypesOf } from './schemas/operations.ts';
 import { createValidator } from './validation.ts';
 
@@ -30,6 +36,7 @@ export class SubmissionServer {
   readonly #nextId: () => string;
   readonly #submissions = new Map<string, Submission>();
   readonly #connections = new Set<SubmissionConnection>();
+  readonly #deadlines = new Deadlines();
   readonly #bodyBudget: { bytes: number };
   #isClosing = false;
 
@@ -46,6 +53,7 @@ export class SubmissionServer {
     const connection = new SubmissionConnection(socket, {
       limits,
       responseBuffers,
+      deadlines: this.#deadlines,
       bodyBudget: this.#bodyBudget,
       findSubmission: (head) => this.#findSubmission(head),
       handOver: () => {
@@ -69,15 +77,20 @@ export class SubmissionServer {
     const cached = this.#submissions.get(text);
     if (cached !== undefined || this.#isClosing) return cached;
     const head = parseSimpleHead(text);
-    const submission = head && this.#checkHead(head);
-    if (submission === undefined) return undefined;
+    const checked = head && this.#checkHead(head);
+    if (head === undefined || checked === undefined) return undefined;
+    const submission = {
+      head: new TextEncoder().encode(`${text}\r\n\r\n`),
+      contentLength: head.contentLength,
+      respond: this.#createResponder(checked),
+    };
     if (this.#submissions.size >= cachedHeadsMax) this.#submissions.clear();
     this.#submissions.set(text, submission);
     return submission;
   }
 
   /** Undefined if the head is not that of a valid submission. */
-  #checkHead({ url, headers, contentLength }: SimpleHead): Submission | undefined {
+  #checkHead({ url, headers, contentLength }: SimpleHead): SubmitHead | undefined {
     const { browsers, limits } = this.#app.api;
     if (!/^[^?#]*\/transactions(\?|$)/.test(url)) return undefined;
     const route = this.#app.findRoute({ method: 'POST', url: withoutBaseUrl(url) });
@@ -90,49 +103,56 @@ export class SubmissionServer {
       contentLength <= limits.bodyBytesMax;
     if (!isValid) return undefined;
     const location = locateChannel(url, route.params['channel'], '');
-    const query = route.searchParams as unknown as SubmitRequest['query'];
-    return { contentLength, respond: this.#createResponder({ location, query, headers }) };
+    return { location, query: route.searchParams as unknown as SubmitHead['query'], headers };
   }
 
   /** Does for each request what depends on its client, its body or the moment. */
-  #createResponder({
-    location,
-    query,
-    headers,
-  }: Pick<SubmitRequest, 'location' | 'query' | 'headers'>): Submission['respond'] {
+  #createResponder(head: SubmitHead): Submission['respond'] {
     const { api } = this.#app;
     const { access, channels } = api;
+    const { location, headers } = head;
+    const submit = createSubmitHandler(api, head);
     const corsHeaders = api.browsers.corsHeaders({ method: 'POST', headers });
     const keepAlive = `timeout=${Math.floor(api.limits.keepAliveTimeoutMs / 1000)}`;
-    return async (socket, body, signal) => {
+    const openLines = formatHeaders({
+      connection: 'keep-alive',
+      'keep-alive': keepAlive,
+      ...corsHeaders,
+    });
+    const closingLines = formatHeaders({ connection: 'close', ...corsHeaders });
+    return (socket, body, signal) => {
       const id = this.#nextId();
-      const common: Record<string, string> = { 'x-request-id': id };
+      const ownHeaders: Record<string, string> = { 'x-request-id': id };
       const channel = channels.find(location.name);
-      const client = authorise(access, 'writer', channel?.port, { headers, socket }, common);
-      let result: HttpResponse | Problem;
-      if (isProblem(client)) result = client;
-      else if (channel === undefined)
-        result = missingChannelProblem(api.port, location.name, client);
-      else {
-        channels.beginWait(signal, channel.port);
-        try {
-          const getSignal = () => signal;
-          const request = { location, query, headers, socket, channel, client, body, getSignal };
-          result = checkPool(api, channel.port, headers) ?? (await submit(api, request));
-        } catch (error) {
-          result = failureProblem(api, id, `${location.basePath}/transactions`, error);
-        }
+      const client = authorise(access, 'writer', channel?.port, { headers, socket }, ownHeaders);
+      const format = (result: HttpResponse | Problem): string => {
         channels.endWait(signal);
-        if (client.roles.has('reader')) common['verbatim-height'] = String(channel.port.height);
+        if (channel !== undefined && !isProblem(client) && client.roles.has('reader'))
+          ownHeaders['verbatim-height'] = String(channel.port.height);
+        if (result.kind === 'problem') access.onProblem(result);
+        const response =
+          result.kind === 'problem'
+            ? problemResponse(result, id, headers, location.prefix)
+            : result;
+        const lines = formatHeaders(ownHeaders) + (api.isClosing() ? closingLines : openLines);
+        return formatResponse(response, lines);
+      };
+      const formatError = (error: unknown): string =>
+        format(failureProblem(api, id, `${location.basePath}/transactions`, error));
+      let result: SubmitResult;
+      try {
+        if (isProblem(client)) result = client;
+        else if (channel === undefined)
+          result = missingChannelProblem(api.port, location.name, client);
+        else {
+          channels.beginWait(signal, channel.port);
+          const request = { socket, channel, client, body, getSignal: () => signal };
+          result = checkPool(api, channel.port, headers) ?? submit(request);
+        }
+      } catch (error) {
+        result = Promise.reject(error);
       }
-      const isClosing = api.isClosing();
-      common['connection'] = isClosing ? 'close' : 'keep-alive';
-      if (!isClosing) common['keep-alive'] = keepAlive;
-      if (isProblem(result)) {
-        access.onProblem(result);
-        result = problemResponse(result, id, headers, location.prefix);
-      }
-      return formatResponse(result, Object.assign(common, corsHeaders));
+      return Promise.resolve(result).then(format, formatError);
     };
   }
 }

@@ -5,6 +5,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { countItems, encodeList } from '../../ledger/envelope.ts';
+import { varint } from '../../ledger/protobuf.ts';
 import { type Client, checkRole } from '../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
 import { envelopesType, jsonType } from '../http/media-types.ts';
@@ -33,11 +34,12 @@ export type SubmissionOptions = {
   readonly itemsMax: number;
 };
 
-export async function readSubmission(
+/** Returns a promise only for JSON, which may take several turns. */
+export function readSubmission(
   channel: ChannelPort,
   body: Uint8Array,
   options: SubmissionOptions,
-): Promise<Submission | Problem> {
+): Submission | Problem | Promise<Submission | Problem> {
   const { client, contentType, isData, hasKey, itemsMax } = options;
   if (body.length === 0) return problem('malformed-body', 'The body is empty.');
   if (contentType === jsonType) return readJsonInTurns(channel, body, options);
@@ -48,7 +50,16 @@ export async function readSubmission(
       : { list: body, isSingle: false };
   }
   const item = isData ? (checkRole(client, 'writer') ?? readData(channel, body, hasKey)) : body;
-  return isProblem(item) ? item : { list: encodeList([item]), isSingle: true };
+  return isProblem(item) ? item : { list: listOfOne(item), isSingle: true };
+}
+
+/** As `encodeList`, in Node's pool of small buffers. A new array takes several microseconds. */
+function listOfOne(item: Uint8Array): Uint8Array {
+  const length = varint(item.length);
+  const list = Buffer.allocUnsafe(length.length + item.length);
+  list.set(length);
+  list.set(item, length.length);
+  return list;
 }
 
 const keyWithEnvelopeProblem = schemaProblem(

@@ -16,6 +16,7 @@ import type {
 import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
+import type { SubmissionResult } from '../admission/submission-result.ts';
 import type { Channel } from '../channel/channel.ts';
 import { parseDigest, toHex } from '../encoding/bytes.ts';
 import { submitChecked } from './client-check.ts';
@@ -113,9 +114,13 @@ export class ChannelApi implements ChannelPort {
       : submitChecked(list, clientRules, crypto.sha256, (passed) => this.#submit(passed, options));
   }
 
-  async #submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
-    const response = await this.#activeChannel.admission.queue.submit(list, options);
-    if (response === undefined) return undefined;
+  #submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
+    const submitted = this.#activeChannel.admission.queue.submit(list, options);
+    return submitted.then((response) => response && this.#toListResult(list, response));
+  }
+
+  /** Adds to each rejection a sentence that explains it. */
+  #toListResult(list: Uint8Array, response: SubmissionResult): ListResult {
     let describe: ReturnType<typeof createRejectionDescriber> | undefined;
     return {
       count: response.count,

@@ -17,15 +17,26 @@ const creatorsMax = 256;
 
 export type SigningConsenter = Pick<Consenter, 'id' | 'mspId' | 'identity'>;
 
+const encodedCreators = new WeakMap<SigningConsenter, Uint8Array>();
+
+function creatorOf(consenter: SigningConsenter): Uint8Array {
+  let creator = encodedCreators.get(consenter);
+  if (creator === undefined) {
+    creator = serializedIdentity(consenter.mspId, consenter.identity);
+    encodedCreators.set(consenter, creator);
+  }
+  return creator;
+}
+
 /** An envelope of type MESSAGE whose creator is this consenter. */
 export function signAs(
-  { mspId, identity }: SigningConsenter,
+  consenter: SigningConsenter,
   signer: Signer,
   channel: string,
   data: Uint8Array,
   nonce = randomNonce(24),
 ): Uint8Array {
-  const [type, creator] = [headerTypes.message, serializedIdentity(mspId, identity)];
+  const [type, creator] = [headerTypes.message, creatorOf(consenter)];
   return signedEnvelope(signer, { type, channel, timestampMs: Date.now(), creator, nonce, data });
 }
 

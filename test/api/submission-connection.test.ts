@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import t from 'tap';
 import { parseSimpleHead } from '../../api/http/simple-head.ts';
+import { sleep } from '../../api/waits.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { Writer } from '../support/fake-port.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
@@ -91,6 +92,40 @@ t.test('submission connection: other requests follow on the same connection', as
   await client.send(submission).waitFor(/"pass".*"duplicate":true/s);
   client.socket.destroy();
 });
+
+t.test('submission connection: serves what `fetch` sends', async (t) => {
+  const { url, app } = await startTestApi(t);
+  let servedByNode = 0;
+  app.server.on('request', () => servedByNode++);
+  const headers = { 'content-type': 'application/octet-stream' };
+  const request = { method: 'POST', headers, body: writer.envelope('fetched') };
+  const response = await fetch(`${url}/v1/transactions?wait=certified`, request);
+  t.match(await response.json(), { status: 'certified', block: { hash: /^[0-9a-f]{64}$/ } });
+  t.equal(servedByNode, 0);
+});
+
+t.test('submission connection: a head that differs from the last one is read anew', async (t) => {
+  const { tcpPort } = await startTestApi(t);
+  const client = new RawHttpConnection(tcpPort);
+  const submission = requestText({ body: latin1(writer.envelope('first')) });
+  const longer = requestText({ body: latin1(writer.envelope('first')) }, 'Accept: text/html\r\n');
+  await client.send(submission + submission + longer).waitFor(/ 202 .* 202 .* 406 /s);
+  client.socket.destroy();
+});
+
+t.test(
+  'submission connection: it is closed when idle, and not while its client waits',
+  async (t) => {
+    const limits = { keepAliveTimeoutMs: 20, headersTimeoutMs: 200 };
+    const { tcpPort, port } = await startTestApi(t, {}, limits);
+    const { submit } = port.main;
+    port.main.submit = (...parameters) =>
+      sleep(250).then(() => submit.apply(port.main, parameters));
+    const submission = requestText({ body: latin1(writer.envelope('slow')) });
+    const client = new RawHttpConnection(tcpPort).send(submission + submission);
+    t.match(await client.waitForClose(), /"duplicate":false.*"duplicate":true/s);
+  },
+);
 
 t.test('submission connection: large bodies arrive in parts, within a budget', async (t) => {
   // The budget holds one of these requests: Node's server reads the others.

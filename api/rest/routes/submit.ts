@@ -11,17 +11,17 @@ import {
 } from '../../http/media-types.ts';
 import { type HttpResponse, httpResponse, noStore } from '../../http/responses.ts';
 import { arrayOf, binary, text, type ValueOf } from '../../json-schema.ts';
-import type { ItemJson, TransactionJson, TransactionStage } from '../../json-types.ts';
+import type { ItemJson, PlaceJson, TransactionJson, TransactionStage } from '../../json-types.ts';
 import { keepConnection } from '../../limits/connection-limit.ts';
 import type { ItemResult, ListResult } from '../../port.ts';
+import { placeJson } from '../block-head.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { Api, App } from '../context.ts';
 import { parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import { bodyOf, idempotencyKeyHeader, responses } from '../schemas/operations.ts';
 import { enumParameter, query, timeoutParameter } from '../schemas/parameters.ts';
 import { schemaRef } from '../schemas.ts';
-import { readSubmission } from '../submission.ts';
-import { placeJson, readPlaceJson } from './transactions.ts';
+import { readSubmission, type Submission } from '../submission.ts';
 
 type AdmittedItem = Extract<ItemResult, { kind: 'admitted' }>;
 type RejectedItem = Extract<ItemResult, { kind: 'rejected' }>;
@@ -62,92 +62,109 @@ export async function submitRoutes(app: App): Promise<void> {
   app.post('/transactions', {
     schema: submitSchema,
     config: { role: 'writer' },
-    handler: (request) => submit(app.api, request),
+    handler: (request) => createSubmitHandler(app.api, request)(request),
   });
 }
 
-/** The part of fastify's request that `submission-server.ts` provides, too. */
-export type SubmitRequest = Pick<
-  FastifyRequest,
-  'channel' | 'client' | 'location' | 'headers' | 'socket' | 'getSignal'
-> & {
+/** What the head of a request says. `submission-server.ts` provides it in the form of fastify. */
+export type SubmitHead = Pick<FastifyRequest, 'location' | 'headers'> & {
   readonly query: ValueOf<typeof submitSchema.querystring>;
+};
+
+/** What differs between requests with the same head. */
+type SubmitRequest = Pick<FastifyRequest, 'channel' | 'client' | 'socket' | 'getSignal'> & {
   readonly body: Uint8Array;
 };
 
-export async function submit(api: Api, request: SubmitRequest): Promise<HttpResponse | Problem> {
-  const {
-    channel,
-    client,
-    location: { basePath },
-    query,
-    body,
-    socket,
-    getSignal,
-  } = request;
-  const contentType = mediaTypeOf(request.headers['content-type']);
+export type SubmitResult = HttpResponse | Problem | Promise<HttpResponse | Problem>;
+
+/** Returns the handler of all requests with this head. */
+export function createSubmitHandler(
+  api: Api,
+  { location: { basePath }, query, headers }: SubmitHead,
+): (request: SubmitRequest) => SubmitResult {
+  const contentType = mediaTypeOf(headers['content-type']);
   const { wait, sign, results } = query;
-  if (sign !== undefined && contentType !== octetStreamType) {
-    return schemaProblem('sign', `requires the content type ${octetStreamType}`);
-  }
-  const key = parseIdempotencyKey(request.headers['idempotency-key']);
-  if (typeof key === 'object') return key;
-  const { port } = channel;
-  const submission = await readSubmission(port, body, {
-    client,
-    contentType,
-    isData: sign !== undefined || contentType === textType,
-    hasKey: key !== undefined,
-    itemsMax: api.limits.itemsMax,
-  });
-  if (isProblem(submission)) return submission;
-  const { list, isSingle, invalidItems = noItems } = submission;
-  if (key !== undefined) {
-    const options = { wait, timeoutMs: query.timeout * 1000, signal: getSignal() };
+  if (sign !== undefined && contentType !== octetStreamType)
+    return () => schemaProblem('sign', `requires the content type ${octetStreamType}`);
+  const key = parseIdempotencyKey(headers['idempotency-key']);
+  if (typeof key === 'object') return () => key;
+  const isData = sign !== undefined || contentType === textType;
+  const hasKey = key !== undefined;
+  const timeoutMs = query.timeout * 1000;
+  const { itemsMax } = api.limits;
+
+  const submitKeyed = async (request: SubmitRequest, key: string, submission: Submission) => {
+    const { channel, client, getSignal } = request;
+    const options = { wait, timeoutMs, signal: getSignal() };
     const { result, refusedItems } = await submitWithKey(
       { api, channel, client },
       key,
       submission,
       options,
     );
-    if (!isSingle) return listResponse(result, refusedItems, wait, results === 'refused');
+    if (!submission.isSingle)
+      return listResponse(result, refusedItems, wait, results === 'refused');
     return refusedItems.get(0) ?? singleResponse(channel, basePath, result.item(0), wait);
-  }
-  const submitted = port.submit(list, {
-    wait,
-    timeoutMs: query.timeout * 1000,
-    // A list with invalid items is answered item by item, too.
-    needsItems: isSingle || results === 'all' || invalidItems.size > 0,
-    ...(wait !== 'admitted' && { signal: getSignal() }),
-  });
-  // The callback must not use `list`, so that it can be freed while the client waits.
-  return submitted.then((result) => {
-    if (result === undefined)
-      return problem('malformed-body', 'The list cannot be split into envelopes.');
-    // A writer that signs its envelopes needs no other credentials to keep its connection.
-    if (result.admittedCount > 0) keepConnection(socket);
-    return isSingle
-      ? singleResponse(channel, basePath, result.item(0), wait)
-      : listResponse(result, invalidItems, wait, results === 'refused');
-  });
+  };
+
+  const submit = (request: SubmitRequest, submission: Submission | Problem): SubmitResult => {
+    if (isProblem(submission)) return submission;
+    if (key !== undefined) return submitKeyed(request, key, submission);
+    const { channel, socket } = request;
+    const { list, isSingle, invalidItems = noItems } = submission;
+    const submitted = channel.port.submit(list, {
+      wait,
+      timeoutMs,
+      // A list with invalid items is answered item by item, too.
+      needsItems: isSingle || results === 'all' || invalidItems.size > 0,
+      signal: wait === 'admitted' ? undefined : request.getSignal(),
+    });
+    // The callback must not use `list`, so that it can be freed while the client waits.
+    return submitted.then((result) => {
+      if (result === undefined)
+        return problem('malformed-body', 'The list cannot be split into envelopes.');
+      // A writer that signs its envelopes needs no other credentials to keep its connection.
+      if (result.admittedCount > 0) keepConnection(socket);
+      return isSingle
+        ? singleResponse(channel, basePath, result.item(0), wait)
+        : listResponse(result, invalidItems, wait, results === 'refused');
+    });
+  };
+
+  return (request) => {
+    const { channel, client, body } = request;
+    const options = { client, contentType, isData, hasKey, itemsMax };
+    const submission = readSubmission(channel.port, body, options);
+    return submission instanceof Promise
+      ? submission.then((submission) => submit(request, submission))
+      : submit(request, submission);
+  };
 }
 
 const noItems: ReadonlyMap<number, Problem> = new Map();
+const cacheControl = noStore['cache-control'];
 
-async function singleResponse(
-  channel: ChannelContext,
+function singleResponse(
+  { port, blockCache }: ChannelContext,
   base: string,
   result: ItemResult,
   wait: TransactionStage,
-): Promise<HttpResponse | Problem> {
-  if (result.kind === 'rejected') return rejectionProblem(result, channel.port.envelopeBytesMax);
+): SubmitResult {
+  if (result.kind === 'rejected') return rejectionProblem(result, port.envelopeBytesMax);
   const { id, duplicate, status, place } = result;
-  const block = await readPlaceJson(channel, status, place);
-  const body: TransactionJson = { id, status, duplicate, ...(block && { block }) };
   const location = `${base}/transactions/${id}`;
-  const receipt = status === 'certified' && { link: `<${location}/receipt>; rel="receipt"` };
-  const headers = { location, ...noStore, ...receipt };
-  return httpResponse(jsonType, JSON.stringify(body), headers, httpStatus(result, wait));
+  const headers: Record<string, string> = { location, 'cache-control': cacheControl };
+  if (status === 'certified') headers['link'] = `<${location}/receipt>; rel="receipt"`;
+  const respond = (block: PlaceJson | undefined): HttpResponse => {
+    const body: TransactionJson = block
+      ? { id, status, duplicate, block }
+      : { id, status, duplicate };
+    return httpResponse(jsonType, JSON.stringify(body), headers, httpStatus(result, wait));
+  };
+  return place !== undefined && status === 'certified'
+    ? blockCache.readPlace(place).then(respond)
+    : respond(place && placeJson(place));
 }
 
 /** 200 if the transaction is certified, or decided and that was requested; else 202. */
@@ -180,9 +197,10 @@ function listResponse(
   const headers = {
     'verbatim-accepted': String(list.admittedCount),
     'verbatim-rejected': String(rejectedCount),
-    ...noStore,
+    'cache-control': cacheControl,
   };
-  return httpResponse(jsonType, JSON.stringify(items), headers, list.isComplete ? 200 : 202);
+  const body = items.length === 0 ? '[]' : JSON.stringify(items);
+  return httpResponse(jsonType, body, headers, list.isComplete ? 200 : 202);
 }
 
 function admittedItemJson(index: number, result: AdmittedItem, wait: TransactionStage): ItemJson {

@@ -1,7 +1,6 @@
 /** Routes that read a transaction: its status, its data, its envelope, its receipt. */
 import { strict as assert } from 'node:assert';
 import type { Crypto } from '../../../ledger/crypto-interface.ts';
-import type { Place } from '../../../ledger/types.ts';
 import { makeReceipt } from '../../../ledger/verify/receipt.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
@@ -13,9 +12,9 @@ import {
   noStore,
 } from '../../http/responses.ts';
 import { binary, digest } from '../../json-schema.ts';
-import type { PlaceJson, TransactionJson, TransactionStage } from '../../json-types.ts';
+import type { TransactionJson } from '../../json-types.ts';
 import type { ParsedBlock } from '../block-cache.ts';
-import { placeIn } from '../block-head.ts';
+import { placeIn, placeJson } from '../block-head.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
@@ -29,22 +28,6 @@ import {
   decodeParameter,
   withData,
 } from '../transaction-content.ts';
-
-export const placeJson = ({ block, index }: Place): PlaceJson => ({
-  number: String(block),
-  index,
-});
-
-/** Position of a transaction, with the hash and time of its block once that is certified. */
-export async function readPlaceJson(
-  { blockCache }: ChannelContext,
-  status: TransactionStage,
-  place: Place | undefined,
-): Promise<PlaceJson | undefined> {
-  if (place === undefined) return undefined;
-  const head = status === 'certified' ? await blockCache.readHead(place.block) : undefined;
-  return head === undefined || isProblem(head) ? placeJson(place) : placeIn(head, place.index);
-}
 
 const idParams = named({
   id: {
@@ -104,7 +87,10 @@ export async function transactionRoutes(app: App): Promise<void> {
           ? transaction
           : decodedResponse(app.api.crypto, id, transaction, decode);
       }
-      const block = await readPlaceJson(channel, status.status, status.place);
+      const { place } = status;
+      const isCertified = status.status === 'certified';
+      const block =
+        place && (isCertified ? await channel.blockCache.readPlace(place) : placeJson(place));
       const body: TransactionJson = { id, status: status.status, ...(block && { block }) };
       return jsonResponse(body, block?.hash === undefined ? noStore : noCache);
     },

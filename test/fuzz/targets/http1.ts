@@ -4,6 +4,7 @@ import { BlockList, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { findClientAddress } from '../../../api/access/rate-limits.ts';
+import { Deadlines } from '../../../api/deadlines.ts';
 import { BrowserAccess } from '../../../api/http/browser-access.ts';
 import { defaultLimits } from '../../../api/http/limits.ts';
 import { bodyEncodingOf, mediaTypeOf, negotiateMediaType } from '../../../api/http/media-types.ts';
@@ -43,11 +44,13 @@ const anyForm = (random: SeededRandom): string =>
 async function runConnection(input: Buffer, random: SeededRandom): Promise<void> {
   const socket = new Duplex({ read() {}, write: (_bytes, _encoding, done) => done() });
   const bodyBudget = { bytes: 10_000 };
+  const deadlines = new Deadlines();
   let served = '';
   let isHandedOver = false;
   new SubmissionConnection(Object.assign(socket, { setTimeout() {} }) as unknown as Socket, {
     limits: defaultLimits,
     responseBuffers: new ResponseBufferLimit(1 << 20),
+    deadlines,
     bodyBudget,
     findSubmission(text) {
       const head = parseSimpleHead(text);
@@ -56,7 +59,8 @@ async function runConnection(input: Buffer, random: SeededRandom): Promise<void>
         served += `${text}\r\n\r\n${(body as Buffer).toString('latin1')}`;
         return 'response';
       };
-      return head && { contentLength: head.contentLength, respond };
+      const bytes = Buffer.from(`${text}\r\n\r\n`, 'latin1');
+      return head && { head: bytes, contentLength: head.contentLength, respond };
     },
     handOver() {
       isHandedOver = true;
@@ -76,6 +80,7 @@ async function runConnection(input: Buffer, random: SeededRandom): Promise<void>
   const text = input.toString('latin1');
   assert(isHandedOver ? served === text : text.startsWith(served), 'each byte is served once');
   assert.equal(bodyBudget.bytes, 10_000);
+  assert.equal(deadlines.count, 0);
 }
 
 const browsers = new BrowserAccess({ hosts: ['example.com'] });
