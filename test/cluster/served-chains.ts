@@ -34,6 +34,7 @@ export class ServedChains {
       config: {
         members: [...ids.keys()],
         duplicateWindow: Number.POSITIVE_INFINITY,
+        fastPath: false,
         isSignedBy: (orderer, message, signature) =>
           keys[orderer] !== undefined && verify(null, message, keys[orderer], signature),
       },

@@ -1,6 +1,7 @@
 /**
  * Simulated clients. They submit lists to random orderers, repeat envelopes at other orderers,
- * reuse nonces and send invalid signatures. They remember which envelopes were accepted.
+ * reuse nonces and send invalid signatures. They remember which envelopes were accepted, and pass
+ * what they are told to the invariant checker.
  */
 import { hash } from 'node:crypto';
 import {
@@ -9,6 +10,7 @@ import {
   encodePayload,
   serializedIdentity,
 } from '../../ledger/envelope.ts';
+import type { SubmissionResult } from '../../orderer/admission/submission-result.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
 
@@ -19,6 +21,9 @@ type AcceptedEnvelope = {
   readonly startCount: number;
   readonly envelopeId: string;
 };
+
+/** The timeout of a waiting client is measured in real time, so no run may reach it. */
+const realWaitMsMax = 60_000;
 
 export class SimulatedClients {
   readonly #cluster: SimulatedCluster;
@@ -94,7 +99,12 @@ export class SimulatedClients {
       this.#accepted.push({ orderer, startCount, envelopeId: result.id });
       if (result.status === 'certified') checker.onCertifiedReported(orderer.id, result.id);
     }
+    this.#reportPlaces(orderer, response, 0, response.count);
     for (const { from, to, pending } of response.runs) {
+      // An answer is made after the turn in which its stage was reached.
+      pending.whenReached('decided', () =>
+        queueMicrotask(() => this.#reportPlaces(orderer, response, from, to)),
+      );
       const receipt = { orderer, startCount };
       this.#pendingReceipts.add(receipt);
       pending.whenReached('certified', () => {
@@ -113,6 +123,31 @@ export class SimulatedClients {
         );
       });
     return response.rejectedCount === 0;
+  }
+
+  /** Reports the places that an answer names for the rows [from, to). */
+  #reportPlaces(
+    { id }: SimulatedOrderer,
+    response: SubmissionResult,
+    from: number,
+    to: number,
+  ): void {
+    const { checker } = this.#cluster;
+    for (let row = from; row < to; row++) {
+      const result = response.item(row);
+      if (result.kind === 'admitted' && result.place !== undefined)
+        checker.onPlaceReported(id, result.id, result.place.block, result.place.index);
+    }
+  }
+
+  /** Submits one new envelope as a client that waits for this stage. Resolves with the answer. */
+  async submitOne(orderer: SimulatedOrderer, wait: 'decided' | 'certified'): Promise<void> {
+    const list = encodeList([this.#createEnvelope(this.#cluster.random.clients.bytes(24))]);
+    const options = { wait, timeoutMs: realWaitMsMax };
+    const response = await orderer.channel?.admission.submit(list, options);
+    if (response?.isComplete !== true || response.rejectedCount > 0)
+      throw new Error(`orderer ${orderer.id} did not report the envelope as ${wait}`);
+    this.#reportPlaces(orderer, response, 0, 1);
   }
 
   /**

@@ -18,6 +18,7 @@ const viewChangeEvents = ['new-view sent'];
 const fetchEvents = ['payload fetched', 'proposal fetched', 'decision sent'];
 const stateTransferEvents = ['state transfer', 'blocks fetched'];
 const noAttacks = new Map();
+const fastPathAttacks = ['B1', 'B45', 'B46', 'B47', 'B47'];
 
 export const faultProfiles = {
   swarm: {
@@ -99,9 +100,35 @@ export const faultProfiles = {
         cut: random.pick([0, 0.1]),
         freeze: random.pick([0, 0.02]),
         lostLedger: random.pick([0, 0.02]),
+        switchFastPath: random.between(0, 0.05),
       },
     }),
     expectedEvents: ['config in force', 'config: replace', 'config: key', 'chain followed'],
+  },
+  'fast-path': {
+    description: 'power cuts after fast decisions, lies about them, and switching on and off',
+    drawOverrides: (random) => {
+      const n = random.pick([4, 4, 4, 5, 7]);
+      const liars = Array.from(
+        { length: random.chance(0.75) ? byzantineFaultModel(n).f : 0 },
+        () => [random.below(n), random.pick(fastPathAttacks)] as const,
+      );
+      return {
+        n,
+        mode: 'sync',
+        settings: { fastPath: true },
+        byzantine: new Map(liars),
+        faultRates: {
+          powerCutAtDecision: random.between(0, 0.3),
+          switchFastPath: random.pick([0, 0.1]),
+          stall: random.pick([0, 0.2]),
+          freeze: random.pick([0, 0.05]),
+        },
+        travelMs: random.pick([0.1, 1, 10]),
+        syncMs: random.pick([0.3, 3]),
+      };
+    },
+    expectedEvents: [...viewChangeEvents, 'config in force'],
   },
   large: {
     description: '10 to 16 orderers, with Byzantine ones and all faults',

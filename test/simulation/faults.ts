@@ -3,7 +3,7 @@
  * that a run can be repeated without some of them.
  */
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import { reconfigure } from './reconfigure.ts';
+import { reconfigure, switchFastPath } from './reconfigure.ts';
 import type { SeededRandom } from './seeded-random.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
@@ -24,6 +24,26 @@ const faultInjectors = {
       cluster.eventQueue.schedule(durationMs, () => orderer.start());
     }
     return true;
+  },
+  /**
+   * All machines or some lose power between the next decision and its block, and return one by one.
+   * By then no orderer may know of the decision, or some, or all.
+   */
+  powerCutAtDecision(cluster, _victim, { durationMs, dice }) {
+    const { eventQueue, orderers, profile } = cluster;
+    if (profile.mode === 'memory') return false;
+    const random = cluster.random.faults;
+    const cutPower = (): void => {
+      if (cluster.areFaultsOver) return;
+      cluster.countEvent('powerCutAtDecision');
+      for (const orderer of orderers.filter(() => dice < 0.5 || random.chance(0.5))) {
+        orderer.kill(false);
+        eventQueue.schedule(random.between(0, durationMs / 4), () => orderer.start());
+      }
+    };
+    const delayMs = random.pick([0, random.between(0, profile.travelMs)]);
+    cluster.atNextDecision(() => eventQueue.schedule(delayMs, cutPower));
+    return false;
   },
   /** Stops a process gracefully and restarts it later. */
   stop(cluster, victim, { durationMs }) {
@@ -141,6 +161,8 @@ const faultInjectors = {
   },
   /** An administrator changes the channel config. */
   reconfigure: (cluster, _victim, { dice }) => reconfigure(cluster, dice),
+  /** An administrator switches the fast path on or off. */
+  switchFastPath,
 } satisfies Record<
   string,
   (cluster: SimulatedCluster, victim: SimulatedOrderer, incident: Incident) => boolean

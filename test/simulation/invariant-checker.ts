@@ -6,7 +6,8 @@
  * Invariants: one block per number; no gap, no rewrite, no lost block; each block has a valid link
  * and certificate; one vote per position over all incarnations of an orderer; votes are sent after
  * their record is durable; blocks are signed after their sequence is decided; every envelope is
- * ordered once, and was submitted. The rules of votes are the protocol's (`VoteChecker`).
+ * ordered once, and was submitted; an envelope that was reported as decided was decided by then, and
+ * keeps its place. The rules of votes are the protocol's (`VoteChecker`).
  */
 import { hash, type ReadBlock, readBlock, signerOf } from '../support/block-reader.ts';
 
@@ -25,6 +26,7 @@ export type CheckedConfig = {
   /** IDs of the consenters, by position. */
   readonly members: readonly number[];
   readonly duplicateWindow: number;
+  readonly fastPath: boolean;
   /** True if this orderer made the signature. */
   readonly isSignedBy: (orderer: number, message: Uint8Array, signature: Uint8Array) => boolean;
 };
@@ -40,6 +42,14 @@ type ChainBlock = ReadBlock & { readonly envelopeIds: readonly string[] };
 type SignedHeader = {
   readonly ordererId: number;
   readonly headerHash: string;
+  readonly time: number;
+};
+
+/** An answer to a client that names the place of an envelope in its block. */
+type ReportedPlace = {
+  readonly ordererId: number;
+  readonly envelopeId: string;
+  readonly index: number;
   readonly time: number;
 };
 
@@ -63,7 +73,7 @@ export type VoteContext = {
   /** False in mode `memory`. */
   readonly areVotesDurable: boolean;
   /** Undefined if no ledger has the config block of the epoch. */
-  membersOf(epoch: string): readonly number[] | undefined;
+  configOf(epoch: string): CheckedConfig | undefined;
   quorumOf(members: readonly number[]): number;
   isFaulty(ordererId: number): boolean;
   /** True for the first statement at this position. A different second statement is a violation. */
@@ -105,6 +115,8 @@ export class InvariantChecker {
   readonly #allDecidableAt: number[] = [0];
   /** Signed headers of blocks that no ledger has yet, by block number. */
   readonly #pendingSignatures = new Map<number, SignedHeader[]>();
+  /** Places that clients were told in blocks that no ledger has yet, by block number. */
+  readonly #pendingPlaces = new Map<number, ReportedPlace[]>();
   /** IDs of the submitted envelopes, by hash. */
   readonly #submitted = new Map<string, string>();
   readonly #votes: VoteChecker | undefined;
@@ -116,6 +128,8 @@ export class InvariantChecker {
     votes?: {
       readonly createChecker: (context: VoteContext) => VoteChecker;
       readonly areDurable: boolean;
+      /** Called once for each sequence, when the votes suffice to decide it. */
+      readonly onDecidable: () => void;
     },
   ) {
     this.#options = options;
@@ -127,14 +141,16 @@ export class InvariantChecker {
     this.#journalEpochs = perOrderer(() => genesis);
     this.#votes = votes?.createChecker({
       areVotesDurable: votes.areDurable,
-      membersOf: (epoch) => this.#epochs.find(({ configHash }) => configHash === epoch)?.members,
+      configOf: (epoch) => this.#epochs.find(({ configHash }) => configHash === epoch),
       quorumOf,
       isFaulty: (ordererId) => this.#isFaulty(ordererId),
       isFirstStatement: (...statement) => this.#isFirstStatement(...statement),
       checkAmnesia: (...statement) => this.#checkAmnesia(...statement),
       onDecidable: (epoch, sequence) => {
         const position = `${epoch} ${sequence}`;
-        if (!this.#decidableAt.has(position)) this.#decidableAt.set(position, this.#time);
+        if (this.#decidableAt.has(position)) return;
+        this.#decidableAt.set(position, ++this.#time);
+        votes.onDecidable();
       },
       reportViolation: (ordererId, problem) => this.#reportViolation(ordererId, problem),
     });
@@ -184,6 +200,29 @@ export class InvariantChecker {
         ordererId,
         `reported ${envelopeId} as certified, but no block contains it`,
       );
+  }
+
+  /** An orderer reported to a client that this envelope is decided at this place, or certified. */
+  onPlaceReported(ordererId: number, envelopeId: string, number: number, index: number): void {
+    if (this.#isFaulty(ordererId)) return;
+    const place = { ordererId, envelopeId, index, time: this.#time };
+    const known = this.#chain[number - 1];
+    if (known !== undefined) this.#checkPlace(place, known);
+    else this.#pendingPlaces.set(number, [...(this.#pendingPlaces.get(number) ?? []), place]);
+  }
+
+  #checkPlace({ ordererId, envelopeId, index, time }: ReportedPlace, block: ChainBlock): void {
+    const { number, sequence, envelopeIds } = block;
+    const report = `reported ${envelopeId} as decided in block ${number}`;
+    if (envelopeIds[index] !== envelopeId)
+      this.#reportViolation(ordererId, `${report}, but its place has another envelope`);
+    else if (this.#allDecidableBy(sequence) > time)
+      this.#reportViolation(ordererId, `${report} before sequence ${sequence} was decided`);
+  }
+
+  /** Number of blocks that clients were told of as decided, and that no ledger has yet. */
+  get promisedBlocks(): number {
+    return this.#pendingPlaces.size;
   }
 
   // Ledgers.
@@ -259,7 +298,8 @@ export class InvariantChecker {
         `block ${number} holds an envelope that no client submitted`,
       );
     this.#checkDuplicates(ordererId, number, envelopeIds);
-    this.#chain.push({ ...block, envelopeIds });
+    const chainBlock = { ...block, envelopeIds };
+    this.#chain.push(chainBlock);
     if (block.lastConfig === number) {
       const { headerHash: configHash, sequence, envelopes } = block;
       // A config block without a submitted update is an operator's restart, which keeps the
@@ -270,6 +310,8 @@ export class InvariantChecker {
     for (const signed of this.#pendingSignatures.get(number) ?? [])
       this.#checkSignedHeader(signed, block);
     this.#pendingSignatures.delete(number);
+    for (const place of this.#pendingPlaces.get(number) ?? []) this.#checkPlace(place, chainBlock);
+    this.#pendingPlaces.delete(number);
   }
 
   /** An envelope ID may only be repeated when its block has left the duplicate window. */

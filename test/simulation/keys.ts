@@ -7,12 +7,15 @@ import { createPrivateKey, createPublicKey, hash } from 'node:crypto';
 import { createBlockDataReader } from '../../ledger/bulk/block-data-reader.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { Crypto, PublicKey, Signer } from '../../ledger/crypto-interface.ts';
+import { createWorkCounts, type WorkCounts } from './work-counts.ts';
 
 const algorithm = 'ed25519';
 /** The PKCS #8 prefix of a 32-byte Ed25519 private key. */
 const pkcs8Prefix = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 const emptyBytes = new Uint8Array(0);
+/** Everything that an orderer signs begins with this, except blocks. */
+const domainPrefix = Buffer.from('verbatim/');
 
 /**
  * One call with a string as result. Most inputs are short, and creating a Buffer in C++ would take
@@ -46,6 +49,11 @@ export class Keyring implements Crypto {
   readonly envelopeIds = envelopeIds;
   readonly #keys = new Map<string, PublicKey>();
   readonly #signers = new Map<string, Signer>();
+  readonly #work: WorkCounts;
+
+  constructor(work = createWorkCounts()) {
+    this.#work = work;
+  }
 
   /** Returns the signer for a name. The same name gives the same key. */
   signer(name: string): Signer {
@@ -54,16 +62,32 @@ export class Keyring implements Crypto {
     const sign = (message: Uint8Array): Uint8Array => sha256(secret, message);
     this.#keys.set(publicKeyPem, {
       algorithm,
-      verify: (message, signature) => Buffer.compare(sign(message), signature) === 0,
+      verify: (message, signature) => {
+        this.#work.verifications++;
+        return this.isSignedBy(publicKeyPem, message, signature);
+      },
     });
     const signer = { algorithm, publicKeyPem, sign } as const;
     this.#signers.set(publicKeyPem, signer);
     return signer;
   }
 
-  /** Returns the signer that belongs to a public key. */
+  /** Returns the signer of the orderer with this public key. Its signatures are counted. */
   signerOf(publicKeyPem: string): Signer | undefined {
-    return this.#signers.get(publicKeyPem);
+    const signer = this.#signers.get(publicKeyPem);
+    if (signer === undefined) return undefined;
+    const sign = (message: Uint8Array): Uint8Array => {
+      const isBlock = !domainPrefix.equals(message.subarray(0, domainPrefix.length));
+      this.#work[isBlock ? 'blockSignatures' : 'otherSignatures']++;
+      return signer.sign(message);
+    };
+    return { ...signer, sign };
+  }
+
+  /** Verifies a signature without counting that as work of an orderer. */
+  isSignedBy(publicKeyPem: string, message: Uint8Array, signature: Uint8Array): boolean {
+    const expected = this.#signers.get(publicKeyPem)?.sign(message);
+    return expected !== undefined && Buffer.compare(expected, signature) === 0;
   }
 
   publicKey(pem: Uint8Array | string): PublicKey | undefined {

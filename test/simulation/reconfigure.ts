@@ -70,21 +70,31 @@ function findNonMember(
   return nonMember && signer && consenterOf(signer, nonMember.id);
 }
 
-/**
- * Submits one random config update to an orderer that knows the newest config. Returns false if no
- * change was possible.
- */
+/** Submits one random config update. Returns false if no change was possible. */
 export function reconfigure(cluster: SimulatedCluster, dice: number): boolean {
+  const diceValue = Math.floor(1000 * dice);
+  const changer = configChangers[diceValue % configChangers.length] as ConfigChanger;
+  return submitChange(cluster, changer, (diceValue % 97) / 97);
+}
+
+/** Switches the fast path on if it is off, and off if it is on. */
+export function switchFastPath(cluster: SimulatedCluster): boolean {
+  const fastPath: ConfigChanger = (_cluster, { settings }) => ({
+    settings: { fastPath: !settings.fastPath },
+  });
+  return submitChange(cluster, fastPath, 0);
+}
+
+/** Submits a config update to an orderer that knows the newest config. */
+function submitChange(cluster: SimulatedCluster, changer: ConfigChanger, dice: number): boolean {
   const { keys, client, checker, orderers, random } = cluster;
   const channels = orderers.flatMap(({ isCorrect, channel }) =>
     isCorrect && channel !== undefined ? [channel] : [],
   );
   const [channel] = channels.sort((a, b) => b.config.sequence - a.config.sequence);
-  const diceValue = Math.floor(1000 * dice);
-  const changer = configChangers[diceValue % configChangers.length];
-  const change = channel && changer?.(cluster, channel.config, (diceValue % 97) / 97);
+  const change = channel && changer(cluster, channel.config, dice);
   if (channel === undefined || change === undefined) return false;
-  cluster.countEvent(`config: ${changer?.name}`);
+  cluster.countEvent(`config: ${changer.name}`);
   const { epoch, config, admission } = channel;
   const identity = serializedIdentity('ClientMSP', client.publicKeyPem);
   const administrator = { identity, signer: client };
@@ -94,9 +104,9 @@ export function reconfigure(cluster: SimulatedCluster, dice: number): boolean {
     envelope,
     Buffer.from(computeEnvelopeId(keys.sha256, envelope)).toString('hex'),
   );
-  const { consenters = config.consenters, settings } = change;
-  const { duplicateWindow } = { ...config.settings, ...settings };
-  checker.onConfigUpdateSubmitted(envelope, cluster.checkedConfigOf(consenters, duplicateWindow));
+  const { consenters = config.consenters } = change;
+  const settings = { ...config.settings, ...change.settings };
+  checker.onConfigUpdateSubmitted(envelope, cluster.checkedConfigOf(consenters, settings));
   void admission.submit(encodeList([envelope]), { wait: 'admitted', timeoutMs: 0 });
   return true;
 }

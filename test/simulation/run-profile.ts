@@ -36,6 +36,8 @@ export type RunProfile = {
   readonly checkMs: number;
   /** Probability that a payload or proposal record finds a peer's ring full. */
   readonly ringLoss: number;
+  /** Probability that a write does not wake its reader. */
+  readonly wakeupLoss: number;
   /** Offset of each orderer's wall clock from true time, ms. */
   readonly clocks: readonly number[];
   readonly poolBytesMax: number;
@@ -64,14 +66,14 @@ export const quietProfile = {
 export function drawProfile(random: SeededRandom, overrides: ProfileOverrides = {}): RunProfile {
   const size = random.pick([4, 4, 4, 4, 5, 7]);
   const drawn = drawDefaults(random, overrides.n ?? size, overrides.protocol);
-  const settings = { ...drawn.settings, ...overrides.settings };
-  const { faultRates, ...profile } = { ...drawn, ...overrides, settings };
+  const { faultRates, ...profile } = { ...drawn, ...overrides };
   const incidents = overrides.incidents ?? drawIncidents(random, { ...profile, faultRates });
+  const settings = { ...drawn.settings, fastPath: random.chance(0.7), ...overrides.settings };
   // Only a change of the consenters can use a spare orderer.
   const spares = incidents.some(({ fault }) => fault === 'reconfigure') ? 1 : 0;
   const amnesiaMax =
     overrides.amnesiaMax ?? byzantineFaultModel(profile.n).f - profile.byzantine.size;
-  return { spares, ...profile, incidents, amnesiaMax };
+  return { spares, ...profile, settings, incidents, amnesiaMax };
 }
 
 export function drawAttacks(
@@ -142,6 +144,7 @@ function drawDefaults(random: SeededRandom, n: number, protocol: string | undefi
     readMs: random.pick([0, 1, 10]),
     checkMs: random.pick([0.5, 5]),
     ringLoss: maybeRate(0.2, 0.1),
+    wakeupLoss: 0.01,
     clocks: Array.from({ length: n }, () =>
       random.chance(0.1) ? random.between(-1e6, 1e6) : random.between(0, 1000),
     ),

@@ -41,6 +41,7 @@ function calmProfile(n: number): ProfileOverrides {
       uncertifiedBytesMax: 2 ** 20,
       duplicateWindow: 10_000,
       verify: 'weak-quorum',
+      fastPath: true,
     },
   };
 }

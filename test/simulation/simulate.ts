@@ -181,6 +181,7 @@ async function waitUntilRecovered(
       unserved.size === 0 &&
       clients.uncertifiedEnvelopes === 0 &&
       clients.pendingLists === 0 &&
+      cluster.checker.promisedBlocks === 0 &&
       correctOrderers.every(({ channel }) => channel?.deliver.height === cluster.checker.height) &&
       correctOrderers.every(({ storage }) => storage.isLedgerIntact) &&
       isInOneView(cluster) &&
@@ -218,5 +219,5 @@ function describeStall(cluster: SimulatedCluster, clients: SimulatedClients): st
     const { height } = channel.deliver;
     return `${id} (${state}): view ${view}/${requestedView} low ${lowWatermark} certified ${certified} decided ${decided} accepted ${accepted} height ${height}${channel.isCatchingUp ? ', catching up' : ''}${channel.isBusy ? ', busy' : ''}`;
   });
-  return `not recovered after ${recoveryTimeoutMs} ms: ${clients.uncertifiedEnvelopes} envelopes not certified, ${clients.pendingLists} lists without answer\n  ${ordererLines.join('\n  ')}`;
+  return `not recovered after ${recoveryTimeoutMs} ms: ${clients.uncertifiedEnvelopes} envelopes not certified, ${clients.pendingLists} lists without answer, ${cluster.checker.promisedBlocks} decided blocks missing\n  ${ordererLines.join('\n  ')}`;
 }

@@ -11,6 +11,7 @@ import { makeReferenceBulk } from '../../ledger/bulk/reference.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
@@ -30,6 +31,7 @@ import { SeededRandom } from './seeded-random.ts';
 import type { SimulationOptions } from './simulate.ts';
 import { SimulatedOrderer } from './simulated-orderer.ts';
 import type { SimulatedProtocol } from './simulated-protocol.ts';
+import { createWorkCounts } from './work-counts.ts';
 
 /** Random streams. The values seed the generators: changing one changes every run. */
 const streams = {
@@ -49,7 +51,8 @@ export class SimulatedCluster {
   readonly random: Readonly<Record<keyof typeof streams, SeededRandom>>;
   readonly profile: RunProfile;
   readonly protocol: SimulatedProtocol;
-  readonly keys = new Keyring();
+  readonly work = createWorkCounts();
+  readonly keys = new Keyring(this.work);
   readonly signers: readonly Signer[];
   readonly client: Signer;
   readonly genesisBlock: Uint8Array;
@@ -73,6 +76,8 @@ export class SimulatedCluster {
   readonly #printLine: ((line: string) => void) | undefined;
   /** Stalled directions of links (`from to`), and the time when each resumes. */
   readonly #stalledLinks = new Map<string, number>();
+  /** Each waits for a decision of its own; see `atNextDecision`. */
+  readonly #decisionActions: (() => void)[] = [];
 
   readonly injectedBug: InjectedBug;
   readonly scriptedAttacks: ReadonlyMap<number, Attack<never>>;
@@ -115,9 +120,13 @@ export class SimulatedCluster {
         orderers,
         faulty: this.faultyIds,
         acceptsUnsent: writers === 'anyone' && this.faultyIds.size > 0,
-        config: this.checkedConfigOf(config.consenters, config.settings.duplicateWindow),
+        config: this.checkedConfigOf(config.consenters, config.settings),
       },
-      { createChecker: this.protocol.createVoteChecker, areDurable: mode === 'sync' },
+      {
+        createChecker: this.protocol.createVoteChecker,
+        areDurable: mode === 'sync',
+        onDecidable: () => this.#decisionActions.shift()?.(),
+      },
     );
     this.epochNetworks = new EpochNetworks({
       sha256: this.keys.sha256,
@@ -127,7 +136,9 @@ export class SimulatedCluster {
       schedule: (ordererId, delayMs, action) => this.orderers[ordererId]?.schedule(delayMs, action),
       isByzantine: (ordererId) => this.coalition.members.has(ordererId),
       isRingFull: () => !this.areFaultsOver && this.random.network.chance(this.profile.ringLoss),
+      wakeupLoss: this.profile.wakeupLoss,
       countEvent: (event) => this.countEvent(event),
+      work: this.work,
     });
     this.coalition = new Coalition(new Set(this.faultyIds));
     this.framesSent = Array.from({ length: orderers }, () => 0);
@@ -135,13 +146,17 @@ export class SimulatedCluster {
   }
 
   /** The parts of a channel config that the checker needs. */
-  checkedConfigOf(consenters: readonly ConsenterEntry[], duplicateWindow: number): CheckedConfig {
+  checkedConfigOf(
+    consenters: readonly ConsenterEntry[],
+    { duplicateWindow, fastPath }: ChannelSettings,
+  ): CheckedConfig {
     return {
       members: consenters.map(({ id }) => id - 1),
       duplicateWindow,
+      fastPath,
       isSignedBy: (orderer, message, signature) => {
         const { identity = '' } = consenters.find(({ id }) => id === orderer + 1) ?? {};
-        return this.keys.publicKey(identity)?.verify(message, signature) === true;
+        return this.keys.isSignedBy(identity, message, signature);
       },
     };
   }
@@ -184,6 +199,14 @@ export class SimulatedCluster {
       if (isDone()) return true;
     }
     return false;
+  }
+
+  /**
+   * Calls `action` as soon as the durable votes suffice to decide one more sequence. The last of
+   * them has not been sent yet. The call comes from within a turn of its orderer.
+   */
+  atNextDecision(action: () => void): void {
+    this.#decisionActions.push(action);
   }
 
   // Links.

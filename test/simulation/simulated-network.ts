@@ -5,6 +5,7 @@
 import type { PeerId } from '../../orderer/transport/transport.ts';
 import type { SeededRandom } from './seeded-random.ts';
 import { SimulatedTransport } from './simulated-transport.ts';
+import type { WorkCounts } from './work-counts.ts';
 
 export type NetworkOptions = {
   readonly n: number;
@@ -19,7 +20,10 @@ export type NetworkOptions = {
   readonly isByzantine: (peer: PeerId) => boolean;
   /** True if the next record finds its ring full. */
   readonly isRingFull: () => boolean;
+  /** Probability that a wake-up is lost. The next tick of the reader finds the write. */
+  readonly wakeupLoss: number;
   readonly countEvent: (event: string) => void;
+  readonly work: WorkCounts;
 };
 
 export class SimulatedNetwork {

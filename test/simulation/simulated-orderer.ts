@@ -203,7 +203,7 @@ export class SimulatedOrderer {
       signatureVerifiers: () => createSignatureVerifiers(cluster, this),
       random: (bytes) => random.nonces.bytes(bytes),
       clock,
-      onTurnEnd: () => undefined,
+      onTurnEnd: () => cluster.work.turns++,
       onFatal,
       onEquivocation: ({ orderer, kind }) => {
         cluster.countEvent('evidence');

@@ -2,6 +2,7 @@
  * What the simulator needs of a protocol besides the shipped code: the rules of its votes, and the
  * strategies against it. `pbft/` has those of PBFT, and `protocols.ts` lists all.
  */
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { Protocol } from '../../orderer/consensus/interface.ts';
 import type { PeerId } from '../../orderer/transport/transport.ts';
 import type { Attack, AttackSetup, WireMessage } from './byzantine/interceptor.ts';
@@ -32,6 +33,8 @@ export type AttackPlan = {
   readonly roles: readonly Role[];
   /** Faults without which the strategy would find no opportunity. */
   readonly faultRates?: FaultRates;
+  /** Channel settings without which it would make no difference. */
+  readonly settings?: Partial<ChannelSettings>;
   /** Ticks between two proposals of its own channel, unless no sequence is in flight. */
   readonly paceTicks?: number;
 };

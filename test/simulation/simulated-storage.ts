@@ -61,6 +61,7 @@ export class SimulatedStorage {
     this.disk = new VirtualDisk({
       random: cluster.random.disk,
       scheduleCompletion: (end) => {
+        cluster.work.fileWrites++;
         if (this.#isInitialized) this.#schedule(cluster.profile.syncMs, end, this.syncMsMin);
         else queueMicrotask(end);
       },
@@ -138,6 +139,7 @@ export class SimulatedStorage {
     };
     const ioDelay = (operation: 'read' | 'write'): Promise<void> =>
       new Promise((resolve) => {
+        if (operation === 'write') this.#cluster.work.ledgerWrites++;
         this.#schedule(operation === 'read' ? profile.readMs : profile.ledgerMs, resolve);
       });
     const store = await openChain(

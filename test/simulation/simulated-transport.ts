@@ -10,10 +10,10 @@ import { recordBytesMax, registerBytes, rings } from '../../rdma-binding/interfa
 import { MemoryRegion, type RingRecord } from './memory-region.ts';
 import type { SimulatedNetwork } from './simulated-network.ts';
 
-/** Probability that a wake-up is lost. The next tick of the reader finds the write. */
-const wakeupLossRate = 0.01;
 /** Probability that a write takes longer than the others of its flush. */
 const extraDelayRate = 0.1;
+const workByLane = { payload: 'batches', proposal: 'proposals', frame: 'frames' } as const;
+
 /** State for one peer. */
 class PeerState {
   /** Memory that the peer writes to; undefined while there is no connection. */
@@ -129,7 +129,10 @@ export class SimulatedTransport implements Transport {
     if (changedRegisters.size + pendingRecords.length === 0) return;
     const region = this.#network.transportOf(peer)?.regionOf(this.#self);
     if (region === undefined) return;
-    const { random, now, drawLatencyMs, countEvent } = this.#network.options;
+    const { random, now, drawLatencyMs, wakeupLoss, countEvent, work } = this.#network.options;
+    work.wakeups++;
+    work.registers += changedRegisters.size;
+    for (const { lane } of pendingRecords) work[workByLane[lane]]++;
     const usualDelayMs = drawLatencyMs(this.#self, peer);
     const delays = new Set([usualDelayMs]);
     /** Draws the time at which a write is complete. */
@@ -145,7 +148,7 @@ export class SimulatedTransport implements Transport {
     changedRegisters.clear();
     for (const record of pendingRecords.splice(0)) region.push(record, drawCompletionTime());
     for (const delayMs of delays) {
-      if (random.chance(wakeupLossRate)) countEvent('wake-up lost');
+      if (random.chance(wakeupLoss)) countEvent('wake-up lost');
       else this.#network.options.schedule(peer, delayMs, () => this.#wakeReader(peer, region));
     }
   }

@@ -28,7 +28,10 @@ for (const [i, attackName] of Object.keys(attacks).entries()) {
   );
 }
 
-/** Runs that fail again if the fix for that strategy is removed. Few other seeds do. */
+/**
+ * Runs without the fast path that fail again if the fix for that strategy is removed. Few other seeds
+ * do.
+ */
 const regressionSeeds: readonly (readonly [Placement, bigint])[] = [
   ['B39@primary', 3n],
   ['B40@primary', 3n],
@@ -37,7 +40,9 @@ const regressionSeeds: readonly (readonly [Placement, bigint])[] = [
 ];
 for (const [placement, seed] of regressionSeeds) {
   t.test(`byzantine strategy ${placement}: regression with seed ${seed}`, async (t) => {
-    const { failures } = await runCase(createCase(seed, placement));
-    t.strictSame(failures, [], `npm run sim -- --seed ${seed} --byzantine ${placement}`);
+    const { profile } = createCase(seed, placement);
+    const settings = { ...profile?.settings, fastPath: false };
+    const { failures } = await runCase({ seed, profile: { ...profile, settings } });
+    t.strictSame(failures, []);
   });
 }

@@ -90,6 +90,21 @@ export function correctPeers(setup: AttackSetup): PeerId[] {
   return otherPeers(setup).filter((peer) => !setup.coalition.members.has(peer));
 }
 
+/** One strategy that does what both do. `second` gets the messages that `first` sends. */
+export function combineHooks(first: AttackHooks, second: AttackHooks): AttackHooks {
+  return {
+    transformSent: (to, message) =>
+      (first.transformSent?.(to, message) ?? [message]).flatMap(
+        (sent) => second.transformSent?.(to, sent) ?? [sent],
+      ),
+    shouldDeliver: (from, message) =>
+      [first, second].every((hooks) => hooks.shouldDeliver?.(from, message) ?? true),
+    tick() {
+      for (const hooks of [first, second]) hooks.tick?.();
+    },
+  };
+}
+
 /** Combines a strategy with what all Byzantine orderers do. Until `honestMs` nothing is changed. */
 export function createInterceptor<State>(
   attack: Attack<State>,

@@ -41,10 +41,7 @@ const fixedPairs: readonly Placement[] = [
   'B9@primary+B37@backup',
 ];
 
-/**
- * Pairs of any two strategies in random roles. There are 946 pairs; the order is the same in each
- * call.
- */
+/** Pairs of any two strategies in random roles. The order is the same in each call. */
 function drawPairs(count: number): Placement[] {
   const random = new SeededRandom(1n, 'pairs');
   const names = Object.keys(attacks);

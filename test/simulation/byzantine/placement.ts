@@ -1,6 +1,6 @@
 /** Simulation runs for one or two given Byzantine strategies, in given roles. */
 
-import { drawIncidents, type FaultRates } from '../faults.ts';
+import { drawIncidents } from '../faults.ts';
 import { protocolOf, protocols } from '../protocols.ts';
 import type { ProfileOverrides } from '../run-profile.ts';
 import type { SeededRandom } from '../seeded-random.ts';
@@ -53,11 +53,12 @@ export function profileFor(
   const placements = parsePlacement(placement);
   const n = placements.length > 1 ? 7 : random.pick([4, 4, 5, 7]);
   const safetyMs = 1000;
-  const neededFaultRates = placements.map(([attackName]): FaultRates => {
+  const plans = placements.map(([attackName]) => {
     const plan = protocolOf(protocol).attacks[attackName];
     if (plan === undefined) throw new Error(`${protocol} has no strategy ${attackName}`);
-    return plan.faultRates ?? {};
+    return plan;
   });
+  const neededFaultRates = plans.map(({ faultRates }) => faultRates);
   const faultRates = Object.assign({ crash: 0.02, cut: 0.03, freeze: 0.02 }, ...neededFaultRates);
   const incidents = drawIncidents(random, { n, safetyMs, faultRates });
   // Stop the first primary for a while, so that the next one leads early.
@@ -65,7 +66,8 @@ export function profileFor(
   if (placements.some(([, role]) => role === 'next')) incidents.unshift(initialStop);
   const honestMs = random.pick([0, 0, 300]);
   // With short checkpoint intervals, an orderer that lost blocks needs state transfer.
-  const settings = 'lostLedger' in faultRates ? { checkpointInterval: 4, window: 8 } : {};
+  const intervals = 'lostLedger' in faultRates ? { checkpointInterval: 4, window: 8 } : {};
+  const settings = Object.assign(intervals, ...plans.map(({ settings }) => settings));
   return {
     n,
     settings,

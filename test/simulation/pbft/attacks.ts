@@ -15,6 +15,7 @@ import {
   reuseOrderedBatchId,
   voteForDroppedBatches,
 } from './batches.ts';
+import { denyFastDecisions, prepareForSome, voteLate } from './fast-path.ts';
 import { exceedLimits, floodWithFutureMessages } from './floods.ts';
 import { equivocateBatches, impersonatePeers, useInvalidReplicaIds } from './forged-ids.ts';
 import {
@@ -57,6 +58,8 @@ import {
 
 const laggingPeers = { lostLedger: 0.6 };
 const viewChanges = { freeze: 0.15 };
+const cutDecisions = { powerCutAtDecision: 0.3 };
+const fastPath = { fastPath: true };
 
 const primaryRoles = ['primary', 'next'] as const;
 const voterRoles = ['primary', 'next', 'backup'] as const;
@@ -104,6 +107,14 @@ export const attacks = {
   B42: { attack: voteForDroppedBatches, roles: primaryRoles, faultRates: { freeze: 0.3 } },
   B43: { attack: claimWithheldPrepared, roles: primaryRoles, faultRates: viewChanges },
   B44: { attack: corruptBatchSignatures, roles: voterRoles, faultRates: { cut: 0.3 } },
+  B45: { attack: prepareForSome, roles: voterRoles, settings: fastPath },
+  B46: { attack: voteLate, roles: voterRoles, settings: fastPath },
+  B47: {
+    attack: denyFastDecisions,
+    roles: voterRoles,
+    settings: fastPath,
+    faultRates: cutDecisions,
+  },
   S1: { attack: equivocateBatches, roles: ['primary', 'origin'] },
   S4: { attack: withholdPayload, roles: ['primary', 'origin'] },
 } as const satisfies Readonly<Record<string, AttackPlan>>;

@@ -7,6 +7,7 @@ import type {
   Prepare,
   ViewChange,
 } from '../../../orderer/consensus/pbft/message.ts';
+import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
 import { primaryOf, type Replica } from '../../../orderer/consensus/pbft/state.ts';
 import { timeoutTicks } from '../../../orderer/consensus/pbft/suspicion.ts';
 import {
@@ -17,9 +18,10 @@ import {
 import {
   decodePrePrepare,
   encodePrePrepare,
+  proposalDigest,
 } from '../../../orderer/consensus/pbft/wire/proposals.ts';
 import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
-import type { Proposal, View } from '../../../orderer/consensus/types.ts';
+import type { Digest, Proposal, View } from '../../../orderer/consensus/types.ts';
 import { toHex } from '../../../orderer/encoding/bytes.ts';
 import {
   decodeRegister,
@@ -48,6 +50,11 @@ export function isActivePrimary({ self, getReplica }: AttackSetup): boolean {
 export function viewTimeoutMs({ getReplica }: AttackSetup): number {
   const replica = getReplica();
   return replica === undefined ? 0 : 10 * timeoutTicks(replica);
+}
+
+/** The digest of the null proposal, which every replica knows for each sequence. */
+export function nullRequestDigest({ context }: AttackSetup, sequence: number): Digest {
+  return proposalDigest(context, nullProposal(sequence));
 }
 
 // Well-formed and signed messages.

@@ -9,10 +9,7 @@ import type {
   Status,
   ViewChange,
 } from '../../../orderer/consensus/pbft/message.ts';
-import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
-import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.ts';
 import { viewChangeDigest } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
-import type { Digest } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
 import { type AttackHooks, otherPeers, type WireMessage } from '../byzantine/interceptor.ts';
 import {
@@ -20,6 +17,7 @@ import {
   decodeControlMessage,
   encodeControlMessage,
   encodeSigned,
+  nullRequestDigest,
 } from './messages.ts';
 
 /** Replaces the view-changes of its channel by those that `forge` returns. */
@@ -81,10 +79,6 @@ export function addInvalidEntries(setup: AttackSetup): AttackHooks {
       prePrepared: [...prePrepared.filter(isBeforeEntry), invalidEntry],
     };
   });
-}
-
-function nullRequestDigest({ context }: AttackSetup, sequence: number): Digest {
-  return proposalDigest(context, nullProposal(sequence));
 }
 
 /** Omits prepared proposals from its view-changes, and sometimes pre-prepared ones, too. */

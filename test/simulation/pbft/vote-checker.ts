@@ -1,6 +1,7 @@
 /**
- * The invariants of PBFT's votes: one statement for each position, none in a view that was left, and
- * each only after its record is durable. It shares no code with the product.
+ * The invariants of PBFT's votes: one statement for each position, none in a view that was left, each
+ * only after its record is durable, and none against the decision of an earlier view. It shares no
+ * code with the product.
  */
 import { hash } from '../../support/block-reader.ts';
 import type { DurableRecord, VoteChecker, VoteContext } from '../invariant-checker.ts';
@@ -8,7 +9,14 @@ import type { DurableRecord, VoteChecker, VoteContext } from '../invariant-check
 /** As on disk and on the wire. */
 const recordKinds = { prePrepared: 2, prepared: 3, viewChange: 4 };
 const frameKinds = { checkpoint: 8, viewChange: 9, newView: 10 };
-const phases = ['', 'prepare', 'commit'];
+const phases = [undefined, 'prepare', 'commit'] as const;
+
+type Vote = {
+  readonly phase: 'prepare' | 'commit';
+  readonly view: number;
+  readonly sequence: number;
+  readonly digest: string;
+};
 
 export class PbftVoteChecker implements VoteChecker {
   readonly #context: VoteContext;
@@ -16,8 +24,10 @@ export class PbftVoteChecker implements VoteChecker {
   readonly #requestedViews = new Map<string, number>();
   /** The durable votes and view-changes of all orderers. */
   readonly #durable = new Set<string>();
-  /** Orderers that voted COMMIT, by epoch, view, sequence and digest. */
-  readonly #commits = new Map<string, Set<number>>();
+  /** Orderers that voted, by epoch, sequence, phase, view and digest. */
+  readonly #voters = new Map<string, Set<number>>();
+  /** The vote that first sufficed to decide a sequence, by epoch and sequence. */
+  readonly #decisions = new Map<string, Vote>();
 
   constructor(context: VoteContext) {
     this.#context = context;
@@ -26,17 +36,17 @@ export class PbftVoteChecker implements VoteChecker {
   onRecordDurable(ordererId: number, epoch: string, record: DurableRecord): void {
     const { kind, sequence, view, bytes } = record;
     const add = (statement: string) => this.#durable.add(`${ordererId} ${epoch} ${statement}`);
-    if (kind === recordKinds.prePrepared) {
-      const domain = Buffer.from('verbatim/proposal/1');
-      const digest = hash(domain, Buffer.from(epoch, 'hex'), bytes.subarray(4));
-      add(`prepare ${view} ${sequence} ${digest}`);
-    } else if (kind === recordKinds.prepared) {
-      const digest = Buffer.from(bytes).toString('hex');
-      add(`commit ${view} ${sequence} ${digest}`);
+    const addVote = (phase: Vote['phase'], digest: string): void => {
+      add(`${phase} ${view} ${sequence} ${digest}`);
       // The vote counts for its own replica from now on, even if a crash prevents it from being
       // sent.
-      this.#countCommit(ordererId, epoch, view, sequence, digest);
-    } else if (kind === recordKinds.viewChange) add(`view-change ${view} ${hash(bytes)}`);
+      this.#countVote(ordererId, epoch, { phase, view, sequence, digest });
+    };
+    if (kind === recordKinds.prePrepared) {
+      const domain = Buffer.from('verbatim/proposal/1');
+      addVote('prepare', hash(domain, Buffer.from(epoch, 'hex'), bytes.subarray(4)));
+    } else if (kind === recordKinds.prepared) addVote('commit', Buffer.from(bytes).toString('hex'));
+    else if (kind === recordKinds.viewChange) add(`view-change ${view} ${hash(bytes)}`);
   }
 
   onRegisterWritten(ordererId: number, epoch: string, bytes: Uint8Array): void {
@@ -50,12 +60,12 @@ export class PbftVoteChecker implements VoteChecker {
     if (voteView < (this.#requestedViews.get(`${ordererId} ${epoch}`) ?? 0))
       this.#context.reportViolation(ordererId, `${vote} after leaving that view`);
     this.#checkRemembered(ordererId, epoch, vote, digest);
-    if (phase === 'commit') this.#countCommit(ordererId, epoch, voteView, sequence, digest);
+    this.#countVote(ordererId, epoch, { phase, view: voteView, sequence, digest });
   }
 
   onFrameSent(ordererId: number, epoch: string, kind: number, bytes: Uint8Array): void {
-    const { membersOf, isFirstStatement } = this.#context;
-    const members = membersOf(epoch) ?? [];
+    const { configOf, isFirstStatement } = this.#context;
+    const members = configOf(epoch)?.members ?? [];
     const fields = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     if (kind === frameKinds.checkpoint) {
       const sequence = fields.getBigUint64(0, true);
@@ -82,21 +92,39 @@ export class PbftVoteChecker implements VoteChecker {
     checkAmnesia(ordererId, epoch, statement);
   }
 
-  #countCommit(
-    ordererId: number,
-    epoch: string,
-    view: number,
-    sequence: number,
-    digest: string,
-  ): void {
-    const { membersOf, quorumOf, isFaulty, onDecidable, reportViolation } = this.#context;
-    const vote = `${epoch} ${view} ${sequence} ${digest}`;
-    const voters = this.#commits.get(vote) ?? new Set();
-    this.#commits.set(vote, voters.add(ordererId));
-    const members = membersOf(epoch);
-    if (members === undefined) reportViolation(ordererId, `voted in unknown epoch ${epoch}`);
-    // Byzantine orderers may have sent any vote to any peer.
-    else if (voters.size + members.filter(isFaulty).length >= quorumOf(members))
-      onDecidable(epoch, sequence);
+  /**
+   * A sequence counts as decided as soon as one replica could decide it: on a quorum of COMMITs, or
+   * with the fast path on the PREPAREs of all. Byzantine orderers may have sent any vote to any peer.
+   */
+  #countVote(ordererId: number, epoch: string, vote: Vote): void {
+    const { configOf, quorumOf, isFaulty, onDecidable, reportViolation } = this.#context;
+    const { phase, view, sequence, digest } = vote;
+    const config = configOf(epoch);
+    if (config === undefined) {
+      if (!isFaulty(ordererId)) reportViolation(ordererId, `voted in unknown epoch ${epoch}`);
+      return;
+    }
+    const position = `${epoch} ${sequence}`;
+    const decision = this.#decisions.get(position);
+    const { members } = config;
+    const isContradiction = decision && view > decision.view && digest !== decision.digest;
+    // A third of the replicas can make a correct one vote for anything.
+    if (
+      isContradiction &&
+      !isFaulty(ordererId) &&
+      3 * members.filter(isFaulty).length < members.length
+    )
+      reportViolation(
+        ordererId,
+        `${phase} ${view} ${sequence} contradicts the decision of view ${decision.view}`,
+      );
+    if (phase === 'prepare' && !config.fastPath) return;
+    const ballot = `${position} ${phase} ${view} ${digest}`;
+    const voters = this.#voters.get(ballot) ?? new Set();
+    this.#voters.set(ballot, voters.add(ordererId));
+    const votes = members.filter((member) => voters.has(member) || isFaulty(member)).length;
+    if (votes < (phase === 'prepare' ? members.length : quorumOf(members))) return;
+    if (decision === undefined) this.#decisions.set(position, vote);
+    onDecidable(epoch, sequence);
   }
 }

@@ -2,20 +2,19 @@
 import { signedBytes } from '../../../ledger/certificate.ts';
 import { signatureFrame } from '../../../orderer/blocks/signature-frames.ts';
 import type { Commit, Prepare } from '../../../orderer/consensus/pbft/message.ts';
-import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
-import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.ts';
 import type { Digest } from '../../../orderer/consensus/types.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import type { AttackHooks } from '../byzantine/interceptor.ts';
-import { type AttackSetup, decodeVote, encodeVote, viewTimeoutMs } from './messages.ts';
+import {
+  type AttackSetup,
+  decodeVote,
+  encodeVote,
+  nullRequestDigest,
+  viewTimeoutMs,
+} from './messages.ts';
 
 type Vote = Prepare | Commit;
-
-/** The digest of the null proposal, which every replica knows for each sequence. */
-function nullRequestDigest({ context }: AttackSetup, sequence: number): Digest {
-  return proposalDigest(context, nullProposal(sequence));
-}
 
 /** Sends conflicting votes for one sequence: by phase, by peer, or one after the other. */
 export function equivocateVotes(setup: AttackSetup): AttackHooks {

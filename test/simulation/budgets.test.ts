@@ -1,0 +1,57 @@
+/**
+ * Budgets for one lone transaction: what four orderers do for it together, as the mean of 64. Work
+ * that follows the answer is included, and so are the ticks and status messages of that time.
+ * The test prints the counts. Lower a budget when its count has fallen.
+ */
+import t from 'tap';
+import { startWarm, submitOneByOne } from './lone-transactions.ts';
+import { type WorkKind, workKinds } from './work-counts.ts';
+
+const cases = [
+  { name: 'certified', wait: 'certified', fastPath: true, running: [0, 1, 2, 3] },
+  { name: 'decided', wait: 'decided', fastPath: true, running: [0, 1, 2, 3] },
+  { name: 'fast path off', wait: 'certified', fastPath: false, running: [0, 1, 2, 3] },
+  { name: 'one down', wait: 'certified', fastPath: true, running: [0, 1, 2] },
+] as const;
+
+/** `work-counts.ts` explains the rows. The last one counts block signatures before the answer. */
+// biome-ignore format: a table
+const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
+  //                    certified  decided  fast path off  one down
+  turns:              [      34.0,    34.0,          47.2,     28.6],
+  batches:            [       3.0,     3.0,           3.0,      2.0],
+  proposals:          [       3.0,     3.0,           3.0,      2.0],
+  registers:          [      12.8,    12.8,          24.0,     12.0],
+  frames:             [      12.4,    12.4,          12.6,      6.3],
+  wakeups:            [      30.4,    30.4,          41.9,     21.6],
+  fileWrites:         [       4.7,     4.7,           8.7,      6.5],
+  ledgerWrites:       [       0.1,     0.1,           0.1,      0.1],
+  blockSignatures:    [       4.0,     4.0,           4.0,      3.0],
+  otherSignatures:    [       1.1,     1.1,           1.1,      1.1],
+  verifications:      [       8.2,     8.2,           8.2,      6.1],
+  signedBeforeAnswer: [       4.0,     2.6,           4.0,      3.0],
+};
+
+/** One checkpoint interval. */
+const transactions = 64;
+/** Time in which the orderers finish what they have put off, such as writing the ledger. */
+const settleMs = 200;
+
+for (const [column, { name, wait, fastPath, running }] of cases.entries()) {
+  t.test(`budgets: a lone transaction stays within its budget: ${name}`, async (t) => {
+    const scenario = await startWarm(fastPath);
+    for (const orderer of scenario.orderers.slice(running.length)) orderer.kill();
+    await scenario.advance(settleMs);
+    const { work, checker } = scenario.cluster;
+    for (const kind of workKinds) work[kind] = 0;
+    const heightBefore = checker.height;
+    const answers = await submitOneByOne(scenario, transactions, wait, running);
+    await scenario.advance(settleMs);
+    t.equal(checker.height - heightBefore, transactions, 'each has a certified block of its own');
+    const signedBeforeAnswer = answers.reduce((sum, answer) => sum + answer.blockSignatures, 0);
+    for (const [row, total] of Object.entries({ ...work, signedBeforeAnswer })) {
+      const [mean, budget] = [total / transactions, budgets[row as WorkKind][column]!];
+      t.ok(mean <= budget, `${row}: ${mean.toFixed(2)} of ${budget}`);
+    }
+  });
+}

@@ -1,0 +1,54 @@
+/**
+ * One client that submits one transaction at a time to four orderers. No delay is random: messages
+ * and the ledger take no time, and a durable write always the same. So the counts depend on no seed.
+ */
+import { defaultSettings } from '../../ledger/config/settings.ts';
+import { Scenario } from './scenario.ts';
+
+export const durableWriteMs = 0.2;
+/** Between an answer and the next submission. All orderers finish the transaction meanwhile. */
+const pauseMs = 1;
+const warmupTransactions = 8;
+
+export type Answer = {
+  readonly latencyMs: number;
+  /** Signatures of blocks that all orderers made between the submission and its answer. */
+  readonly blockSignatures: number;
+};
+
+/** Starts four orderers with the default channel settings, and orders some transactions. */
+export async function startWarm(fastPath: boolean): Promise<Scenario> {
+  const noDelays = { travelMs: 0, syncMs: 0, ledgerMs: 0, readMs: 0, checkMs: 0, wakeupLoss: 0 };
+  const scenario = await Scenario.start({
+    profile: { ...noDelays, settings: { ...defaultSettings, fastPath } },
+  });
+  for (const { storage } of scenario.orderers) storage.syncMsMin = durableWriteMs;
+  await submitOneByOne(scenario, warmupTransactions, 'certified', [0, 1, 2, 3]);
+  return scenario;
+}
+
+/** Submits this many transactions to these orderers in turn, each after the answer to the last. */
+export async function submitOneByOne(
+  scenario: Scenario,
+  count: number,
+  wait: 'decided' | 'certified',
+  ordererIds: readonly number[],
+): Promise<Answer[]> {
+  const { eventQueue, work } = scenario.cluster;
+  const answers: Answer[] = [];
+  const submitAll = async (): Promise<void> => {
+    while (answers.length < count) {
+      await new Promise<void>((resolve) => eventQueue.schedule(pauseMs, resolve));
+      const orderer = scenario.orderers[ordererIds[answers.length % ordererIds.length]!]!;
+      const [startMs, signaturesBefore] = [eventQueue.now, work.blockSignatures];
+      await scenario.clients.submitOne(orderer, wait);
+      const blockSignatures = work.blockSignatures - signaturesBefore;
+      answers.push({ latencyMs: eventQueue.now - startMs, blockSignatures });
+    }
+  };
+  await Promise.all([
+    submitAll(),
+    scenario.waitUntil('all transactions are answered', () => answers.length === count),
+  ]);
+  return answers;
+}

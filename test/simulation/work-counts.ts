@@ -1,0 +1,27 @@
+/** Counts what the orderers of a simulated cluster do, all together. `budgets.test.ts` limits it. */
+
+export const workKinds = [
+  'turns',
+  // Messages, once for each receiver.
+  'batches',
+  'proposals',
+  'registers',
+  'frames',
+  /** Flushes that reach a peer with new data. */
+  'wakeups',
+  /** Durable writes and syncs of files: nearly all are the journal's. */
+  'fileWrites',
+  /** Writes of blocks to the ledger's database. */
+  'ledgerWrites',
+  'blockSignatures',
+  /** Of batches, checkpoints and view changes. */
+  'otherSignatures',
+  'verifications',
+] as const;
+
+export type WorkKind = (typeof workKinds)[number];
+export type WorkCounts = Record<WorkKind, number>;
+
+export function createWorkCounts(): WorkCounts {
+  return Object.fromEntries(workKinds.map((kind) => [kind, 0])) as WorkCounts;
+}
