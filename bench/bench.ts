@@ -1,5 +1,4 @@
 /** `verbatim bench`: chooses the scenario that the options ask for. */
-import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
 import { Failure } from '../cli/terminal/failure.ts';
 import { exampleHelp } from '../cli/terminal/output.ts';
@@ -7,10 +6,9 @@ import { describeComparison, measureComparison } from './comparison.ts';
 import { coordinationCommand } from './coordination/bench.ts';
 import type { Timing } from './harness/measure.ts';
 import { runAndPrint, showProgress } from './harness/report.ts';
-import { warnIfInMemory } from './harness/temporary-home.ts';
 import { catchUpCommand } from './ledger/catch-up.ts';
 import { lookupsCommand } from './ledger/lookups.ts';
-import { type BenchOptions, benchOptions } from './options.ts';
+import { type BenchOptions, benchOptions, conditionsOf } from './options.ts';
 import { lanesCommand } from './rdma/lanes.ts';
 import { linesCommand } from './rdma/lines.ts';
 import type { Conditions, Submissions } from './rest/conditions.ts';
@@ -19,6 +17,7 @@ import { describeIdle, measureIdleNetwork } from './rest/idle.ts';
 import { type BenchNetwork, clientOf, startBenchNetwork } from './rest/network.ts';
 import { describeOverload, measureOverload } from './rest/overload.ts';
 import { describeThroughput, measureThroughput } from './rest/throughput.ts';
+import { sweepCommand } from './sweep.ts';
 
 async function bench(options: BenchOptions): Promise<void> {
   const timing = { warmupSeconds: options.warmup, seconds: options.duration };
@@ -26,14 +25,13 @@ async function bench(options: BenchOptions): Promise<void> {
     const { measureFabric, describeFabric } = await import('./fabric/bench.ts');
     return runAndPrint(options, () => measureFabric(options, timing), describeFabric);
   }
-  const { writers, durability, provider = 'shm', orderers, keep = false } = options;
+  const { orderers, fault, keep = false } = options;
   if (options.channels !== undefined && !options.idle)
     throw new Failure('usage', '--channels needs --idle or --fabric.');
-  if (durability === 'sync') warnIfInMemory();
-  const conditions = { cores: availableParallelism(), orderers, writers, durability, provider };
-  if ((options.compare ?? options.rounds) !== undefined || hasOtherService(options)) {
+  const conditions = conditionsOf(options);
+  if (isComparison(options)) {
     if (keep) throw new Failure('usage', 'With several rounds, --keep needs --fabric.');
-    const run = { ...conditions, ...chooseLoad(options) };
+    const run = { ...conditions, fault, ...chooseLoad(options) };
     return runAndPrint(options, () => measureComparison(run, timing, options), describeComparison);
   }
   showProgress(`Starting ${orderers} orderers …`);
@@ -97,6 +95,11 @@ function defaultLoad(options: BenchOptions): Omit<Submissions, 'envelopeBytes' |
 const hasOtherService = ({ compareEtcd, compareZookeeper }: BenchOptions): boolean =>
   (compareEtcd ?? compareZookeeper) !== undefined;
 
+const isComparison = (options: BenchOptions): boolean =>
+  (options.compare ?? options.beside ?? options.rounds) !== undefined ||
+  options.fault !== 'none' ||
+  hasOtherService(options);
+
 const command = new Command('bench')
   .enablePositionalOptions()
   .description(
@@ -109,10 +112,12 @@ const command = new Command('bench')
       'verbatim bench --kill-primary 30',
       'verbatim bench --idle --channels 50',
       'verbatim bench --per-request 1 --connections 512 --compare ../verbatim-0.1 --rounds 5',
+      'verbatim bench --one-in-flight --beside provider=tcp --beside wait=decided,durability=memory',
       'verbatim bench --fabric --compare /usr/local/bin/orderer --rounds 5',
     ),
   )
   .action((options) => bench(options as BenchOptions))
+  .addCommand(sweepCommand)
   .addCommand(catchUpCommand)
   .addCommand(coordinationCommand)
   .addCommand(linesCommand)

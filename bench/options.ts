@@ -1,36 +1,55 @@
-/** The options of `verbatim bench`. */
+/** The options of `verbatim bench`, and those that its commands for REST orderers share with it. */
+import { availableParallelism } from 'node:os';
 import { InvalidArgumentError, Option } from 'commander';
 import type { Provider } from '../cli/network/home.ts';
 import { durabilityOption, integerParser, providerOption } from '../cli/terminal/output.ts';
+import { warnIfInMemory } from './harness/temporary-home.ts';
+import { type Fault, faults, slowCycleMs } from './rest/faults.ts';
 import type { Wait } from './rest/submissions.ts';
 
-export type BenchOptions = {
-  readonly size?: number;
-  readonly perRequest?: number;
-  readonly rate?: number;
-  readonly connections?: number;
-  readonly wait: Wait;
-  readonly duration: number;
-  readonly warmup: number;
+export type TimingOptions = { readonly duration: number; readonly warmup: number };
+
+export type NetworkOptions = {
+  readonly orderers: number;
   readonly writers: 'anyone' | 'listed';
   readonly durability: 'sync' | 'memory';
   readonly provider?: Provider;
-  readonly oneInFlight?: true;
-  readonly killPrimary?: number;
-  readonly stopPrimary?: number;
-  readonly overload?: number;
-  readonly orderers: number;
-  readonly idle?: true;
-  readonly channels?: number;
-  readonly fabric?: true;
+  readonly fastPath: boolean;
+  readonly pollUs: number;
+};
+
+/** What `--beside` can change. */
+export type VariantOptions = NetworkOptions & { readonly wait: Wait; readonly fault: Fault };
+
+/** One `--beside`. */
+type Variant = { readonly text: string; readonly settings: Partial<VariantOptions> };
+
+export type ContenderOptions = {
+  readonly beside?: readonly Variant[];
   readonly compare?: string;
   readonly compareEtcd?: string;
   readonly compareZookeeper?: string;
-  readonly rounds?: number;
-  readonly profile?: true;
-  readonly keep?: true;
-  readonly json?: true;
 };
+
+export type BenchOptions = TimingOptions &
+  VariantOptions &
+  ContenderOptions & {
+    readonly size?: number;
+    readonly perRequest?: number;
+    readonly rate?: number;
+    readonly connections?: number;
+    readonly oneInFlight?: true;
+    readonly killPrimary?: number;
+    readonly stopPrimary?: number;
+    readonly overload?: number;
+    readonly idle?: true;
+    readonly channels?: number;
+    readonly fabric?: true;
+    readonly rounds?: number;
+    readonly profile?: true;
+    readonly keep?: true;
+    readonly json?: true;
+  };
 
 const positiveInteger = integerParser(1, 1_000_000);
 const [secondsMin, secondsMax] = [0.1, 24 * 3600];
@@ -41,15 +60,119 @@ function durationSeconds(text: string): number {
   throw new InvalidArgumentError(`It must be a number from ${secondsMin} to ${secondsMax}.`);
 }
 
+function parseSwitch(text: string): boolean {
+  if (text === 'on' || text === 'off') return text === 'on';
+  throw new InvalidArgumentError('Allowed choices are on, off.');
+}
+
 const faultOptions = ['killPrimary', 'stopPrimary', 'overload', 'idle'];
-const loadOptions = ['perRequest', 'connections', 'rate', 'oneInFlight', 'wait'];
-const networkOptions = ['writers', 'durability', 'provider', 'orderers'];
+const loadOptions = ['perRequest', 'connections', 'rate', 'oneInFlight'];
 const otherServices = ['compareEtcd', 'compareZookeeper'];
+const namesOf = (options: readonly Option[]) => options.map((option) => option.attributeName());
+
+export const sizeOption = (about: string) =>
+  new Option('--size <bytes>', about).argParser(positiveInteger);
+
+export const roundsOption = (about: string) =>
+  new Option('--rounds <number>', about).argParser(integerParser(1, 100));
+
+export const timingOptions = (defaults: TimingOptions): Option[] => [
+  new Option('--duration <seconds>', 'length of a measurement')
+    .argParser(durationSeconds)
+    .default(defaults.duration),
+  new Option(
+    '--warmup <seconds>',
+    'length of the load before the first measurement, while V8 compiles',
+  )
+    .argParser(durationSeconds)
+    .default(defaults.warmup),
+];
+
+export const networkOptions: readonly Option[] = [
+  new Option('--orderers <number>', 'number of orderers')
+    .argParser(integerParser(4, 16))
+    .default(4),
+  new Option('--writers <policy>', 'anyone: signatures are not verified; listed: they are')
+    .choices(['anyone', 'listed'])
+    .default('anyone'),
+  durabilityOption(),
+  providerOption(),
+  new Option('--fast-path <on|off>', 'decide after one round of votes if all orderers vote alike')
+    .argParser(parseSwitch)
+    .default(true, 'on'),
+  new Option('--poll-us <µs>', 'time for which an orderer polls for messages before it sleeps')
+    .argParser(integerParser(0, 1_000_000))
+    .default(0),
+];
+
+export const waitOption = new Option(
+  '--wait <state>',
+  'answer a request when its transactions are decided, or certified',
+)
+  .choices(['decided', 'certified'])
+  .default('certified');
+
+export const variantOptions: readonly Option[] = [
+  ...networkOptions,
+  waitOption,
+  new Option(
+    '--fault <kind>',
+    `measure in rounds while one backup, which gets no requests, is killed (down), or suspended for ${slowCycleMs.suspended} ms at a time with ${slowCycleMs.running} ms in between (slow)`,
+  )
+    .choices(faults)
+    .default('none')
+    .conflicts(faultOptions),
+];
+
+const variantNames = variantOptions.map((option) => option.name()).join(', ');
+
+/** Parses `provider=tcp,wait=decided` as the options `--provider tcp --wait decided`. */
+function addVariant(text: string, earlier: readonly Variant[] = []): readonly Variant[] {
+  if (earlier.some((variant) => variant.text === text))
+    throw new InvalidArgumentError('It is given twice.');
+  const settings = text.split(',').map((pair) => {
+    const [, name, value = ''] = /^(.*?)=(.*)$/.exec(pair) ?? [];
+    const option = variantOptions.find((each) => each.name() === name);
+    if (option?.parseArg === undefined)
+      throw new InvalidArgumentError(
+        `It must be pairs name=value, with the names ${variantNames}.`,
+      );
+    return [option.attributeName(), option.parseArg(value, undefined)];
+  });
+  return [...earlier, { text, settings: Object.fromEntries(settings) }];
+}
+
+export const contenderOptions: readonly Option[] = [
+  new Option(
+    '--beside <name=value,…>',
+    `measure our orderers also with other values of these options, in turns: ${variantNames}. May be repeated`,
+  )
+    .argParser(addVariant)
+    .conflicts(faultOptions),
+  new Option(
+    '--compare <path>',
+    'measure the orderers of another built checkout in this folder in turns with ours, with the same options except --fast-path; with `bench --fabric`, another executable `orderer`',
+  ).conflicts(faultOptions),
+  new Option(
+    '--compare-etcd <path>',
+    'measure three servers of this executable `etcd` in turns with the orderers: single puts, and one envelope in each request',
+  ).conflicts([...faultOptions, 'perRequest']),
+  new Option(
+    '--compare-zookeeper <path>',
+    'the same with three servers of this `zkServer.sh`: single setData requests',
+  ).conflicts([...faultOptions, 'perRequest']),
+];
+
+/** Also warns if durable writes would take no time. */
+export function conditionsOf(options: NetworkOptions) {
+  const { orderers, writers, durability, provider = 'shm', fastPath, pollUs } = options;
+  if (durability === 'sync') warnIfInMemory();
+  const cores = availableParallelism();
+  return { cores, orderers, writers, durability, provider, fastPath, pollUs };
+}
 
 export const benchOptions: readonly Option[] = [
-  new Option('--size <bytes>', 'size of one envelope (default: 300; 1300 with --fabric)').argParser(
-    positiveInteger,
-  ),
+  sizeOption('size of one envelope (default: 300; 1300 with --fabric)'),
   new Option(
     '--per-request <number>',
     'envelopes per request (default: 500; 100 with --writers listed, 20 with --kill-primary or --stop-primary)',
@@ -62,20 +185,8 @@ export const benchOptions: readonly Option[] = [
     '--rate <number>',
     'transactions offered per second (default: as many as the orderers accept; 2000 with --kill-primary or --stop-primary)',
   ).argParser(positiveInteger),
-  new Option('--wait <state>', 'answer a request when its transactions are decided, or certified')
-    .choices(['decided', 'certified'])
-    .default('certified'),
-  new Option('--duration <seconds>', 'length of the measurement')
-    .argParser(durationSeconds)
-    .default(10),
-  new Option('--warmup <seconds>', 'length of the load before the measurement, while V8 compiles')
-    .argParser(durationSeconds)
-    .default(20),
-  new Option('--writers <policy>', 'anyone: signatures are not verified; listed: they are')
-    .choices(['anyone', 'listed'])
-    .default('anyone'),
-  durabilityOption(),
-  providerOption(),
+  ...timingOptions({ duration: 10, warmup: 20 }),
+  ...variantOptions,
   new Option(
     '--one-in-flight',
     'measure the latency of single envelopes, one after another',
@@ -108,31 +219,14 @@ export const benchOptions: readonly Option[] = [
     '--channels <number>',
     'with --idle or --fabric: add this many channels, and measure the cost of each and a restart (default: 4 with --fabric)',
   ).argParser(integerParser(1, 1000)),
-  new Option('--orderers <number>', 'number of orderers')
-    .argParser(integerParser(4, 16))
-    .default(4),
-  new Option(
-    '--compare <path>',
-    'measure the orderers of another built checkout in this folder in turns with ours; with --fabric, another executable `orderer`',
-  ).conflicts(faultOptions),
-  new Option(
-    '--compare-etcd <path>',
-    'measure three servers of this executable `etcd` in turns with the orderers: single puts, and one envelope in each request',
-  ).conflicts([...faultOptions, 'perRequest']),
-  new Option(
-    '--compare-zookeeper <path>',
-    'the same with three servers of this `zkServer.sh`: single setData requests',
-  ).conflicts([...faultOptions, 'perRequest']),
-  new Option(
-    '--rounds <number>',
-    'measure this often, and report medians (default: 3; 1 with --fabric)',
-  )
-    .argParser(integerParser(1, 100))
-    .conflicts(faultOptions),
+  ...contenderOptions,
+  roundsOption('measure this often, and report medians (default: 3; 1 with --fabric)').conflicts(
+    faultOptions,
+  ),
   new Option('--profile', 'print on what the orderers spend their CPU time, by stage').conflicts([
     ...faultOptions,
-    'compare',
-    ...otherServices,
+    ...namesOf(contenderOptions),
+    'fault',
     'rounds',
   ]),
   new Option('--keep', 'keep the network after the measurement'),
@@ -140,5 +234,12 @@ export const benchOptions: readonly Option[] = [
   new Option(
     '--fabric',
     'measure the executable `orderer` with signed transactions of Hyperledger Fabric: many on a stream, a stream for each, one at a time; and idle channels',
-  ).conflicts([...faultOptions, ...loadOptions, ...networkOptions, ...otherServices, 'profile']),
+  ).conflicts([
+    ...faultOptions,
+    ...loadOptions,
+    ...namesOf(variantOptions),
+    ...otherServices,
+    'beside',
+    'profile',
+  ]),
 ];

@@ -21,6 +21,5 @@ export async function openLoad(plan: Schedule, results: Results): Promise<Load> 
       await connection.request(frame);
       return { rejected: 0, lastSentMs };
     },
-    stop: () => {}, // the sessions end with the servers
   });
 }

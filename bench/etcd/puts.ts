@@ -38,7 +38,6 @@ export function openLoad(plan: Schedule, results: Results): Load {
     create: () => preparePut(firstKey, value),
     renew: ({ body }) => body.writeUIntBE(nextNumber++, keyBytes - numberBytes, numberBytes),
     send: (request) => sender.sendUntilConfirmed(request),
-    stop: () => sender.stop(),
   });
 }
 

@@ -19,6 +19,8 @@ export type LoadProcesses = {
   take(): Promise<Results>;
   /** Returns what `Load.stop` returned in each process. */
   stop(): Promise<unknown[]>;
+  /** Ends the processes. */
+  close(): Promise<unknown>;
 };
 
 function startProcess() {
@@ -45,27 +47,40 @@ function startProcess() {
   };
 }
 
-/** Calls `use` when all processes have prepared their load, and ends them afterwards. */
-export async function withLoad<T>(
-  { module, plans }: LoadPlans,
-  use: (load: LoadProcesses) => Promise<T>,
-): Promise<T> {
+/** Resolves when all processes have prepared their load. The caller must close them. */
+export async function startLoad({ module, plans }: LoadPlans): Promise<LoadProcesses> {
   const children = plans.map(startProcess);
   const callAll = (name: Call['name'], argument?: unknown) =>
     Promise.all(children.map((child) => child.call(name, argument)));
+  const close = () => Promise.all(children.map((child) => child.close()));
   try {
     await Promise.all(children.map((child, i) => child.call('open', { module, plan: plans[i] })));
-    return await use({
-      pids: children.map(({ pid }) => pid),
-      start: (variant) => callAll('start', variant),
-      async take() {
-        const all = new Results();
-        for (const each of await callAll('take')) all.add(each as Counts);
-        return all;
-      },
-      stop: () => callAll('stop'),
-    });
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  return {
+    pids: children.map(({ pid }) => pid),
+    start: (variant) => callAll('start', variant),
+    async take() {
+      const all = new Results();
+      for (const each of await callAll('take')) all.add(each as Counts);
+      return all;
+    },
+    stop: () => callAll('stop'),
+    close,
+  };
+}
+
+/** Calls `use` when all processes have prepared their load, and ends them afterwards. */
+export async function withLoad<T>(
+  plans: LoadPlans,
+  use: (load: LoadProcesses) => Promise<T>,
+): Promise<T> {
+  const load = await startLoad(plans);
+  try {
+    return await use(load);
   } finally {
-    await Promise.all(children.map((child) => child.close()));
+    await load.close();
   }
 }

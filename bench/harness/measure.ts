@@ -43,6 +43,7 @@ export async function measureLoad(
   options: MeasureOptions,
 ): Promise<Measurement> {
   const { name, pids, warmupSeconds, seconds } = options;
+  showProgress(`${name}: preparing the load …`);
   await load.start(options.variant);
   await watch(load, warmupSeconds, `${name}: warming up`, []);
   await load.take();
@@ -68,6 +69,19 @@ export async function measureLoad(
   return measurement;
 }
 
+/** Runs the load for a time without measuring it. */
+export async function runLoad(
+  load: LoadProcesses,
+  variant: unknown,
+  seconds: number,
+  phase: string,
+) {
+  await load.start(variant);
+  await watch(load, seconds, phase, []);
+  await load.stop();
+  await load.take();
+}
+
 /** As `measureLoad`, with new load processes. */
 export const measurePlans = (plans: LoadPlans, options: MeasureOptions): Promise<Measurement> =>
   withLoad(plans, (load) => measureLoad(load, options));
@@ -86,7 +100,7 @@ async function watch(load: LoadProcesses, seconds: number, phase: string, pids: 
     const nowMs = performance.now();
     const rate = formatCount((1000 * taken.transactions) / (nowMs - lastMs));
     const [p50, p99] = [0.5, 0.99].map((share) => results.latencies.percentile(share).toFixed(1));
-    const progress = `${phase}, ${Math.round((nowMs - startMs) / 1000)} of ${seconds} s`;
+    const progress = `${phase}, ${Math.round((nowMs - startMs) / 1000)} of ${Math.ceil(seconds)} s`;
     showProgress(`${progress}   ${rate} tx/s   p50 ${p50} ms   p99 ${p99} ms`);
     lastMs = nowMs;
   }

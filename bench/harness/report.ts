@@ -41,8 +41,12 @@ export function roundNumbers<T>(report: T): T {
 
 export const formatCount = (value: number): string => Math.round(value).toLocaleString('en');
 
-const formatNumber = (value: number | undefined, digits: number): string =>
+export const formatNumber = (value: number | undefined, digits: number): string =>
   value === undefined ? '' : Number(value.toPrecision(digits)).toLocaleString('en');
+
+/** Empty if one of the figures is missing or zero. */
+export const formatRatio = (own: number | undefined, other: number | undefined): string =>
+  formatNumber(own && other ? own / other : undefined, 2);
 
 export type Row<Figures> = readonly [name: string, read: (figures: Figures) => number | undefined];
 
@@ -58,7 +62,7 @@ export function compareServices<Figures extends { readonly service: string }>(
       const value = read(figures);
       cells[figures.service] = formatNumber(value, 3);
       const ratio = results.length > 2 ? `ratio to ${figures.service}` : 'ratio';
-      if (index > 0) cells[ratio] = formatNumber(own && value ? own / value : undefined, 2);
+      if (index > 0) cells[ratio] = formatRatio(own, value);
     }
     return cells;
   });

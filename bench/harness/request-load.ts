@@ -25,10 +25,21 @@ export type Schedule = LoadOptions & {
   readonly ports: readonly number[];
 };
 
+/** The variant with which a load is started. It can be started again after it has stopped. */
+export type Turn = {
+  /** Concurrent requests of all processes together, at most those of the plans. Default: those. */
+  readonly clients?: number;
+  /** The time for which requests are prepared in advance. Default: none are. */
+  readonly seconds?: number;
+};
+
 /** One process can saturate the orderers, but two sign envelopes faster before the start. */
 const processesMax = 2;
 /** Time that requests in flight have to be confirmed when the load stops. */
 const drainTimeoutMs = 10_000;
+
+const shareOf = (clients: number, index: number, processes: number): number =>
+  Math.floor((clients + index) / processes);
 
 /** `module` gets a Schedule, with the other members of `options`. */
 export function planRequests(
@@ -38,7 +49,7 @@ export function planRequests(
 ): LoadPlans {
   const processes = Math.min(processesMax, options.connections);
   const plans = Array.from({ length: processes }, (_, index): Schedule => {
-    const connections = Math.floor((options.connections + index) / processes);
+    const connections = shareOf(options.connections, index, processes);
     return { ...options, connections, index, processes, ports };
   });
   return { module, plans };
@@ -47,12 +58,15 @@ export function planRequests(
 export type Requests<Request> = {
   /** Allocates the request that one of the connections sends again and again. */
   create(index: number): Request;
+  /** Does in advance what `renew` would have to do for so many connections in this time. */
+  prepare?(connections: number, seconds: number): void;
   /** Gives a request new transactions. */
   renew?(request: Request): void;
-  /** Resolves when the request is confirmed, or with undefined after `stop`. */
+  /** Resolves when the request is confirmed, or with undefined if it was given up. */
   send(request: Request): Promise<Attempts | undefined>;
   onConfirmed?(request: Request): void;
-  stop(): unknown;
+  /** The result of `Load.stop`. */
+  report?(): unknown;
 };
 
 export function createRequestLoad<Request>(
@@ -63,7 +77,8 @@ export function createRequestLoad<Request>(
   const intervalMs = rate === null ? 0 : (1000 * perRequest * processes) / rate;
   let nextDueMs = 0;
   let isStopping = false;
-  let loops: Promise<void>[] = [];
+  let isDrained = true;
+  let drained: Promise<void>;
 
   const sendRequests = async (request: Request): Promise<void> => {
     while (!isStopping) {
@@ -85,15 +100,23 @@ export function createRequestLoad<Request>(
   };
 
   return {
-    start() {
+    start(variant) {
+      if (!isDrained) throw new Error('requests of the previous measurement are still unconfirmed');
+      const { clients, seconds = 0 } = (variant ?? {}) as Turn;
+      const length = clients === undefined ? connections : shareOf(clients, index, processes);
+      requests.prepare?.(length, seconds);
+      [isStopping, isDrained] = [false, false];
       // The offset keeps several processes from sending at the same time.
       nextDueMs = performance.now() + (index * intervalMs) / processes;
-      loops = Array.from({ length: connections }, (_, i) => sendRequests(requests.create(i)));
+      const loops = Array.from({ length }, (_, i) => sendRequests(requests.create(i)));
+      drained = Promise.all(loops).then(() => {
+        isDrained = true;
+      });
     },
     async stop() {
       isStopping = true;
-      await Promise.race([Promise.all(loops), sleep(drainTimeoutMs)]);
-      return requests.stop();
+      await Promise.race([drained, sleep(drainTimeoutMs, undefined, { ref: false })]);
+      return requests.report?.();
     },
   };
 }

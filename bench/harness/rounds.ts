@@ -2,7 +2,7 @@
 import { showProgress } from './report.ts';
 
 /**
- * Returns the medians and the rounds of each service. One service runs at a time. Every second round
+ * Returns the medians and the rounds of each service. One service has load at a time. Every second round
  * runs backwards, so that a steady change of the machine's speed affects all services alike.
  */
 export async function measureInTurns<Service extends { readonly name: string }, Figures>(
@@ -13,7 +13,7 @@ export async function measureInTurns<Service extends { readonly name: string }, 
   const results = services.map((service) => ({ service, rounds: [] as Figures[] }));
   for (let round = 1; round <= roundCount; round++) {
     for (const { service, rounds } of round % 2 === 1 ? results : results.toReversed()) {
-      showProgress(`Round ${round} of ${roundCount}: starting ${service.name} …`);
+      showProgress(`Round ${round} of ${roundCount}: ${service.name} …`);
       rounds.push(await measure(service));
     }
   }

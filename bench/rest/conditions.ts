@@ -9,20 +9,29 @@ export type Conditions = {
   readonly writers: 'anyone' | 'listed';
   readonly durability: string;
   readonly provider: string;
+  readonly fastPath: boolean;
+  readonly pollUs: number;
 };
 
 export type Submissions = LoadOptions & { readonly wait: Wait };
 
 export type Run = Conditions & Submissions;
 
+export function describeNetwork(conditions: Conditions & { readonly fault?: string }): string {
+  const { orderers, writers, durability, provider, fastPath, pollUs, fault = 'none' } = conditions;
+  const parts = [`${orderers} orderers`, `writers ${writers}`, durability, provider];
+  parts.push(`fast path ${fastPath ? 'on' : 'off'}`);
+  if (pollUs > 0) parts.push(`polling for ${pollUs} µs`);
+  if (fault !== 'none') parts.push(`one orderer ${fault}`);
+  return parts.join(', ');
+}
+
 export function describeRun(run: Conditions & Partial<Submissions> & { mode: string }): Line[] {
-  const { mode, orderers, writers, durability, provider, envelopeBytes, rate } = run;
-  const network = `${mode}, ${orderers} orderers, writers ${writers}, ${durability}, ${provider}`;
-  if (envelopeBytes === undefined) return [['run', network]];
-  const requests = `${run.perRequest} per request, ${run.connections} concurrent requests`;
-  const offered = rate ? `, ${formatCount(rate)} tx/s offered` : '';
-  return [
-    ['run', network],
-    ['load', `${envelopeBytes}-byte envelopes, ${requests}${offered}, until ${run.wait}`],
-  ];
+  const { envelopeBytes, perRequest, connections, rate, wait } = run;
+  const network: Line = ['run', `${run.mode}, ${describeNetwork(run)}`];
+  if (envelopeBytes === undefined) return [network];
+  const parts = [`${envelopeBytes}-byte envelopes`, `${perRequest} per request`];
+  if (connections !== undefined) parts.push(`${connections} concurrent requests`);
+  if (rate) parts.push(`${formatCount(rate)} tx/s offered`);
+  return [network, ['load', `${parts.join(', ')}, until ${wait}`]];
 }

@@ -45,8 +45,9 @@ export class EnvelopeGenerator {
   readonly #payloadEnd: number;
   readonly #numberStart: number;
   readonly #signatureStart: number;
-  /** Signatures that were made in advance, for the numbers from 0. */
+  /** Signatures that were made in advance, for the numbers from `#firstPresigned`. */
   #presigned = Buffer.alloc(0);
+  #firstPresigned = 0;
   #nextNumber = 0;
 
   /** Throws an Error if `size` is less than the minimum size of an envelope. */
@@ -76,22 +77,26 @@ export class EnvelopeGenerator {
     }
   }
 
-  /** Signs this many envelopes in advance. Later ones are signed when they are due. */
+  /** Signs the next `count` envelopes, unless they are signed. Later ones are signed when due. */
   presign(count: number): void {
     const { signer } = this.#options;
-    if (!signer) return;
-    const signatures = Buffer.alloc(count * signatureBytes);
+    const unused = this.#presigned.subarray(
+      (this.#nextNumber - this.#firstPresigned) * signatureBytes,
+    );
+    if (!signer || unused.length >= count * signatureBytes) return;
+    const signatures = Buffer.concat([unused], count * signatureBytes);
     const envelope = Buffer.from(this.#template);
-    for (let number = 0; number < count; number++) {
-      envelope.writeUIntBE(number, this.#numberStart, numberBytes);
+    for (let index = unused.length / signatureBytes; index < count; index++) {
+      envelope.writeUIntBE(this.#nextNumber + index, this.#numberStart, numberBytes);
       const payload = envelope.subarray(this.#payloadStart, this.#payloadEnd);
-      signatures.set(signer.sign(payload), number * signatureBytes);
+      signatures.set(signer.sign(payload), index * signatureBytes);
     }
     this.#presigned = signatures;
+    this.#firstPresigned = this.#nextNumber;
   }
 
   #signEnvelope(list: Buffer, offset: number, signer: Signer): void {
-    const start = this.#nextNumber * signatureBytes;
+    const start = (this.#nextNumber - this.#firstPresigned) * signatureBytes;
     const signature =
       start < this.#presigned.length
         ? this.#presigned.subarray(start, start + signatureBytes)

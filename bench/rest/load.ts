@@ -6,8 +6,6 @@ import { serializedIdentity } from '../../ledger/envelope.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { Load, Results } from '../harness/load.ts';
 import type { LoadPlans } from '../harness/load-processes.ts';
-import type { Timing } from '../harness/measure.ts';
-import { formatCount, showProgress } from '../harness/report.ts';
 import { createRequestLoad, planRequests, type Schedule } from '../harness/request-load.ts';
 import { measureVerification } from './baseline.ts';
 import type { Conditions, Run } from './conditions.ts';
@@ -19,30 +17,24 @@ type Plan = Schedule & {
   readonly wait: Wait;
   readonly isSigned: boolean;
   readonly isAudited?: true;
-  /** For all processes together. */
-  readonly presignedCount: number;
+  /** An upper estimate of the signatures per second that all processes need together. */
+  readonly signaturesPerSecond: number;
 };
 
 /** Orderers may verify faster than `node:crypto`, by which the number of envelopes is estimated. */
 const presignedReserve = 1.5;
+/** No client gets more answers, which limits the envelopes that are signed for few clients. */
+const answersPerSecondMax = 5_000;
 
-/** With `timing`, the envelopes for that time are signed in advance if signatures are verified. */
-export function planSubmissions(
-  network: Network,
-  run: Run & Pick<Plan, 'isAudited'>,
-  timing?: Timing,
-): LoadPlans {
+/** If signatures are verified, the envelopes for the `seconds` of a Turn are signed in advance. */
+export function planSubmissions(network: Network, run: Run & Pick<Plan, 'isAudited'>): LoadPlans {
   const isSigned = run.writers === 'listed';
-  let presignedCount = 0;
-  if (isSigned && timing !== undefined) {
-    const perSecond =
-      run.rate ??
-      presignedReserve * verifiablePerSecond(run, measureVerification(run.envelopeBytes));
-    presignedCount = perSecond * (timing.warmupSeconds + timing.seconds);
-    showProgress(`Signing ${formatCount(presignedCount)} envelopes …`);
-  }
+  const signaturesPerSecond = isSigned
+    ? (run.rate ??
+      presignedReserve * verifiablePerSecond(run, measureVerification(run.envelopeBytes)))
+    : 0;
   const ports = network.orderers.map((id) => apiPort(network, id));
-  const plan = { ...run, network, isSigned, presignedCount };
+  const plan = { ...run, network, isSigned, signaturesPerSecond };
   return planRequests(import.meta.url, plan, ports);
 }
 
@@ -60,18 +52,21 @@ export function openLoad(plan: Plan, results: Results): Load {
     plan.perRequest,
     plan.isSigned,
   );
-  envelopes.presign(Math.ceil(plan.presignedCount / plan.processes));
   const sender = createSubmissionSender(plan.ports);
-  const certifiedIds: string[][] = [];
+  const confirmedIds: string[][] = [];
   return createRequestLoad(plan, results, {
     create: () => prepareSubmission(envelopes.createList(), plan.wait),
+    prepare(connections, seconds) {
+      const perSecond = Math.min(
+        plan.signaturesPerSecond / plan.processes,
+        connections * plan.perRequest * answersPerSecondMax,
+      );
+      envelopes.presign(Math.ceil(perSecond * seconds));
+    },
     renew: ({ body }) => envelopes.renewList(body),
     send: (request) => sender.sendUntilConfirmed(request),
-    onConfirmed: ({ body }) => plan.isAudited && certifiedIds.push(transactionIdsOf(body)),
-    stop() {
-      sender.stop();
-      return certifiedIds;
-    },
+    onConfirmed: ({ body }) => plan.isAudited && confirmedIds.push(transactionIdsOf(body)),
+    report: () => confirmedIds,
   });
 }
 

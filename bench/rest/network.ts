@@ -21,6 +21,10 @@ export type BenchNetwork = {
 export type BenchNetworkOptions = Pick<NetworkOptions, 'writers' | 'durability' | 'provider'> & {
   /** Default: 4. */
   readonly orderers?: number;
+  /** Default: as in any new network. That also holds for another build, which may not know it. */
+  readonly fastPath?: boolean;
+  /** The setting `transport.pollUs`. A build that does not know it ignores it. */
+  readonly pollUs?: number;
   /** Keep the folder afterwards. */
   readonly keep?: boolean;
   /** Default: this build. */
@@ -40,7 +44,16 @@ export async function startBenchNetwork(options: BenchNetworkOptions): Promise<B
 
 /** Creates the network without starting the orderers. */
 export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchNetwork> {
-  const { keep = false, build, orderers = 4, writers, durability, provider } = options;
+  const {
+    keep = false,
+    build,
+    orderers = 4,
+    writers,
+    durability,
+    provider,
+    fastPath,
+    pollUs,
+  } = options;
   return startInHome(async (home) => {
     const basePort = await findFreeBasePort(orderers);
     const settings = {
@@ -51,11 +64,20 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
       ...(provider && { provider }),
     };
     const network = await (build === undefined
-      ? initNetwork(home.path, { ...settings, basePort })
+      ? initNetwork(home.path, {
+          ...settings,
+          basePort,
+          ...(fastPath !== undefined && { fastPath }),
+        })
       : initOtherNetwork(build, home.path, basePort, settings));
     const supervisor = supervise(network);
     const profile = options.profile && prepareProfiles(home.path);
-    const launch = { detached: false, ...profile, ...(build && { program: build.orderer }) };
+    const environment = {
+      ...(profile?.environment ?? process.env),
+      ...(pollUs !== undefined && { VERBATIM_TRANSPORT_POLL_US: String(pollUs) }),
+    };
+    const program = build && { program: build.orderer };
+    const launch = { detached: false, ...profile, environment, ...program };
     return {
       network,
       home,

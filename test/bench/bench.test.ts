@@ -1,11 +1,15 @@
 import t, { type Test } from 'tap';
 import { Histogram } from '../../bench/harness/histogram.ts';
+import { Results } from '../../bench/harness/load.ts';
 import { withLoad } from '../../bench/harness/load-processes.ts';
+import { drawPlot } from '../../bench/harness/plot.ts';
 import { compareServices, roundNumbers, type Text } from '../../bench/harness/report.ts';
+import { createRequestLoad } from '../../bench/harness/request-load.ts';
 import { measureInTurns, medianOf } from '../../bench/harness/rounds.ts';
 import { EnvelopeGenerator, transactionIdsOf } from '../../bench/rest/envelope-generator.ts';
 import { comparePhases, describeOverload } from '../../bench/rest/overload.ts';
 import { createThroughputReport, describeThroughput } from '../../bench/rest/throughput.ts';
+import { describeSweep } from '../../bench/sweep.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
   computeEnvelopeId,
@@ -74,12 +78,14 @@ t.test('load: generates valid, unique envelopes of the requested size', async (t
   const key = nodeCrypto.publicKey(signer.publicKeyPem);
   for (const options of [unsigned, { ...unsigned, signer }]) {
     const envelopes = new EnvelopeGenerator(options);
-    // 10 of the 14 signatures are created in advance, the others on demand.
+    // 12 of the 14 signatures are created in advance, the others on demand.
     envelopes.presign(10);
     const list = envelopes.createList();
     envelopes.renewList(list);
     const firstIds = transactionIdsOf(list);
     const first = (splitList(list) ?? []).map((envelope) => Buffer.from(envelope));
+    // Of these 5, three are left from before.
+    envelopes.presign(5);
     envelopes.renewList(list);
     const all = [...first, ...(splitList(list) ?? [])];
     t.equal(all.length, 14);
@@ -103,6 +109,7 @@ t.test('load: rejects an envelope size below the minimum', async (t) => {
 
 const run = {
   ...({ cores: 2, orderers: 4, writers: 'listed', durability: 'sync', provider: 'shm' } as const),
+  ...{ fastPath: true, pollUs: 0 },
   ...{
     envelopeBytes: 300,
     perRequest: 500,
@@ -222,4 +229,76 @@ t.test('load processes: an error in one of them is reported with its cause', asy
     withLoad(plans, (load) => load.start()),
     /failed: no server/,
   );
+});
+
+t.test(
+  'request load: can be started again with its share of another number of clients',
+  async (t) => {
+    const schedule = { ...run, connections: 256, index: 1, processes: 2, ports: [] };
+    const answers: (() => void)[] = [];
+    const attempts = { rejected: 0, lastSentMs: 0 };
+    const load = createRequestLoad(schedule, new Results(), {
+      create: () => ({}),
+      send: () => new Promise((resolve) => answers.push(() => resolve(attempts))),
+    });
+    for (const [turn, share] of [
+      [undefined, 256],
+      [{ clients: 1 }, 1],
+      [{ clients: 16 }, 8],
+    ] as const) {
+      load.start(turn);
+      t.equal(answers.length, share);
+      const stopped = load.stop?.();
+      t.throws(() => load.start(turn), /still unconfirmed/);
+      for (const answer of answers.splice(0)) answer();
+      await stopped;
+    }
+  },
+);
+
+t.test('sweep: has a row for each number of clients and service, with ratios', async (t) => {
+  const figures = (transactionsPerSecond: number, p50Ms: number) => ({
+    ...{ transactionsPerSecond, p50Ms, p99Ms: 10, restingPercentOfCore: p50Ms },
+    ...{ cpuMicrosPerTransaction: 100, loadCpuMicrosPerTransaction: 1 },
+  });
+  const point = (clients: number, rate: number) => ({
+    clients,
+    rounds: [],
+    ...figures(rate, (1000 * clients) / rate),
+  });
+  const results = [
+    { service: 'verbatim', firstSecond: figures(250, 4), points: [point(1, 500), point(16, 8000)] },
+    { service: 'etcd', firstSecond: undefined, points: [point(1, 1000), point(16, 2000)] },
+  ];
+  const sweep = { mode: 'sweep', fault: 'down', clients: [1, 16], seconds: 1, rounds: 5 } as const;
+  const text = describeSweep({ ...run, ...sweep, rate: null, results });
+  t.match(textOf(text), /one orderer down.*up to 8 % of a core/s);
+  t.strictSame(
+    text.table?.map((row) => Object.values(row).join('|')),
+    [
+      '1|verbatim|500|2|10|100||||',
+      '1|etcd|1,000|1|10|100|0.5|2|1|1',
+      '16|verbatim|8,000|2|10|100||||',
+      '16|etcd|2,000|8|10|100|4|0.25|1|1',
+      '1, first second|verbatim|250|4|10|100||||',
+    ],
+  );
+});
+
+t.test('plot: has logarithmic axes, and escapes the names of its curves', async (t) => {
+  const points = [1, 10, 100].map((x) => ({ x, y: x / 10, label: `at ${x}` }));
+  const curves = ['a<b', 'same'].map((name) => ({ name, points }));
+  const svg = drawPlot({ title: '', notes: [], xTitle: '', yTitle: '', curves });
+  const [a, b, c] = /points="(.*?)"/
+    .exec(svg)![1]!
+    .split(' ')
+    .map((pair) => pair.split(',').map(Number));
+  t.ok(b![0]! > a![0]! && b![1]! < a![1]!, 'larger values lie to the right and above');
+  for (const axis of [0, 1])
+    t.ok(
+      Math.abs(a![axis]! + c![axis]! - 2 * b![axis]!) < 0.3,
+      'equal factors are equal distances',
+    );
+  t.match(svg, />0\.05<.*>a&#60;b</s);
+  t.equal(svg.split('>at 10<').length, 2, 'a label does not cover another one');
 });

@@ -1,11 +1,11 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { serverScript } from '../coordination/installed-zookeeper.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
-const shortRun = ['--warmup', '1', '--duration', '1'];
+const shortRun = ['--warmup', '0.2', '--duration', '0.3'];
 const projectFolder = join(import.meta.dirname, '../../..');
 
 /** Runs a benchmark, checks that it has removed its folders, and returns its report. */
@@ -58,10 +58,28 @@ t.test(
     );
     t.match(report, { mode: 'comparison', rounds: 1, perRequest: 1, durability: 'sync' });
     t.match(results, [{ service: 'verbatim' }, ...others.map(({ service }) => ({ service }))]);
-    for (const { service, rounds, transactionsPerSecond, p50Ms } of results) {
+    for (const { service, rounds, transactionsPerSecond, p50Ms, firstSecond } of results) {
       t.match(rounds, [{ cpuMicrosPerTransaction: Number, loadCpuMicrosPerTransaction: Number }]);
-      t.ok(transactionsPerSecond > 0 && p50Ms > 0, service);
+      t.ok(transactionsPerSecond > 0 && p50Ms > 0 && firstSecond.p50Ms > 0, service);
     }
+  },
+);
+
+t.test(
+  'bench sweep: variants of the load share a network, in which an orderer is slow',
+  async (t) => {
+    const plot = join(await makeTempFolder(t), 'sweep.svg');
+    const variants = ['--fault', 'slow', '--writers', 'listed', '--beside', 'wait=decided'];
+    const sweep = ['sweep', '--clients', '8,1', '--rounds', '1', '--plot', plot];
+    const { results, ...report } = await bench(t, ...sweep, ...variants, ...shortRun);
+    t.match(report, { mode: 'sweep', fault: 'slow', perRequest: 1, wait: 'certified' });
+    const points = [1, 8].map((clients) => ({ clients, p50Ms: Number, restingPercentOfCore: 0 }));
+    t.match(results, [
+      { service: 'verbatim', points, firstSecond: { p50Ms: Number } },
+      { service: 'verbatim wait=decided', points },
+    ]);
+    t.equal(results[1].firstSecond, undefined);
+    t.match(readFileSync(plot, 'utf8'), /^<svg .*>verbatim wait=decided</s);
   },
 );
 
@@ -72,6 +90,9 @@ t.test('bench: wrong options of a comparison start nothing', async (t) => {
     [['--compare', folder], /no built checkout of Verbatim: .*main\.js is missing/],
     [['--compare', process.execPath], /this is no folder. Add --fabric/],
     [['--compare', projectFolder, '--idle'], /'--compare <path>' cannot be used with .*'--idle'/],
+    [['--beside', 'size=1'], /pairs name=value, with the names orderers, writers/],
+    [['sweep', '--beside', 'provider=udp'], /Allowed choices are shm, tcp, verbs/],
+    [['sweep', '--plot', '/missing/sweep.svg'], /its folder is missing/],
     [['--channels', '2'], /--channels needs --idle or --fabric/],
     [['--rounds', '2', '--keep'], /--keep needs --fabric/],
     [['--compare-etcd', '/missing/etcd'], /--compare-etcd \/missing\/etcd: there is no such file/],

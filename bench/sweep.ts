@@ -1,0 +1,153 @@
+/** `verbatim bench sweep`: latency and CPU time against throughput, from one client to hundreds. */
+import { accessSync, constants, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { Option } from 'commander';
+import { Failure } from '../cli/terminal/failure.ts';
+import { integerParser } from '../cli/terminal/output.ts';
+import { findServices } from './contenders.ts';
+import { type Figures, measureContest } from './harness/contest.ts';
+import { drawPlot } from './harness/plot.ts';
+import { formatNumber, formatRatio, host, type Text } from './harness/report.ts';
+import { subcommand } from './harness/subcommand.ts';
+import {
+  type ContenderOptions,
+  conditionsOf,
+  contenderOptions,
+  roundsOption,
+  sizeOption,
+  type TimingOptions,
+  timingOptions,
+  type VariantOptions,
+  variantOptions,
+} from './options.ts';
+import { describeNetwork, describeRun } from './rest/conditions.ts';
+
+type SweepOptions = VariantOptions &
+  ContenderOptions &
+  TimingOptions & {
+    readonly clients: readonly number[];
+    readonly size: number;
+    readonly rounds: number;
+    readonly plot?: string;
+  };
+
+const defaultClients = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512];
+const parseClientCount = integerParser(1, 10_000);
+
+const parseClients = (text: string): number[] =>
+  [...new Set(text.split(',').map(parseClientCount))].sort((a, b) => a - b);
+
+async function measureSweep(options: SweepOptions) {
+  const { clients, rounds, wait, fault, plot, duration: seconds } = options;
+  if (plot !== undefined) requireWritableFolder(plot);
+  const load = { envelopeBytes: options.size, perRequest: 1, rate: null, wait };
+  const run = { ...conditionsOf(options), fault, ...load };
+  const services = await findServices({ ...run, connections: clients.at(-1)! }, options);
+  const timing = { warmupSeconds: options.warmup, seconds };
+  const results = await measureContest(services, { ...timing, clients, rounds });
+  return { mode: 'sweep', ...run, clients, seconds, rounds, results };
+}
+
+/** A wrong path must not cost the minutes of a sweep. */
+function requireWritableFolder(file: string): void {
+  try {
+    accessSync(dirname(file), constants.W_OK);
+  } catch {
+    throw new Failure('usage', `--plot ${file}: its folder is missing, or cannot be written.`);
+  }
+}
+
+type Report = Awaited<ReturnType<typeof measureSweep>>;
+
+const columns = [
+  ['tx/s', 'tx/s', 'transactionsPerSecond'],
+  ['p50, ms', 'p50', 'p50Ms'],
+  ['p99, ms', 'p99', 'p99Ms'],
+  ['CPU, µs per tx', 'CPU', 'cpuMicrosPerTransaction'],
+] as const;
+
+export function describeSweep(report: Report): Text {
+  const { clients, results, rounds, seconds } = report;
+  /** One row for each service that has these figures. */
+  const rowsOf = (label: string, all: readonly (Figures | undefined)[]) =>
+    all.flatMap((figures, index) => {
+      if (figures === undefined) return [];
+      const row: Record<string, string> = { clients: label, service: results[index]!.service };
+      for (const [title, , name] of columns) row[title] = formatNumber(figures[name], 3);
+      for (const [, title, name] of all.length > 1 ? columns : [])
+        row[`ratio ${title}`] = index > 0 ? formatRatio(all[0]?.[name], figures[name]) : '';
+      return [row];
+    });
+  const resting = results.flatMap(({ points }) => points.map((each) => each.restingPercentOfCore));
+  return {
+    lines: [
+      ...describeRun(report),
+      [
+        'figures',
+        `medians of ${rounds} rounds of ${seconds} s; a ratio is verbatim's figure divided by that of the row`,
+      ],
+      ['at rest', `the services without load took up to ${Math.max(...resting)} % of a core`],
+    ],
+    table: [
+      ...clients.flatMap((count, index) =>
+        rowsOf(
+          String(count),
+          results.map(({ points }) => points[index]),
+        ),
+      ),
+      ...rowsOf(
+        `${clients[0]}, first second`,
+        results.map(({ firstSecond }) => firstSecond),
+      ),
+    ],
+  };
+}
+
+function plotSweep(report: Report): string {
+  const { envelopeBytes, wait, rounds, seconds, results } = report;
+  return drawPlot({
+    title: 'Latency against throughput',
+    notes: [
+      `${describeNetwork(report)}; ${envelopeBytes} bytes, until ${wait}`,
+      `${host.machine}; medians of ${rounds} rounds of ${seconds} s; the numbers at the points are clients`,
+    ],
+    xTitle: 'transactions per second',
+    yTitle: 'latency, p50, ms',
+    curves: results.map(({ service, points }) => ({
+      name: service,
+      points: points.map(({ transactionsPerSecond, p50Ms, clients }) => ({
+        x: transactionsPerSecond,
+        y: p50Ms,
+        label: String(clients),
+      })),
+    })),
+  });
+}
+
+export const sweepCommand = subcommand('sweep', {
+  description:
+    'measure latency and CPU time against throughput, from one client to hundreds, with one envelope in each request',
+  examples: [
+    'verbatim bench sweep --compare-etcd /usr/bin/etcd --plot sweep.svg',
+    'verbatim bench sweep --clients 1,16 --wait decided --beside provider=tcp --beside fast-path=off',
+  ],
+  async measure(options: SweepOptions) {
+    const report = await measureSweep(options);
+    if (options.plot !== undefined) writeFileSync(options.plot, plotSweep(report));
+    return report;
+  },
+  describe: describeSweep,
+});
+
+for (const option of [
+  new Option('--clients <numbers>', 'numbers of concurrent requests, separated by commas')
+    .argParser(parseClients)
+    .default(defaultClients, defaultClients.join(',')),
+  new Option('--plot <file>', 'write latency against throughput as SVG'),
+  sizeOption('size of one envelope').default(300),
+  ...timingOptions({ duration: 1, warmup: 30 }),
+  roundsOption('measure this often, and report medians').default(5),
+  ...variantOptions,
+  ...contenderOptions,
+])
+  sweepCommand.addOption(option);
