@@ -16,8 +16,10 @@ import { describeFailovers, measureFailovers } from './rest/failover.ts';
 import { describeIdle, measureIdleNetwork } from './rest/idle.ts';
 import { type BenchNetwork, clientOf, startBenchNetwork } from './rest/network.ts';
 import { describeOverload, measureOverload } from './rest/overload.ts';
+import { prepareProfiles } from './rest/profile/profiler.ts';
 import { describeThroughput, measureThroughput } from './rest/throughput.ts';
 import { sweepCommand } from './sweep.ts';
+import { timelineCommand } from './timeline.ts';
 
 async function bench(options: BenchOptions): Promise<void> {
   const timing = { warmupSeconds: options.warmup, seconds: options.duration };
@@ -35,7 +37,8 @@ async function bench(options: BenchOptions): Promise<void> {
     return runAndPrint(options, () => measureComparison(run, timing, options), describeComparison);
   }
   showProgress(`Starting ${orderers} orderers …`);
-  const benchNetwork = await startBenchNetwork({ ...conditions, keep, profile: options.profile });
+  const instrument = options.profile && prepareProfiles;
+  const benchNetwork = await startBenchNetwork({ ...conditions, keep, instrument });
   try {
     // Variables such as VERBATIM_DURABILITY override the settings of the orderers.
     const cluster = await clientOf(benchNetwork.network, 1).cluster();
@@ -118,6 +121,7 @@ const command = new Command('bench')
   )
   .action((options) => bench(options as BenchOptions))
   .addCommand(sweepCommand)
+  .addCommand(timelineCommand)
   .addCommand(catchUpCommand)
   .addCommand(coordinationCommand)
   .addCommand(linesCommand)

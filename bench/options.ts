@@ -61,8 +61,8 @@ function durationSeconds(text: string): number {
 }
 
 function parseSwitch(text: string): boolean {
-  if (text === 'on' || text === 'off') return text === 'on';
-  throw new InvalidArgumentError('Allowed choices are on, off.');
+  if (text === 'true' || text === 'false') return text === 'true';
+  throw new InvalidArgumentError('It must be true or false.');
 }
 
 const faultOptions = ['killPrimary', 'stopPrimary', 'overload', 'idle'];
@@ -97,11 +97,14 @@ export const networkOptions: readonly Option[] = [
     .default('anyone'),
   durabilityOption(),
   providerOption(),
-  new Option('--fast-path <on|off>', 'decide after one round of votes if all orderers vote alike')
+  new Option(
+    '--fast-path <true|false>',
+    'decide after one round of votes if all orderers vote alike',
+  )
     .argParser(parseSwitch)
-    .default(true, 'on'),
+    .default(true),
   new Option('--poll-us <µs>', 'time for which an orderer polls for messages before it sleeps')
-    .argParser(integerParser(0, 1_000_000))
+    .argParser(integerParser(0, 10_000))
     .default(0),
 ];
 

@@ -129,7 +129,7 @@ export const sweepCommand = subcommand('sweep', {
     'measure latency and CPU time against throughput, from one client to hundreds, with one envelope in each request',
   examples: [
     'verbatim bench sweep --compare-etcd /usr/bin/etcd --plot sweep.svg',
-    'verbatim bench sweep --clients 1,16 --wait decided --beside provider=tcp --beside fast-path=off',
+    'verbatim bench sweep --clients 1,16 --wait decided --beside provider=tcp --beside fast-path=false',
   ],
   async measure(options: SweepOptions) {
     const report = await measureSweep(options);

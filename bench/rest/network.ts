@@ -4,10 +4,10 @@ import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { initNetwork, type NetworkOptions } from '../../cli/network/create-network.ts';
 import { apiUrl, type Network, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import type { LaunchOptions } from '../../cli/supervisor/supervisor.ts';
 import { requirePid } from '../harness/servers.ts';
 import { startInHome, type TemporaryHome } from '../harness/temporary-home.ts';
 import { type Build, initOtherNetwork } from './build.ts';
-import { prepareProfiles } from './profile/profiler.ts';
 
 export type BenchNetwork = {
   readonly network: Network;
@@ -29,7 +29,8 @@ export type BenchNetworkOptions = Pick<NetworkOptions, 'writers' | 'durability' 
   readonly keep?: boolean;
   /** Default: this build. */
   readonly build?: Build | undefined;
-  readonly profile?: true | undefined;
+  /** Returns Node's options and further variables for orderers that are observed from inside. */
+  readonly instrument?: ((home: string) => LaunchOptions) | undefined;
 };
 
 /** Creates the network and resolves when all orderers are ready. */
@@ -71,13 +72,14 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
         })
       : initOtherNetwork(build, home.path, basePort, settings));
     const supervisor = supervise(network);
-    const profile = options.profile && prepareProfiles(home.path);
+    const instrumented = options.instrument?.(home.path);
     const environment = {
-      ...(profile?.environment ?? process.env),
+      ...process.env,
+      ...instrumented?.environment,
       ...(pollUs !== undefined && { VERBATIM_TRANSPORT_POLL_US: String(pollUs) }),
     };
     const program = build && { program: build.orderer };
-    const launch = { detached: false, ...profile, environment, ...program };
+    const launch = { detached: false, ...instrumented, environment, ...program };
     return {
       network,
       home,

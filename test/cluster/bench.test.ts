@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { eventKinds } from '../../bench/rest/timeline/events.ts';
 import { serverScript } from '../coordination/installed-zookeeper.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -82,6 +83,20 @@ t.test(
     t.match(readFileSync(plot, 'utf8'), /^<svg .*>verbatim wait=decided</s);
   },
 );
+
+t.test('bench timeline: sees every step of a transaction', async (t) => {
+  const { steps, criticalPath } = await bench(t, 'timeline', ...shortRun);
+  const seen = steps.map(({ step }: { step: string }) => step);
+  t.strictSame(
+    eventKinds.filter((kind) => !seen.includes(kind)),
+    [],
+  );
+  t.strictSame(
+    criticalPath.parts.filter((part: object) => !('micros' in part)),
+    [],
+  );
+  t.type(criticalPath.estimateMicros, 'number');
+});
 
 t.test('bench: wrong options of a comparison start nothing', async (t) => {
   const folder = await makeTempFolder(t);

@@ -42,7 +42,7 @@ export function prepareProfiles(home: string): LaunchOptions {
       `--cpu-prof-interval=${samplingIntervalMicros}`,
       `--require=${join(import.meta.dirname, 'agent.js')}`,
     ],
-    environment: { ...process.env, [folderVariable]: folderIn(home) },
+    environment: { [folderVariable]: folderIn(home) },
   };
 }
 

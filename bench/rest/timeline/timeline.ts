@@ -1,0 +1,133 @@
+/**
+ * `verbatim bench timeline`: when each step of a lone transaction happens at three orderers, and how
+ * long they work for it. `probe.ts` records that inside the orderers.
+ */
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { apiPort, type Network } from '../../../cli/network/home.ts';
+import { supervise } from '../../../cli/network/orderers.ts';
+import type { LaunchOptions } from '../../../cli/supervisor/supervisor.ts';
+import { Failure } from '../../../cli/terminal/failure.ts';
+import type { Timing } from '../../harness/measure.ts';
+import { formatCount, type Line, showProgress, type Text } from '../../harness/report.ts';
+import { describeRun, type Run } from '../conditions.ts';
+import { waitUntilAllVote } from '../failover.ts';
+import { clientEnvelopes } from '../load.ts';
+import { type BenchNetworkOptions, ordererPids, startBenchNetwork } from '../network.ts';
+import { createSubmissionSender, prepareSubmission } from '../submissions.ts';
+import { estimateCriticalPath } from './critical-path.ts';
+import { type Event, eventsFile, folderVariable, nowMicros } from './events.ts';
+import { findTransactions, medianMicros, type Request, roles, summarizeSteps } from './steps.ts';
+
+/** After each answer, so that the orderers finish one transaction before the next one begins. */
+const pauseMs = 5;
+/** The probe has room for the events of so many. */
+const requestsMax = 5_000;
+
+const prepareProbe = (home: string): LaunchOptions => ({
+  moreNodeOptions: [`--import=${new URL('probe.js', import.meta.url)}`],
+  environment: { [folderVariable]: home },
+});
+
+export async function measureTimeline(run: Run & BenchNetworkOptions, timing: Timing) {
+  showProgress(`Starting ${run.orderers} orderers …`);
+  const { network, close } = await startBenchNetwork({ ...run, instrument: prepareProbe });
+  try {
+    const primary = await waitUntilAllVote(network);
+    const [answering, other] = network.orderers.filter((id) => id !== primary);
+    const requests = await sendRequests(network, answering!, run, timing);
+    if ((await waitUntilAllVote(network)) !== primary)
+      throw new Failure('failed', 'The primary changed during the measurement.');
+    const pids = ordererPids({ network });
+    await supervise(network).stop();
+    const eventsOf = (id: number): Event[] =>
+      JSON.parse(
+        readFileSync(eventsFile(network.home, pids[network.orderers.indexOf(id)]!), 'utf8'),
+      );
+    const transactions = findTransactions(requests, {
+      answering: eventsOf(answering!),
+      primary: eventsOf(primary),
+      other: eventsOf(other!),
+    });
+    return {
+      mode: 'timeline',
+      ...run,
+      transactions: transactions.length,
+      latencyMicros: medianMicros(transactions, (each) => each.answeredMicros - each.sentMicros),
+      steps: summarizeSteps(transactions),
+      criticalPath: estimateCriticalPath(transactions, run.wait, run.fastPath),
+    };
+  } finally {
+    await close();
+  }
+}
+
+/** Submits to one orderer, and returns the requests after the warm-up. */
+async function sendRequests(network: Network, id: number, run: Run, timing: Timing) {
+  const envelopes = clientEnvelopes(network, run.envelopeBytes, 1, run.writers === 'listed');
+  const submission = prepareSubmission(envelopes.createList(), run.wait);
+  const sender = createSubmissionSender([apiPort(network, id)]);
+  const send = async () => {
+    envelopes.renewList(submission.body);
+    const sentMicros = nowMicros();
+    await sender.sendUntilConfirmed(submission);
+    return { sentMicros, answeredMicros: nowMicros() };
+  };
+  const requests: Request[] = [];
+  try {
+    showProgress(`Warming up for ${timing.warmupSeconds} s …`);
+    for (const end = nowMicros() + 1e6 * timing.warmupSeconds; nowMicros() < end; ) await send();
+    showProgress(`Measuring for ${timing.seconds} s …`);
+    await sleep(pauseMs);
+    const end = nowMicros() + 1e6 * timing.seconds;
+    do {
+      const times = await send();
+      await sleep(pauseMs);
+      requests.push({ ...times, endMicros: nowMicros() });
+    } while (nowMicros() < end && requests.length < requestsMax);
+    return requests;
+  } finally {
+    sender.stop();
+  }
+}
+
+export function describeTimeline(report: Awaited<ReturnType<typeof measureTimeline>>): Text {
+  const { transactions, latencyMicros, steps, criticalPath } = report;
+  const format = (micros: number | undefined, missing = '') =>
+    micros === undefined ? missing : formatCount(micros);
+  const partLine = (micros: number | undefined, text: string): Line => [
+    '',
+    `${format(micros, '?').padStart(6)}  ${text}`,
+  ];
+  return {
+    lines: [
+      ...describeRun(report),
+      [
+        report.wait,
+        `after ${format(latencyMicros)} µs: the median of ${formatCount(transactions)} transactions, ${pauseMs} ms apart, with the probe`,
+      ],
+      [
+        'estimate',
+        'the critical path with a core and a disk for each orderer, in µs, from measured parts:',
+      ],
+      ...criticalPath.parts.map(({ part, micros }) => partLine(micros, part)),
+      partLine(
+        criticalPath.estimateMicros,
+        'in all. This is a sum, and was not measured as a whole',
+      ),
+      [
+        'steps',
+        'medians in µs. at: since the request was sent. worked: CPU time since the first step there',
+      ],
+    ],
+    table: steps.map(({ step, ...figures }) => ({
+      step,
+      ...Object.fromEntries(
+        roles.flatMap((role) => [
+          [`${role}: at`, format(figures[role]?.atMicros)],
+          [`${role}: worked`, format(figures[role]?.workedMicros)],
+        ]),
+      ),
+    })),
+  };
+}
