@@ -9,22 +9,22 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M1',
     bug: 'signs a block after its own COMMIT instead of after the decision',
     file: `${core}/commit`,
-    was: 'const committed = agreedValue(config.n, quorum, (replica) => votedDigest(commits[replica], view, sequence));',
-    becomes: 'const committed = votedDigest(commits[config.self], view, sequence);',
+    was: 'agreedDigest(slot.board.commits, state.view, slot.sequence, state.quorum)',
+    becomes: 'votedDigest(slot.board.commits[state.config.self], state.view, slot.sequence)',
   },
   {
     id: 'M2',
     bug: 'counts q−1 PREPAREs as a quorum',
-    file: `${core}/commit`,
-    was: 'prepared < quorum',
-    becomes: 'prepared < quorum - 1',
+    file: `${core}/advance`,
+    was: 'prepares >= state.quorum',
+    becomes: 'prepares >= state.quorum - 1',
   },
   {
     id: 'M3',
     bug: 'counts q−1 COMMITs as a quorum',
     file: `${core}/commit`,
-    was: 'agreedValue(config.n, quorum,',
-    becomes: 'agreedValue(config.n, quorum - 1,',
+    was: 'slot.sequence, state.quorum)',
+    becomes: 'slot.sequence, state.quorum - 1)',
   },
   {
     id: 'M4',
@@ -43,17 +43,16 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M6',
     bug: 'counts the PREPARE and the COMMIT of one replica as two votes',
-    file: `${core}/commit`,
-    was: 'prepared < quorum',
-    becomes:
-      'prepared + commits.filter((vote) => votedDigest(vote, view, sequence) === digest).length < quorum',
+    file: `${core}/advance`,
+    was: 'prepares >= state.quorum',
+    becomes: 'prepares + countEqualVotes(slot.board.commits, own) >= state.quorum',
   },
   {
     id: 'M7',
     bug: 'counts votes of other views',
-    file: `${core}/prepare`,
-    was: 'vote?.view === view && vote.sequence === sequence',
-    becomes: 'vote?.sequence === sequence',
+    file: `${core}/board`,
+    was: 'vote.view === view && vote.digest === digest',
+    becomes: 'vote.digest === digest',
   },
   {
     id: 'M8',
@@ -87,9 +86,9 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M12',
     bug: 'votes COMMIT in a view that it has left',
-    file: `${core}/commit`,
-    was: 'if (!isViewActive(state) || isNonVoting(state))',
-    becomes: 'if (isNonVoting(state))',
+    file: `${core}/advance`,
+    was: 'if (isViewActive(state))',
+    becomes: 'if (isViewActive(state) || slot.prePrepared.some(({ view }) => view === state.view))',
   },
   {
     id: 'M13',
@@ -173,7 +172,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M25',
     bug: 'replaces a vote by a conflicting one for the same sequence',
-    file: `${core}/prepare`,
+    file: `${core}/board`,
     was: "const fault = { code: 'conflicting-vote',",
     becomes: "registers[from] = vote; const fault = { code: 'conflicting-vote',",
   },
@@ -263,9 +262,8 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M39',
     bug: 'signs a block when it is prepared instead of decided',
     file: `${core}/commit`,
-    was: 'const committed = agreedValue(config.n, quorum, (replica) => votedDigest(commits[replica], view, sequence));',
-    becomes:
-      'const committed = countPrepares(state, { sequence, digest: slot.accepted }) >= quorum ? slot.accepted : undefined;',
+    was: 'agreedDigest(slot.board.commits,',
+    becomes: 'agreedDigest(slot.board.prepares,',
   },
   {
     id: 'M40',

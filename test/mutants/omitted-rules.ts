@@ -14,10 +14,10 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M52',
     bug: 'counts a pre-prepare as the vote of its primary',
-    file: `${core}/prepare`,
-    was: 'votedDigest(commits[replica], state.view, sequence)',
+    file: `${core}/advance`,
+    was: 'countEqualVotes(slot.board.prepares, own)',
     becomes:
-      'votedDigest(commits[replica], state.view, sequence) ?? (replica === state.view % state.config.n ? boardOf(state, sequence).prePrepares[replica]?.digest : undefined)',
+      'countEqualVotes(slot.board.prepares.map((vote, replica) => vote ?? (slot.board.prePrepares[replica] && own)), own)',
   },
   {
     id: 'M53',
@@ -30,7 +30,7 @@ export const omittedRules: readonly Mutant[] = [
     id: 'M54',
     bug: 'does not accept a proposal with f+1 PREPAREs if its pre-prepare was lost',
     file: `${core}/pre-prepare`,
-    was: 'return agreedValue(n, state.weakQuorum, (replica) => preparedDigest(state, sequence, replica));',
+    was: 'return agreedDigest(board.prepares, state.view, sequence, state.weakQuorum);',
     becomes: 'return undefined;',
   },
   {
@@ -86,8 +86,8 @@ export const omittedRules: readonly Mutant[] = [
     id: 'M62',
     bug: 'ends a view after f+1 suspicions',
     file: `${core}/suspicion`,
-    was: 'countVotes(config.n, true, isSuspecting) >= state.quorum',
-    becomes: 'countVotes(config.n, true, isSuspecting) >= state.weakQuorum',
+    was: 'others + own >= state.quorum',
+    becomes: 'others + own >= state.weakQuorum',
   },
   {
     id: 'M63',
@@ -120,16 +120,16 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M67',
     bug: 'votes PREPARE in a view that it has left',
-    file: `${core}/prepare`,
-    was: 'if (!isViewActive(state) || slot.acceptedView !== view || digest === undefined)',
-    becomes: 'if (slot.acceptedView !== view || digest === undefined)',
+    file: `${core}/advance`,
+    was: 'if (isViewActive(state))',
+    becomes: 'if (!isViewActive(state)) prepare(state, slot, out); else',
   },
   {
     id: 'M68',
     bug: 'decides in a view that it has left',
-    file: `${core}/commit`,
-    was: 'if (isViewActive(state)) {',
-    becomes: 'if (true) {',
+    file: `${core}/advance`,
+    was: 'if (isViewActive(state))',
+    becomes: 'if (!isViewActive(state)) decide(state, slot); else',
   },
   {
     id: 'M69',
@@ -142,7 +142,7 @@ export const omittedRules: readonly Mutant[] = [
     id: 'M70',
     bug: 'starts the timer of the next view before a quorum has requested it',
     file: `${core}/suspicion`,
-    was: 'countViewRequests(state) >= state.quorum && ',
+    was: 'countViewRequests(state, requestedView) >= state.quorum && ',
     becomes: '',
   },
   {
@@ -171,8 +171,8 @@ export const omittedRules: readonly Mutant[] = [
     id: 'M74',
     bug: 'keeps only the newest entry in Q',
     file: `${core}/prepare`,
-    was: 'slot.prePrepared = [...others, { sequence, digest, view }];',
-    becomes: 'slot.prePrepared = [{ sequence, digest, view }];',
+    was: 'slot.prePrepared = entries;',
+    becomes: 'slot.prePrepared = entries.slice(0, 1);',
   },
   {
     id: 'M75',

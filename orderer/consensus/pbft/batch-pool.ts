@@ -7,7 +7,7 @@
 
 import type { Digest, Proposal, Reference, Sequence } from '../types.ts';
 import type { CoreConfig } from './config.ts';
-import { getOrCreateSlot } from './slot.ts';
+import { findSlot } from './slot.ts';
 import type { BatchPool, FairnessStats, PooledBatch, Replica, Slot } from './state.ts';
 
 /**
@@ -59,14 +59,11 @@ export function onReady(
   const complete: Sequence[] = [];
   let sequence = 0;
   for (const blocked of state.blockedSequences) {
-    const slot = getOrCreateSlot(state, blocked);
-    const missing = slot?.missing.get(reference.digest);
-    if (slot === undefined || missing === undefined || !isSameReference(missing, reference))
-      continue;
-    if (slot.proposals.get(slot.missingFor ?? '')?.content !== content) continue;
-    slot.missing.delete(reference.digest);
+    const slot = findSlot(state, blocked);
+    if (slot?.proposals.get(slot.missingFor ?? '')?.content !== content) continue;
+    if (!removeMissing(slot, reference)) continue;
     if (slot.accepted === slot.missingFor) sequence = blocked;
-    if (slot.missing.size === 0) complete.push(blocked);
+    if (slot.missing.length === 0) complete.push(blocked);
   }
   const queue = pool.waitingByOrigin[reference.origin];
   if (queue === undefined || pool.batches.has(reference.digest)) return complete;
@@ -91,6 +88,13 @@ export function onReady(
   return complete;
 }
 
+/** True if the slot lacked this batch. Another reference with the same digest remains missing. */
+function removeMissing(slot: Slot, reference: Reference): boolean {
+  const { missing } = slot;
+  slot.missing = missing.filter((other) => !isSameReference(other, reference));
+  return slot.missing.length < missing.length;
+}
+
 /** True if all batches of the proposal are ready here. Records the missing ones in the slot. */
 export function isPayloadReady(
   { pool }: Replica,
@@ -99,32 +103,33 @@ export function isPayloadReady(
   proposal: Proposal,
 ): boolean {
   // The payload of a journalled pre-prepare is kept until the sequence is certified.
-  if (slot.prePrepared.some((entry) => entry.digest === digest)) return true;
+  for (const entry of slot.prePrepared) if (entry.digest === digest) return true;
   if (slot.missingFor !== digest) {
-    slot.missingFor = digest;
-    slot.missing.clear();
+    const missing: Reference[] = [];
     for (const reference of proposal.references) {
       const batch = pool.batches.get(reference.digest);
       const isReady =
         batch?.content === proposal.content && isSameReference(batch.reference, reference);
-      if (!isReady) slot.missing.set(reference.digest, reference);
+      if (!isReady) missing.push(reference);
     }
+    slot.missingFor = digest;
+    slot.missing = missing;
   }
-  return slot.missing.size === 0;
+  return slot.missing.length === 0;
 }
 
 /**
  * True if this replica voted for the batch in a sequence that is not certified: it must keep it.
  */
-export function isVotedFor({ slots, certified }: Readonly<Replica>, digest: Digest): boolean {
-  return slots.some(
-    (slot) =>
-      slot !== undefined &&
-      slot.sequence > certified &&
-      slot.prePrepared.some((entry) =>
-        slot.proposals.get(entry.digest)?.references.some((named) => named.digest === digest),
-      ),
-  );
+export function isVotedFor(state: Replica, digest: Digest): boolean {
+  for (let sequence = state.certified + 1; sequence <= state.lastVoted; sequence++) {
+    const slot = findSlot(state, sequence);
+    const isNamed = slot?.prePrepared.some((entry) =>
+      slot.proposals.get(entry.digest)?.references.some((named) => named.digest === digest),
+    );
+    if (isNamed) return true;
+  }
+  return false;
 }
 
 /** Marks these batches as accepted in a sequence, or, with 0, as free to be proposed. */
@@ -186,7 +191,15 @@ export function dropBatches({ pool }: Replica, references: readonly Reference[])
 }
 
 export function hasWaitingBatches({ pool }: Replica): boolean {
-  return pool.waitingByOrigin.some((list) => list.length > 0);
+  for (const waiting of pool.waitingByOrigin) if (waiting.length > 0) return true;
+  return false;
+}
+
+/** True if a batch waits that is in no proposal. */
+export function hasFreeBatches({ pool }: Replica): boolean {
+  for (const waiting of pool.waitingByOrigin)
+    for (const { sequence } of waiting) if (sequence === 0) return true;
+  return false;
 }
 
 export type Selection = {

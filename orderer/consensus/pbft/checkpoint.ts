@@ -62,6 +62,7 @@ export function onCertified(state: Replica, sequence: Sequence, out: Effect[]): 
   }
   state.certified = to;
   state.timers.uncertified = 0;
+  if (state.pendingCheckpoints.length === 0) return;
   signPendingCheckpoints(state, out);
   updateLowWatermark(state, out);
 }
@@ -182,12 +183,13 @@ export function raiseLowWatermark(state: Replica, certificate: CheckpointCertifi
   const { sequence } = certificate;
   assert(sequence > state.lowWatermark, 'the low watermark only rises');
   assert(sequence <= state.certified, 'the low watermark is at most `certified`');
-  for (const slot of state.slots) {
-    if (slot === undefined || slot.sequence <= state.lowWatermark || slot.sequence > sequence)
-      continue;
-    const proposal = slot.proposals.get(slot.decided ?? '');
+  // A state transfer can skip more than the window.
+  const last = Math.min(sequence, state.lowWatermark + state.config.window);
+  for (let passed = state.lowWatermark + 1; passed <= last; passed++) {
+    const slot = findSlot(state, passed);
+    const proposal = slot?.proposals.get(slot.decided ?? '');
     if (proposal !== undefined) forgetOrdered(state, proposal.references);
-    state.blockedSequences.delete(slot.sequence);
+    state.blockedSequences.delete(passed);
   }
   state.lowWatermark = sequence;
   state.stableCheckpoint = certificate;

@@ -6,16 +6,16 @@
 
 import type { Digest, ReplicaId, View } from '../types.ts';
 import { isPayloadReady } from './batch-pool.ts';
+import { agreedDigest, votedDigest } from './board.ts';
 import type { Effect } from './effect.ts';
 import { withholdsCommit } from './fast-path.ts';
 import { assert } from './invariants.ts';
-import type { Decided, Prepare } from './message.ts';
+import type { Decided, Vote } from './message.ts';
 import { findProposal, isBlockedByConfig, reasons } from './pre-prepare.ts';
-import { countPrepares, votedDigest } from './prepare.ts';
 import { agreedValue } from './quorum.ts';
 import { isNonVoting } from './rollback-check.ts';
-import { boardOf, getOrCreateSlot } from './slot.ts';
-import { isViewActive, type Replica, type Slot } from './state.ts';
+import { findSlot, getOrCreateSlot } from './slot.ts';
+import type { Replica, Slot } from './state.ts';
 import { countVoteRound } from './vote-round.ts';
 
 /**
@@ -31,88 +31,78 @@ export function recordPrepared(slot: Slot, view: View, digest: Digest): void {
   );
 }
 
-/** Votes COMMIT when a quorum, this replica included, has prepared the accepted proposal. */
-export function commit(state: Replica, slot: Slot, out: Effect[]): void {
-  const { view, config, quorum } = state;
-  const { sequence } = slot;
-  if (!isViewActive(state) || isNonVoting(state)) return;
-  const { prepares, commits } = boardOf(state, sequence);
-  const digest = votedDigest(prepares[config.self], view, sequence);
-  if (digest === undefined || votedDigest(commits[config.self], view, sequence) !== undefined)
-    return;
-  const prepared = countPrepares(state, prepares[config.self] as Prepare);
-  if (prepared < quorum || withholdsCommit(state, slot, prepared)) return;
+/** Votes COMMIT, once. Call when a quorum of `prepares` equals this replica's own PREPARE. */
+export function commit(
+  state: Replica,
+  slot: Slot,
+  { view, sequence, digest }: Vote,
+  prepares: number,
+  out: Effect[],
+): void {
+  const { self } = state.config;
+  const { commits } = slot.board;
+  if (votedDigest(commits[self], view, sequence) !== undefined || isNonVoting(state)) return;
+  // Others may report a decision of a later view, of which this replica knows nothing else.
+  if ((slot.decided ?? digest) !== digest) return;
+  if (withholdsCommit(state, slot, prepares)) return;
   assert(slot.accepted === digest, 'a replica commits only the proposal it accepted');
-  assert(
-    (slot.decided ?? digest) === digest,
-    'a replica commits nothing that differs from a decision',
-  );
   recordPrepared(slot, view, digest);
   out.push({ kind: 'persist', record: { kind: 'prepared', view, sequence, digest } });
   const vote = { kind: 'commit', view, sequence, digest } as const;
-  commits[config.self] = vote;
+  commits[self] = vote;
   slot.committedAt = state.elapsedTicks;
   out.push({ kind: 'multicast', message: vote });
 }
 
-/** A `decided` message counts in every view, but only within the window. */
-export function onDecided(state: Replica, from: ReplicaId, { sequence, digest }: Decided): void {
-  const slot = getOrCreateSlot(state, sequence);
-  if (slot !== undefined) slot.reportedDecisions[from] ??= digest;
-  else {
-    const reason = 'its sequence is outside the window';
-    state.config.trace?.('decided message ignored', { reason, replica: from, sequence });
-  }
-}
-
-/** Decides on a quorum of COMMITs of the active view, or on f+1 `decided` messages. */
+/** Decides on a quorum of COMMITs, and measures their round, even after a fast decision. */
 export function decide(state: Replica, slot: Slot): void {
   if (slot.decided !== undefined && slot.committedAt === 0) return;
-  const { config, view, quorum, weakQuorum } = state;
-  const { sequence, reportedDecisions } = slot;
-  const { commits } = boardOf(state, sequence);
-  if (isViewActive(state)) {
-    const committed = agreedValue(config.n, quorum, (replica) =>
-      votedDigest(commits[replica], view, sequence),
-    );
-    if (committed !== undefined) {
-      if (slot.decided === undefined) state.fastPath.isFaster = false;
-      slot.decided ??= committed;
-      measureRound(state, slot);
-    }
-  }
-  const reported = agreedValue(config.n, weakQuorum, (replica) => reportedDecisions[replica]);
-  slot.decided ??= reported;
-  assert((reported ?? slot.decided) === slot.decided, 'f+1 replicas report the same decision');
+  const committed = agreedDigest(slot.board.commits, state.view, slot.sequence, state.quorum);
+  if (committed === undefined) return;
+  if (slot.decided === undefined) state.fastPath.isFaster = false;
+  slot.decided ??= committed;
+  if (slot.committedAt > 0) countVoteRound(state.timers, state.elapsedTicks - slot.committedAt);
+  slot.committedAt = 0;
 }
 
-/** Call at a quorum of COMMITs, also after a fast decision. */
-function measureRound({ timers, elapsedTicks }: Replica, slot: Slot): void {
-  if (slot.committedAt === 0) return;
-  countVoteRound(timers, elapsedTicks - slot.committedAt);
-  slot.committedAt = 0;
+/** f+1 equal `decided` messages decide a sequence in every view, but only within the window. */
+export function onDecided(state: Replica, from: ReplicaId, { sequence, digest }: Decided): void {
+  const { config, weakQuorum } = state;
+  const slot = getOrCreateSlot(state, sequence);
+  if (slot === undefined) {
+    const reason = 'its sequence is outside the window';
+    config.trace?.('decided message ignored', { reason, replica: from, sequence });
+    return;
+  }
+  const { reportedDecisions } = slot;
+  reportedDecisions[from] ??= digest;
+  const reported = agreedValue(config.n, weakQuorum, (replica) => reportedDecisions[replica]);
+  slot.decided ??= reported;
 }
 
 /** Emits the decisions that follow the last one without a gap. */
 export function emitDecisions(state: Replica, out: Effect[]): void {
-  while (emitNextDecision(state, out));
+  // A state transfer replaces the state that the next block would build on.
+  while (state.transferTarget === 0) {
+    const slot = findSlot(state, state.decided + 1);
+    if (slot?.decided === undefined || !emitDecision(state, slot, slot.decided, out)) return;
+  }
 }
 
-/** Emits the next decision if it is known and its payload is here. Returns false if not. */
-function emitNextDecision(state: Replica, out: Effect[]): boolean {
-  // A state transfer replaces the state that the next block would build on.
-  if (state.transferTarget > 0) return false;
-  const sequence = state.decided + 1;
-  const slot = getOrCreateSlot(state, sequence);
-  const digest = slot?.decided as Digest;
-  if (slot?.decided === undefined) return false;
+/** Returns false if the decision has to wait for its proposal, its payload or a config. */
+function emitDecision(state: Replica, slot: Slot, digest: Digest, out: Effect[]): boolean {
+  const { sequence } = slot;
   const proposal = findProposal(state, slot, digest);
   const isReady = proposal !== undefined && isPayloadReady(state, slot, digest, proposal);
   if (!isReady || isBlockedByConfig(state, sequence)) {
     state.blockedSequences.add(sequence);
     let reason: string = reasons.config;
     if (!isReady) reason = proposal === undefined ? reasons.noProposal : 'batches are missing';
-    state.config.trace?.('decision not applied', { reason, sequence, batches: slot.missing.size });
+    state.config.trace?.('decision not applied', {
+      reason,
+      sequence,
+      batches: slot.missing.length,
+    });
     return false;
   }
   assert(proposal.sequence === sequence, 'a decided proposal is for its own sequence');
@@ -120,7 +110,7 @@ function emitNextDecision(state: Replica, out: Effect[]): boolean {
   state.decided = sequence;
   state.accepted = Math.max(state.accepted, sequence);
   state.agreedTime = Math.max(state.agreedTime, proposal.time);
-  slot.payloadBytes = proposal.references.reduce((sum, { bytes }) => sum + bytes, 0);
+  for (const { bytes } of proposal.references) slot.payloadBytes += bytes;
   state.uncertifiedBytes += slot.payloadBytes;
   state.timers.missingPayload = 0;
   state.timers.behindCheckpoint = 0;

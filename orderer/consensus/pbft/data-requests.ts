@@ -6,11 +6,11 @@
 
 import type { Digest, ReplicaId } from '../types.ts';
 import { advance } from './advance.ts';
+import { votedDigest } from './board.ts';
 import type { Effect } from './effect.ts';
 import type { ProposalRequest, ProposalResponse, ViewChangeRequest } from './message.ts';
 import { findViewChange, missingViewChanges } from './new-view.ts';
 import { findProposal, settledDigest } from './pre-prepare.ts';
-import { preparedDigest } from './prepare.ts';
 import { findSlot, getOrCreateSlot } from './slot.ts';
 import type { Peer, Replica, Slot } from './state.ts';
 
@@ -45,20 +45,21 @@ function requestMissingFor(state: Replica, slot: Slot, out: Effect[]): void {
   if (findProposal(state, slot, digest) === undefined) {
     const message = { kind: 'proposal-request', sequence, digest } as const;
     for (const to of from) out.push({ kind: 'send', to, message });
-  } else if (slot.missing.size > 0) {
+  } else if (slot.missing.length > 0) {
     const areKnownValid = slot.missingFor === settled;
-    out.push({ kind: 'fetch', references: [...slot.missing.values()], from, areKnownValid });
+    out.push({ kind: 'fetch', references: slot.missing, from, areKnownValid });
   }
 }
 
 /** The primary, and all replicas whose messages show that they hold this proposal. */
-function findHolders(state: Replica, { sequence }: Slot, digest: Digest): ReplicaId[] {
+function findHolders(state: Replica, slot: Slot, digest: Digest): ReplicaId[] {
+  const { sequence, board, reportedDecisions } = slot;
   const { n, self } = state.config;
   const holders: ReplicaId[] = [];
   for (let replica = 0; replica < n; replica++) {
     const hasProposal =
-      preparedDigest(state, sequence, replica) === digest ||
-      findSlot(state, sequence)?.reportedDecisions[replica] === digest ||
+      votedDigest(board.prepares[replica], state.view, sequence) === digest ||
+      reportedDecisions[replica] === digest ||
       replica === state.view % n ||
       state.evidence.some(
         ({ from, prePrepared }) =>

@@ -2,10 +2,9 @@
  * Finds out why the order stands still, for the debug log only (`trace.ts`). Changes nothing in the
  * state.
  */
-import { preparedDigest, votedDigest } from './prepare.ts';
-import { countVotes } from './quorum.ts';
+import { countEqualVotes } from './board.ts';
 import { boardOf, findSlot } from './slot.ts';
-import { isViewActive, primaryOf, type Replica } from './state.ts';
+import { isViewActive, primaryOf, type Registers, type Replica } from './state.ts';
 import { hasPendingWork } from './suspicion.ts';
 import { countViewRequests } from './view-change.ts';
 
@@ -15,7 +14,7 @@ export function explainStandstill(state: Replica): void {
   const { trace } = config;
   if (trace === undefined || lastStatus?.decided !== decided || !hasPendingWork(state)) return;
   if (!isViewActive(state)) {
-    const requests = countViewRequests(state);
+    const requests = countViewRequests(state, requestedView);
     const reason =
       requests < quorum ? 'too few replicas request it' : 'no valid new-view was received';
     const replica = primaryOf(state, requestedView);
@@ -25,12 +24,10 @@ export function explainStandstill(state: Replica): void {
   const sequence = decided + 1;
   const slot = findSlot(state, sequence);
   const digest = slot?.acceptedView === view ? slot.accepted : undefined;
-  const count = (digestOf: (replica: number) => string | undefined): number =>
-    digest === undefined ? 0 : countVotes(config.n, digest, digestOf);
-  const prepares = count((replica) => preparedDigest(state, sequence, replica));
-  const commits = count((replica) =>
-    votedDigest(boardOf(state, sequence).commits[replica], view, sequence),
-  );
+  const count = (registers: Registers): number =>
+    digest === undefined ? 0 : countEqualVotes(registers, { view, sequence, digest });
+  const prepares = count(boardOf(state, sequence).prepares);
+  const commits = count(boardOf(state, sequence).commits);
   let reason = 'too few COMMIT votes';
   if (state.transferTarget > 0) reason = 'a state transfer is running';
   else if (digest === undefined) reason = 'no proposal was accepted';

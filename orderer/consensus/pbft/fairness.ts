@@ -14,27 +14,29 @@ const surplusBatchesMax = 16;
 /** Call once per tick. `isPaused`: nothing could be proposed in it. `timeout`: T. */
 export function countWaitingTicks(state: Replica, isPaused: boolean, timeout: number): void {
   const { fairness, pool, ticks } = state;
-  fairness.forEach((stats, origin) => {
-    const free = (pool.waitingByOrigin[origin] as PooledBatch[]).filter(
-      ({ sequence }) => sequence === 0,
-    );
-    if (free.length === 0) stats.waitingTicks = 0;
-    else if (!isPaused) stats.waitingTicks++;
+  for (let origin = 0; origin < fairness.length; origin++) {
+    const stats = fairness[origin] as FairnessStats;
+    const { highestOrdered } = stats;
+    let isWaiting = false;
+    let isLate = false;
     stats.overtakenTicks = 0;
-    for (const batch of free) {
-      if (stats.highestOrdered === undefined || !comesBefore(batch.reference, stats.highestOrdered))
-        break;
+    for (const batch of pool.waitingByOrigin[origin] as PooledBatch[]) {
+      if (batch.sequence !== 0) continue;
+      isWaiting = true;
+      isLate ||= ticks - batch.readyAt >= timeout;
+      if (highestOrdered === undefined || !comesBefore(batch.reference, highestOrdered)) continue;
       if (!isPaused) batch.overtakenTicks++;
       stats.overtakenTicks = Math.max(stats.overtakenTicks, batch.overtakenTicks);
     }
-    const isLate = free.some(({ readyAt }) => ticks - readyAt >= timeout);
+    if (!isWaiting) stats.waitingTicks = 0;
+    else if (!isPaused) stats.waitingTicks++;
     if (isLate && stats.comparedAbove === 0)
       stats.comparedAbove = state.accepted + state.config.depth;
     if (!isLate) {
       stats.comparedAbove = 0;
       stats.surplus.fill(0);
     }
-  });
+  }
 }
 
 /** Call when these batches took effect in a sequence. */
@@ -77,8 +79,8 @@ export function unfairnessCause(
   for (const { waitingTicks, overtakenTicks, surplus } of fairness) {
     if (waitingTicks >= timeout) return 'batches of an orderer are not proposed';
     if (overtakenTicks >= timeout) return 'a later batch was ordered first';
-    if (surplus.some((batches) => batches > surplusBatchesMax))
-      return 'an orderer is served less than the others';
+    for (const batches of surplus)
+      if (batches > surplusBatchesMax) return 'an orderer is served less than the others';
   }
   return undefined;
 }

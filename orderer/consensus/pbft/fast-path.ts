@@ -1,5 +1,5 @@
 /**
- * The fast path (protocol.md §3a). If all n replicas vote PREPARE for one proposal, it is decided
+ * The fast path (protocol.md §3). If all n replicas vote PREPARE for one proposal, it is decided
  * without COMMITs, after one durable write instead of two. Safety rests on `decideFast` here, and on
  * rule B in `view-start.ts`, which carries such a decision into later views.
  *
@@ -8,9 +8,9 @@
  */
 
 import type { Sequence } from '../types.ts';
-import { countPrepares, hasAnyCommit, ownPrepare } from './prepare.ts';
+import type { Vote } from './message.ts';
 import { findSlot } from './slot.ts';
-import type { Replica, Slot } from './state.ts';
+import { isViewActive, type Replica, type Slot } from './state.ts';
 import { countVoteRound } from './vote-round.ts';
 
 /** A hold runs out in its second tick: the first may follow at once. */
@@ -23,13 +23,11 @@ const forgivenessInterval = 8;
 const lateTicksToPause = 4;
 const lateTicksMax = 10;
 
-/** Decides if all n replicas, this one included, have voted for one digest in the active view. */
-export function decideFast(state: Replica, slot: Slot): boolean {
+/** Decides if the number of `prepares` that equal this replica's own is n. True if it did. */
+export function decideFast(state: Replica, slot: Slot, own: Vote, prepares: number): boolean {
   const { config, fastPath } = state;
-  if (config.fastPath !== true || slot.decided !== undefined) return false;
-  const vote = ownPrepare(state, slot);
-  if (vote === undefined || countPrepares(state, vote) < config.n) return false;
-  slot.decided = vote.digest;
+  if (config.fastPath !== true || prepares < config.n || slot.decided !== undefined) return false;
+  slot.decided = own.digest;
   fastPath.decisions++;
   // No COMMITs will be measured. Without this, the view timeout would fall only in races.
   if (slot.committedAt === 0) countVoteRound(state.timers, state.timers.lastVoteRound);
@@ -47,11 +45,17 @@ export function decideFast(state: Replica, slot: Slot): boolean {
 export function withholdsCommit(state: Replica, slot: Slot, prepares: number): boolean {
   if (state.config.fastPath !== true) return false;
   // Another replica lacks a PREPARE and needs a quorum of COMMITs, even if this one has decided.
-  if (slot.isCommitWanted || hasAnyCommit(state, slot)) return false;
+  if (isAskedToCommit(state, slot)) return false;
   if (prepares === state.config.n) return true;
   if (!expectsAllPrepares(state, slot)) return false;
   slot.heldAt ??= state.ticks;
   return true;
+}
+
+function isAskedToCommit({ view }: Replica, { sequence, board, isCommitWanted }: Slot): boolean {
+  for (const vote of board.commits)
+    if (vote?.sequence === sequence && vote.view === view) return true;
+  return isCommitWanted;
 }
 
 function expectsAllPrepares({ fastPath, ticks }: Replica, slot: Slot): boolean {
@@ -91,6 +95,6 @@ export function watchHolds(state: Replica): Sequence[] {
 }
 
 function isStillHeld(state: Replica, slot: Slot): boolean {
-  const isVoting = ownPrepare(state, slot) !== undefined;
+  const isVoting = isViewActive(state) && slot.acceptedView === state.view;
   return isVoting && slot.decided === undefined && slot.prepared?.view !== state.view;
 }

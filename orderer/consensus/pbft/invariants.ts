@@ -6,32 +6,26 @@ export function assert(condition: boolean, invariant: string): asserts condition
 }
 
 export function checkInvariants(state: Replica): void {
-  const {
-    lowWatermark,
-    certified,
-    assembled,
-    decided,
-    config,
-    stableCheckpoint,
-    newestCheckpoint,
-    timers,
-  } = state;
-  assert(lowWatermark <= certified, 'the low watermark is at most `certified`');
-  assert(certified <= assembled, 'only assembled sequences are certified');
-  assert(assembled <= decided, 'only decided sequences are assembled');
-  assert(decided <= lowWatermark + config.window, 'decisions are within the window');
-  assert(decided <= state.accepted, 'decided sequences count as accepted');
-  assert(stableCheckpoint.sequence === lowWatermark, 'the low watermark has a certificate');
-  assert(
-    newestCheckpoint.sequence >= lowWatermark,
-    'the newest checkpoint is not below the watermark',
-  );
-  assert(state.view <= state.requestedView, 'the requested view is not below the current one');
-  assert(
-    state.suspectedView <= state.requestedView,
-    'no view above the requested one is suspected',
-  );
-  assert(state.chosenAbove <= state.chosenTo, 'the choices of a new-view are contiguous');
-  assert(state.uncertifiedBytes >= 0, 'payload bytes are subtracted once');
-  assert(timers.voteRound >= 0 && timers.doublings >= 0, 'timers are not negative');
+  const broken = findBrokenInvariant(state);
+  if (broken !== undefined) assert(false, broken);
+}
+
+/** Plain comparisons: a call of `assert` for each made an eighth of all calls in the core. */
+function findBrokenInvariant(state: Replica): string | undefined {
+  const { lowWatermark, certified, assembled, decided, requestedView, timers } = state;
+  if (lowWatermark > certified) return 'the low watermark is at most `certified`';
+  if (certified > assembled) return 'only assembled sequences are certified';
+  if (assembled > decided) return 'only decided sequences are assembled';
+  if (decided > lowWatermark + state.config.window) return 'decisions are within the window';
+  if (decided > state.accepted) return 'decided sequences count as accepted';
+  if (state.stableCheckpoint.sequence !== lowWatermark)
+    return 'the low watermark has a certificate';
+  if (state.newestCheckpoint.sequence < lowWatermark)
+    return 'the newest checkpoint is not below the watermark';
+  if (state.view > requestedView) return 'the requested view is not below the current one';
+  if (state.suspectedView > requestedView) return 'no view above the requested one is suspected';
+  if (state.chosenAbove > state.chosenTo) return 'the choices of a new-view are contiguous';
+  if (state.uncertifiedBytes < 0) return 'payload bytes are subtracted once';
+  if (timers.voteRound < 0 || timers.doublings < 0) return 'timers are not negative';
+  return undefined;
 }

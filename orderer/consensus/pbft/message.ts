@@ -35,6 +35,8 @@ export type Prepare = Entry & { readonly kind: 'prepare' };
 
 export type Commit = Entry & { readonly kind: 'commit' };
 
+export type Vote = Prepare | Commit;
+
 /** The sender decided this digest. f+1 equal messages decide the sequence, in any view. */
 export type Decided = ProposalId & { readonly kind: 'decided' };
 

@@ -28,7 +28,7 @@ export function watchLaggingPeers(state: Replica, isBusy: boolean): void {
 
 /** True if a correct primary would have proposed null requests by now, pauses included. */
 export function areNullRequestsOverdue({ peers, config }: Replica): boolean {
-  return peers.some(
-    ({ lagTicks }) => lagTicks > (pauseIntervals + 2 * lagIntervals) * config.statusTicks,
-  );
+  const lagTicksMax = (pauseIntervals + 2 * lagIntervals) * config.statusTicks;
+  for (const { lagTicks } of peers) if (lagTicks > lagTicksMax) return true;
+  return false;
 }

@@ -10,13 +10,13 @@
  */
 
 import type { Digest, Proposal, Reference, ReplicaId, Sequence } from '../types.ts';
-import { assignSequence, fitsInBlock, selectBatches } from './batch-pool.ts';
+import { assignSequence, fitsInBlock, hasFreeBatches, selectBatches } from './batch-pool.ts';
+import { agreedDigest } from './board.ts';
 import type { CoreConfig } from './config.ts';
 import type { Effect } from './effect.ts';
 import { assert } from './invariants.ts';
 import type { PrePrepare } from './message.ts';
-import { preparedDigest } from './prepare.ts';
-import { agreedValue, nthHighest } from './quorum.ts';
+import { nthHighest } from './quorum.ts';
 import { nonVotingReason } from './rollback-check.ts';
 import { boardOf, findSlot, inactiveReason, isInWindow } from './slot.ts';
 import { isViewActive, primaryOf, type Replica, type Slot } from './state.ts';
@@ -96,13 +96,12 @@ function hasRoom(state: Replica): boolean {
  * The digest that is settled for a sequence in this view, whatever the primary proposes: chosen by
  * the new-view, or prepared by f+1 replicas, of which at least one is correct.
  */
-export function settledDigest(state: Replica, { sequence }: Slot): Digest | undefined {
+export function settledDigest(state: Replica, { sequence, board }: Slot): Digest | undefined {
   if (sequence <= state.chosenAbove) return undefined;
   if (sequence <= state.chosenTo) {
     return state.newView?.choices[sequence - state.chosenAbove - 1]?.digest;
   }
-  const { n } = state.config;
-  return agreedValue(n, state.weakQuorum, (replica) => preparedDigest(state, sequence, replica));
+  return agreedDigest(board.prepares, state.view, sequence, state.weakQuorum);
 }
 
 /**
@@ -110,7 +109,7 @@ export function settledDigest(state: Replica, { sequence }: Slot): Digest | unde
  */
 function proposedDigest(state: Replica, slot: Slot): Digest | undefined {
   const { sequence } = slot;
-  const prePrepare = boardOf(state, sequence).prePrepares[primaryOf(state, state.view)];
+  const prePrepare = slot.board.prePrepares[primaryOf(state, state.view)];
   if (prePrepare?.view !== state.view || prePrepare.proposal.sequence !== sequence)
     return undefined;
   if (sequence <= state.chosenTo) return undefined;
@@ -131,13 +130,11 @@ function proposedDigest(state: Replica, slot: Slot): Digest | undefined {
 export function findProposal(state: Replica, slot: Slot, digest: Digest): Proposal | undefined {
   const existing = slot.proposals.get(digest);
   if (existing !== undefined) return existing;
-  const { sequence } = slot;
-  const prePrepare = boardOf(state, sequence).prePrepares.find(
-    (message) => message?.digest === digest,
-  );
-  let proposal = prePrepare?.proposal;
+  let proposal: Proposal | undefined;
+  for (const message of slot.board.prePrepares)
+    if (message?.digest === digest) proposal = message.proposal;
   if (proposal === undefined) {
-    const nullRequest = nullProposal(sequence);
+    const nullRequest = nullProposal(slot.sequence);
     if (state.config.digests.proposal(nullRequest) === digest) proposal = nullRequest;
   }
   if (proposal !== undefined) slot.proposals.set(digest, proposal);
@@ -170,9 +167,8 @@ function currentProposal(state: Replica, sequence: Sequence): Proposal | undefin
     : undefined;
 }
 
-/** Accepts a proposal for this sequence, once per view. */
+/** Accepts a proposal for a sequence that has none in this view. */
 export function accept(state: Replica, slot: Slot): void {
-  if (!isViewActive(state) || slot.acceptedView === state.view) return;
   const { view, config } = state;
   const { sequence } = slot;
   const digest = settledDigest(state, slot) ?? proposedDigest(state, slot);
@@ -258,12 +254,12 @@ function findObstacle(state: Replica, sequence: Sequence): string | undefined {
  */
 export function propose(state: Replica): PrePrepare | undefined {
   const { config, view } = state;
-  if (!isViewActive(state) || primaryOf(state, view) !== config.self) return undefined;
+  if (primaryOf(state, view) !== config.self || !isViewActive(state)) return undefined;
   const sequence = Math.max(state.proposed, state.chosenTo, state.decided) + 1;
+  if (sequence > state.nullRequestsTo && !hasFreeBatches(state)) return undefined;
   const obstacle = findObstacle(state, sequence);
   if (obstacle !== undefined) {
-    if (config.trace !== undefined && selectBatches(state).references.length > 0)
-      config.trace('batches not proposed', { reason: obstacle, view, sequence });
+    config.trace?.('batches not proposed', { reason: obstacle, view, sequence });
     return undefined;
   }
   const proposal = nextProposal(state, sequence);

@@ -14,7 +14,7 @@ import { assert } from './invariants.ts';
 import type { NewView, ViewChange } from './message.ts';
 import { installView } from './new-view.ts';
 import { recordPrePrepared } from './prepare.ts';
-import { boardOf, getOrCreateSlot } from './slot.ts';
+import { getOrCreateSlot } from './slot.ts';
 import type { Peer, Replica } from './state.ts';
 import { computeViewStart } from './view-start.ts';
 
@@ -67,7 +67,7 @@ function applyRecord(
       if (slot === undefined) return;
       recordPrepared(slot, view, digest);
       const vote = { kind: 'commit', view, sequence, digest } as const;
-      boardOf(state, sequence).commits[state.config.self] = vote;
+      slot.board.commits[state.config.self] = vote;
       return;
     }
     case 'view': {
@@ -112,7 +112,7 @@ function applyPrePrepared(
   state.lastVoted = Math.max(state.lastVoted, sequence);
   state.agreedTime = Math.max(state.agreedTime, proposal.time);
   const vote = { kind: 'prepare', view, sequence, digest } as const;
-  boardOf(state, sequence).prepares[state.config.self] = vote;
+  slot.board.prepares[state.config.self] = vote;
 }
 
 function applyViewChange(state: Replica, message: ViewChange): void {

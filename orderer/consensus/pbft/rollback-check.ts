@@ -37,9 +37,10 @@ export function nonVotingReason(state: Replica): string | undefined {
  * f+1 received a later vote, and the chains of the others were read.
  */
 export function checkForRollback(state: Replica, out: Effect[]): boolean {
+  if (!state.isAwaitingPeerHistory) return false;
   const { config, peers, quorum, weakQuorum, requestedView, lastVoted } = state;
   const reports = peers.flatMap(({ status }) => status?.lastReceived[config.self] ?? []);
-  if (!state.isAwaitingPeerHistory || reports.length + 1 < quorum) return false;
+  if (reports.length + 1 < quorum) return false;
   const newer = reports.filter(
     ({ view, sequence }) => view > requestedView || sequence > lastVoted,
   );

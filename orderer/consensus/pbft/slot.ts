@@ -30,13 +30,14 @@ export function findSlot(state: Replica, sequence: Sequence): Slot | undefined {
  * True if there is a slot or a message for this very sequence, and not only for one a window below.
  */
 export function isKnownSequence(state: Replica, sequence: Sequence): boolean {
+  if (findSlot(state, sequence) !== undefined) return true;
   const { prePrepares, prepares, commits } = boardOf(state, sequence);
-  return (
-    findSlot(state, sequence) !== undefined ||
-    prePrepares.some((prePrepare) => prePrepare?.proposal.sequence === sequence) ||
-    prepares.some((vote) => vote?.sequence === sequence) ||
-    commits.some((vote) => vote?.sequence === sequence)
-  );
+  for (let replica = 0; replica < state.config.n; replica++) {
+    if (prePrepares[replica]?.proposal.sequence === sequence) return true;
+    if (prepares[replica]?.sequence === sequence) return true;
+    if (commits[replica]?.sequence === sequence) return true;
+  }
+  return false;
 }
 
 /** Undefined if the sequence is outside the window. */
@@ -46,6 +47,7 @@ export function getOrCreateSlot(state: Replica, sequence: Sequence): Slot | unde
   if (existing !== undefined) return existing;
   const slot: Slot = {
     sequence,
+    board: boardOf(state, sequence),
     proposals: new Map(),
     accepted: undefined,
     acceptedView: -1,
@@ -54,10 +56,10 @@ export function getOrCreateSlot(state: Replica, sequence: Sequence): Slot | unde
     committedAt: 0,
     prepared: undefined,
     prePrepared: [],
-    reportedDecisions: Array.from({ length: state.config.n }, () => undefined),
+    reportedDecisions: [],
     decided: undefined,
     missingFor: undefined,
-    missing: new Map(),
+    missing: [],
     requestedAt: 0,
     payloadBytes: 0,
   };

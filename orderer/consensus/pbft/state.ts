@@ -16,13 +16,12 @@ import type {
 import type { CoreConfig } from './config.ts';
 import type {
   Checkpoint,
-  Commit,
   Entry,
   NewView,
   PrePrepare,
-  Prepare,
   Status,
   ViewChange,
+  Vote,
 } from './message.ts';
 
 export type Replica = {
@@ -223,15 +222,20 @@ export type FastPath = {
  */
 export type Board = {
   readonly prePrepares: (PrePrepare | undefined)[];
-  readonly prepares: (Prepare | undefined)[];
-  readonly commits: (Commit | undefined)[];
+  /** The COMMIT of a replica stands in for its PREPARE, if that is not here. */
+  readonly prepares: Registers;
+  readonly commits: Registers;
 };
+
+/** By replica. */
+export type Registers = (Vote | undefined)[];
 
 /**
  * What this replica holds of one sequence. Stays below the low watermark until the slot is reused.
  */
 export type Slot = {
   readonly sequence: Sequence;
+  readonly board: Board;
   /** Proposals by digest: accepted, journalled or decided here, or fetched. */
   readonly proposals: Map<Digest, Proposal>;
   /** The one proposal accepted in `acceptedView`. */
@@ -252,7 +256,7 @@ export type Slot = {
   decided: Digest | undefined;
   /** Batches of the proposal `missingFor` that are not ready here. */
   missingFor: Digest | undefined;
-  readonly missing: Map<Digest, Reference>;
+  missing: readonly Reference[];
   /** The tick of our last request for missing data. */
   requestedAt: number;
   /** Set when the decision is emitted. */

@@ -6,7 +6,7 @@
  */
 
 import type { ReplicaId } from '../types.ts';
-import { advance, advanceFrom } from './advance.ts';
+import { advance, advanceFrom, onVote } from './advance.ts';
 import { dropBatches, onReady } from './batch-pool.ts';
 import { onCaughtUp, requestStateTransfer } from './catch-up.ts';
 import { onAssembled, onCertified, onCheckpoint, onCheckpointCertificate } from './checkpoint.ts';
@@ -25,9 +25,7 @@ import type { Message } from './message.ts';
 import { draftNewView, onNewView, processNewViews } from './new-view.ts';
 import { watchLaggingPeers } from './null-requests.ts';
 import { onPrePrepare, propose } from './pre-prepare.ts';
-import { recordVote } from './prepare.ts';
 import { beginRecovering, checkForRollback, recoverFromOldCopy } from './rollback-check.ts';
-import { boardOf } from './slot.ts';
 import { isViewActive, type Peer, type Replica } from './state.ts';
 import { messagesFor, onStatus, sendStatus } from './status.ts';
 import {
@@ -66,20 +64,26 @@ export function step(state: Replica, input: Input): readonly Effect[] {
 
 /** True if no timer is relevant at the moment, so that ticks may come less often. */
 export function isIdle(state: Replica): boolean {
-  const { peers, decided, certified, suspectedView, view, newestCheckpoint, lowWatermark } = state;
-  const isLagging = ({ connected, status }: Peer): boolean =>
-    connected && status !== undefined && (status.decided < decided || status.view !== view);
+  const { decided, certified, suspectedView, view, newestCheckpoint, lowWatermark } = state;
   return (
-    isViewActive(state) &&
-    suspectedView < view &&
-    !hasPendingWork(state) &&
-    state.timers.primaryLost === 0 &&
     certified === decided &&
+    suspectedView < view &&
+    state.timers.primaryLost === 0 &&
     newestCheckpoint.sequence === lowWatermark &&
     !state.shouldResend &&
     !state.isAwaitingPeerHistory &&
-    !peers.some(isLagging)
+    isViewActive(state) &&
+    !hasPendingWork(state) &&
+    !isAnyPeerBehind(state)
   );
+}
+
+function isAnyPeerBehind({ peers, decided, view }: Replica): boolean {
+  for (const { connected, status } of peers) {
+    if (!connected || status === undefined) continue;
+    if (status.decided < decided || status.view !== view) return true;
+  }
+  return false;
 }
 
 function applyInput(state: Replica, input: Input, out: Effect[]): void {
@@ -126,12 +130,8 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
       advance(state, message.proposal.sequence, out);
       return;
     case 'prepare':
-      recordVote(state, boardOf(state, message.sequence).prepares, from, message, out);
-      advance(state, message.sequence, out);
-      return;
     case 'commit':
-      recordVote(state, boardOf(state, message.sequence).commits, from, message, out);
-      advance(state, message.sequence, out);
+      onVote(state, from, message, out);
       return;
     case 'decided':
       onDecided(state, from, message);
@@ -191,10 +191,11 @@ function onTick(
   const ticksPassed = 1 + Math.min(missedTicks, state.config.viewTimeoutTicks);
   state.elapsedTicks += ticksPassed;
   state.clock = clock;
-  state.peers.forEach((peer, replica) => {
+  for (let replica = 0; replica < state.config.n; replica++) {
+    const peer = state.peers[replica] as Peer;
     peer.connected = connected[replica] === true;
     peer.wasConnected ||= peer.connected;
-  });
+  }
   const { timers } = state;
   timers.diskTimeout = Math.max(diskWritesPerDecision * diskTicks, timers.diskTimeout - 1);
   if (state.shouldResend) resendVotes(state, out);

@@ -124,7 +124,7 @@ function updateTimers(state: Replica): void {
   else if (!isExcused && !isFetchingPayload(state)) timers.noProgress++;
   // The primary can supply the batches it proposed: while payload is missing, the delay is not due
   // to votes.
-  const lacksPayload = (findSlot(state, state.decided + 1)?.missing.size ?? 0) > 0;
+  const lacksPayload = (findSlot(state, state.decided + 1)?.missing.length ?? 0) > 0;
   const isPipelineFull = state.accepted - state.decided >= config.depth && !lacksPayload;
   const isBlocked = isPaused || isPipelineFull || isBlockedByConfig(state, state.accepted + 1);
   countWaitingTicks(state, isBlocked, timeoutTicks(state));
@@ -142,11 +142,11 @@ function updateTimers(state: Replica): void {
  */
 function isNeglectingBatches({ pool, accepted, decided, ticks, config }: Replica): boolean {
   if (accepted - decided >= config.depth / 4) return false;
-  return pool.waitingByOrigin.some((waiting) =>
-    waiting.some(
-      ({ sequence, readyAt }) => sequence === 0 && ticks - readyAt > 2 * config.paceTicks + 1,
-    ),
-  );
+  for (const waiting of pool.waitingByOrigin) {
+    for (const { sequence, readyAt } of waiting)
+      if (sequence === 0 && ticks - readyAt > 2 * config.paceTicks + 1) return true;
+  }
+  return false;
 }
 
 /**
@@ -155,7 +155,7 @@ function isNeglectingBatches({ pool, accepted, decided, ticks, config }: Replica
  */
 function isFetchingPayload(state: Replica): boolean {
   const slot = findSlot(state, state.decided + 1);
-  if (slot === undefined || slot.missing.size === 0) {
+  if (slot === undefined || slot.missing.length === 0) {
     state.timers.missingPayload = 0;
     return false;
   }
@@ -165,8 +165,9 @@ function isFetchingPayload(state: Replica): boolean {
 /** Call once per tick. `ticksPassed`: 1 plus the missed ticks. */
 export function watchPrimary(state: Replica, ticksPassed: number): void {
   const { timers, peers } = state;
-  const hasConnectedQuorum = peers.filter(({ connected }) => connected).length >= state.quorum;
-  timers.quorumConnected = hasConnectedQuorum ? timers.quorumConnected + 1 : 0;
+  let connections = 0;
+  for (const { connected } of peers) if (connected) connections++;
+  timers.quorumConnected = connections >= state.quorum ? timers.quorumConnected + 1 : 0;
   timers.behindCheckpoint =
     state.newestCheckpoint.sequence > state.decided ? timers.behindCheckpoint + 1 : 0;
   timers.primaryLost = isPrimaryLost(state) ? timers.primaryLost + 1 : 0;
@@ -203,21 +204,20 @@ export function countSuspicions(state: Replica, out: Effect[]): void {
   joinViewChange(state, out);
   if (!isViewActive(state)) return;
   const { config, view } = state;
-  const isSuspecting = (replica: number): boolean => {
-    if (replica === config.self) return state.suspectedView >= view;
+  const primary = primaryOf(state, view);
+  let others = 0;
+  let hasPrimaryGivenUp = primary === config.self && state.suspectedView >= view;
+  for (let replica = 0; replica < config.n; replica++) {
     const peer = state.peers[replica] as Peer;
-    return peer.suspectedView >= view || peer.requestedView > view;
-  };
-  const others = countVotes(
-    config.n,
-    true,
-    (replica) => replica !== config.self && isSuspecting(replica),
-  );
+    const isSuspecting = peer.suspectedView >= view || peer.requestedView > view;
+    if (replica === config.self || !isSuspecting) continue;
+    others++;
+    hasPrimaryGivenUp ||= replica === primary;
+  }
   // If the primary itself suspects, all others do.
-  const hasPrimaryGivenUp = isSuspecting(primaryOf(state, view));
   if (hasPrimaryGivenUp || others >= state.weakQuorum) suspect(state, 'others suspect the primary');
-  if (countVotes(config.n, true, isSuspecting) >= state.quorum)
-    startViewChange(state, view + 1, out);
+  const own = state.suspectedView >= view ? 1 : 0;
+  if (others + own >= state.quorum) startViewChange(state, view + 1, out);
 }
 
 /**
@@ -233,7 +233,7 @@ export function watchViewChange(state: Replica, out: Effect[]): void {
   const isInView = (replica: number): boolean =>
     (peers[replica]?.status?.view ?? 0) >= requestedView;
   const hasBegun = countVotes(config.n, true, isInView) >= state.weakQuorum;
-  const isRequested = countViewRequests(state) >= state.quorum && !hasBegun;
+  const isRequested = countViewRequests(state, requestedView) >= state.quorum && !hasBegun;
   timers.viewChange = isRequested ? timers.viewChange + 1 : 0;
   const isPrimaryUnreachable =
     3 * timers.viewChange >= timeoutTicks(state) &&

@@ -96,12 +96,14 @@ export function onViewChange(state: Replica, message: ViewChange, out: Effect[])
 
 /** Joins the (f+1)-th highest requested view: a correct replica requested it or a higher one. */
 export function joinViewChange(state: Replica, out: Effect[]): void {
+  if (countViewRequests(state, state.requestedView + 1) < state.weakQuorum) return;
   const views = state.peers.map(({ requestedView }) => requestedView);
-  const view = nthHighest(views, state.weakQuorum);
-  if (view > state.requestedView) startViewChange(state, view, out);
+  startViewChange(state, nthHighest(views, state.weakQuorum), out);
 }
 
-/** The number of replicas that request our requested view or a higher one. */
-export function countViewRequests({ peers, requestedView }: Replica): number {
-  return peers.filter((peer) => peer.requestedView >= requestedView).length;
+/** The number of replicas that request this view or a higher one. */
+export function countViewRequests({ peers }: Replica, view: View): number {
+  let requests = 0;
+  for (const { requestedView } of peers) if (requestedView >= view) requests++;
+  return requests;
 }
