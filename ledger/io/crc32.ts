@@ -3,7 +3,8 @@ import { crc32 as zlibCrc32 } from 'node:zlib';
 import { nativeStorage } from '../bulk/native.ts';
 
 const nativeCrc32 = nativeStorage()?.crc32;
-const nativeBytesMin = 1024;
+/** The addon takes shorter inputs bit by bit. */
+const nativeBytesMin = 64;
 
 /** `crc`: the checksum of the bytes before these. */
 export function crc32(bytes: Uint8Array, crc = 0): number {

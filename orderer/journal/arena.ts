@@ -9,26 +9,29 @@ export const chunkBytes = 256 * 1024;
 
 const chunksInitial = 4;
 
+/** Two views of the same memory. */
+export type Chunk = { readonly bytes: Uint8Array; readonly words: Uint32Array };
+
 /**
  * Grows with the amount of data that waits for the disk, which the user of the journal must bound.
  */
 export class Arena {
   readonly #folder: Pick<Folder, 'allocateAligned'>;
-  readonly #free: Uint8Array[] = [];
+  readonly #free: Chunk[] = [];
   #chunkCount = 0;
 
   constructor(folder: Pick<Folder, 'allocateAligned'>) {
     this.#folder = folder;
   }
 
-  acquire(): Uint8Array {
+  acquire(): Chunk {
     if (this.#free.length === 0) this.#grow();
     return this.#free.pop()!;
   }
 
   /** The chunks released last are acquired first: their pages are probably in the CPU cache. */
-  release(chunks: readonly Uint8Array[]): void {
-    this.#free.push(...chunks);
+  release(chunks: readonly Chunk[]): void {
+    for (const chunk of chunks) this.#free.push(chunk);
   }
 
   /** Doubles the number of chunks. */
@@ -37,7 +40,9 @@ export class Arena {
     this.#chunkCount += added;
     const memory = this.#folder.allocateAligned(added * chunkBytes);
     for (let end = memory.length; end > 0; end -= chunkBytes) {
-      this.#free.push(memory.subarray(end - chunkBytes, end));
+      const bytes = memory.subarray(end - chunkBytes, end);
+      const words = new Uint32Array(bytes.buffer, bytes.byteOffset, chunkBytes / 4);
+      this.#free.push({ bytes, words });
     }
   }
 }

@@ -4,7 +4,7 @@
  */
 import { wholePages } from '../../ledger/io/direct-io.ts';
 import { type Folder, withFile } from '../../ledger/io/disk.ts';
-import { Arena } from './arena.ts';
+import { Arena, chunkBytes } from './arena.ts';
 import { groupSize, type Marker, markers } from './group.ts';
 import type { Journal, JournalRecord, JournalState } from './journal.ts';
 import {
@@ -167,10 +167,10 @@ async function rewriteLastGroup(
   const bytes = await readSegment(folder, serial, allocate, scan.end);
   const chunk = arena.acquire();
   await withFile(await openSegment(folder, serial), async (file) => {
-    for (let at = scan.groups.at(-1)!.offset; at < scan.end; at += chunk.length) {
-      const piece = bytes.subarray(at, at + chunk.length);
-      chunk.set(piece);
-      await file.write(at, chunk.subarray(0, piece.length));
+    for (let at = scan.groups.at(-1)!.offset; at < scan.end; at += chunkBytes) {
+      const piece = bytes.subarray(at, at + chunkBytes);
+      chunk.bytes.set(piece);
+      await file.write(at, chunk.bytes.subarray(0, piece.length));
     }
   });
   arena.release([chunk]);

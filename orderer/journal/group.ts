@@ -15,7 +15,7 @@
 import { type NativeStorage, nativeStorage } from '../../ledger/bulk/native.ts';
 import { crc32 } from '../../ledger/io/crc32.ts';
 import { wholePages } from '../../ledger/io/direct-io.ts';
-import { type Arena, chunkBytes } from './arena.ts';
+import { type Arena, type Chunk, chunkBytes } from './arena.ts';
 
 export const sectorBytes = 512;
 export const stampBytes = 8;
@@ -70,17 +70,29 @@ export function groupSize(bytes: number): number {
   return wholePages(sectors * sectorBytes);
 }
 
-function encodeHeader(header: GroupHeader, target: Uint8Array): void {
-  const view = new DataView(target.buffer, target.byteOffset + stampBytes, headerBytes);
-  const { serial, group, bytes, marker, oldestSegment, previousGroups, owner, crc } = header;
-  [magic, serial, group, bytes, marker, oldestSegment, previousGroups, owner.orderer].forEach(
-    (word, i) => {
-      view.setUint32(4 * i, word, true);
-    },
-  );
-  target.set(owner.genesis, stampBytes + 32);
+/** Where a group is written, and by whom. */
+export type GroupPlace = Omit<GroupHeader, 'bytes' | 'marker' | 'crc'>;
+
+/** The header of the group that is being sealed, and the part of it that its own checksum covers. */
+const groupHeader = new Uint8Array(headerBytes);
+const groupHeaderView = new DataView(groupHeader.buffer);
+const groupHeaderFields = groupHeader.subarray(0, 68);
+
+/** The result is valid until the next call. */
+function encodeHeader(place: GroupPlace, bytes: number, marker: Marker, crc: number): Uint8Array {
+  const view = groupHeaderView;
+  view.setUint32(0, magic, true);
+  view.setUint32(4, place.serial, true);
+  view.setUint32(8, place.group, true);
+  view.setUint32(12, bytes, true);
+  view.setUint32(16, marker, true);
+  view.setUint32(20, place.oldestSegment, true);
+  view.setUint32(24, place.previousGroups, true);
+  view.setUint32(28, place.owner.orderer, true);
+  groupHeader.set(place.owner.genesis, 32);
   view.setUint32(64, crc, true);
-  view.setUint32(68, crc32(target.subarray(stampBytes, stampBytes + 68)), true);
+  view.setUint32(68, crc32(groupHeaderFields), true);
+  return groupHeader;
 }
 
 /** Header of the group that begins with `sector`; undefined if there is none or it is damaged. */
@@ -102,11 +114,16 @@ export function decodeHeader(sector: Uint8Array): GroupHeader | undefined {
   };
 }
 
-/** Stamps every sector of `bytes`. Returns the number of sectors that had a different stamp. */
-export function stampSectors(bytes: Uint8Array, serial: number, group: number): number {
-  const words = new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.length / 4);
+/** Stamps the sectors in the bytes [from, to). Returns how many of them had a different stamp. */
+export function stampSectors(
+  words: Uint32Array,
+  from: number,
+  to: number,
+  serial: number,
+  group: number,
+): number {
   let mismatches = 0;
-  for (let at = 0; at < words.length; at += sectorBytes / 4) {
+  for (let at = from / 4; at < to / 4; at += sectorBytes / 4) {
     if (words[at] !== serial || words[at + 1] !== group) mismatches += 1;
     words[at] = serial;
     words[at + 1] = group;
@@ -128,7 +145,7 @@ export class Group {
   /** Highest sequence of a record. */
   sequenceMax = 0;
   readonly #arena: Arena;
-  readonly #chunks: Uint8Array[] = [];
+  readonly #chunks: Chunk[] = [];
   /** Offset of the next byte in the encoded group. */
   #offset = recordsOffset;
 
@@ -152,37 +169,43 @@ export class Group {
   }
 
   /** Completes the encoding and returns it in pieces that are aligned to pages. */
-  seal(place: Omit<GroupHeader, 'bytes' | 'marker' | 'crc'>): readonly Uint8Array[] {
-    const { serial, group, oldestSegment, previousGroups, owner } = place;
+  seal(place: GroupPlace): readonly Uint8Array[] {
     const size = groupSize(this.bytes);
     if (this.#chunks.length === 0) this.#chunks.push(this.#arena.acquire());
-    const pieces = this.#chunks.map((chunk, i) => chunk.subarray(0, size - i * chunkBytes));
-    // Chunks are reused: the unused end of the last page may contain parts of an earlier group.
-    pieces.at(-1)!.fill(0, this.#offset - (pieces.length - 1) * chunkBytes);
+    const pieces: Uint8Array[] = [];
     let crc = 0;
-    pieces.forEach((piece, i) => {
-      stampSectors(piece, serial, group);
-      crc = crc32(i === 0 ? piece.subarray(recordsOffset) : piece, crc);
-    });
-    const { bytes, marker } = this;
-    const header = { serial, group, bytes, marker, oldestSegment, previousGroups, owner, crc };
-    encodeHeader(header, pieces[0]!);
+    for (const { bytes, words } of this.#chunks) {
+      const start = pieces.length * chunkBytes;
+      const piece = bytes.subarray(0, size - start);
+      // Chunks are reused: the unused end of the last page may contain parts of an earlier group.
+      piece.fill(0, this.#offset - start);
+      stampSectors(words, 0, piece.length, place.serial, place.group);
+      crc = crc32(start === 0 ? piece.subarray(recordsOffset) : piece, crc);
+      pieces.push(piece);
+    }
+    pieces[0]!.set(encodeHeader(place, this.bytes, this.marker, crc), stampBytes);
     return pieces;
   }
 
   /** Returns the memory to the arena. The group must not be used afterwards. */
   release(): void {
-    this.#arena.release(this.#chunks.splice(0));
+    this.#arena.release(this.#chunks);
   }
 
   #write(bytes: Uint8Array): void {
     for (let rest = bytes; rest.length > 0; ) {
       const index = Math.floor(this.#offset / chunkBytes);
       if (index === this.#chunks.length) this.#chunks.push(this.#arena.acquire());
+      const chunk = this.#chunks[index]!.bytes;
       const at = this.#offset % chunkBytes;
-      const copied = copyIntoSectors(rest, this.#chunks[index]!, at, sectorBytes, stampBytes);
-      // Each sector that these bytes begin has a stamp before them.
       const room = (sectorBytes - (at % sectorBytes)) % sectorBytes;
+      if (rest.length <= room) {
+        chunk.set(rest, at);
+        this.#offset += rest.length;
+        return;
+      }
+      const copied = copyIntoSectors(rest, chunk, at, sectorBytes, stampBytes);
+      // Each sector that these bytes begin has a stamp before them.
       this.#offset += copied + stampBytes * Math.ceil(Math.max(0, copied - room) / sectorCapacity);
       if (copied === rest.length) return;
       rest = rest.subarray(copied);

@@ -51,7 +51,7 @@ export function scanSegment(bytes: Uint8Array, serial: number): SegmentScan {
     const group = bytes.subarray(end, end + size);
     // A damaged stamp is harmless if the rest is intact: the checksum is computed over correct
     // stamps.
-    const mismatches = stampSectors(group, serial, number);
+    const mismatches = stampSectors(words, end, end + group.length, serial, number);
     if (group.length !== size || crc32(group.subarray(recordsOffset)) !== header.crc) {
       isDamaged = mismatches === 0;
       break;
