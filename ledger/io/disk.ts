@@ -7,7 +7,7 @@ import fs, { constants, promises } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { allocateAligned, pageBytes, readUncached } from './direct-io.ts';
-import { sharedUrgentWrites, type UrgentWrites } from './urgent-writes.ts';
+import { requireWritten, sharedUrgentWrites } from './urgent-writes.ts';
 
 /**
  * `r` reads an existing file, `r+` also writes it, `w+` creates or truncates a file, `wx+` creates
@@ -29,9 +29,8 @@ export interface Folder {
   /**
    * Opens an existing file for durable writes: each write is on disk when its promise resolves.
    * Offsets and lengths must be multiples of 4 KiB, and the bytes must come from `allocateAligned`.
-   * `isUrgent`: the caller can do little until a write is done (`urgent-writes.ts`).
    */
-  openDurable(name: string, options?: { readonly isUrgent: boolean }): Promise<DiskFile>;
+  openDurable(name: string): Promise<DiskFile>;
   /** Memory that begins at a page boundary, for `openDurable`. */
   allocateAligned(bytes: number): Uint8Array;
   /** Replaces an existing file of the new name. */
@@ -62,6 +61,11 @@ export interface DiskFile {
   readUncached?(at: number, into: Uint8Array): Promise<Uint8Array | undefined>;
   /** Writes the pieces consecutively, starting at offset `at`. */
   write(at: number, ...pieces: readonly Uint8Array[]): Promise<void>;
+  /**
+   * Like `write`, for a caller that can do little until the write is done (`urgent-writes.ts`). As a
+   * rule it is done when the call returns; then the result is undefined, or the call throws.
+   */
+  writeUrgently?(at: number, bytes: Uint8Array): Promise<void> | undefined;
   sync(): Promise<void>;
   close(): Promise<void>;
 }
@@ -187,7 +191,7 @@ class NodeFolder implements Folder {
    * Bypasses the page cache. If the file system does not support O_DIRECT, each write is followed
    * by a sync.
    */
-  async openDurable(name: string, { isUrgent = false } = {}): Promise<DiskFile> {
+  async openDurable(name: string): Promise<DiskFile> {
     const flags = constants.O_WRONLY | constants.O_DIRECT | constants.O_DSYNC;
     const direct = await openFile(this.#pathOf(name), flags).catch(
       (error: NodeJS.ErrnoException) => {
@@ -196,7 +200,7 @@ class NodeFolder implements Folder {
       },
     );
     if (direct === undefined) return new NodeFile(await openFile(this.#pathOf(name), 'r+'), true);
-    return new NodeFile(direct, false, isUrgent ? sharedUrgentWrites() : undefined);
+    return new NodeFile(direct, false);
   }
 
   allocateAligned(bytes: number): Uint8Array {
@@ -228,12 +232,10 @@ const close = promisify(fs.close);
 class NodeFile implements DiskFile {
   readonly #fd: number;
   readonly #syncsAfterWrite: boolean;
-  readonly #urgentWrites: UrgentWrites | undefined;
 
-  constructor(fd: number, syncsAfterWrite: boolean, urgentWrites?: UrgentWrites) {
+  constructor(fd: number, syncsAfterWrite: boolean) {
     this.#fd = fd;
     this.#syncsAfterWrite = syncsAfterWrite;
-    this.#urgentWrites = urgentWrites;
   }
 
   async size(): Promise<number> {
@@ -270,12 +272,14 @@ class NodeFile implements DiskFile {
 
   async write(at: number, ...pieces: readonly Uint8Array[]): Promise<void> {
     const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
-    const writeInPool = async () => (await writev(this.#fd, pieces, at)).bytesWritten;
-    const written = await (this.#urgentWrites !== undefined && pieces.length === 1
-      ? this.#urgentWrites.write(this.#fd, at, pieces[0]!, writeInPool)
-      : writeInPool());
-    if (written !== bytes) throw new Error(`only ${written} of ${bytes} bytes were written`);
+    requireWritten((await writev(this.#fd, pieces, at)).bytesWritten, bytes);
     if (this.#syncsAfterWrite) await this.sync();
+  }
+
+  writeUrgently(at: number, bytes: Uint8Array): Promise<void> | undefined {
+    const urgentWrites = this.#syncsAfterWrite ? undefined : sharedUrgentWrites();
+    if (urgentWrites === undefined) return this.write(at, bytes);
+    return urgentWrites.write(this.#fd, at, bytes, () => this.write(at, bytes));
   }
 
   sync(): Promise<void> {

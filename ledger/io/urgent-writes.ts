@@ -6,10 +6,12 @@
  * A native thread does the write, so that the wait can end before it: a disk that hangs delays the
  * event loop once, by `waitMsMax`. Slow disks and busy event loops write in libuv's pool.
  *
- * A single transaction takes a tenth less CPU and time; a request that arrives meanwhile waits for the
- * write. A write on the main thread would save a fifth, but a disk that hangs would stop `/readyz` and
- * the primary's proposals. Linux AIO would keep the sockets of a crashed process open 30 ms longer,
- * which delays failover.
+ * These alternatives were measured with four processes that write 4 KiB each on two cores, which
+ * takes 0.5 ms. A write on the main thread saves 3 to 15 % of that time, but a disk that hangs would
+ * stop `/readyz` and the other channels. io_uring saves 5 %, but containers forbid it by default, so
+ * the thread would have to stay beside it. Linux AIO saves no time, and would keep the sockets of a
+ * crashed process open 30 ms longer, which delays failover. A bare futex saves nothing, and neither
+ * does keeping the thread on its caller's core.
  */
 import { performance } from 'node:perf_hooks';
 import { getSystemErrorMap } from 'node:util';
@@ -27,12 +29,18 @@ const loopClock: LoopClock = {
   idle: () => performance.nodeTiming.idleTime,
 };
 
-const waitMsMax = 2;
+/**
+ * Longer than the kernel's usual tick of up to 4 ms. For an earlier timeout the kernel sets the
+ * processor's timer twice in each write, which costs a virtual machine 10 to 20 µs.
+ */
+const waitMsMax = 5;
+/** After a write that took this long, the next one is not waited for. */
+const slowWriteMs = 2;
 /**
  * The event loop earns the time that it may wait by being idle. So waiting takes no time from a loop
  * that is saturated.
  */
-const credit = { perIdleMs: 4, msMax: 4 * waitMsMax } as const;
+const credit = { perIdleMs: 4, msMax: 8 } as const;
 const offsetMax = 2 ** 32 - 1;
 
 export class UrgentWrites {
@@ -48,48 +56,61 @@ export class UrgentWrites {
   }
 
   /**
-   * Writes the bytes, or leaves that to `writeInPool`. Resolves with the number of bytes that were
-   * written.
+   * Writes the bytes, or leaves that to `writeInPool`. Returns undefined if they are written already,
+   * and else a promise that resolves when they are.
    */
-  async write(
+  write(
     descriptor: number,
     offset: number,
     bytes: Uint8Array,
-    writeInPool: () => Promise<number>,
-  ): Promise<number> {
-    const shouldWait = offset <= offsetMax && this.#shouldWait();
-    // After all promises of this turn: they answer clients.
-    if (shouldWait) await new Promise((resolve) => process.nextTick(resolve));
+    writeInPool: () => Promise<void>,
+  ): Promise<void> | undefined {
     const startMs = this.#clock.now();
-    let result: ReturnType<WriteThread['write']>;
-    if (shouldWait) {
-      result = this.#thread.write(descriptor, offset, bytes, 1000 * waitMsMax);
-      this.#creditMs -= Math.min(waitMsMax, this.#clock.now() - startMs);
-    }
-    const written = typeof result === 'number' ? result : await (result ?? writeInPool());
+    if (offset > offsetMax || !this.#shouldWait()) return this.#measure(writeInPool(), startMs);
+    const result = this.#thread.write(descriptor, offset, bytes, 1000 * waitMsMax);
+    if (result === undefined) return this.#measure(writeInPool(), startMs);
     this.#lastDurationMs = this.#clock.now() - startMs;
-    if (written < 0) throw writeError(written);
-    return written;
+    this.#creditMs -= Math.min(waitMsMax, this.#lastDurationMs);
+    if (typeof result !== 'number') {
+      const checked = result.then((written) => requireWritten(written, bytes.length));
+      return this.#measure(checked, startMs);
+    }
+    requireWritten(result, bytes.length);
+    return undefined;
+  }
+
+  async #measure(write: Promise<void>, startMs: number): Promise<void> {
+    await write;
+    this.#lastDurationMs = this.#clock.now() - startMs;
   }
 
   #shouldWait(): boolean {
-    const idleMs = this.#clock.idle();
-    const earnedMs = credit.perIdleMs * (idleMs - this.#idleMs);
-    this.#idleMs = idleMs;
-    this.#creditMs = Math.min(credit.msMax, this.#creditMs + earnedMs);
-    return this.#creditMs > 0 && this.#lastDurationMs < waitMsMax;
+    if (this.#creditMs <= 0) {
+      const idleMs = this.#clock.idle();
+      const earnedMs = credit.perIdleMs * (idleMs - this.#idleMs);
+      this.#idleMs = idleMs;
+      this.#creditMs = Math.min(credit.msMax, this.#creditMs + earnedMs);
+    }
+    return this.#creditMs > 0 && this.#lastDurationMs < slowWriteMs;
   }
 }
 
 /** One for each event loop, made at its first use. */
-let shared: UrgentWrites | undefined;
+let shared: { readonly writes: UrgentWrites | undefined } | undefined;
 
 /** Undefined if the addon cannot be loaded. */
 export function sharedUrgentWrites(): UrgentWrites | undefined {
-  if (shared !== undefined) return shared;
-  const thread = nativeWriteThread();
-  shared = thread && new UrgentWrites(thread);
-  return shared;
+  if (shared === undefined) {
+    const thread = nativeWriteThread();
+    shared = { writes: thread && new UrgentWrites(thread) };
+  }
+  return shared.writes;
+}
+
+/** Throws unless all bytes were written. A negative `written` is an error number. */
+export function requireWritten(written: number, bytes: number): void {
+  if (written < 0) throw writeError(written);
+  if (written !== bytes) throw new Error(`only ${written} of ${bytes} bytes were written`);
 }
 
 /** As `node:fs` reports it. */

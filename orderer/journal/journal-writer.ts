@@ -1,9 +1,11 @@
 /**
  * Implements an open `Journal` with group commit: records are collected in an open group, and at
- * most one durable write runs at a time. Records that arrive during a write share the next one. In
- * `memory` mode, groups are written by `close` only.
+ * most one durable write runs at a time. Records that arrive during a write share the next one. A
+ * group is written when a callback waits for it, or when it is large. In `memory` mode, groups are
+ * written by `close` only.
  *
- * The event loop waits for a write for up to 2 ms; `ledger/io/urgent-writes.ts` gives the reasons.
+ * As a rule the event loop waits for the write, and the callbacks follow in the same call;
+ * `ledger/io/urgent-writes.ts` gives the reasons and the exceptions.
  */
 import type { Arena } from './arena.ts';
 import { Group, groupSize, markers, recordHeaderBytes } from './group.ts';
@@ -17,6 +19,8 @@ const groupBytesMax = 4 << 20;
 const writeBehindBytes = 256 * 1024;
 /** Number of writes over which the median duration is computed. */
 const durationSamples = 63;
+/** Its `then` queues a microtask without the `AsyncResource` that `queueMicrotask` makes. */
+const resolved = Promise.resolve();
 
 export class JournalWriter implements Journal {
   readonly mode: 'sync' | 'memory';
@@ -35,7 +39,7 @@ export class JournalWriter implements Journal {
   readonly #durations: number[] = [];
   #groupsWritten = 0;
   #writeStartedAt = 0;
-  #lastWrite = { endedAt: 0, durationMs: 0 };
+  readonly #lastWrite = { endedAt: 0, durationMs: 0 };
 
   constructor(segmentLog: SegmentLog, arena: Arena, options: JournalSettings) {
     this.#segmentLog = segmentLog;
@@ -54,7 +58,7 @@ export class JournalWriter implements Journal {
     }
     if (groupSize(this.#openGroup.bytes + bytes) > groupBytesMax) this.#queueOpenGroup();
     this.#openGroup.append(kind, sequence, view, parts);
-    if (this.#openGroup.bytes >= writeBehindBytes) this.#schedule();
+    if (this.#openGroup.bytes >= writeBehindBytes) this.#scheduleIfDue();
   }
 
   whenDurable(callback: () => void): void {
@@ -65,7 +69,7 @@ export class JournalWriter implements Journal {
       return;
     }
     last.durableCallbacks.push(callback);
-    this.#schedule();
+    this.#scheduleIfDue();
   }
 
   trim(sequence: number): void {
@@ -101,7 +105,7 @@ export class JournalWriter implements Journal {
       this.#state = 'closing';
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
-        this.#schedule();
+        this.#scheduleIfDue();
       });
     }
     if (this.#state === 'closing') await this.#segmentLog.writeMarker(markers.closed, this.#arena);
@@ -115,49 +119,69 @@ export class JournalWriter implements Journal {
     this.#openGroup = new Group(this.#arena);
   }
 
-  /** Deferred, so that all records appended in this turn share one write. */
-  #schedule(): void {
-    if (this.#isScheduled || this.#writing !== undefined) return;
-    this.#isScheduled = true;
-    queueMicrotask(() => {
-      this.#isScheduled = false;
-      this.#writeNext();
-    });
+  get #isWriteDue(): boolean {
+    if (this.#state !== 'open') return this.#state === 'closing';
+    if (this.mode === 'memory') return false;
+    const { durableCallbacks, bytes } = this.#openGroup;
+    return durableCallbacks.length > 0 || bytes >= writeBehindBytes || this.#queue.length > 0;
   }
 
-  #writeNext(): void {
-    if (this.#state === 'failed' || (this.mode === 'memory' && this.#state === 'open')) return;
+  /**
+   * The write begins after all promises of this turn: they answer clients, who must not wait for it,
+   * and may append records that share it. A tick that a microtask requests follows all microtasks.
+   */
+  #scheduleIfDue(): void {
+    if (this.#isScheduled || this.#writing !== undefined || !this.#isWriteDue) return;
+    this.#isScheduled = true;
+    void resolved.then(this.#requestTick);
+  }
+
+  readonly #requestTick = (): void => process.nextTick(this.#writeNext);
+
+  readonly #writeNext = (): void => {
+    this.#isScheduled = false;
     if (this.#queue.length === 0) this.#queueOpenGroup();
     const group = this.#queue.shift();
     if (group !== undefined) this.#write(group);
     else this.#onIdle();
-  }
+  };
 
   #write(group: Group): void {
     this.#writing = group;
-    const { clock } = this.#options;
-    this.#writeStartedAt = clock();
-    const onWritten = (): void => {
-      const endedAt = clock();
-      const durationMs = endedAt - this.#writeStartedAt;
-      this.#lastWrite = { endedAt, durationMs };
-      this.#groupsWritten += 1;
-      this.#options.onWritten?.(durationMs);
-      this.#durations[this.#groupsWritten % durationSamples] = durationMs;
-      // `#writing` stays set meanwhile: a callback registered by one of these is called after them.
-      try {
-        for (const callback of group.durableCallbacks) callback();
-      } catch (error) {
-        this.#fail(error as Error);
-        return;
-      }
-      this.#writing = undefined;
-      group.release();
-      this.#writeNext();
-    };
-    this.#segmentLog
-      .write(group)
-      .then(onWritten, (cause) => this.#fail(new Error('cannot write the journal', { cause })));
+    this.#writeStartedAt = this.#options.clock();
+    let pending: Promise<void> | undefined;
+    try {
+      pending = this.#segmentLog.write(group);
+    } catch (cause) {
+      pending = Promise.reject(cause);
+    }
+    if (pending === undefined) this.#onWritten(group);
+    else {
+      pending.then(
+        () => this.#onWritten(group),
+        (cause) => this.#fail(new Error('cannot write the journal', { cause })),
+      );
+    }
+  }
+
+  #onWritten(group: Group): void {
+    const endedAt = this.#options.clock();
+    const durationMs = endedAt - this.#writeStartedAt;
+    this.#lastWrite.endedAt = endedAt;
+    this.#lastWrite.durationMs = durationMs;
+    this.#groupsWritten += 1;
+    this.#durations[this.#groupsWritten % durationSamples] = durationMs;
+    // `#writing` stays set meanwhile: a callback registered by one of these is called after them.
+    try {
+      for (const callback of group.durableCallbacks) callback();
+    } catch (error) {
+      this.#fail(error as Error);
+      return;
+    }
+    this.#options.onWritten?.(durationMs);
+    this.#writing = undefined;
+    group.release();
+    this.#scheduleIfDue();
   }
 
   /**

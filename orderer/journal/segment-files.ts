@@ -60,7 +60,7 @@ const zeroBytesPerWrite = 2 << 20;
 export async function writeZeros(folder: Folder, serial: number, from: number, to: number) {
   const zeros = folder.allocateAligned(zeroBytes).fill(0);
   // Direct writes: filling the page cache would take more CPU than all later writes of the file.
-  await withFile(await folder.openDurable(segmentName(serial)), async (file) => {
+  await withFile(await openSegment(folder, serial), async (file) => {
     for (let at = from; at < to; at += zeroBytesPerWrite) {
       const length = Math.min(zeroBytesPerWrite, to - at);
       const pieces = Array.from({ length: Math.ceil(length / zeroBytes) }, (_, i) =>
@@ -94,7 +94,7 @@ export async function quarantineSegments(folder: Folder): Promise<void> {
   await folder.sync();
 }
 
-/** Opens a prepared segment for groups. */
+/** Opens a prepared segment for durable writes. */
 export function openSegment(folder: Folder, serial: number): Promise<DiskFile> {
-  return folder.openDurable(segmentName(serial), { isUrgent: true });
+  return folder.openDurable(segmentName(serial));
 }

@@ -81,10 +81,17 @@ export class SegmentLog {
     return this.#full.reduce((sum, segment) => sum + segment.bytes, this.#active.end);
   }
 
-  /** Resolves when the group is durable. Must not be called while another write is running. */
-  async write(group: Group): Promise<void> {
+  /**
+   * Returns undefined if the group is durable already, and else a promise that resolves when it is.
+   * Must not be called while another write is running.
+   */
+  write(group: Group): Promise<void> | undefined {
     const size = groupSize(group.bytes);
-    if (this.#active.end + size > this.#active.bytes) await this.#startNextSegment(size);
+    if (this.#active.end + size <= this.#active.bytes) return this.#writeToActive(group, size);
+    return this.#startNextSegment(size).then(() => this.#writeToActive(group, size));
+  }
+
+  #writeToActive(group: Group, size: number): Promise<void> | undefined {
     const active = this.#active;
     const trimmedCount = this.#trimmed.length;
     const pieces = group.seal({
@@ -94,11 +101,23 @@ export class SegmentLog {
       previousGroups: active.previousGroups,
       owner: this.#options,
     });
-    await active.file.write(active.end, ...pieces);
+    const { file, end } = active;
+    const pending =
+      pieces.length === 1 && file.writeUrgently !== undefined
+        ? file.writeUrgently(end, pieces[0]!)
+        : file.write(end, ...pieces);
+    if (pending !== undefined) return pending.then(() => this.#advance(group, size, trimmedCount));
+    this.#advance(group, size, trimmedCount);
+    return undefined;
+  }
+
+  /** The group is durable. `trimmedCount`: the number of trimmed segments when it was sealed. */
+  #advance(group: Group, size: number, trimmedCount: number): void {
+    const active = this.#active;
     active.groupCount += 1;
     active.end += size;
     active.sequenceMax = Math.max(active.sequenceMax, group.sequenceMax);
-    this.#recycle(trimmedCount);
+    if (trimmedCount > 0 || this.#spares.length > sparesMax) this.#recycle(trimmedCount);
     // Early enough that the next file is ready when needed, late enough that small journals need
     // only one.
     if (2 * active.end > active.bytes) this.#next ??= this.#prepareNext(this.#selectNextBytes());

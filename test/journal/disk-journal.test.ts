@@ -1,8 +1,9 @@
 import { fork } from 'node:child_process';
 import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { diskFolder } from '../../ledger/io/disk.ts';
+import { type DiskFile, diskFolder } from '../../ledger/io/disk.ts';
 import { createJournal, openJournal } from '../../orderer/journal/disk-journal.ts';
 import type { Journal, JournalState } from '../../orderer/journal/journal.ts';
 import type { JournalOptions } from '../../orderer/journal/journal-options.ts';
@@ -215,10 +216,81 @@ t.test('disk journal: nothing is reported durable after a failed write', async (
   disk.faults.add('failing');
   journal.append(1, 1, 0, []);
   journal.whenDurable(() => t.fail('not durable'));
-  await new Promise((resolve) => setImmediate(resolve));
+  await nextTurn();
   t.match(failure, { message: 'cannot write the journal', cause: { code: 'EIO' } });
   t.throws(() => journal.append(1, 1, 0, []), /failed/);
   await journal.close();
+});
+
+/** Opens a journal whose later writes go to `writeUrgently`. */
+async function openWithWrites(
+  t: Test,
+  writeUrgently: NonNullable<DiskFile['writeUrgently']>,
+  overrides: Partial<JournalOptions> = {},
+): Promise<Journal> {
+  const options = await createSmallJournal(t);
+  const openDurable = options.folder.openDurable.bind(options.folder);
+  options.folder.openDurable = async (name) =>
+    Object.assign(await openDurable(name), { writeUrgently });
+  const { journal } = await openJournal({ ...options, ...overrides }, () => {});
+  t.teardown(() => journal.close());
+  return journal;
+}
+
+t.test('disk journal: each write follows all promises of its turn', async (t) => {
+  const events: string[] = [];
+  const journal = await openWithWrites(t, () => void events.push('write'));
+  const answer = async (): Promise<void> => {
+    for (let hop = 0; hop < 20; hop++) await null;
+    events.push('answer');
+  };
+  const turn = (onDurable: () => void): void => {
+    journal.append(1, 1, 0, []);
+    journal.whenDurable(onDurable);
+    void answer();
+  };
+  await new Promise<void>((resolve) => setImmediate(() => turn(() => turn(resolve))));
+  t.strictSame(events, ['answer', 'write', 'answer', 'write']);
+});
+
+t.test('disk journal: a record that nothing waits for shares a later write', async (t) => {
+  const journal = await openWithWrites(t, () => undefined);
+  journal.append(1, 1, 0, []);
+  journal.whenDurable(() => journal.append(1, 2, 0, []));
+  await nextTurn();
+  t.equal(journal.statistics().groups, 1);
+  journal.append(1, 3, 0, []);
+  await untilDurable(journal);
+  t.equal(journal.statistics().groups, 2);
+});
+
+t.test('disk journal: a write that hangs shows in waitMs, and delays its callbacks', async (t) => {
+  let nowMs = 0;
+  let endWrite = (): void => {};
+  const hanging = new Promise<void>((resolve) => {
+    endWrite = resolve;
+  });
+  const journal = await openWithWrites(t, () => hanging, { clock: () => nowMs });
+  journal.append(1, 1, 0, []);
+  const durableAtMs = untilDurable(journal).then(() => nowMs);
+  await nextTurn();
+  nowMs = 5_000;
+  t.equal(journal.waitMs, 5_000);
+  endWrite();
+  t.equal(await durableAtMs, 5_000);
+});
+
+t.test('disk journal: a write that fails at once ends the journal', async (t) => {
+  const failures: Error[] = [];
+  const fail = (): never => {
+    throw new Error('no space');
+  };
+  const journal = await openWithWrites(t, fail, { onFatal: (error) => failures.push(error) });
+  journal.append(1, 1, 0, []);
+  journal.whenDurable(() => t.fail('not durable'));
+  await nextTurn();
+  t.match(failures, [{ message: 'cannot write the journal', cause: { message: 'no space' } }]);
+  t.throws(() => journal.append(1, 1, 0, []), /failed/);
 });
 
 t.test('disk journal: a record larger than a segment is rejected', async (t) => {

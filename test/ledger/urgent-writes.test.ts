@@ -21,17 +21,16 @@ function createWrites(threadResult: WriteThread['write'] = () => page.length) {
       return threadResult(...args);
     },
   };
-  const writeInPool = async (): Promise<number> => {
+  const writeInPool = async (): Promise<void> => {
     place = 'pool';
     time.now += durationMs;
-    return page.length;
   };
   const writes = new UrgentWrites(thread, { now: () => time.now, idle: () => time.idle });
   return async (idleMs: number, takesMs: number, offset = 0): Promise<string> => {
     time.idle += idleMs;
     durationMs = takesMs;
-    const written = await writes.write(3, offset, page, writeInPool);
-    return written === page.length ? place : `${written} bytes`;
+    await writes.write(3, offset, page, writeInPool);
+    return place;
   };
 }
 
@@ -59,17 +58,24 @@ t.test('urgent writes: errors and short writes reach the caller', async (t) => {
   const full = { code: 'ENOSPC', errno: -28, message: 'ENOSPC: no space left on device, write' };
   await t.rejects(createWrites(() => -28)(10, 1), full);
   await t.rejects(createWrites(() => Promise.resolve(-28))(10, 1), full);
-  t.equal(await createWrites(() => 512)(10, 1), '512 bytes');
+  const short = { message: 'only 512 of 4096 bytes were written' };
+  await t.rejects(createWrites(() => 512)(10, 1), short);
+  await t.rejects(createWrites(() => Promise.resolve(512))(10, 1), short);
 });
 
-t.test('urgent writes: promises of the same turn run before the wait', async (t) => {
-  let isAnswered = false;
-  const write = createWrites(() => (isAnswered ? page.length : 0));
-  await null;
-  const written = write(10, 1);
-  for (let hop = 0; hop < 20; hop++) await null;
-  isAnswered = true;
-  t.equal(await written, 'thread');
+t.test('urgent writes: a quick write needs no promise, and rarely the idle time', async (t) => {
+  const time = { now: 0, idleReads: 0 };
+  const write = (): number => {
+    time.now += 0.25;
+    return page.length;
+  };
+  const writes = new UrgentWrites(
+    { write },
+    { now: () => time.now, idle: () => 10 * ++time.idleReads },
+  );
+  const results = Array.from({ length: 64 }, () => writes.write(3, 0, page, Promise.reject));
+  t.strictSame(new Set(results), new Set([undefined]));
+  t.equal(time.idleReads, 2);
 });
 
 const longWaitMicros = 60_000_000;
