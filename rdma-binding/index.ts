@@ -7,10 +7,12 @@ import { loadAddon } from './addon.ts';
 import {
   type Device,
   type DeviceCallbacks,
+  type DeviceSettings,
   disconnectReasons,
-  type NicSettings,
   type OneSided,
   type RingId,
+  registerBytes,
+  rings,
 } from './interface.ts';
 
 type Addon = {
@@ -21,6 +23,7 @@ type Addon = {
     onBurst: (count: number) => void,
     trafficClass: number,
     ackTimeoutMs: number,
+    pollUs: number,
   ) => Device & OneSided;
 };
 
@@ -57,7 +60,7 @@ let spareBuffers: ReturnType<typeof allocateBuffers> | undefined;
 export function openDevice(
   provider: string,
   callbacks: DeviceCallbacks,
-  { trafficClass = 0, ackTimeoutMs = 0 }: Partial<NicSettings> = {},
+  { trafficClass = 0, ackTimeoutMs = 0, pollUs = 0 }: Partial<DeviceSettings> = {},
 ): Device & OneSided {
   const buffers = spareBuffers ?? allocateBuffers();
   const { events, inbox } = buffers;
@@ -69,12 +72,24 @@ export function openDevice(
   try {
     const addon = loadAddon() as Addon;
     const eventBytes = new Uint8Array(events.buffer);
-    return new addon.Device(provider, eventBytes, inbox, onBurst, trafficClass, ackTimeoutMs);
+    return new addon.Device(
+      provider,
+      eventBytes,
+      inbox,
+      onBurst,
+      trafficClass,
+      ackTimeoutMs,
+      pollUs,
+    );
   } catch (error) {
     spareBuffers = buffers;
     throw new Error(`provider ${provider} is not available: ${(error as Error).message}`);
   }
 }
+
+/** Holds each register in turn, which spares a view for each vote. */
+const register = new Uint8Array(registerBytes);
+const noHash = new Uint8Array(0);
 
 function dispatch(
   callbacks: DeviceCallbacks,
@@ -86,6 +101,11 @@ function dispatch(
   const kind = events[at + 1]!;
   const offset = events[at + 2]!;
   const detail = events[at + 4]!;
+  if (kind === eventKinds.registerUpdate) {
+    for (let i = 0; i < registerBytes; i += 1) register[i] = inbox[offset + i]!;
+    callbacks.onRegister(connection, detail, register);
+    return;
+  }
   const bytes = inbox.subarray(offset, offset + events[at + 3]!);
   switch (kind) {
     case eventKinds.accepted:
@@ -97,23 +117,23 @@ function dispatch(
     case eventKinds.disconnected:
       callbacks.onDisconnected(connection, disconnectReasons[detail]!);
       break;
-    case eventKinds.registerUpdate:
-      callbacks.onRegister(connection, detail, bytes);
-      break;
     case eventKinds.drain:
       callbacks.onDrain(connection);
       break;
     case eventKinds.readComplete:
       callbacks.onReadComplete(connection, bytes);
       break;
-    default:
-      callbacks.onRecord(connection, (kind - eventKinds.record) as RingId, {
+    default: {
+      const ring = (kind - eventKinds.record) as RingId;
+      const isPayload = ring === rings.payload;
+      callbacks.onRecord(connection, ring, {
         bytes,
         split: detail,
-        hash1: inbox.subarray(offset - 64, offset - 32),
-        hash2: inbox.subarray(offset - 32, offset),
+        hash1: isPayload ? inbox.subarray(offset - 64, offset - 32) : noHash,
+        hash2: isPayload ? inbox.subarray(offset - 32, offset) : noHash,
         word1: events[at + 5]! >>> 0,
         word2: events[at + 6]! >>> 0,
       });
+    }
   }
 }

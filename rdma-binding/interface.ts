@@ -13,6 +13,9 @@
  */
 export type ConnectionId = number;
 
+/** One connection, or up to 32. Numbers that name no connection with a link are skipped. */
+export type Recipients = ConnectionId | Int32Array;
+
 /** Names a region to the peer that it was granted to: 24 opaque bytes. */
 export type RegionToken = Uint8Array;
 export const tokenBytes = 24;
@@ -23,7 +26,7 @@ export const tokenBytes = 24;
 export type LinkTokens = Uint8Array;
 export const linkTokensBytes = 2 * tokenBytes;
 
-/** The rings of a link, in the order in which the reader serves them. */
+/** The rings of a link. A little payload is read before the other two, and much after them. */
 export const rings = { proposal: 0, control: 1, payload: 2 } as const;
 export type RingId = (typeof rings)[keyof typeof rings];
 
@@ -63,6 +66,14 @@ export type NicSettings = {
   readonly ackTimeoutMs: number;
 };
 
+export type DeviceSettings = NicSettings & {
+  /**
+   * After a burst or a flush, the event loop does not sleep for this many microseconds, and peers
+   * need not wake it. 0: it sleeps as soon as it has no work.
+   */
+  readonly pollUs: number;
+};
+
 /** Receives the events of a device. All byte arrays are private copies, valid during the call. */
 export interface DeviceCallbacks {
   /** A peer has connected. It is not authenticated yet. */
@@ -76,13 +87,16 @@ export interface DeviceCallbacks {
   onDrain(connection: ConnectionId): void;
   /** The result of `read`. */
   onReadComplete(connection: ConnectionId, bytes: Uint8Array): void;
-  /** Called after the last event of each burst. */
+  /** Called after the last event of each burst. The device flushes when it returns. */
   turn(): void;
 }
 
 export type RingRecord = {
   readonly bytes: Uint8Array;
-  /** `hash1` is the SHA-256 of the first `split` bytes, `hash2` that of the rest. */
+  /**
+   * In the payload ring, `hash1` is the SHA-256 of the first `split` bytes, and `hash2` that of the
+   * rest. In the other rings both are empty.
+   */
   readonly split: number;
   readonly hash1: Uint8Array;
   readonly hash2: Uint8Array;
@@ -150,21 +164,23 @@ export interface Device {
    * `RDMA_ACCESS_DENIED` …
    */
   read(connection: ConnectionId, remoteToken: RegionToken, offset: number, bytes: number): string;
-  /** Writes one of this side's registers in the peer's memory. */
-  writeRegister(connection: ConnectionId, registerIndex: number, bytes: Uint8Array): void;
+  /** Writes one of this side's registers in the memory of each recipient. */
+  writeRegister(to: Recipients, registerIndex: number, bytes: Uint8Array): void;
   /**
-   * Appends one record, the concatenation of `parts`, to a ring at each of at most 32 peers. Bit i
-   * of the result is set if the ring of the i-th peer had room. `hash2`: SHA-256 of the bytes after
-   * `split`, if the caller has it. With a wrong one, the peers end their connections.
+   * Appends one record, the concatenation of `parts`, to a ring at each recipient. Bit i of the
+   * result is set if the ring of the i-th one had room. `hash2`: SHA-256 of the bytes after `split`,
+   * if the caller has it. With a wrong one, the peers end their connections. If bit i of
+   * `silentMask` is set, the i-th recipient is not woken for the record (`tcp` wakes it anyway).
    */
   pushRecord(
-    connections: readonly ConnectionId[],
+    to: Recipients,
     ring: RingId,
     parts: readonly Uint8Array[],
     split: number,
     word1: number,
     word2: number,
     hash2?: Uint8Array,
+    silentMask?: number,
   ): number;
   /** Wakes every sleeping peer that was written to since the last flush. */
   flush(): void;

@@ -1,7 +1,7 @@
 /**
  * `verbatim bench lines`: latency and CPU time of a vote. Two processes write registers of 64 bytes
  * into each other's memory, over one provider after the other. Both sleep when there is nothing to
- * read.
+ * read, unless they poll.
  */
 import { join } from 'node:path';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
@@ -27,20 +27,22 @@ type Traffic = (
   stop: (count: number) => void,
 ) => LinkCallbacks;
 
+type Options = { readonly duration: number; readonly pollUs: number };
+
 const module = new URL('register-peer.js', import.meta.url).href;
 
-async function measureProvider(provider: string, folder: string, seconds: number) {
+async function measureProvider(provider: string, folder: string, { duration, pollUs }: Options) {
   showProgress(`Writing registers over ${provider} …`);
   const address =
     provider === 'shm' ? join(folder, 'socket') : `127.0.0.2:${await findFreeBasePort(1)}`;
-  const plan: Plan = { kind: 'echo', provider, address };
-  return withLoad({ module, plans: [plan] }, (echo) => measure(plan, echo, seconds));
+  const plan: Plan = { kind: 'echo', provider, address, pollUs };
+  return withLoad({ module, plans: [plan] }, (echo) => measure(plan, echo, duration));
 }
 
-async function measure({ provider, address }: Plan, echo: LoadProcesses, seconds: number) {
+async function measure(plan: Plan, echo: LoadProcesses, seconds: number) {
   let callbacks: LinkCallbacks = { onRegister() {}, turn() {} };
   const [link] = await Promise.all([
-    openRegisterLink(provider, address, 'listens', {
+    openRegisterLink(plan, 'listens', {
       onRegister: (registerIndex, value) => callbacks.onRegister(registerIndex, value),
       turn: () => callbacks.turn(),
     }),
@@ -65,7 +67,7 @@ async function measure({ provider, address }: Plan, echo: LoadProcesses, seconds
     };
   };
   const measureBesideFlood = (kind: Plan['kind']) =>
-    withLoad({ module, plans: [{ kind, provider, address }] }, async (flood) => {
+    withLoad({ module, plans: [{ ...plan, kind }] }, async (flood) => {
       await flood.start();
       return (await measureRoundTrips()).micros;
     });
@@ -73,7 +75,7 @@ async function measure({ provider, address }: Plan, echo: LoadProcesses, seconds
     const round = await measureRoundTrips();
     const line = await run(stream);
     return {
-      provider,
+      provider: plan.provider,
       /** One register there and one back. */
       roundMicros: round.micros,
       /** The same, while payload is sent in the same direction at the full rate. */
@@ -158,13 +160,20 @@ function describeProvider(result: Awaited<ReturnType<typeof measure>>): Line[] {
 
 export const linesCommand = subcommand('lines', {
   description: 'measure registers of 64 bytes between two processes: latency and CPU time',
-  examples: ['verbatim bench lines'],
-  measure: ({ duration }: { readonly duration: number }) =>
+  examples: ['verbatim bench lines', 'verbatim bench lines --poll-us 1000'],
+  measure: (options: Options) =>
     withHome(async ({ path }) => ({
       results: [
-        await measureProvider('shm', path, duration),
-        await measureProvider('tcp', path, duration),
+        await measureProvider('shm', path, options),
+        await measureProvider('tcp', path, options),
       ],
     })),
   describe: ({ results }) => ({ lines: results.flatMap(describeProvider) }),
-}).option('--duration <seconds>', 'length of each measurement', integerParser(1, 3600), 5);
+})
+  .option('--duration <seconds>', 'length of each measurement', integerParser(1, 3600), 5)
+  .option(
+    '--poll-us <microseconds>',
+    'poll for this time before sleeping; needs two free cores',
+    integerParser(0, 10_000),
+    0,
+  );

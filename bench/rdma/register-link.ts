@@ -35,6 +35,13 @@ export type RegisterLink = {
   close(): void;
 };
 
+export type LinkOptions = {
+  readonly provider: string;
+  readonly address: string;
+  /** As the setting `transport.pollUs`. */
+  readonly pollUs: number;
+};
+
 export type LinkCallbacks = {
   onRegister(registerIndex: number, value: number): void;
   /** Called after each burst. What it writes is sent at once. */
@@ -45,8 +52,7 @@ export type LinkCallbacks = {
 
 /** Connects to the other end, or waits for it. Resolves when both ends can write. */
 export function openRegisterLink(
-  provider: string,
-  address: string,
+  { provider, address, pollUs }: LinkOptions,
   role: 'connects' | 'listens',
   callbacks: LinkCallbacks,
 ): Promise<RegisterLink> {
@@ -65,60 +71,61 @@ export function openRegisterLink(
       localTokens.set(connection, device.grantLinkRegions(connection, registerCount));
       device.send(connection, localTokens.get(connection)!);
     };
-    const device = openDevice(provider, {
-      onAccepted: startLink,
-      onMessage(connection, remoteTokens) {
-        const isLinked = device.link(
-          connection,
-          registerCount,
-          localTokens.get(connection)!,
-          remoteTokens,
-          keys,
-          keys,
-        );
-        if (!isLinked) reject(new Error('the tokens of the other end are invalid'));
-        if (connection !== firstConnection) return;
-        const token = Buffer.from(remoteTokens.subarray(0, tokenBytes));
-        resolve({
-          write(registerIndex, value) {
-            body.writeDoubleLE(value);
-            device.writeRegister(firstConnection, registerIndex, body);
-          },
-          sendBatch: () =>
-            device.pushRecord([firstConnection], rings.payload, [batch], 0, 0, 0) !== 0,
-          sendGarbage() {
-            device.write(firstConnection, token, board.offset, randomBytes(registerCount * 64));
-            garbageWrites += 5 * registerCount;
-            device.publish(firstConnection, token, board.mark, garbageWrites);
-            device.writeRegister(firstConnection, 0, body);
-          },
-          flush: () => device.flush(),
-          close: () => device.close(),
-        });
+    const device = openDevice(
+      provider,
+      {
+        onAccepted: startLink,
+        onMessage(connection, remoteTokens) {
+          const isLinked = device.link(
+            connection,
+            registerCount,
+            localTokens.get(connection)!,
+            remoteTokens,
+            keys,
+            keys,
+          );
+          if (!isLinked) reject(new Error('the tokens of the other end are invalid'));
+          if (connection !== firstConnection) return;
+          const token = Buffer.from(remoteTokens.subarray(0, tokenBytes));
+          resolve({
+            write(registerIndex, value) {
+              body.writeDoubleLE(value);
+              device.writeRegister(firstConnection, registerIndex, body);
+            },
+            sendBatch: () =>
+              device.pushRecord(firstConnection, rings.payload, [batch], 0, 0, 0) !== 0,
+            sendGarbage() {
+              device.write(firstConnection, token, board.offset, randomBytes(registerCount * 64));
+              garbageWrites += 5 * registerCount;
+              device.publish(firstConnection, token, board.mark, garbageWrites);
+              device.writeRegister(firstConnection, 0, body);
+            },
+            flush: () => device.flush(),
+            close: () => device.close(),
+          });
+        },
+        onDisconnected: (connection, reason) => {
+          localTokens.delete(connection);
+          if (connection !== firstConnection) return;
+          clearInterval(heartbeatTimer);
+          device.close();
+          callbacks.onDisconnected?.();
+          reject(new Error(`connection ended: ${reason}`));
+        },
+        onRegister(connection, registerIndex, bytes) {
+          if (connection !== firstConnection) return;
+          callbacks.onRegister(
+            registerIndex,
+            Buffer.from(bytes.buffer, bytes.byteOffset).readDoubleLE(),
+          );
+        },
+        onRecord() {},
+        onDrain() {},
+        onReadComplete() {},
+        turn: () => callbacks.turn(),
       },
-      onDisconnected: (connection, reason) => {
-        localTokens.delete(connection);
-        if (connection !== firstConnection) return;
-        clearInterval(heartbeatTimer);
-        device.close();
-        callbacks.onDisconnected?.();
-        reject(new Error(`connection ended: ${reason}`));
-      },
-      onRegister(connection, registerIndex, bytes) {
-        if (connection !== firstConnection) return;
-        callbacks.onRegister(
-          registerIndex,
-          Buffer.from(bytes.buffer, bytes.byteOffset).readDoubleLE(),
-        );
-      },
-      onRecord() {},
-      onDrain() {},
-      onReadComplete() {},
-      turn() {
-        callbacks.turn();
-        device.flush();
-      },
-    });
+      { pollUs },
+    );
     const heartbeatTimer = setInterval(() => device.heartbeat(), 500);
     heartbeatTimer.unref();
     if (role === 'listens') device.listen(address);

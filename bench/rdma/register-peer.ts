@@ -1,17 +1,13 @@
 /** The other processes of `verbatim bench lines`. */
 import type { Load } from '../harness/load.ts';
-import { openRegisterLink, registerCount } from './register-link.ts';
+import { type LinkOptions, openRegisterLink, registerCount } from './register-link.ts';
 
-export type Plan = {
-  readonly kind: 'echo' | 'busy' | 'hostile';
-  readonly provider: string;
-  readonly address: string;
-};
+export type Plan = LinkOptions & { readonly kind: 'echo' | 'busy' | 'hostile' };
 
 /** Echoes the first register, and reports the number of writes to all others in the last one. */
-async function echo({ provider, address }: Plan): Promise<void> {
+async function echo(plan: Plan): Promise<void> {
   let [count, reportedCount] = [0, 0];
-  const link = await openRegisterLink(provider, address, 'connects', {
+  const link = await openRegisterLink(plan, 'connects', {
     onRegister(registerIndex, value) {
       if (registerIndex === 0) link.write(0, value);
       else count += 1;
@@ -29,7 +25,7 @@ async function echo({ provider, address }: Plan): Promise<void> {
  */
 async function flood(plan: Plan): Promise<void> {
   let isConnected = true;
-  const link = await openRegisterLink(plan.provider, plan.address, 'connects', {
+  const link = await openRegisterLink(plan, 'connects', {
     onRegister() {},
     turn() {},
     onDisconnected() {

@@ -29,7 +29,7 @@ export class Peers {
   }
 
   broadcast(kind: number, bytes: Uint8Array): void {
-    for (const peer of this.others) this.#dependencies.transport.send(peer, kind, bytes);
+    this.#dependencies.transport.send('all', kind, bytes);
   }
 
   /** Names each of these peers that is not connected, or does not know the fast path. */

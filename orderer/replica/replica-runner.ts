@@ -57,7 +57,6 @@ export class ReplicaRunner {
   /** As the protocol's `restore` returned it. */
   readonly state: unknown;
   readonly #self: ReplicaId;
-  readonly #others: readonly ReplicaId[];
   readonly #dependencies: RunnerDependencies;
   readonly #durable: DurableActions;
   /** By replica. */
@@ -73,7 +72,6 @@ export class ReplicaRunner {
     const replicas = [...Array(context.n).keys()];
     this.state = state;
     this.#self = self;
-    this.#others = replicas.filter((peer) => peer !== self);
     this.#dependencies = dependencies;
     this.#durable = new DurableActions(journal, () => port.turn());
     this.#signatureChecks = replicas.map(() => 0);
@@ -166,8 +164,7 @@ export class ReplicaRunner {
     const { incarnation, number } = attestation;
     const index = board.attestationIndex(attestation);
     if (!this.#registerVersions[this.#self]?.tryAdvance(index, incarnation, number)) return;
-    const bytes = board.encodeAttestation(attestation);
-    for (const peer of this.#others) transport.writeRegister(peer, index, bytes);
+    transport.writeRegister('all', index, board.encodeAttestation(attestation));
   }
 
   /** Ends a turn: requests a sync of its records. The caller then flushes the transport. */
@@ -220,12 +217,11 @@ export class ReplicaRunner {
     const { protocol, transport } = this.#dependencies;
     const lane = protocol.messages.laneOf(message);
     if (lane === 'vote') this.#writeVote(to, message as Vote<Tagged>);
-    else if (lane === 'proposal') {
-      const bytes = protocol.messages.encodeProposal(message);
-      for (const peer of this.#recipients(to)) transport.sendProposal(peer, bytes);
-    } else {
+    else if (lane === 'proposal')
+      transport.sendProposal(to, protocol.messages.encodeProposal(message));
+    else {
       const { kind, bytes } = protocol.messages.encodeFrame(message);
-      for (const peer of this.#recipients(to)) transport.send(peer, kind, bytes);
+      transport.send(to, kind, bytes);
     }
   }
 
@@ -234,11 +230,6 @@ export class ReplicaRunner {
     const index = protocol.votes.indexOf(context.window, vote);
     // An effect that was delayed may be older than the vote that this register holds already.
     if (!this.#registerVersions[this.#self]?.tryAdvance(index, vote.sequence, vote.view)) return;
-    const bytes = protocol.votes.encode(vote);
-    for (const peer of this.#recipients(to)) transport.writeRegister(peer, index, bytes);
-  }
-
-  #recipients(to: ReplicaId | 'all'): readonly ReplicaId[] {
-    return to === 'all' ? this.#others : [to];
+    transport.writeRegister(to, index, protocol.votes.encode(vote));
   }
 }

@@ -88,6 +88,11 @@ export function readHostSettings(
        * rounded up to 4.096 µs times a power of two. After seven repetitions the connection ends.
        */
       ackTimeoutMs: source.read('transport.ackTimeoutMs', integer(1, 10_000), 67),
+      /**
+       * After a channel has sent or received something, its thread polls for this many microseconds
+       * before it sleeps. Only for a thread with a core of its own. 0: it sleeps at once.
+       */
+      pollUs: source.read('transport.pollUs', integer(0, 10_000), 0),
       ...transportAddresses,
     }),
     /**

@@ -22,7 +22,7 @@ const normalReasons: readonly DisconnectReason[] = ['none', 'hangUp', 'silence']
 
 export type ConnectionEvents = {
   onConnected(peer: PeerId, connectionId: ConnectionId, rendezvousTokens: RendezvousTokens): void;
-  onDisconnected(): void;
+  onDisconnected(peer: PeerId): void;
   count(name: string): void;
 };
 
@@ -258,6 +258,6 @@ export class Connections {
       offence: isViolation,
       retryMs: delayMs,
     });
-    this.#events.onDisconnected();
+    this.#events.onDisconnected(peer.id);
   }
 }

@@ -3,7 +3,7 @@
  * has not reached for a while is connected by the fallback until the preferred one works again. So
  * an orderer with a broken NIC or cable becomes slower, but still votes.
  */
-import type { PeerId, PeerInfo, Receiver, Transport } from './transport.ts';
+import type { PeerId, PeerInfo, Receiver, Recipient, Transport } from './transport.ts';
 
 /**
  * A faulty NIC may connect again and again, and fail soon each time. After two connections shorter
@@ -29,6 +29,9 @@ export class FallbackTransport implements Transport {
   readonly #fallback: Transport;
   readonly #onFailure: (error: Error) => void;
   readonly #histories = new Map<PeerId, ConnectionHistory>();
+  /** The peers that either transport has ever reached, and those that the fallback reaches. */
+  readonly #knownPeers = new Set<PeerId>();
+  readonly #fallbackPeers = new Set<PeerId>();
   readonly #startedAt = performance.now();
   #restartTimer: NodeJS.Timeout | undefined;
   #isClosed = false;
@@ -88,17 +91,21 @@ export class FallbackTransport implements Transport {
   async start(receiver: Receiver): Promise<void> {
     const createReceiver = (onConnection: Receiver['onConnection']): Receiver => ({
       onConnection,
-      onPayload: (peer, record) => receiver.onPayload(peer, record),
-      onProposal: (peer, bytes) => receiver.onProposal(peer, bytes),
-      onRegister: (peer, register, bytes) => receiver.onRegister(peer, register, bytes),
-      onFrame: (peer, kind, bytes) => receiver.onFrame(peer, kind, bytes),
-      turn: () => receiver.turn(),
+      onPayload: receiver.onPayload.bind(receiver),
+      onProposal: receiver.onProposal.bind(receiver),
+      onRegister: receiver.onRegister.bind(receiver),
+      onFrame: receiver.onFrame.bind(receiver),
+      turn: receiver.turn.bind(receiver),
     });
     const preferredReceiver = createReceiver((peer, isUp) => {
+      this.#knownPeers.add(peer);
       this.#onPreferredChange(peer, isUp);
       if (isUp || !this.#fallback.isConnected(peer)) receiver.onConnection(peer, isUp);
     });
     const fallbackReceiver = createReceiver((peer, isUp) => {
+      this.#knownPeers.add(peer);
+      if (isUp) this.#fallbackPeers.add(peer);
+      else this.#fallbackPeers.delete(peer);
       if (isUp || !this.#preferred.isConnected(peer)) receiver.onConnection(peer, isUp);
     });
     await this.#preferred.start(preferredReceiver).catch((error) => {
@@ -128,29 +135,40 @@ export class FallbackTransport implements Transport {
   }
 
   #transportFor(peer: PeerId): Transport {
-    return this.#isReliable(peer) || !this.#fallback.isConnected(peer)
-      ? this.#preferred
-      : this.#fallback;
+    return this.#fallback.isConnected(peer) && !this.#isReliable(peer)
+      ? this.#fallback
+      : this.#preferred;
   }
 
   /** A peer that is connected by both transports receives the record twice, which is harmless. */
-  broadcastPayload(parts: readonly Uint8Array[], split: number, hash2?: Uint8Array): void {
-    this.#preferred.broadcastPayload(parts, split, hash2);
-    this.#fallback.broadcastPayload(parts, split, hash2);
+  broadcastPayload(
+    parts: readonly Uint8Array[],
+    split: number,
+    hash2?: Uint8Array,
+    wake?: readonly PeerId[],
+  ): void {
+    this.#preferred.broadcastPayload(parts, split, hash2, wake);
+    this.#fallback.broadcastPayload(parts, split, hash2, wake);
   }
 
-  sendProposal(peer: PeerId, bytes: Uint8Array): boolean {
-    return this.#transportFor(peer).sendProposal(peer, bytes);
+  sendProposal(to: Recipient, bytes: Uint8Array): boolean {
+    if (this.#fallbackPeers.size === 0) return this.#preferred.sendProposal(to, bytes);
+    return this.#sendToEach(to, (peer) => this.#transportFor(peer).sendProposal(peer, bytes));
   }
 
   /** Each transport keeps the value, and writes it again when it reconnects. */
-  writeRegister(peer: PeerId, register: number, bytes: Uint8Array): void {
-    this.#preferred.writeRegister(peer, register, bytes);
-    this.#fallback.writeRegister(peer, register, bytes);
+  writeRegister(to: Recipient, register: number, bytes: Uint8Array): void {
+    this.#preferred.writeRegister(to, register, bytes);
+    this.#fallback.writeRegister(to, register, bytes);
   }
 
-  send(peer: PeerId, kind: number, bytes: Uint8Array): boolean {
-    return this.#transportFor(peer).send(peer, kind, bytes);
+  send(to: Recipient, kind: number, bytes: Uint8Array): boolean {
+    if (this.#fallbackPeers.size === 0) return this.#preferred.send(to, kind, bytes);
+    return this.#sendToEach(to, (peer) => this.#transportFor(peer).send(peer, kind, bytes));
+  }
+
+  #sendToEach(to: Recipient, send: (peer: PeerId) => boolean): boolean {
+    return to === 'all' ? [...this.#knownPeers].map(send).includes(true) : send(to);
   }
 
   flush(): void {

@@ -25,10 +25,15 @@ export class FrameWriter {
     this.#write = write;
   }
 
+  /** True if frames wait for room in the ring. A later one must not overtake them. */
+  get hasQueue(): boolean {
+    return this.#queue.length > 0;
+  }
+
   /** False if the queue is full: the peer does not keep up. */
   send(kind: number, bytes: Uint8Array): boolean {
     const total = bytes.length;
-    const rest = this.#queue.length > 0 ? bytes : this.#writeParts(kind, total, bytes);
+    const rest = this.hasQueue ? bytes : this.#writeParts(kind, total, bytes);
     if (rest === undefined) return true;
     const isFull = this.#queue.length === queueFramesMax;
     if (isFull || this.#queuedBytes + rest.length > queueBytesMax) return false;

@@ -187,6 +187,7 @@ function createTransport(
     registerCount: epoch.board.registerCount,
     version: versionOf(version, epoch.config.settings.fastPath),
     nic: settings(),
+    pollUs: settings().pollUs,
     log: (message, peer, details) => log({ level: 'info', message, ...about(peer), ...details }),
     trace:
       log.debug &&

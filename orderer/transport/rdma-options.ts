@@ -42,6 +42,8 @@ export type RdmaOptions = Omit<Identity, 'keys' | 'version'> & {
   readonly accept?: ((onSocket: Device['adopt']) => Promise<() => void>) | undefined;
   /** Only for `verbs`. */
   readonly nic?: NicSettings;
+  /** As in `DeviceSettings`. Default: 0. */
+  readonly pollUs?: number;
   /** On `tcp` with `accept`: for peers that a direct connection does not reach. */
   readonly tunnels?: TlsTunnels | undefined;
   /** What this orderer tells its peers of its version. Default: the protocols of this code. */
@@ -65,8 +67,8 @@ export type RdmaSettings = ReturnType<typeof withDefaults>;
 
 export function withDefaults(options: RdmaOptions) {
   const { provider, peers, version = versionOf('') } = options;
-  const { log = () => {}, shouldConnect = () => true } = options;
+  const { log = () => {}, shouldConnect = () => true, pollUs = 0 } = options;
   const { connectionMsMax = provider === 'tcp' ? encryptedConnectionMsMax : Infinity } = options;
   const keys = peers.map((peer) => peer.key);
-  return { ...options, keys, version, log, shouldConnect, connectionMsMax };
+  return { ...options, keys, version, log, shouldConnect, pollUs, connectionMsMax };
 }

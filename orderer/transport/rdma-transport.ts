@@ -10,6 +10,8 @@ import {
   type ConnectionId,
   type Device,
   type DeviceCallbacks,
+  type Recipients,
+  type RingId,
   registerBytes,
   rings,
 } from '../../rdma-binding/interface.ts';
@@ -18,12 +20,14 @@ import { Connections } from './connections.ts';
 import { FrameReader, FrameWriter, frameBytesMax } from './frames.ts';
 import { Listener } from './listener.ts';
 import { NicMonitor } from './nic-monitor.ts';
+import { OtherPeers } from './other-peers.ts';
 import { type RdmaOptions, type RdmaSettings, withDefaults } from './rdma-options.ts';
-import { RendezvousBuffer, type RendezvousTokens } from './rendezvous.ts';
+import { RendezvousBuffer, type RendezvousTokens, rendezvousBytesMin } from './rendezvous.ts';
 import {
   type PeerId,
   type PeerInfo,
   type Receiver,
+  type Recipient,
   type Transport,
   unknownPeer,
 } from './transport.ts';
@@ -56,35 +60,47 @@ class PeerState {
     this.registers = new Uint8Array(registerCount * registerBytes);
     this.isRegisterWritten = new Uint8Array(registerCount);
   }
+
+  keepRegister(register: number, bytes: Uint8Array): void {
+    this.registers.set(bytes, register * registerBytes);
+    this.isRegisterWritten[register] = 1;
+  }
 }
+
+const hasQueuedFrames = ({ frameWriter }: PeerState): boolean => frameWriter?.hasQueue === true;
 
 class RdmaTransport implements Transport {
   readonly name: string;
   readonly #options: RdmaSettings;
   readonly #peerStates: readonly PeerState[];
+  readonly #others: OtherPeers;
   readonly #counters: Record<string, number> = {};
   #device: Device | undefined;
   #connections: Connections | undefined;
   #receiver: Receiver | undefined;
   #listener: Listener | undefined;
   #stopHeartbeats: (() => void) | undefined;
+  #needsFlush = false;
 
   constructor(options: RdmaSettings) {
     this.name = options.provider;
     this.#options = options;
     this.#peerStates = options.peers.map(() => new PeerState(options.registerCount));
+    this.#others = new OtherPeers(
+      [...options.peers.keys()].filter((peer) => peer !== options.self),
+    );
   }
 
   async start(receiver: Receiver): Promise<void> {
     assert(this.#device === undefined, 'already started');
-    const { provider, nic, log } = this.#options;
-    const device = openDevice(provider, this.#createDeviceCallbacks(), nic);
+    const { provider, nic, pollUs, log } = this.#options;
+    const device = openDevice(provider, this.#createDeviceCallbacks(), { ...nic, pollUs });
     this.#receiver = receiver;
     this.#device = device;
     this.#connections = new Connections(device, this.#options, {
       onConnected: (peer, connectionId, rendezvousTokens) =>
         this.#onConnected(peer, connectionId, rendezvousTokens),
-      onDisconnected: () => setImmediate(() => this.#reportDisconnects()),
+      onDisconnected: (peer) => this.#onDisconnected(peer),
       count: (name) => this.#count(name),
     });
     const listener = new Listener(device, this.#options);
@@ -116,54 +132,74 @@ class RdmaTransport implements Transport {
     return this.#connections?.infoOf(peer) ?? unknownPeer;
   }
 
-  broadcastPayload(parts: readonly Uint8Array[], split: number, hash2?: Uint8Array): void {
-    const connectionIds = this.#peerStates
-      .map((_, peer) => this.#connectionIdOf(peer))
-      .filter((n) => n !== 0);
-    if (connectionIds.length === 0) return;
-    const acceptedMask = this.#device!.pushRecord(
-      connectionIds,
+  broadcastPayload(
+    parts: readonly Uint8Array[],
+    split: number,
+    hash2?: Uint8Array,
+    wake?: readonly PeerId[],
+  ): void {
+    const others = this.#others;
+    if (others.connectedMask === 0) return;
+    const silentMask = wake === undefined ? 0 : others.maskWithout(wake);
+    const to = others.connectionIds;
+    const sentMask = this.#device!.pushRecord(
+      to,
       rings.payload,
       parts,
       split,
       0,
       0,
       hash2,
+      silentMask,
     );
-    for (const [i, connectionId] of connectionIds.entries()) {
-      if ((acceptedMask & (1 << i)) !== 0) continue;
+    this.#needsFlush = true;
+    for (const peer of others.missingIn(sentMask)) {
+      if (!this.isConnected(peer)) continue;
       this.#count('payloadPassedOver');
-      const peer = this.#connections!.peerOf(connectionId);
       this.#options.trace?.('batch not sent', peer, { reason: noRoom });
     }
   }
 
-  sendProposal(peer: PeerId, bytes: Uint8Array): boolean {
-    const connectionId = this.#connectionIdOf(peer);
-    const isSent =
-      connectionId !== 0 &&
-      this.#device!.pushRecord([connectionId], rings.proposal, [bytes], 0, 0, 0) === 1;
-    if (!isSent) {
-      const reason = connectionId === 0 ? notConnected : noRoom;
-      this.#options.trace?.('proposal not sent', peer, { reason });
-    }
-    return isSent;
+  sendProposal(to: Recipient, bytes: Uint8Array): boolean {
+    const sentMask = this.#push(this.#connectionsTo(to), rings.proposal, bytes, 0, 0);
+    if (to === 'all') for (const peer of this.#others.missingIn(sentMask)) this.#traceUnsent(peer);
+    else if (sentMask === 0) this.#traceUnsent(to);
+    return sentMask !== 0;
   }
 
-  writeRegister(peer: PeerId, register: number, bytes: Uint8Array): void {
+  #traceUnsent(peer: PeerId): void {
+    const reason = this.isConnected(peer) ? noRoom : notConnected;
+    this.#options.trace?.('proposal not sent', peer, { reason });
+  }
+
+  writeRegister(to: Recipient, register: number, bytes: Uint8Array): void {
     assert(
       register >= 0 && register < this.#options.registerCount && bytes.length === registerBytes,
       'a register of the vote board',
     );
-    const state = this.#peerStates[peer]!;
-    state.registers.set(bytes, register * registerBytes);
-    state.isRegisterWritten[register] = 1;
-    const connectionId = this.#connectionIdOf(peer);
-    if (connectionId !== 0) this.#device!.writeRegister(connectionId, register, bytes);
+    if (to !== 'all') this.#peerStates[to]!.keepRegister(register, bytes);
+    else for (const peer of this.#others.ids) this.#peerStates[peer]!.keepRegister(register, bytes);
+    if (this.#others.connectedMask === 0) return;
+    this.#device!.writeRegister(this.#connectionsTo(to), register, bytes);
+    this.#needsFlush = true;
   }
 
-  send(peer: PeerId, kind: number, bytes: Uint8Array): boolean {
+  send(to: Recipient, kind: number, bytes: Uint8Array): boolean {
     assert(bytes.length <= frameBytesMax, 'frame too large');
+    if (to !== 'all') return this.#sendFrame(to, kind, bytes);
+    // A small frame is one record, which all get at once unless it would overtake queued frames.
+    const isOneWrite = bytes.length < rendezvousBytesMin && !this.#peerStates.some(hasQueuedFrames);
+    const { connectionIds } = this.#others;
+    const sentMask = isOneWrite
+      ? this.#push(connectionIds, rings.control, bytes, kind, bytes.length)
+      : 0;
+    let isSent = sentMask !== 0;
+    for (const peer of this.#others.missingIn(sentMask))
+      if (this.#sendFrame(peer, kind, bytes)) isSent = true;
+    return isSent;
+  }
+
+  #sendFrame(peer: PeerId, kind: number, bytes: Uint8Array): boolean {
     if (!this.isConnected(peer)) {
       this.#options.trace?.('frame not sent', peer, { reason: notConnected, kind });
       return false;
@@ -174,7 +210,16 @@ class RdmaTransport implements Transport {
     return false;
   }
 
+  /** Returns the mask of the recipients that had room for the record. */
+  #push(to: Recipients, ring: RingId, bytes: Uint8Array, word1: number, word2: number): number {
+    if (this.#others.connectedMask === 0) return 0;
+    this.#needsFlush = true;
+    return this.#device!.pushRecord(to, ring, [bytes], 0, word1, word2);
+  }
+
   flush(): void {
+    if (!this.#needsFlush) return;
+    this.#needsFlush = false;
     this.#device?.flush();
   }
 
@@ -191,6 +236,7 @@ class RdmaTransport implements Transport {
     this.#listener?.close();
     this.#connections?.close();
     this.#device?.close();
+    for (const peer of this.#others.ids) this.#others.setConnection(peer, 0);
     this.#device = undefined;
     this.#connections = undefined;
     this.#receiver = undefined;
@@ -200,19 +246,23 @@ class RdmaTransport implements Transport {
     return this.#connections?.connectionIdOf(peer) ?? 0;
   }
 
+  #connectionsTo(to: Recipient): Recipients {
+    return to === 'all' ? this.#others.connectionIds : this.#connectionIdOf(to);
+  }
+
   #count(name: string): void {
     this.#counters[name] = (this.#counters[name] ?? 0) + 1;
   }
 
   /** The vote board of a new connection is empty, so all registers are written again. */
   #onConnected(peer: PeerId, connectionId: ConnectionId, rendezvousTokens: RendezvousTokens): void {
+    this.#others.setConnection(peer, connectionId);
     this.#reportDisconnects();
     const device = this.#device!;
     const state = this.#peerStates[peer]!;
     state.frameReader = new FrameReader();
     state.frameWriter = new FrameWriter(
-      (kind, total, part) =>
-        device.pushRecord([connectionId], rings.control, [part], 0, kind, total) === 1,
+      (kind, total, part) => this.#push(connectionId, rings.control, part, kind, total) === 1,
     );
     const { frameWriter } = state;
     state.rendezvous = new RendezvousBuffer(device, connectionId, rendezvousTokens, {
@@ -232,8 +282,15 @@ class RdmaTransport implements Transport {
         state.registers.subarray(offset, offset + registerBytes),
       );
     }
+    this.#needsFlush = true;
     state.isReportedConnected = true;
     this.#receiver?.onConnection(peer, true);
+  }
+
+  #onDisconnected(peer: PeerId): void {
+    this.#others.setConnection(peer, 0);
+    this.#peerStates[peer]!.frameWriter = undefined;
+    setImmediate(() => this.#reportDisconnects());
   }
 
   /** Deferred, because a disconnect may happen during a call of the receiver. */
@@ -274,10 +331,7 @@ class RdmaTransport implements Transport {
         if (peer >= 0 && !this.#peerStates[peer]!.rendezvous!.onReadComplete(bytes))
           this.ban(peer, 'hash mismatch in a frame read by RDMA');
       },
-      turn: () => {
-        this.#receiver?.turn();
-        this.flush();
-      },
+      turn: () => this.#receiver?.turn(),
     };
   }
 

@@ -22,7 +22,7 @@ import { createLateMac, matchesLateMac } from './late-mac.ts';
 
 export const rendezvousBufferBytes = 2 << 20;
 /** For a smaller frame the ring is faster than the additional round trip. */
-const frameBytesMin = 64 << 10;
+export const rendezvousBytesMin = 64 << 10;
 /** For a smaller frame a hash is faster than the round trip for a MAC. */
 const macFrameBytesMin = 512 << 10;
 const macProtocolMin = 3;
@@ -82,7 +82,7 @@ export class RendezvousBuffer {
 
   /** False if the frame must go through the ring: by its size, or because the buffer is in use. */
   trySend(kind: number, bytes: Uint8Array): boolean {
-    const fits = bytes.length >= frameBytesMin && bytes.length <= rendezvousBufferBytes;
+    const fits = bytes.length >= rendezvousBytesMin && bytes.length <= rendezvousBufferBytes;
     if (!fits || !this.#isFree) return false;
     if (!this.#device.writeLocal(this.#connectionId, this.#tokens.local, bytes)) return false;
     const header = Buffer.alloc(8);
@@ -136,7 +136,7 @@ export class RendezvousBuffer {
   #onReady(bytes: Buffer): boolean {
     if (this.#incoming !== undefined) return false;
     const [kind, length] = [bytes.readUInt32LE(0), bytes.readUInt32LE(4)];
-    if (length < frameBytesMin || length > rendezvousBufferBytes) return false;
+    if (length < rendezvousBytesMin || length > rendezvousBufferBytes) return false;
     this.#frameBuffer ??= new Uint8Array(rendezvousBufferBytes);
     const frame = this.#frameBuffer.subarray(0, length);
     const hash = bytes.length > 8 ? bytes.subarray(8) : undefined;

@@ -15,6 +15,9 @@ import { oldestProtocol } from '../encoding/protocol-versions.ts';
 /** Position of an orderer in the channel config's list of consenters. */
 export type PeerId = number;
 
+/** One peer, or all. A message to all costs little more than a message to one. */
+export type Recipient = PeerId | 'all';
+
 /** What is known of a peer. */
 export type PeerInfo = {
   /** The protocol that is spoken with it (`encoding/protocol-versions.ts`), also after a disconnect. */
@@ -66,21 +69,34 @@ export interface Transport {
    * first `split` bytes are part 1. A peer without free space is skipped; it requests the batch
    * later. `hash2`: SHA-256 of part 2, which saves computing it again. Payload that is too large for
    * a record travels in frames, on request.
+   *
+   * `wake`: the peers that must be woken for the record; by default all. The others read it in their
+   * next turn, a small one before the proposals of that turn, and at the latest with their next
+   * heartbeat. A transport may wake them anyway.
    */
-  broadcastPayload(parts: readonly Uint8Array[], split: number, hash2?: Uint8Array): void;
-  /** Order lane: false if the peer is not connected or has no free space. */
-  sendProposal(peer: PeerId, bytes: Uint8Array): boolean;
+  broadcastPayload(
+    parts: readonly Uint8Array[],
+    split: number,
+    hash2?: Uint8Array,
+    wake?: readonly PeerId[],
+  ): void;
+  /** Order lane: skips a peer that is not connected or has no free space. False if it skips all. */
+  sendProposal(to: Recipient, bytes: Uint8Array): boolean;
   /**
-   * Order lane: writes 48 bytes into a register of this orderer's vote board at the peer.
+   * Order lane: writes 48 bytes into a register of this orderer's vote board at the recipient.
    * Idempotent. The value is kept and written again after a reconnect.
    */
-  writeRegister(peer: PeerId, register: number, bytes: Uint8Array): void;
+  writeRegister(to: Recipient, register: number, bytes: Uint8Array): void;
   /**
-   * Control lane: frames arrive in order, except that later ones may overtake a large one. False if
-   * the peer is not connected, or if its queue is full: then the connection is closed.
+   * Control lane: frames arrive in order, except that later ones may overtake a large one. It skips
+   * a peer that is not connected, and closes the connection of one whose queue is full. False if no
+   * peer is left.
    */
-  send(peer: PeerId, kind: number, bytes: Uint8Array): boolean;
-  /** Sends everything written since the last call, with at most one wake-up per peer. */
+  send(to: Recipient, kind: number, bytes: Uint8Array): boolean;
+  /**
+   * Sends everything written since the last call, with at most one wake-up per peer. It costs
+   * nothing if nothing was written.
+   */
   flush(): void;
   /** Disconnects a peer that violated the protocol. It may reconnect after a growing delay. */
   ban(peer: PeerId, reason: string): void;

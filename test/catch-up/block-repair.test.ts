@@ -28,7 +28,7 @@ function createDamagedLedger() {
     genesis,
     store,
     transport: {
-      send: (to, _kind, wanted) => {
+      send: (to: number, _kind, wanted) => {
         t.equal(new ByteReader(wanted).u64(), 0);
         requestedPeers.push(to);
         return true;

@@ -23,7 +23,7 @@ function startTransfer() {
   const transfer = new StateTransfer({
     store,
     blockBytesMax: () => 1000,
-    send: (to, kind, bytes) => {
+    send: (to: number, kind, bytes) => {
       requests.push({ to, kind, from: new ByteReader(bytes).u64() });
       return true;
     },

@@ -80,6 +80,7 @@ export function linkSuite(provider: string, makeAddress: () => string): void {
       putRegister(hostile, 5, forgeRegister(hostile.sendingKeys, 5, Buffer.alloc(48, 1)));
       for (const ring of Object.values(rings)) {
         putRecord(hostile, { ring, bytes: Buffer.from(`to ring ${ring}`), split: 3 });
+        await recorder.until(() => recorder.records.length > ring);
       }
       await recorder.until(() => recorder.registers.length === 1 && recorder.records.length === 3);
       t.equal(recorder.registers[0]!.register, 5);
@@ -217,7 +218,7 @@ export function linkSuite(provider: string, makeAddress: () => string): void {
       const { owner, hostile, reconnect } = await connect(t);
       const other = await reconnect();
       const { device } = owner.recorder;
-      const peers = [owner.peer, other.owner.peer];
+      const peers = Int32Array.of(owner.peer, other.owner.peer);
       const record = Buffer.alloc(2 << 20);
       const push = (): number => device.pushRecord(peers, rings.payload, [record], 0, 0, 0);
       t.strictSame([push(), push(), push(), push()], [3, 3, 3, 0]);
@@ -371,7 +372,7 @@ export function linkSuite(provider: string, makeAddress: () => string): void {
     for (let register = 0; register < count; register += 1) {
       if (register === 500)
         for (let i = 0; i < 30; i += 1)
-          device.pushRecord([peer], rings.proposal, [proposal], 0, 0, 0);
+          device.pushRecord(peer, rings.proposal, [proposal], 0, 0, 0);
       device.writeRegister(peer, register, Buffer.alloc(48, `register ${register}`));
     }
     device.flush();

@@ -92,6 +92,36 @@ export function transportSuite(name: string, makeGroup: (n: number) => Transport
     t.notOk(members[1]!.recorder.arrivals.some(({ kind }) => kind === 'proposal'));
   });
 
+  t.test(`${name} transport: a message to all reaches each connected peer`, async (t) => {
+    const { group, members } = await connect(t, 4);
+    const { transport, recorder } = members[1]!;
+    await members[2]!.transport.close();
+    await recorder.next('down');
+    transport.broadcastPayload([Buffer.from('batch')], 0, undefined, [3]);
+    transport.writeRegister('all', 7, Buffer.alloc(48, 1));
+    t.ok(transport.sendProposal('all', Buffer.from('pre-prepare')));
+    // More than the ring holds: the frames after them must wait in the queue, too.
+    const sizes = [...Array<number>(30).fill(50_000), 5];
+    for (const [i, size] of sizes.entries())
+      t.ok(transport.send(i < 25 ? 3 : 'all', i, Buffer.alloc(size)));
+    transport.flush();
+    for (const [id, firstFrame] of [
+      [0, 25],
+      [3, 0],
+    ] as const) {
+      const { recorder } = members[id]!;
+      for (const kind of ['payload', 'register', 'proposal'] as const)
+        t.equal((await recorder.next(kind))[0]!.peer, 1);
+      const frames = await recorder.next('frame', sizes.length - firstFrame);
+      t.strictSame(
+        frames.map(({ frame }) => frame),
+        [...sizes.keys()].slice(firstFrame),
+      );
+    }
+    members[2] = await start(group, 2);
+    t.match(await members[2].recorder.next('register'), [{ peer: 1, register: 7 }]);
+  });
+
   t.test(`${name} transport: a register is reported when its value changes (X17)`, async (t) => {
     const { members } = await connect(t, 2);
     const [{ transport }, { recorder }] = members as [Member, Member];

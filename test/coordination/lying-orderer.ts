@@ -36,7 +36,7 @@ import { openOrderer } from '../../orderer/host/rest/orderer.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
 import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
-import type { Transport } from '../../orderer/transport/transport.ts';
+import type { Recipient, Transport } from '../../orderer/transport/transport.ts';
 import { certifiedBlock } from '../support/certified-block.ts';
 import { createBody, jute } from './raw-client.ts';
 
@@ -52,13 +52,18 @@ function lieToOrderers(): void {
   const unused = rdmaTransport({ peers: [] } as unknown as RdmaOptions);
   const prototype: Transport = Object.getPrototypeOf(unused);
   const { writeRegister, sendProposal } = prototype;
-  prototype.writeRegister = function (peer, register, bytes) {
-    const forged = Uint8Array.from(bytes);
-    forged[bytes.length - 1]! ^= peer; // another digest for each peer
-    writeRegister.call(this, peer, register, forged);
+  const peersOf = (transport: Transport, to: Recipient): number[] =>
+    to === 'all' ? [0, 1, 2, 3].filter((peer) => transport.isConnected(peer)) : [to];
+  prototype.writeRegister = function (to, register, bytes) {
+    for (const peer of peersOf(this, to)) {
+      const forged = Uint8Array.from(bytes);
+      forged[bytes.length - 1]! ^= peer; // another digest for each peer
+      writeRegister.call(this, peer, register, forged);
+    }
   };
-  prototype.sendProposal = function (peer, bytes) {
-    return peer % 2 === 0 || sendProposal.call(this, peer, bytes);
+  prototype.sendProposal = function (to, bytes) {
+    for (const peer of peersOf(this, to)) if (peer % 2 === 1) sendProposal.call(this, peer, bytes);
+    return true;
   };
 }
 

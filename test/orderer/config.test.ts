@@ -33,11 +33,16 @@ t.test('settings: only id and addresses are required', async (t) => {
 
 t.test('settings: flags override the environment, which overrides the file', async (t) => {
   const file = { ...minimal, tickMs: 20, paceMs: 20, api: { listen: '[::1]:1' } };
-  const environment = { VERBATIM_TICK_MS: '30', VERBATIM_API_LISTEN: '0.0.0.0:2' };
+  const environment = {
+    VERBATIM_TICK_MS: '30',
+    VERBATIM_API_LISTEN: '0.0.0.0:2',
+    VERBATIM_TRANSPORT_POLL_US: '500',
+  };
   const flags = { 'api.listen': 'localhost:3' };
   const config = load(file, { environment, flags });
   t.equal(config.paceMs, 20);
   t.equal(config.tickMs, 30);
+  t.strictSame([load(file).transport.pollUs, config.transport.pollUs], [0, 500]);
   t.strictSame(config.api.listen, { host: 'localhost', port: 3 });
   t.strictSame(load(file).api.listen, { host: '::1', port: 1 });
 });

@@ -49,7 +49,7 @@ function createReplica({
   const transport: Partial<Transport> = {
     isConnected: () => true,
     broadcastPayload: () => undefined,
-    send: (to, kind) => requests.push({ to, kind }) > 0,
+    send: (to: number, kind) => requests.push({ to, kind }) > 0,
   };
   const scanner: Partial<Scanner> = { scanBatch: ({ length }) => (areAdmissible ? length / 4 : 0) };
   const journal: Partial<Journal> = { append: () => undefined };

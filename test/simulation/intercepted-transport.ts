@@ -2,7 +2,13 @@
  * The transport that a simulated orderer uses. It reports everything that the orderer sends to an
  * observer. If the orderer is Byzantine, its interceptor changes, adds or drops messages here.
  */
-import type { PeerId, PeerInfo, Receiver, Transport } from '../../orderer/transport/transport.ts';
+import type {
+  PeerId,
+  PeerInfo,
+  Receiver,
+  Recipient,
+  Transport,
+} from '../../orderer/transport/transport.ts';
 import type { Interceptor, WireMessage } from './byzantine/interceptor.ts';
 import type { SimulatedTransport } from './simulated-transport.ts';
 
@@ -92,22 +98,31 @@ export class InterceptedTransport implements Transport {
         this.#interceptAndSend(peer, { lane: 'payload', bytes, split });
   }
 
-  sendProposal(peer: PeerId, bytes: Uint8Array): boolean {
-    if (this.#isClosed) return false;
-    this.#observer.onProposal(peer, bytes);
-    return this.#interceptAndSend(peer, { lane: 'proposal', bytes });
+  sendProposal(to: Recipient, bytes: Uint8Array): boolean {
+    return this.#sendToEach(to, (peer) => {
+      this.#observer.onProposal(peer, bytes);
+      return this.#interceptAndSend(peer, { lane: 'proposal', bytes });
+    });
   }
 
-  writeRegister(peer: PeerId, register: number, bytes: Uint8Array): void {
-    if (this.#isClosed) return;
-    this.#observer.onRegister(peer, bytes);
-    this.#interceptAndSend(peer, { lane: 'register', register, bytes });
+  writeRegister(to: Recipient, register: number, bytes: Uint8Array): void {
+    this.#sendToEach(to, (peer) => {
+      this.#observer.onRegister(peer, bytes);
+      return this.#interceptAndSend(peer, { lane: 'register', register, bytes });
+    });
   }
 
-  send(peer: PeerId, kind: number, bytes: Uint8Array): boolean {
-    if (this.#isClosed) return false;
-    this.#observer.onFrame(peer, kind, bytes);
-    return this.#interceptAndSend(peer, { lane: 'frame', kind, bytes });
+  send(to: Recipient, kind: number, bytes: Uint8Array): boolean {
+    return this.#sendToEach(to, (peer) => {
+      this.#observer.onFrame(peer, kind, bytes);
+      return this.#interceptAndSend(peer, { lane: 'frame', kind, bytes });
+    });
+  }
+
+  /** The observer, the interceptor and the simulated transport see one message for each peer. */
+  #sendToEach(to: Recipient, send: (peer: PeerId) => boolean): boolean {
+    const peers = to === 'all' ? this.#transport.peers : [to];
+    return peers.map((peer) => !this.#isClosed && send(peer)).includes(true);
   }
 
   /** Sends the message, or what the interceptor sends instead. */

@@ -33,7 +33,7 @@ for (const { recorder, peer, ours, theirs } of [connection.owner, connection.ini
 }
 const push = (): number =>
   second.device.pushRecord(
-    [connection.initiator.peer],
+    connection.initiator.peer,
     rings.payload,
     [Buffer.alloc(1 << 20)],
     0,

@@ -7,7 +7,13 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
 import { frameBytesMax, queueBytesMax } from '../../orderer/transport/frames.ts';
-import type { PeerId, PeerInfo, Receiver, Transport } from '../../orderer/transport/transport.ts';
+import type {
+  PeerId,
+  PeerInfo,
+  Receiver,
+  Recipient,
+  Transport,
+} from '../../orderer/transport/transport.ts';
 import { recordBytesMax, registerBytes, rings } from '../../rdma-binding/interface.ts';
 
 export type Lane = 'connection' | 'payload' | 'proposal' | 'register' | 'frame';
@@ -169,7 +175,9 @@ class MemoryTransport implements Transport {
     if (peerState.epoch !== 0) peerState.payload.push(createRecord(Uint8Array.from(bytes), split));
   }
 
-  sendProposal(peer: PeerId, bytes: Uint8Array): boolean {
+  sendProposal(peer: Recipient, bytes: Uint8Array): boolean {
+    if (peer === 'all')
+      return this.peers.map((each) => this.sendProposal(each, bytes)).includes(true);
     assert(bytes.length <= proposalBytesMax, 'a record that fits the ring');
     const peerState = this.#peerState(peer);
     if (peerState.epoch === 0) return false;
@@ -177,7 +185,11 @@ class MemoryTransport implements Transport {
     return true;
   }
 
-  writeRegister(peer: PeerId, register: number, bytes: Uint8Array): void {
+  writeRegister(peer: Recipient, register: number, bytes: Uint8Array): void {
+    if (peer === 'all') {
+      for (const each of this.peers) this.writeRegister(each, register, bytes);
+      return;
+    }
     assert(
       register >= 0 && register < this.registerCount && bytes.length === registerBytes,
       'a register of the vote board',
@@ -188,7 +200,9 @@ class MemoryTransport implements Transport {
     peerState.dirtyRegisters.add(register);
   }
 
-  send(peer: PeerId, kind: number, bytes: Uint8Array): boolean {
+  send(peer: Recipient, kind: number, bytes: Uint8Array): boolean {
+    if (peer === 'all')
+      return this.peers.map((each) => this.send(each, kind, bytes)).includes(true);
     assert(bytes.length <= frameBytesMax, 'a frame within its bound');
     const peerState = this.#peerState(peer);
     if (peerState.epoch === 0) return false;

@@ -50,8 +50,9 @@ const changes: readonly (readonly [file: string, was: string, becomes: string])[
   ['replica/replica-runner', 'const { kind, bytes } = protocol.messages.encodeFrame(message);', ''],
   [
     'replica/replica-runner',
-    'transport.send(peer, kind, bytes);',
-    `{
+    'transport.send(to, kind, bytes);',
+    `for (const peer of to === 'all' ? this.#signatureChecks.keys() : [to]) {
+       if (peer === this.#self) continue;
        const version = transport.peerInfo(peer).protocol;
        const { kind, bytes } = protocol.messages.encodeFrame(message, version);
        transport.send(peer, kind, bytes);

@@ -6,8 +6,8 @@ import type {
   ConnectionId,
   Device,
   DeviceCallbacks,
+  DeviceSettings,
   DisconnectReason,
-  NicSettings,
   OneSided,
   RegionToken,
   RingId,
@@ -26,8 +26,8 @@ export class RecordingDevice implements DeviceCallbacks {
   beforeDisconnect = (_peer: ConnectionId): void => {};
   #waiters: { until: () => boolean; done: () => void }[] = [];
 
-  constructor(provider: string, nicSettings?: Partial<NicSettings>) {
-    this.device = openDevice(provider, this, nicSettings);
+  constructor(provider: string, settings?: Partial<DeviceSettings>) {
+    this.device = openDevice(provider, this, settings);
   }
 
   /** Resolves at the end of the first turn after which the condition is true. */

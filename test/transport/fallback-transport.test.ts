@@ -102,9 +102,9 @@ t.test(
     const { nics, one, other } = await pair(t);
     for (const isUp of [true, false, true, false, true])
       for (const nic of nics) nic.setConnected(isUp);
-    t.ok(one.transport.sendProposal(1, Buffer.from('by nic')));
+    t.ok(one.transport.sendProposal('all', Buffer.from('by nic')));
     await Promise.all([one, other].map(({ recorder }) => recorder.next('up', 4)));
-    t.ok(one.transport.sendProposal(1, Buffer.from('by tcp')));
+    t.ok(one.transport.sendProposal('all', Buffer.from('by tcp')));
     one.transport.flush();
     t.match(await other.recorder.next('proposal'), [{ peer: 0, bytes: Buffer.from('by tcp') }]);
     t.strictSame(nics[0].sent, ['by nic']);

@@ -12,7 +12,6 @@ namespace rdma {
 
 static_assert(std::endian::native == std::endian::little);
 
-/** The rings, in the order in which the reader serves them. */
 enum RingId : uint32_t { proposalRing, controlRing, payloadRing, ringCount };
 
 constexpr uint64_t ringBytes(uint32_t ringId) noexcept {

@@ -1,5 +1,7 @@
 #include "link.h"
 
+#include <utility>
+
 namespace rdma {
 
 namespace {
@@ -47,14 +49,22 @@ void Link::writeRegister(uint32_t registerIndex, const std::byte* body) noexcept
   needsWake_ = true;
 }
 
-bool Link::pushRecord(uint32_t ringId, const RecordContent& content) noexcept {
+bool Link::pushRecord(uint32_t ringId, const RecordContent& content, bool isSilent) noexcept {
   if (!ringWriters_[ringId].hasRoom(content.length)) {
     if (ringId == controlRing) awaitsDrain_ = true;
     return false;
   }
   ringWriters_[ringId].write(content);
-  needsWake_ = true;
+  if (isSilent) {
+    hasSilentRecords_ = true;
+  } else {
+    needsWake_ = true;
+  }
   return true;
+}
+
+void Link::flushSilently() noexcept {
+  if (std::exchange(hasSilentRecords_, false) && !needsWake_) endpoint_.flush();
 }
 
 void Link::flush() noexcept {
@@ -76,10 +86,19 @@ DisconnectReason Link::readUrgent(int32_t connectionId, bool isWoken, Burst& bur
   if (reason == DisconnectReason::none) reason = readRing(connectionId, proposalRing, burst);
   if (reason == DisconnectReason::none) reason = readRing(connectionId, controlRing, burst);
   const bool hadData = burst.count() != countBefore || ringReaders_[payloadRing].hasUnread();
-  if (reason != DisconnectReason::none || hadData) return reason;
+  // Data can be read before its writer flushes. The wake-up that follows is not needless.
+  const bool isLateWakeUp = std::exchange(expectsLateWakeUp_, hadData);
+  if (reason != DisconnectReason::none || hadData || isLateWakeUp) return reason;
   // The peer caused this read and had no data. It is charged for that, unless the burst was full.
   const bool hadRoom = burst.hasRoom(recordBytesMax(controlRing) + 2 * sizeof(Digest));
   return hadRoom && --errorBudget_ < 0 ? DisconnectReason::noise : DisconnectReason::none;
+}
+
+DisconnectReason Link::readPayload(int32_t connectionId, Burst& burst) noexcept {
+  const size_t countBefore = burst.count();
+  const DisconnectReason reason = readRing(connectionId, payloadRing, burst);
+  if (burst.count() != countBefore) expectsLateWakeUp_ = true;
+  return reason;
 }
 
 DisconnectReason Link::readBoard(int32_t connectionId, Burst& burst) noexcept {

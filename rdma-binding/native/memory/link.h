@@ -23,10 +23,12 @@ class Link {
   void writeRegister(uint32_t registerIndex, const std::byte* body) noexcept;
   /**
    * Returns false if the ring is full. For the control ring, a `drain` event follows when it has
-   * room again.
+   * room again. The peer is not woken for a silent record, and reads it in its next turn.
    */
-  bool pushRecord(uint32_t ringId, const RecordContent& content) noexcept;
-  /** Wakes the peer if something was written since the last flush. */
+  bool pushRecord(uint32_t ringId, const RecordContent& content, bool isSilent = false) noexcept;
+  /** Sends silent records, unless `flush` will. */
+  void flushSilently() noexcept;
+  /** Wakes the peer if anything but silent records was written since the last flush. */
   void flush() noexcept;
 
   bool hasUnread() const noexcept;
@@ -37,9 +39,7 @@ class Link {
    */
   DisconnectReason readUrgent(int32_t connectionId, bool isWoken, Burst& burst) noexcept;
   /** The same for payload, which takes a thousand times as long. */
-  DisconnectReason readPayload(int32_t connectionId, Burst& burst) noexcept {
-    return readRing(connectionId, payloadRing, burst);
-  }
+  DisconnectReason readPayload(int32_t connectionId, Burst& burst) noexcept;
   /**
    * Sends a heartbeat and checks that the peer sends them, too. Both sides must call it at the same
    * interval.
@@ -65,9 +65,11 @@ class Link {
   BoardReader boardReader_;
   std::array<RingWriter, ringCount> ringWriters_;
   std::array<RingReader, ringCount> ringReaders_;
-  bool needsWake_ = false;    // since the last flush
-  bool awaitsDrain_ = false;  // a record did not fit into the control ring
-  int errorBudget_;           // invalid registers and wake-ups without data still tolerated
+  bool needsWake_ = false;          // since the last flush
+  bool hasSilentRecords_ = false;   // since the last flush
+  bool awaitsDrain_ = false;        // a record did not fit into the control ring
+  bool expectsLateWakeUp_ = false;  // data was read, whose wake-up may still come
+  int errorBudget_;                 // invalid registers and wake-ups without data still tolerated
   uint64_t heartbeats_ = 0;
   uint64_t peerHeartbeats_ = 0;
   int missedHeartbeats_ = 0;

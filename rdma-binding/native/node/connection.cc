@@ -25,6 +25,12 @@ void Connection::onReadable() noexcept {
   }
 }
 
+void Connection::poll(bool isPolling) noexcept {
+  if (!isLinked()) return;
+  endpoint->setPolling(isPolling);
+  if (!hasMessage && endpoint->poll()) onReadable();
+}
+
 Code Connection::read(uint64_t key, uint64_t offset, size_t bytes) noexcept {
   if (isReading_) return Code::noSlot;
   const Code code = endpoint->read(key, offset, bytes);

@@ -16,6 +16,10 @@ class Connection final : public ReadableHandler {
       : id(id), endpoint(std::move(endpoint)), burst_(burst) {}
 
   void onReadable() noexcept override;
+  /** Takes in what has arrived without a wake-up. `isPolling`: as in `Endpoint::setPolling`. */
+  void poll(bool isPolling) noexcept;
+  /** True if it has a link and has not ended. */
+  bool isLinked() const noexcept { return link && disconnectReason == DisconnectReason::none; }
 
   /**
    * Starts a read from a region of the peer. Returns `noSlot` until the result of the last one was

@@ -41,6 +41,22 @@ Tokens read(Call& call, addon::As<Tokens>) noexcept {
   return tokens;
 }
 
+/** `Recipients` of interface.ts: one connection, or an Int32Array of them. Always the first argument. */
+struct Recipients {
+  static constexpr size_t countMax = 32;
+  std::array<int32_t, countMax> ids{};
+  size_t count = 0;
+};
+
+inline Recipients read(Call& call, addon::As<Recipients>) noexcept {
+  if (call.info[0].IsNumber()) return {{call.next<int32_t>()}, 1};
+  const auto ids = call.next<std::span<const int32_t>>();
+  Recipients recipients;
+  if (!call.require(ids.size() <= Recipients::countMax, "at most 32 connections expected")) return {};
+  for (const int32_t id : ids) recipients.ids[recipients.count++] = id;
+  return recipients;
+}
+
 inline Napi::Value raise(Napi::Env env, const Failure& failure) noexcept {
   Napi::Error error = Napi::Error::New(env, failure.message);
   error.Value().Set("code", Napi::String::New(env, nameOf(failure.code)));

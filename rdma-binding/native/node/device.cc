@@ -40,7 +40,8 @@ class Device final {
   /** Throws an Error with the reason if the provider is not available. */
   static std::unique_ptr<Device> create(Call& call, const std::string& providerName,
                                         Napi::Value events, Napi::Value inbox, Napi::Value onBurst,
-                                        uint32_t trafficClass, int64_t ackTimeoutMs) {
+                                        uint32_t trafficClass, int64_t ackTimeoutMs,
+                                        uint32_t pollUs) {
     if (!Mac::available()) {
       raise(call.env(), {Code::system, "this runtime does not export OpenSSL's SHA-256"});
       return nullptr;
@@ -59,8 +60,9 @@ class Device final {
     device->self_ = Napi::Persistent(call.info.This());
     device->events_ = Napi::Persistent(events);
     device->inbox_ = Napi::Persistent(inbox);
-    device->reactor_ = std::make_unique<Reactor>(call.env(), std::move(*provider), burst,
-                                                 onBurst.As<Napi::Function>());
+    device->reactor_ =
+        std::make_unique<Reactor>(call.env(), std::move(*provider), burst,
+                                  onBurst.As<Napi::Function>(), std::chrono::microseconds(pollUs));
     return device;
   }
 
@@ -149,21 +151,25 @@ class Device final {
     return connection == nullptr ? nullptr : connection->link.get();
   }
 
-  void writeRegister(int32_t id, int64_t index, Bytes body) {
-    Link* link = linkOf(id);
-    if (link && index >= 0 && index < link->registerCount() && body.size() == registerBytes)
-      link->writeRegister(static_cast<uint32_t>(index), body.data());
+  void writeRegister(const Recipients& to, int64_t index, Bytes body) {
+    if (index < 0 || body.size() != registerBytes) return;
+    for (size_t i = 0; i < to.count; ++i) {
+      Link* link = linkOf(to.ids[i]);
+      if (link && index < link->registerCount())
+        link->writeRegister(static_cast<uint32_t>(index), body.data());
+    }
   }
 
   /** Bit i of the result is set if the ring of the i-th peer had room. */
-  uint32_t pushRecord(Call& call, Napi::Value idArray, uint32_t ringId, Napi::Value partArray,
+  uint32_t pushRecord(Call& call, const Recipients& to, uint32_t ringId, Napi::Value partArray,
                       uint32_t split, uint32_t word1, uint32_t word2, Napi::Value hash2) {
     const Napi::Env env = call.env();
-    const auto ids = idArray.As<Napi::Array>();
+    const uint32_t silentMask = call.hasMore() ? call.next<uint32_t>() : 0;
+    if (!call.good()) return 0;
     const auto parts = partArray.As<Napi::Array>();
     std::vector<Bytes> spans;
     size_t length = 0;
-    for (uint32_t i = 0; i < parts.Length(); ++i) {
+    for (uint32_t i = 0, count = parts.Length(); i < count; ++i) {
       spans.push_back(bytesOf(parts.Get(i).UnwrapOr(env.Undefined())));
       length += spans.back().size();
     }
@@ -171,11 +177,13 @@ class Device final {
     RecordContent content{spans, static_cast<uint32_t>(length), split, {word1, word2}, {}, {}};
     hash(content, bytesOf(hash2));
     uint32_t pushed = 0;
-    for (uint32_t i = 0; i < ids.Length() && i < 32; ++i) {
-      int32_t id = 0;
-      napi_get_value_int32(env, ids.Get(i).UnwrapOr(env.Undefined()), &id);
-      Link* link = linkOf(id);
-      if (link != nullptr && link->pushRecord(ringId, content)) pushed |= 1u << i;
+    // Silent records first: a peer that is awake may at once refer the others to them.
+    for (const bool isSilent : {true, false}) {
+      for (size_t i = 0; i < to.count; ++i) {
+        if (((silentMask >> i & 1) != 0) != isSilent) continue;
+        Link* link = linkOf(to.ids[i]);
+        if (link != nullptr && link->pushRecord(ringId, content, isSilent)) pushed |= 1u << i;
+      }
     }
     return pushed;
   }

@@ -41,7 +41,10 @@ class EventLoop {
   uv_handle_t* watch(int descriptor, ReadableHandler& readable) noexcept;
   void close(uv_handle_t* handle) noexcept;
 
-  /** True if the loop will wait for events after `beforeSleep`. */
+  /**
+   * True if the loop is about to wait for events. It may also wait after false: libuv reports that
+   * whenever a descriptor was added since its last wait.
+   */
   bool willBlock() const noexcept;
   /** While this is on, the loop does not wait for events. */
   void keepAwake(bool isAwake) noexcept;

@@ -13,21 +13,22 @@ namespace {
 constexpr size_t payloadBytesPerTurn = 1 << 20;
 
 /**
- * Up to this much payload is read in the same turn as votes: another turn would take longer than
- * hashing it.
+ * Up to this much payload is read before votes and proposals, which may name it: another turn would
+ * take longer than hashing it.
  */
 constexpr uint64_t inlinePayloadMax = 64 << 10;
 
 }  // namespace
 
 Reactor::Reactor(Napi::Env env, std::unique_ptr<Provider> provider, Burst burst,
-                 Napi::Function onBurst)
+                 Napi::Function onBurst, std::chrono::microseconds pollTime)
     : env_(env),
       onBurst_(Napi::Persistent(onBurst)),
       context_(env, "verbatim-rdma"),
       loop_(EventLoop::begin(env, *this)),
       provider_(std::move(provider)),
-      burst_(burst) {}
+      burst_(burst),
+      pollTime_(pollTime) {}
 
 void Reactor::shutDown() noexcept {
   if (loop_ == nullptr) return;
@@ -117,6 +118,17 @@ void Reactor::remove(int32_t id) noexcept {
 }
 
 void Reactor::flush() noexcept {
+  if (loop_ == nullptr) return;
+  if (isAsleep_) {
+    // Something else has woken the loop. Peers that answer at once need not wake it again.
+    setSleeping(false);
+    loop_->keepAwake(true);
+  }
+  if (pollTime_.count() > 0) pollsUntil_ = std::chrono::steady_clock::now() + pollTime_;
+  // Silent records leave first: a peer that is woken may refer the others to them.
+  for (auto& [id, connection] : connections_) {
+    if (connection->link) connection->link->flushSilently();
+  }
   for (auto& [id, connection] : connections_) {
     if (connection->link) connection->link->flush();
   }
@@ -124,8 +136,7 @@ void Reactor::flush() noexcept {
 
 bool Reactor::heartbeat() noexcept {
   for (auto& [id, connection] : connections_) {
-    if (connection->link && connection->disconnectReason == DisconnectReason::none)
-      connection->disconnectReason = connection->link->heartbeat();
+    if (connection->isLinked()) connection->disconnectReason = connection->link->heartbeat();
   }
   if (listener_ && !listener_->isReachable()) {
     if (listenerHandle_ != nullptr) loop_->close(std::exchange(listenerHandle_, nullptr));
@@ -140,9 +151,13 @@ bool Reactor::heartbeat() noexcept {
 // ── turns ──
 
 void Reactor::beforeSleep() noexcept {
-  loop_->keepAwake(false);
-  pollConnections();
-  if (burst_.count() > 0) deliverBurst();
+  if (pollsUntil_ && std::chrono::steady_clock::now() >= *pollsUntil_) pollsUntil_.reset();
+  for (auto& [id, connection] : connections_) connection->poll(pollsUntil_.has_value());
+  readConnections();
+  if (burst_.count() > 0) {
+    deliverBurst();
+    flush();
+  }
   if (loop_ == nullptr) return;
   for (auto next = connections_.begin(); next != connections_.end();) {
     Connection& connection = *(next++)->second;
@@ -153,21 +168,27 @@ void Reactor::beforeSleep() noexcept {
     if (std::exchange(connection.hasMessage, false)) connection.onReadable();
     connection.endpoint->flush();
   }
-  if (!loop_->willBlock()) return;
-  // Announce the sleep, then check for data once more: a peer that writes after this check sends a
-  // wake-up.
-  isAsleep_ = true;
-  for (auto& [id, connection] : connections_) connection->endpoint->setSleeping(true);
-  if (hasWork()) {
-    afterSleep();
-    loop_->keepAwake(true);
-  }
+  if (pollsUntil_ || !tryToSleep()) loop_->keepAwake(true);
 }
 
 void Reactor::afterSleep() noexcept {
-  if (!isAsleep_) return;
-  isAsleep_ = false;
-  for (auto& [id, connection] : connections_) connection->endpoint->setSleeping(false);
+  // Not later, so that the other devices of this thread do not take the loop for busy.
+  loop_->keepAwake(false);
+  setSleeping(false);
+}
+
+bool Reactor::tryToSleep() noexcept {
+  if (!loop_->willBlock()) return false;
+  // Announce the sleep, then check for data once more: a peer that writes after this check sends a
+  // wake-up.
+  setSleeping(true);
+  if (hasWork()) setSleeping(false);
+  return isAsleep_;
+}
+
+void Reactor::setSleeping(bool isAsleep) noexcept {
+  if (std::exchange(isAsleep_, isAsleep) == isAsleep) return;
+  for (auto& [id, connection] : connections_) connection->endpoint->setSleeping(isAsleep);
 }
 
 bool Reactor::hasWork() const noexcept {
@@ -180,7 +201,15 @@ bool Reactor::hasWork() const noexcept {
   return burst_.count() > 0;
 }
 
-void Reactor::pollConnections() noexcept {
+uint64_t Reactor::unreadPayloadBytes() const noexcept {
+  uint64_t bytes = 0;
+  for (const auto& [id, connection] : connections_) {
+    if (connection->isLinked()) bytes += connection->link->unreadPayloadBytes();
+  }
+  return bytes;
+}
+
+void Reactor::readConnections() noexcept {
   // In each turn another linked peer comes first, so that none can fill every burst. Deferred
   // payload is read in the order of the votes before it: if every second turn reads payload, some
   // peers would otherwise never be first in it.
@@ -196,28 +225,25 @@ void Reactor::pollConnections() noexcept {
   const auto readPayload = [&] {
     const size_t before = burst_.used();
     forEach([&](Connection& connection) {
-      if (connection.link && connection.disconnectReason == DisconnectReason::none &&
-          burst_.used() - before < payloadBytesPerTurn) {
+      if (connection.isLinked() && burst_.used() - before < payloadBytesPerTurn) {
         connection.disconnectReason = connection.link->readPayload(connection.id, burst_);
       }
     });
   };
   // Votes do not wait while much payload is hashed. Payload is deferred by one turn at most, and is
   // then read first, so that a flood of votes cannot leave it without room.
-  const bool isPayloadFirst = std::exchange(isPayloadDeferred_, false);
+  const bool isPayloadFirst =
+      std::exchange(isPayloadDeferred_, false) || unreadPayloadBytes() <= inlinePayloadMax;
   if (isPayloadFirst) readPayload();
-  uint64_t unreadBytes = 0;
   forEach([&](Connection& connection) {
     const bool isWoken = std::exchange(connection.isWoken, false);
     connection.deliverRead();
-    if (connection.link && connection.disconnectReason == DisconnectReason::none) {
+    if (connection.isLinked()) {
       connection.disconnectReason = connection.link->readUrgent(connection.id, isWoken, burst_);
-      unreadBytes += connection.link->unreadPayloadBytes();
     }
   });
   if (!isPayloadFirst) {
-    const bool isFull = !burst_.hasRoom(inlinePayloadMax);
-    isPayloadDeferred_ = isFull || (burst_.count() > 0 && unreadBytes > inlinePayloadMax);
+    isPayloadDeferred_ = burst_.count() > 0;
     if (!isPayloadDeferred_) readPayload();
   }
   for (auto& [id, connection] : connections_) {

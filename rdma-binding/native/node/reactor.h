@@ -1,10 +1,15 @@
 // Collects the events of all connections in each turn of the event loop, and delivers them to
-// JavaScript in one call. Everything runs on the loop's thread, and nothing blocks or spins.
+// JavaScript in one call. Everything runs on the loop's thread, and nothing blocks.
+//
+// After each turn, either the peers know that this side sleeps, or the loop is kept awake. Polling
+// is the latter: the loop goes round without waiting, and serves its sockets and timers as always.
 #pragma once
 
 #include <napi.h>
 
+#include <chrono>
 #include <map>
+#include <optional>
 
 #include "connection.h"
 
@@ -12,8 +17,12 @@ namespace rdma {
 
 class Reactor final : EventLoopHandler, ReadableHandler {
  public:
-  /** `onBurst` is called with the number of events. */
-  Reactor(Napi::Env env, std::unique_ptr<Provider> provider, Burst burst, Napi::Function onBurst);
+  /**
+   * `onBurst` is called with the number of events. `pollTime`: how long the loop stays awake after
+   * a burst or a flush.
+   */
+  Reactor(Napi::Env env, std::unique_ptr<Provider> provider, Burst burst, Napi::Function onBurst,
+          std::chrono::microseconds pollTime);
   ~Reactor() { shutDown(); }
 
   Result<bool> listen(const std::string& address) noexcept;
@@ -41,8 +50,11 @@ class Reactor final : EventLoopHandler, ReadableHandler {
   void onReadable() noexcept override;  // the listener
 
   int32_t add(std::unique_ptr<Endpoint> endpoint) noexcept;
-  void pollConnections() noexcept;
+  void readConnections() noexcept;
+  uint64_t unreadPayloadBytes() const noexcept;
   void deliverBurst() noexcept;
+  bool tryToSleep() noexcept;
+  void setSleeping(bool isAsleep) noexcept;
   bool hasWork() const noexcept;
 
   Napi::Env env_;
@@ -58,6 +70,8 @@ class Reactor final : EventLoopHandler, ReadableHandler {
   int32_t lastFirst_ = 0;
   bool isPayloadDeferred_ = false;
   bool isAsleep_ = false;
+  const std::chrono::microseconds pollTime_;
+  std::optional<std::chrono::steady_clock::time_point> pollsUntil_;  // empty unless it polls
 };
 
 }  // namespace rdma

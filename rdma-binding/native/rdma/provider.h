@@ -137,6 +137,16 @@ class Endpoint {
    */
   virtual void setSleeping(bool asleep) noexcept = 0;
   /**
+   * While this is on, `descriptor` need not become readable for what `poll` finds. Call `poll` once
+   * more after turning it off.
+   */
+  virtual void setPolling(bool /* isPolling */) noexcept {}
+  /**
+   * Takes in marks that have arrived without a wake-up. Returns true if `receive` has a message or
+   * the end of the connection to report. Only `verbs` has to look for them.
+   */
+  virtual bool poll() noexcept { return false; }
+  /**
    * Wakes the peer if it sleeps, and is cheap if it does not. Also sends waiting data, as far as
    * the connection accepts it. Returns false if the wake-up could not be sent: try again.
    */

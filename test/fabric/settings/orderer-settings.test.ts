@@ -85,10 +85,11 @@ t.test('settings: those of every orderer stand under Verbatim, by one rule', asy
     ORDERER_VERBATIM_VIEWTIMEOUTMS: '900',
     ORDERER_VERBATIM_TRUSTEDPROXIES: '[10.0.0.1, 10.1.0.0/16]',
     ORDERER_VERBATIM_TRANSPORT_NICADDRESS: '10.0.0.7',
+    ORDERER_VERBATIM_TRANSPORT_POLLUS: '1000',
   });
   t.hasStrict(changed.host, {
     api: { access: 'clients', trustedProxies: ['10.0.0.1', '10.1.0.0/16'] },
-    transport: { provider: 'verbs', nicAddress: '10.0.0.7' },
+    transport: { provider: 'verbs', nicAddress: '10.0.0.7', pollUs: 1000 },
     viewTimeoutMs: 900,
     paceMs: 0,
   });

@@ -130,6 +130,12 @@ Arrival VerbsEndpoint::receive(std::span<std::byte> into) noexcept {
   return arrival.kind == Arrival::nothing ? Arrival{handleConnectionEvent()} : arrival;
 }
 
+bool VerbsEndpoint::poll() noexcept {
+  // A message, a violation and a failure stay in the queue pair, where `receive` finds them again.
+  const Arrival::Kind kind = processFrames();
+  return kind != Arrival::nothing && kind != Arrival::woken;
+}
+
 /** Carries out frames, up to the next message. */
 Arrival::Kind VerbsEndpoint::processFrames() noexcept {
   for (Arrival::Kind result = Arrival::nothing;;) {

@@ -43,6 +43,8 @@ class VerbsEndpoint final : public Endpoint {
   }
   /** Does nothing: an urgent frame makes the descriptor readable. */
   void setSleeping(bool) noexcept override {}
+  void setPolling(bool isPolling) noexcept override { queuePair_->setPolled(isPolling); }
+  bool poll() noexcept override;
   bool wake() noexcept override;
   void flush() noexcept override;
 

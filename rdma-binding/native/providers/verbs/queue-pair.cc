@@ -74,7 +74,12 @@ void QueuePair::acknowledgeEvents() noexcept {
   void* context;
   if (verbs_.ibv_get_cq_event(channel_, &completions, &context) != 0) return;
   verbs_.ibv_ack_cq_events(completions, 1);
-  requestNotification();
+  if (!isPolled_) requestNotification();
+}
+
+void QueuePair::setPolled(bool isPolled) noexcept {
+  if (isPolled_ && !isPolled) requestNotification();
+  isPolled_ = isPolled;
 }
 
 /** Handles completions up to the next frame. */

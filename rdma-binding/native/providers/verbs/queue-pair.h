@@ -33,6 +33,11 @@ class QueuePair {
   int descriptor() const noexcept { return channel_->fd; }
   /** To be called when the descriptor is readable, before `next`. */
   void acknowledgeEvents() noexcept;
+  /**
+   * While this is on, no further event is requested for urgent frames, so they cause no interrupt.
+   * Call `next` after turning it off: a frame that has arrived before causes no event.
+   */
+  void setPolled(bool isPolled) noexcept;
 
   enum class Next : uint8_t { nothing, frame, violation, disconnected };
   /**
@@ -114,6 +119,7 @@ class QueuePair {
   uint64_t returnedSlots_ = 0;  // by the current frame
   uint64_t lastRead_ = 0;       // number of the last request that is a read
   bool hasSilentFrames_ = false;
+  bool isPolled_ = false;
   Next endState_ = Next::nothing;
 };
 
