@@ -8,7 +8,7 @@ import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
-import { buildNextVersion, greetingText, nextProtocol } from '../support/next-version.ts';
+import { buildNextVersion, greetingText, nextProtocol } from '../support/other-versions.ts';
 import { operationsPort } from '../support/operations-port.ts';
 import { ClientLoad } from './client-load.ts';
 import { ServedChains } from './served-chains.ts';
