@@ -15,6 +15,7 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { joinChannel, leaveChannel, listChannels } from '../network/channels.ts';
 import { grantAdministratorRole } from '../network/clients.ts';
 import { createGenesisBlock, type Writers } from '../network/create-network.ts';
+import { isFastPathDefault, knowsFastPath, requireFastPathVersions } from '../network/fast-path.ts';
 import { channelFile, channelUrl, findAddedChannels } from '../network/home.ts';
 import { fetchChannelState } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
@@ -25,6 +26,9 @@ import { findClientKey, requireOwnRules } from './writers.ts';
 
 /** The channels of each orderer that responds, by its id. */
 export type ChannelLists = ReadonlyMap<number, readonly ChannelJson[]>;
+
+/** The settings of a new channel that were given. */
+type ChannelOptions = { readonly writers?: Writers; readonly fastPath?: boolean };
 
 /** Orderers of earlier versions have the first channel only, and are left out. */
 export async function fetchChannelLists({ responders }: Survey): Promise<ChannelLists> {
@@ -97,19 +101,23 @@ export function readChannelFile(home: string, name: string): Uint8Array {
  * Creates block 0 unless it exists, joins the orderers, and waits until they are ready. Returns the
  * ids of the ready ones, and a Failure for each of the others.
  */
-export async function addChannel(survey: Survey, name: string, writers: Writers | undefined) {
+export async function addChannel(survey: Survey, name: string, options: ChannelOptions) {
   const { home, config, responders } = survey;
   if (name === config.channel) throw new Failure('failed', `"${name}" is the first channel.`);
   const lists = await fetchChannelLists(survey);
   const isNew = !findFurtherChannels(survey, lists).includes(name);
   const genesis = isNew
-    ? await createGenesis(survey, lists, name, writers)
+    ? await createGenesis(survey, lists, name, options)
     : readChannelFile(home, name);
   const { settings } = channelConfig(nodeCrypto, genesis);
-  if (writers !== undefined && writers !== settings.writers) {
+  for (const [setting, flag] of [
+    ['writers', '--writers'],
+    ['fastPath', '--fast-path'],
+  ] as const) {
+    if ((options[setting] ?? settings[setting]) === settings[setting]) continue;
     throw new Failure(
       'failed',
-      `Channel "${name}" was created with --writers ${settings.writers}. \`verbatim network settings --channel ${name} writers=${writers}\` changes that.`,
+      `Channel "${name}" was created with ${flag} ${settings[setting]}. \`verbatim network settings --channel ${name} ${setting}=${options[setting]}\` changes that.`,
     );
   }
   await grantAdministratorRole(home);
@@ -141,7 +149,7 @@ async function createGenesis(
   survey: Survey,
   lists: ChannelLists,
   channel: string,
-  writers: Writers = 'listed',
+  { writers = 'listed', fastPath }: ChannelOptions,
 ): Promise<Uint8Array> {
   // Clients will trust this block, so no orderer may choose its members.
   const config = await fetchVerifiedConfig(survey.urls, readTrustedGenesis());
@@ -155,12 +163,19 @@ async function createGenesis(
         : `${lists.size} of ${consenters.length} orderers respond, and a channel needs ${faultModel.quorum}.`;
     throw new Failure('failed', `${cause} Nothing was changed.`);
   }
+  const reports = survey.responders.map(({ cluster }) => cluster);
+  if (fastPath) requireFastPathVersions(reports);
+  // An orderer that is down may have an earlier version, unless the first channel excludes those.
+  const isSupported =
+    config.settings.fastPath ||
+    (reports.length === consenters.length && reports.every(knowsFastPath));
   return createGenesisBlock({
     channel,
     writers,
     consenters,
     administrators,
     clientKey: findClientKey(survey.home),
+    fastPath: fastPath ?? (isFastPathDefault && isSupported),
   });
 }
 

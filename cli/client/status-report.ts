@@ -48,6 +48,7 @@ export function statusNotes(states: readonly OrdererStatus[], nowMs: number): st
   const notes = [
     ...(isOrdering(states) ? [] : ['Ordering has stopped: no orderer that responds is ready.']),
     ...reachable.flatMap((state) => notesOf(state, nowMs)),
+    ...describeRefusedVersions(reachable),
     ...describeClientLists(reachable),
     ...(notAsked.length > 0
       ? [
@@ -73,6 +74,17 @@ function notesOf(state: Reachable, nowMs: number): string[] {
     isDiskLow &&
       `Orderer ${id}: Its disk has ${gigabytes(disk.freeBytes)} free, of ${gigabytes(disk.totalBytes)}.`,
   ].filter((note) => note !== false);
+}
+
+/** An earlier version does not report `fastPath`, and does not know why the others refuse it. */
+function describeRefusedVersions(states: readonly Reachable[]): string[] {
+  if (!states.some(({ fastPath }) => fastPath)) return [];
+  return states
+    .filter(({ fastPath }) => fastPath === undefined)
+    .map(
+      ({ id }) =>
+        `Orderer ${id} runs an earlier version, which cannot take part in a channel with the setting fastPath. Upgrade it, or switch the setting off.`,
+    );
 }
 
 function describeClientLists(states: readonly Reachable[]): string[] {

@@ -12,7 +12,13 @@ import {
 import { requireChannelName } from '../network/channels.ts';
 import { channelFile, genesisFile } from '../network/home.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
-import { exampleHelp, printJson, printTable, writersOption } from '../terminal/output.ts';
+import {
+  exampleHelp,
+  fastPathOption,
+  printJson,
+  printTable,
+  writersOption,
+} from '../terminal/output.ts';
 
 const list = new Command('list')
   .description('list the channels, and the orderers that are ready in each')
@@ -47,6 +53,7 @@ const add = new Command('add')
   .description('create a channel on all orderers; run it again for an orderer that was down')
   .argument('<name>', 'lowercase letters, digits, dots and hyphens')
   .addOption(writersOption())
+  .addOption(fastPathOption())
   .addHelpText(
     'after',
     exampleHelp(
@@ -54,13 +61,13 @@ const add = new Command('add')
       'echo hello | verbatim submit --channel trade',
     ),
   )
-  .action((name, { writers }) => {
+  .action((name, options) => {
     requireChannelName(name, 'Channel');
     return administer(undefined, async (administration) => {
       const { ready, failures } = await addChannel(
         await surveyNetwork(administration),
         name,
-        writers,
+        options,
       );
       const file = channelFile(administration.home, name);
       if (ready.length > 0)

@@ -11,8 +11,14 @@ import {
   removeConsenter,
   replaceConsenter,
   signChange,
+  switchFastPath,
 } from '../fabric/change-consenters.ts';
-import { addOrderer, removeOrderer, replaceOrderer } from '../fabric/change-orderers.ts';
+import {
+  addOrderer,
+  changeFastPath,
+  removeOrderer,
+  replaceOrderer,
+} from '../fabric/change-orderers.ts';
 import type { ConsenterChange } from '../fabric/config-update.ts';
 import { readCertificates } from '../fabric/create-network.ts';
 import { type FabricNetwork, fabricHome, openFabricNetwork } from '../fabric/home.ts';
@@ -23,7 +29,7 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { withLock } from '../machine/processes.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, type FlagsOf, parseOrdererId } from '../terminal/output.ts';
+import { exampleHelp, type FlagsOf, parseBoolean, parseOrdererId } from '../terminal/output.ts';
 
 /** Options for channels that other tools made. */
 type ChannelFlags = FlagsOf<typeof changeCommand>;
@@ -173,8 +179,27 @@ const replace = changeCommand('replace')
     }),
   );
 
+const fastPath = changeCommand('fast-path')
+  .description('switch the fast path of the channel on or off')
+  .argument(
+    '<true|false>',
+    'true needs all orderers running, in a version that knows it',
+    parseBoolean,
+  )
+  .addHelpText('after', exampleHelp('verbatim fabric orderer fast-path true'))
+  .action((isOn, flags) =>
+    runChange(flags, {
+      local: async (network) => {
+        await changeFastPath(network, isOn);
+        return `The fast path is ${isOn ? 'on' : 'off'}.`;
+      },
+      other: (config) => switchFastPath(config, isOn),
+    }),
+  );
+
 export const orderer = new Command('orderer')
   .description('add, remove and replace orderers of a running channel')
   .addCommand(add)
   .addCommand(remove)
-  .addCommand(replace);
+  .addCommand(replace)
+  .addCommand(fastPath);

@@ -29,7 +29,13 @@ import { createOwnClients } from '../network/clients.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';
 import { hasQuorum } from '../supervisor/supervisor.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
-import { exampleHelp, type FlagsOf, integerParser, providerOption } from '../terminal/output.ts';
+import {
+  exampleHelp,
+  type FlagsOf,
+  fastPathOption,
+  integerParser,
+  providerOption,
+} from '../terminal/output.ts';
 import { accessCommands } from './access.ts';
 import { orderer } from './fabric-orderer.ts';
 import { restart } from './fabric-restart.ts';
@@ -79,6 +85,7 @@ function creatingCommand(name: string) {
 
 const init = creatingCommand('init')
   .description('create a network: certificates, config block and a folder for each orderer')
+  .addOption(fastPathOption())
   .addHelpText(
     'after',
     exampleHelp(
@@ -87,7 +94,7 @@ const init = creatingCommand('init')
     ),
   )
   .action(async (flags) => {
-    const network = await create(fabricHome(), networkOptions(flags));
+    const network = await create(fabricHome(), networkOptions(flags), flags.fastPath);
     console.log(
       network.hosts
         ? hostsMessage(network)
@@ -145,6 +152,7 @@ async function changeProvider(network: FabricNetwork, provider: Provider): Promi
 async function create(
   home: string,
   options: Partial<Omit<FabricNetwork, 'home'>>,
+  fastPath?: boolean,
 ): Promise<FabricNetwork> {
   const complete = {
     channel: 'mychannel',
@@ -156,7 +164,7 @@ async function create(
   } as const;
   if (!complete.hosts) await requireFreePorts({ ...complete, ports: portsOf }, complete.orderers);
   console.log(`Creating a network in ${home} …`);
-  return createFabricNetwork(home, complete);
+  return createFabricNetwork(home, complete, fastPath);
 }
 
 function hostsMessage(network: FabricNetwork): string {

@@ -26,6 +26,7 @@ import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   durabilityOption,
   exampleHelp,
+  fastPathOption,
   integerParser,
   providerOption,
   writersOption,
@@ -69,6 +70,7 @@ const init = new Command('init')
     ).choices(['owner', 'clients', 'anyone']),
   )
   .addOption(durabilityOption())
+  .addOption(fastPathOption())
   .addHelpText(
     'after',
     exampleHelp(

@@ -4,10 +4,15 @@ import { fetchMembers } from '../channel/administration.ts';
 import { type ChannelAccess, changeConfig } from '../channel/config-change.ts';
 import { fetchLastListedConfig, writersAfterAnyone } from '../channel/writers.ts';
 import { unverifiedSettings } from '../network/create-network.ts';
+import { findUnconnected, requireFastPathVersions } from '../network/fast-path.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, printTable } from '../terminal/output.ts';
+import { waitOut } from '../terminal/progress.ts';
 import { channelCommand, readConfig, withAccess } from './change-command.ts';
 import { anyoneWarning, printWriters } from './writers.ts';
+
+/** Time for connections that are being set up, such as after the previous change. */
+const connectionTimeoutMs = 5_000;
 
 export const settingsCommand = channelCommand('settings')
   .description('show or change the settings of the channel, which are the same for all orderers')
@@ -51,6 +56,7 @@ async function changeSettings(
   requested: Partial<ChannelSettings>,
 ): Promise<string | undefined> {
   if (requested.pruning === 'allowed') await requirePruningSupport(access);
+  if (requested.fastPath) await requireFastPathSupport(access);
   const lastListed =
     requested.writers === 'listed' ? await fetchLastListedConfig(access.urls) : undefined;
   let writersNote: string | undefined;
@@ -83,10 +89,26 @@ async function requirePruningSupport({ urls }: ChannelAccess): Promise<void> {
   );
 }
 
+/** The orderer that gets the update checks this too, unless it runs an earlier version. */
+async function requireFastPathSupport({ urls }: ChannelAccess): Promise<void> {
+  const problem = await waitOut(connectionTimeoutMs, async () => {
+    const { config, responders } = await fetchMembers(urls);
+    if (config.settings.fastPath) return undefined;
+    const reports = responders.map(({ cluster }) => cluster);
+    requireFastPathVersions(reports);
+    const ids = findUnconnected(reports).join(', ');
+    return ids === ''
+      ? undefined
+      : `fastPath is switched on only while all orderers are connected, so that their versions are known. Not connected: ${ids}. Nothing was changed.`;
+  });
+  if (problem !== undefined) throw new Failure('failed', problem);
+}
+
 const enumValues = {
   verify: ['weak-quorum', 'all'],
   writers: ['anyone', 'listed'],
   pruning: ['forbidden', 'allowed'],
+  fastPath: [true, false],
 } as const;
 
 /**
@@ -97,7 +119,7 @@ export function parseSettings(assignments: readonly string[]): Partial<ChannelSe
   return Object.fromEntries(assignments.map(parseSetting));
 }
 
-function parseSetting(assignment: string): [string, string | number] {
+function parseSetting(assignment: string): [string, string | number | boolean] {
   const [name = '', value = ''] = assignment.split(/=(.*)/s, 2);
   if (!Object.hasOwn(defaultSettings, name)) {
     const names = Object.keys(defaultSettings).join(', ');
@@ -106,7 +128,8 @@ function parseSetting(assignment: string): [string, string | number] {
   const choices = Object.hasOwn(enumValues, name)
     ? enumValues[name as keyof typeof enumValues]
     : undefined;
-  if (choices?.some((choice) => choice === value)) return [name, value];
+  const choice = choices?.find((choice) => String(choice) === value);
+  if (choice !== undefined) return [name, choice];
   const isNumber = /^\d{1,15}$/.test(value) && Number(value) > 0;
   if (choices === undefined && isNumber) return [name, Number(value)];
   const expected = choices?.join(' or ') ?? 'a whole number above 0';

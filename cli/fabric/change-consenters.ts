@@ -116,6 +116,11 @@ export function replaceConsenter(
   };
 }
 
+export const switchFastPath = (config: FabricConfig, fastPath: boolean): ConsenterChange => ({
+  ...noChange(config),
+  fastPath,
+});
+
 const noChange = ({ consenters, ordererEndpoints }: FabricConfig): ConsenterChange => ({
   consenters,
   endpoints: ordererEndpoints,

@@ -19,6 +19,8 @@ import {
   keepOldFolder,
   type MemberChannel,
 } from '../members/procedure.ts';
+import { requireFastPathVersions } from '../network/fast-path.ts';
+import { fetchCluster } from '../network/health.ts';
 import { describeState, isReady } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
@@ -28,6 +30,7 @@ import {
   loadAdministrator,
   removeConsenter,
   replaceConsenter,
+  switchFastPath,
 } from './change-consenters.ts';
 import { createOrderer, readOrderer, writeFabricNetwork } from './create-network.ts';
 import {
@@ -39,6 +42,7 @@ import {
   ordererMsp,
   ordererPort,
   ordererTlsRoot,
+  restUrl,
   settingsFile,
 } from './home.ts';
 import { type ChannelAccess, fetchConfig } from './orderer-client.ts';
@@ -46,6 +50,9 @@ import { fetchFabricState, participationClient, superviseFabric } from './ordere
 
 /** After a config block or the loss of the primary, no orderer is ready for a moment. */
 const settleTimeoutMs = 10_000;
+
+/** Orderers are numbered from 1. */
+const noOrderer = 0;
 
 type Channel = MemberChannel<FabricConsenter> & {
   readonly access: ChannelAccess;
@@ -109,6 +116,20 @@ export async function replaceOrderer(network: FabricNetwork, id: number): Promis
     readOrderer(network.home, network, id).identity !== listed?.identity;
   if (!isNew) await retire(network, id);
   await admit(network, id, channels);
+}
+
+/** Switches the fast path in the channels that have all orderers of the network. */
+export async function changeFastPath(network: FabricNetwork, fastPath: boolean): Promise<void> {
+  if (fastPath && network.hosts === undefined) {
+    // An orderer of this version checks the others. One of an earlier version accepts the update.
+    const reports = network.orderers.map((id) =>
+      fetchCluster(`http://${restUrl(network, id)}`).catch(() => []),
+    );
+    requireFastPathVersions((await Promise.all(reports)).flat());
+  }
+  await inEach(await openChannels(network, noOrderer), ({ access }) =>
+    changeConsenters(access, (config) => switchFastPath(config, fastPath)),
+  );
 }
 
 async function retire(network: FabricNetwork, id: number): Promise<void> {

@@ -6,6 +6,7 @@ import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
 import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
 import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
 import { metaPolicy, rolePolicy } from '../../ledger/fabric/encode-policy.ts';
+import { withFastPath } from '../../ledger/fabric/fast-path-field.ts';
 import { capability, newChannelGroup, newGroup } from '../../ledger/fabric/new-group.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { empty } from '../../ledger/protobuf.ts';
@@ -35,6 +36,8 @@ export type ChannelOptions = {
   readonly peerOrganisations: readonly (ChannelOrganisation & {
     readonly anchorPeers: readonly Address[];
   })[];
+  /** The channel setting, which Fabric's programs ignore. Default: off. */
+  readonly fastPath?: boolean;
   readonly timestampMs: number;
   /** 24 random bytes, which give two channels with the same name different chains. */
   readonly nonce: Uint8Array;
@@ -84,7 +87,8 @@ function applicationGroup({ peerOrganisations }: ChannelOptions): ConfigGroup {
   });
 }
 
-function ordererGroup({ peers, ordererOrganisation, consenters }: ChannelOptions): ConfigGroup {
+function ordererGroup(options: ChannelOptions): ConfigGroup {
+  const { peers, ordererOrganisation, consenters, fastPath = false } = options;
   const { name, mspId, msp } = ordererOrganisation;
   const addresses = consenters.map(({ host, port }) => formatAddress(host, port));
   const organisation = newGroup({
@@ -95,7 +99,7 @@ function ordererGroup({ peers, ordererOrganisation, consenters }: ChannelOptions
       Admins: rolePolicy(mspId, 'admin'),
     },
   });
-  const consensus =
+  const { type, metadata } =
     peers === '3'
       ? { type: 'BFT', metadata: encodeMessage('BftOptions', bftOptions) }
       : {
@@ -109,7 +113,10 @@ function ordererGroup({ peers, ordererOrganisation, consenters }: ChannelOptions
       BatchTimeout: encodeMessage('BatchTimeout', { timeout: '2s' }),
       Capabilities: capability('V2_0'),
       ChannelRestrictions: empty,
-      ConsensusType: encodeMessage('ConsensusType', consensus),
+      ConsensusType: encodeMessage('ConsensusType', {
+        type,
+        metadata: withFastPath(metadata, fastPath),
+      }),
       ...(peers === '3' && {
         Orderers: encodeMessage('Orderers', { consenterMapping: consenters }),
       }),

@@ -1,6 +1,7 @@
 /**
  * Creates config updates that change the consenters of a channel: the list of consenters, the policy
- * BlockValidation, which must name the same ones, and the endpoints of their organisations.
+ * BlockValidation, which must name the same ones, and the endpoints of their organisations. Such an update
+ * may also switch the fast path between them.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -18,17 +19,23 @@ import {
   encodeOrdererUpdate,
   stub,
 } from '../../ledger/fabric/config-tree.ts';
+import { hasFastPath, withFastPath } from '../../ledger/fabric/fast-path-field.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { concat, empty, equalBytes, getBytes, getRepeatedBytes } from '../../ledger/protobuf.ts';
 import { layouts } from '../../ledger/protobuf-layouts.ts';
 import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 import { Failure } from '../terminal/failure.ts';
 
+/** ConsensusType.State STATE_MAINTENANCE. */
+const maintenanceState = 1;
+
 export type ConsenterChange = {
   /** Those that stay are the objects of the config in force. */
   readonly consenters: readonly FabricConsenter[];
   /** The addresses for clients and peers, of each organisation with orderers. */
   readonly endpoints: FabricConfig['ordererEndpoints'];
+  /** Default: as in the config in force. */
+  readonly fastPath?: boolean;
 };
 
 /**
@@ -41,7 +48,7 @@ export function createConsenterUpdate(
 ): Uint8Array | undefined {
   const orderer = config.channelGroup.groups.get('Orderer') ?? emptyGroup;
   const groups = changedOrganisations(config, orderer, change.endpoints);
-  const values = changedValues(orderer, consentersValue(config, orderer, change.consenters));
+  const values = changedValues(orderer, consensusValues(config, orderer, change));
   const policies = blockValidation(orderer, change);
   if (values.size + groups.size + policies.size === 0) return undefined;
   return encodeOrdererUpdate(config, { groups, values, policies });
@@ -80,22 +87,35 @@ function blockValidation(
   return new Map([['BlockValidation', { version: version + 1, policy, modPolicy }]]);
 }
 
-/** The value that lists the consenters. The entries of those that stay are copied. */
-function consentersValue(
+/** The values that list the consenters and have `fastPath`. The entries of those that stay are copied. */
+function consensusValues(
   config: FabricConfig,
   orderer: ConfigGroup,
-  consenters: readonly FabricConsenter[],
+  change: ConsenterChange,
 ): Record<string, Uint8Array> {
   const { type, metadata } = config.consensus;
+  const { consenters, fastPath = hasFastPath(metadata) } = change;
+  const state = config.consensus.state === 'maintenance' ? maintenanceState : 0;
+  const consensusType = (next: Uint8Array) => ({
+    ConsensusType: encodeMessage('ConsensusType', {
+      type,
+      metadata: withFastPath(next, fastPath),
+      state,
+    }),
+  });
   const isRaft = type === 'etcdraft';
   const list = isRaft ? metadata : (orderer.values.get('Orderers')?.value ?? empty);
   // The list is the first field of both messages.
   const present = getRepeatedBytes(list, layouts.Orderers.consenterMapping.number);
   const items = consenters.map((each) => present[config.consenters.indexOf(each)] ?? each);
-  if (!isRaft) return { Orderers: encodeMessage('Orderers', { consenterMapping: items }) };
+  if (!isRaft) {
+    return {
+      Orderers: encodeMessage('Orderers', { consenterMapping: items }),
+      ...(fastPath !== hasFastPath(metadata) && consensusType(metadata)),
+    };
+  }
   const options = getBytes(metadata, layouts.RaftMetadata.options.number);
-  const next = encodeMessage('RaftMetadata', { consenters: items, options });
-  return { ConsensusType: encodeMessage('ConsensusType', { type, metadata: next }) };
+  return consensusType(encodeMessage('RaftMetadata', { consenters: items, options }));
 }
 
 /** The organisations whose endpoints differ, by the names of their groups. */

@@ -12,6 +12,7 @@ import { readMsp } from '../../ledger/msp/msp.ts';
 import { createHome } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { isFastPathDefault } from '../network/fast-path.ts';
 import { writeJson } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type ChannelOptions, createConfigBlock } from './config-block.ts';
@@ -42,12 +43,17 @@ export type FabricNetworkOptions = Omit<FabricNetwork, 'home'>;
 export async function createFabricNetwork(
   home: string,
   options: FabricNetworkOptions,
+  fastPath = isFastPathDefault,
 ): Promise<FabricNetwork> {
-  await createHome(home, findFabricNetwork, (folder) => createFiles(folder, options));
+  await createHome(home, findFabricNetwork, (folder) => createFiles(folder, options, fastPath));
   return openFabricNetwork(home);
 }
 
-async function createFiles(home: string, options: FabricNetworkOptions): Promise<void> {
+async function createFiles(
+  home: string,
+  options: FabricNetworkOptions,
+  fastPath: boolean,
+): Promise<void> {
   const certificates = certificatesFolder(home);
   await createOrganisation(certificates, ordererOrganisation);
   await createIdentity(certificates, ordererOrganisation, 'admin', 'Admin');
@@ -74,6 +80,7 @@ async function createFiles(home: string, options: FabricNetworkOptions): Promise
     },
     consenters,
     peerOrganisations,
+    fastPath,
     timestampMs: Date.now(),
     nonce: randomBytes(24),
   });

@@ -1,11 +1,14 @@
 /** Adds, replaces and removes the orderers of a REST network, by the procedure of `procedure.ts`. */
 import { existsSync } from 'node:fs';
-import { findConsenter, type Survey } from '../channel/administration.ts';
+import { accessTo, findConsenter, type Survey } from '../channel/administration.ts';
+import { fetchConfig } from '../channel/config-change.ts';
 import { fetchFurtherChannels, readChannelFile } from '../channel/network-channels.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { unitName } from '../machine/unit.ts';
 import { joinChannel } from '../network/channels.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
+import { knowsFastPath } from '../network/fast-path.ts';
+import { fetchCluster } from '../network/health.ts';
 import { channelUrl, findOrdererFolders } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -44,6 +47,7 @@ export async function joinOrderer(
     async start(orderer) {
       if (supervisor) await supervisor.startListening([id]);
       else await requireInstalled(survey, orderer, !!unfinished);
+      await requireFittingVersion(survey, further, orderer);
       for (const block of blocks) await joinChannel(orderer.url, id, block);
     },
     fetchState: ({ url }, channel) =>
@@ -66,6 +70,24 @@ export async function joinOrderer(
     ? ` If you copied its folder to another machine, delete key.pem, journal and ledger in the one here: ${folder}`
     : '';
   return `Orderer ${id} is in the channel and ready.${note}`;
+}
+
+/** The others would refuse an orderer of an earlier version in a channel with the fast path. */
+async function requireFittingVersion(
+  survey: Survey,
+  further: readonly string[],
+  { url, member }: JoiningOrderer,
+): Promise<void> {
+  // An orderer that does not respond is reported by the next step.
+  if (await fetchCluster(url).then(knowsFastPath, () => true)) return;
+  for (const name of [undefined, ...further]) {
+    const { channel, settings } = await fetchConfig(accessTo(survey, name).urls);
+    if (!settings.fastPath) continue;
+    throw new Failure(
+      'failed',
+      `Orderer ${member.id} runs an earlier version, which cannot take part in channel "${channel}" with its setting fastPath. Upgrade it, and run the same command again. No channel was changed.`,
+    );
+  }
 }
 
 /** The lowest number that is neither that of a member nor that of a folder. */

@@ -20,6 +20,7 @@ import { createHome } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { idsUpTo } from '../machine/orderer-ids.ts';
 import { createOwnClients } from './clients.ts';
+import { isFastPathDefault } from './fast-path.ts';
 import {
   apiHost,
   apiPort,
@@ -52,6 +53,8 @@ export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts'> & {
   readonly provider?: Provider;
   /** Default: `owner` on one machine, `clients` on several. */
   readonly access?: OrdererConfig['api']['access'];
+  /** Default: `isFastPathDefault`. */
+  readonly fastPath?: boolean;
 };
 
 /**
@@ -67,7 +70,7 @@ export async function initNetwork(home: string, options: NetworkOptions): Promis
 }
 
 async function createFiles(folder: string, home: string, options: NetworkOptions): Promise<void> {
-  const { channel, basePort, writers, durability, hosts } = options;
+  const { channel, basePort, writers, durability, hosts, fastPath = isFastPathDefault } = options;
   const { provider = hosts === undefined ? 'shm' : 'tcp' } = options;
   const client = await makeKey(keyFile(folder, 'client'));
   const administrator = await makeKey(keyFile(folder, 'admin'));
@@ -91,6 +94,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
     consenters,
     administrators,
     clientKey: client,
+    fastPath,
   });
   await writeFile(genesisFile(folder), block);
   const { access = hosts === undefined ? 'owner' : 'clients' } = options;
@@ -112,14 +116,15 @@ export function createGenesisBlock(options: {
   readonly consenters: readonly ConsenterEntry[];
   readonly administrators: readonly Uint8Array[];
   readonly clientKey: string | undefined;
+  readonly fastPath: boolean;
 }): Uint8Array {
-  const { channel, writers, consenters, administrators, clientKey } = options;
+  const { channel, writers, consenters, administrators, clientKey, fastPath } = options;
   return makeGenesis({
     channel,
     consenters,
     writers: writers === 'anyone' ? 'anyone' : listedWriters(clientKey, consenters),
     administrators,
-    settings: writers === 'anyone' ? unverifiedSettings : {},
+    settings: { fastPath, ...(writers === 'anyone' && unverifiedSettings) },
     timestampMs: Date.now(),
     nonce: randomBytes(24),
   });

@@ -42,6 +42,19 @@ export function integerParser(min: number, max: number): (text: string) => numbe
 /** The number of an orderer. Whether it is a member is checked later. */
 export const parseOrdererId = integerParser(1, 2 ** 32 - 1);
 
+export function parseBoolean(text: string): boolean {
+  if (text === 'true' || text === 'false') return text === 'true';
+  throw new InvalidArgumentError('It must be true or false.');
+}
+
+/** The option `--fast-path`. */
+export function fastPathOption() {
+  return new Option(
+    '--fast-path <true|false>',
+    'decide after one round of votes when all orderers vote alike; earlier versions cannot take part then',
+  ).argParser(parseBoolean);
+}
+
 /** The option `--provider`. */
 export function providerOption(usual = 'shm') {
   return new Option(

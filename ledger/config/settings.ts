@@ -1,6 +1,7 @@
 /** The channel settings: limits and intervals that all orderers of a channel share. */
 
 import { blockEnvelopesLimit } from '../block.ts';
+import { hasFastPath, withFastPath } from '../fabric/fast-path-field.ts';
 import { concat, getUint, uintField } from '../protobuf.ts';
 import type { Fields } from '../protobuf-messages.ts';
 
@@ -98,20 +99,18 @@ const verifyField = 1010;
 const verifyAll = 1;
 const pruningField = 1011;
 const pruningAllowed = 1;
-const fastPathField = 1012;
-const fastPathOn = 1;
 
 /**
  * Encodes Verbatim's part of ConsensusType.metadata. It contains every setting, so that changed
  * defaults do not affect existing channels.
  */
 export function encodeConsensusMetadata(settings: ChannelSettings): Uint8Array {
-  return concat([
+  const metadata = concat([
     ...settingFields.map(([name, number]) => uintField(number, settings[name])),
     uintField(verifyField, settings.verify === 'all' ? verifyAll : 0),
     uintField(pruningField, settings.pruning === 'allowed' ? pruningAllowed : 0),
-    uintField(fastPathField, settings.fastPath ? fastPathOn : 0),
   ]);
+  return withFastPath(metadata, settings.fastPath);
 }
 
 /** Reads the settings in orderer.BatchSize and ConsensusType.metadata. */
@@ -136,7 +135,7 @@ function readMetadata(metadata: Uint8Array): Partial<ChannelSettings> {
     ...Object.fromEntries(values.filter(([, value]) => value > 0)),
     verify: getUint(metadata, verifyField) === verifyAll ? 'all' : 'weak-quorum',
     pruning: getUint(metadata, pruningField) === pruningAllowed ? 'allowed' : 'forbidden',
-    fastPath: getUint(metadata, fastPathField) === fastPathOn,
+    fastPath: hasFastPath(metadata),
   };
 }
 

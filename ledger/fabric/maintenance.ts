@@ -8,6 +8,7 @@ import { checkBftOptions } from './bft-options.ts';
 import { hasMaintenanceMode } from './capabilities.ts';
 import type { FabricConfig } from './config.ts';
 import { openConfigUpdate, parseConfigUpdate } from './envelopes.ts';
+import { hasFastPath, withFastPath } from './fast-path-field.ts';
 import { ConfigError, inContext, parseMessage } from './message.ts';
 import { parseRaftMetadata } from './raft.ts';
 
@@ -39,7 +40,11 @@ export function checkMaintenance(
     if (before.type !== after.type) {
       throw new ConfigError(`attempted to change ConsensusType.Type ${types}, ${changing}`);
     }
-    if (!equalBytes(before.metadata, after.metadata)) {
+    // `configtxlator` drops the fields that it does not know, and so switches the fast path off.
+    const isFastPathDropped =
+      hasFastPath(before.metadata) &&
+      equalBytes(withFastPath(before.metadata, false), after.metadata);
+    if (!equalBytes(before.metadata, after.metadata) && !isFastPathDropped) {
       throw new ConfigError(`attempted to change ConsensusType.Metadata, ${changing}`);
     }
   }

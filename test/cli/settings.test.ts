@@ -5,6 +5,9 @@ import { defaultSettings } from '../../ledger/config/settings.ts';
 t.test('network settings: parses name=value, and lists valid names on error', async (t) => {
   t.strictSame(parseSettings(['window=64', 'verify=all']), { window: 64, verify: 'all' });
   t.strictSame(parseSettings([]), {});
+  for (const fastPath of [true, false])
+    t.strictSame(parseSettings([`fastPath=${fastPath}`]), { fastPath });
+  t.throws(() => parseSettings(['fastPath=1']), /fastPath must be true or false, not "1"/);
   t.throws(() => parseSettings(['widow=64']), /Unknown setting "widow". Settings: window, /);
   t.throws(
     () => parseSettings(['window=wide']),

@@ -26,6 +26,19 @@ t.test('status: says nothing more if all is well, also during an upgrade', async
   t.strictSame(statusNotes(states, nowMs), []);
 });
 
+t.test('status: names an earlier version that the fast path keeps out', async (t) => {
+  const notes = (fastPath: boolean) =>
+    statusNotes(
+      [
+        { id: 1, ...ready, fastPath },
+        { id: 2, ...earlier },
+      ],
+      nowMs,
+    );
+  t.strictSame(notes(false), []);
+  t.match(notes(true), [/^Orderer 2 runs an earlier version, .* fastPath/]);
+});
+
 t.test('status: names warnings, scarce space, a near expiry and different clients', async (t) => {
   const warning = { code: 'file-rejected', subject: 'f', detail: 'It is\u001b[2J bad.' } as const;
   const disk = { freeBytes: '1000000000', totalBytes: '50000000000' };

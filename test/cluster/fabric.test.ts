@@ -23,6 +23,7 @@ import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { waitForState } from '../../cli/supervisor/orderer-state.ts';
 import { readMspFolder } from '../../fabric/settings/msp-folder.ts';
 import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
+import { hasFastPath } from '../../ledger/fabric/fast-path-field.ts';
 import { connect, Responses, signedEnvelope } from '../fabric/support/grpc-fixture.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -146,6 +147,10 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
   t.match(await run('network up'), /4 orderers are running/);
 
   await joinSecondChannel(home);
+  await run('orderer fast-path false');
+  t.notOk(hasFastPath((await configAt(1)).consensus.metadata));
+  await run('orderer fast-path true');
+  t.ok(hasFastPath((await configAt(1, 'second')).consensus.metadata));
   t.match(await run('orderer add'), /Orderer 5 was added/);
   t.strictSame(await readyOrderers(), [1, 2, 3, 4, 5]);
   const [before] = (await configAt(5)).consenters;

@@ -5,6 +5,7 @@ import {
   addConsenter,
   removeConsenter,
   replaceConsenter,
+  switchFastPath,
 } from '../../../cli/fabric/change-consenters.ts';
 import {
   type ConsenterChange,
@@ -20,6 +21,7 @@ import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.t
 import { type FabricConfig, fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import { parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { parseConfigUpdate } from '../../../ledger/fabric/envelopes.ts';
+import { hasFastPath } from '../../../ledger/fabric/fast-path-field.ts';
 import { proposeUpdate } from '../../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import { vector } from '../../ledger/vectors.ts';
@@ -28,13 +30,17 @@ import { makeTempFolder } from '../../support/temp-folder.ts';
 /** A network without orderers, and config changes by its administrator. */
 async function createChannel(t: Test, peers: '3' | '2.5' = '3') {
   const home = join(await makeTempFolder(t), 'home');
-  const network = await createFabricNetwork(home, {
-    channel: 'mychannel',
-    basePort: 6050,
-    orderers: [1, 2, 3, 4],
-    peers,
-    organisations: parseOrganisations(['Org1']),
-  });
+  const network = await createFabricNetwork(
+    home,
+    {
+      channel: 'mychannel',
+      basePort: 6050,
+      orderers: [1, 2, 3, 4],
+      peers,
+      organisations: parseOrganisations(['Org1']),
+    },
+    false,
+  );
   const folder = administratorMspFolder(home);
   const administrator = loadLocalMsp({ id: 'OrdererMSP', folder }).identity;
   return {
@@ -89,6 +95,16 @@ for (const peers of ['3', '2.5'] as const) {
     t.strictSame(portsOf(removed), ['6050', '6052', '6053', '6055']);
     t.equal(removed.sequence, 3);
     checkBlockValidation(t, removed);
+  });
+
+  t.test(`fast path: is switched, and outlasts other changes, for peers ${peers}`, async (t) => {
+    const { config, apply, createOrderer } = await createChannel(t, peers);
+    t.notOk(hasFastPath(config.consensus.metadata));
+    const on = apply(config, switchFastPath(config, true));
+    t.equal(createConsenterUpdate(on, switchFastPath(on, true)), undefined);
+    const added = apply(on, addConsenter(on, await createOrderer(5)));
+    t.ok(hasFastPath(added.consensus.metadata));
+    t.same(apply(on, switchFastPath(on, false)).consensus, config.consensus);
   });
 }
 

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { withFastPath } from '../../../ledger/fabric/fast-path-field.ts';
 import { textField } from '../../../ledger/protobuf.ts';
 import {
   bftOptions,
@@ -21,6 +22,16 @@ t.test('maintenance mode: a channel moves from Raft to BFT in three updates', as
   t.match(propose(entered, moved), { next: { consensus: { type: 'BFT', state: 'maintenance' } } });
   const left = withType(moved, 'BFT', bftOptions, 0);
   t.match(propose(moved, left), { next: { consensus: { type: 'BFT', state: 'normal' } } });
+});
+
+t.test('maintenance mode: an update may drop the fast path, as configtxlator does', async (t) => {
+  const options = withFastPath(bftOptions, true);
+  const fast = withType(bft, 'BFT', options, 0);
+  for (const metadata of [options, bftOptions])
+    t.match(propose(fast, withType(fast, 'BFT', metadata, 1)), {
+      next: { consensus: { state: 'maintenance' } },
+    });
+  t.match(propose(bft, withType(bft, 'BFT', options, 1)), { why: /change ConsensusType.Metadata/ });
 });
 
 t.test('maintenance mode: other orders are refused', async (t) => {
