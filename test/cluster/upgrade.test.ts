@@ -1,26 +1,54 @@
-/** Orderers are replaced by a made-up next version one by one, while clients submit transactions. */
+/**
+ * Orderers are upgraded one by one while clients submit transactions: from a made-up earlier version
+ * to this one, and then to a made-up next one. With `VERBATIM_EARLIER_BUILD`, they begin with the built
+ * checkout in that folder.
+ */
 
+import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import t from 'tap';
+import { Client } from '../../api/client/client.ts';
 import type { ClusterJson } from '../../api/json-types.ts';
+import { findBuild } from '../../bench/rest/build.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
-import { startBenchNetwork } from '../../bench/rest/network.ts';
-import { apiUrl } from '../../cli/network/home.ts';
+import { createBenchNetwork } from '../../bench/rest/network.ts';
+import { fetchConfigBlock, findAdministrator } from '../../cli/channel/config-change.ts';
+import { apiUrl, keyFile } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
+import { configOf, configUpdate } from '../../ledger/config/update.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
-import { buildNextVersion, greetingText, nextProtocol } from '../support/other-versions.ts';
+import { verbatim } from '../support/command-line.ts';
 import { operationsPort } from '../support/operations-port.ts';
+import {
+  buildEarlierVersion,
+  buildNextVersion,
+  greetingText,
+  nextProtocol,
+} from '../support/other-versions.ts';
+import { until } from '../support/test-api.ts';
 import { ClientLoad } from './client-load.ts';
 import { ServedChains } from './served-chains.ts';
 
-const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
+const [earlier, next] = [buildEarlierVersion(), buildNextVersion()];
+for (const { folder } of [earlier, next]) t.teardown(() => rmSync(folder, { recursive: true }));
+const buildFolder = process.env['VERBATIM_EARLIER_BUILD'];
+const build = buildFolder === undefined ? undefined : findBuild(buildFolder);
+const own = await createBenchNetwork({
+  writers: 'listed',
+  durability: 'sync',
+  ...(build ? { build } : { fastPath: false }),
+});
 t.teardown(() => own.close());
 const { network } = own;
 const ids = network.orderers;
+await supervise(network).launch(ids, {
+  detached: false,
+  program: build?.orderer ?? earlier.program,
+});
+await waitUntilAllVote(network);
 const chains = new ServedChains(network);
 const load = new ClientLoad(network, chains.onSent);
-const next = buildNextVersion();
-t.teardown(() => rmSync(next.folder, { recursive: true }));
 
 async function restart(id: number, program: string): Promise<void> {
   await supervise(network).stop([id]);
@@ -39,10 +67,31 @@ async function get(url: string): Promise<string> {
   }
 }
 
+const clusterOf = async (id: number): Promise<ClusterJson> =>
+  JSON.parse(await get(`${apiUrl(network, id)}/v1/cluster`));
+
+const setFastPath = (isOn: boolean) =>
+  verbatim(['network', 'settings', `fastPath=${isOn}`], { VERBATIM_HOME: network.home });
+
+/** Submits the update that switches the fast path on, without the checks of the command line. */
+async function submitSwitch(id: number): Promise<unknown> {
+  const urls = [apiUrl(network, id)];
+  const block = await fetchConfigBlock(urls);
+  const signer = findAdministrator(configOf(nodeCrypto, block), keyFile(network.home, 'admin'));
+  const options = { timestampMs: Date.now(), nonce: randomBytes(24) };
+  const update = configUpdate(
+    nodeCrypto,
+    block,
+    { settings: { fastPath: true } },
+    [signer],
+    options,
+  );
+  return new Client({ orderers: urls }).submit(update);
+}
+
 /** The protocols that an orderer speaks with each other one, and the newest that it knows. */
 async function protocolsOf(id: number): Promise<number[]> {
-  const cluster = JSON.parse(await get(`${apiUrl(network, id)}/v1/cluster`)) as ClusterJson;
-  return cluster.members.map(({ protocol }) => protocol);
+  return (await clusterOf(id)).members.map(({ protocol }) => protocol);
 }
 
 /** Messages that an orderer took for violations of the protocol. */
@@ -58,6 +107,30 @@ async function offences(): Promise<string[]> {
       ),
   );
 }
+
+t.test('upgrade: the fast path is switched on after the last orderer', async (t) => {
+  for (const id of [1, 2, 3]) await restart(id, ordererProgram);
+  t.match(await setFastPath(true), { code: 1, stderr: /run an earlier version: 4\./ });
+  await t.rejects(submitSwitch(1), { message: /orderer 4 runs an earlier version/ });
+  await restart(4, ordererProgram);
+  t.match(await setFastPath(true), { code: 0, stdout: /^fastPath +true$/m });
+  await waitUntilAllVote(network);
+  await load.waitForProgress();
+  for (const id of ids) t.equal((await clusterOf(id)).fastPath, true);
+  t.strictSame(await offences(), []);
+});
+
+t.test('upgrade: an earlier version opens a folder only while the fast path is off', async (t) => {
+  const supervisor = supervise(network);
+  await supervisor.stop([1]);
+  await supervisor.launch([1], { detached: false, program: earlier.program });
+  await until(() => !supervisor.isRunning(1));
+  t.match(readFileSync(supervisor.logFile(1), 'utf8'), /record of kind 12/);
+  await restart(1, ordererProgram);
+  t.match(await setFastPath(false), { code: 0 });
+  await restart(1, earlier.program);
+  t.notMatch(readFileSync(supervisor.logFile(1), 'utf8'), /votes may have been lost/);
+});
 
 t.test('upgrade: each pair speaks the newest protocol that both know', async (t) => {
   for (const [upgraded, id] of ids.entries()) {

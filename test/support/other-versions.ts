@@ -1,7 +1,7 @@
 /**
- * A copy of the compiled project that speaks a made-up next version of the protocol: its status
- * message has a field more, and it sends a message of a new kind. The changes are those that
- * `docs/compatibility.md` asks for.
+ * Copies of the compiled project that are changed into made-up other versions. The next one has a
+ * field more in its status message, and sends a message of a new kind, in the way that
+ * `docs/compatibility.md` asks for. The earlier one does not know the fast path.
  */
 import {
   cpSync,
@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
+import { fastPathProtocolMin, newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
 import { root } from './sources.ts';
 
 export const nextProtocol = newestProtocol + 1;
@@ -23,7 +23,9 @@ export const greetingText = 'greeting received';
 const codec = 'consensus/pbft/wire/codec';
 
 /** Compiled file, the code that occurs in it once, and what replaces it. */
-const changes: readonly (readonly [file: string, was: string, becomes: string])[] = [
+type Change = readonly [file: string, was: string, becomes: string];
+
+const nextChanges: readonly Change[] = [
   [
     'encoding/protocol-versions',
     `newestProtocol = ${newestProtocol};`,
@@ -76,9 +78,26 @@ const changes: readonly (readonly [file: string, was: string, becomes: string])[
   ],
 ];
 
-/** Returns the program of an orderer of the next version, and the folder to remove afterwards. */
-export function buildNextVersion(): { readonly program: string; readonly folder: string } {
-  const folder = mkdtempSync(join(tmpdir(), 'verbatim-next-'));
+const earlierChanges: readonly Change[] = [
+  [
+    'encoding/protocol-versions',
+    `newestProtocol = ${newestProtocol};`,
+    `newestProtocol = ${fastPathProtocolMin - 1};`,
+  ],
+  ['encoding/protocol-versions', 'hasFastPath ?', 'false ?'],
+  ['api-adapter/cluster-status', 'fastPath: config.settings.fastPath,', ''],
+  ['recovery/journal-replay', 'replayed.kind === recordKinds.fastPath', 'false'],
+];
+
+export const buildNextVersion = () => buildVersion(nextChanges);
+export const buildEarlierVersion = () => buildVersion(earlierChanges);
+
+/** Returns the program of an orderer with these changes, and the folder to remove afterwards. */
+function buildVersion(changes: readonly Change[]): {
+  readonly program: string;
+  readonly folder: string;
+} {
+  const folder = mkdtempSync(join(tmpdir(), 'verbatim-version-'));
   for (const name of readdirSync(root).filter((name) => name !== 'out' && !name.startsWith('.')))
     symlinkSync(join(root, name), join(folder, name));
   cpSync(join(root, 'out'), join(folder, 'out'), {
