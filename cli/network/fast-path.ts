@@ -6,7 +6,7 @@ import type { ClusterJson } from '../../api/json-types.ts';
 import { Failure } from '../terminal/failure.ts';
 
 /** True if new networks and channels have the fast path, unless `--fast-path` says otherwise. */
-export const isFastPathDefault = false;
+export const isFastPathDefault = true;
 
 /** Earlier versions do not report the setting. */
 export const knowsFastPath = ({ fastPath }: ClusterJson): boolean => fastPath !== undefined;
