@@ -15,12 +15,7 @@ import { type Submission, SubmissionConnection } from '../http/submission-connec
 import { locateChannel, missingChannelProblem, withoutBaseUrl } from './channel-urls.ts';
 import { failureProblem } from './replies.ts';
 import { authorise, checkBodyType, checkPool, checkRequest, negotiate } from './request-checks.ts';
-import {
-  createSubmitHandler,
-  type SubmitHead,
-  type SubmitResult,
-  submitSchema,
-} from './routes/submit.ts';
+import { createSubmitHandler, type SubmitHead, submitSchema } from './routes/submit.ts';
 import { bodyTypesOf, responseTypesOf } from './schemas/operations.ts';
 import { createValidator } from './validation.ts';
 
@@ -120,39 +115,32 @@ export class SubmissionServer {
       ...corsHeaders,
     });
     const closingLines = formatHeaders({ connection: 'close', ...corsHeaders });
-    return (socket, body, signal) => {
+    return async (socket, body, signal) => {
       const id = this.#nextId();
-      const ownHeaders: Record<string, string> = { 'x-request-id': id };
+      const own: Record<string, string> = { 'x-request-id': id };
       const channel = channels.find(location.name);
-      const client = authorise(access, 'writer', channel?.port, { headers, socket }, ownHeaders);
-      const format = (result: HttpResponse | Problem): string => {
-        channels.endWait(signal);
-        if (channel !== undefined && !isProblem(client) && client.roles.has('reader'))
-          ownHeaders['verbatim-height'] = String(channel.port.height);
-        if (result.kind === 'problem') access.onProblem(result);
-        const response =
-          result.kind === 'problem'
-            ? problemResponse(result, id, headers, location.prefix)
-            : result;
-        const lines = formatHeaders(ownHeaders) + (api.isClosing() ? closingLines : openLines);
-        return formatResponse(response, lines);
-      };
-      const formatError = (error: unknown): string =>
-        format(failureProblem(api, id, `${location.basePath}/transactions`, error));
-      let result: SubmitResult;
-      try {
-        if (isProblem(client)) result = client;
-        else if (channel === undefined)
-          result = missingChannelProblem(api.port, location.name, client);
-        else {
-          channels.beginWait(signal, channel.port);
+      const client = authorise(access, 'writer', channel?.port, { headers, socket }, own);
+      let result: HttpResponse | Problem;
+      if (isProblem(client)) result = client;
+      else if (channel === undefined)
+        result = missingChannelProblem(api.port, location.name, client);
+      else {
+        channels.beginWait(signal, channel.port);
+        try {
           const request = { socket, channel, client, body, getSignal: () => signal };
-          result = checkPool(api, channel.port, headers) ?? submit(request);
+          result = checkPool(api, channel.port, headers) ?? (await submit(request));
+        } catch (error) {
+          result = failureProblem(api, id, `${location.basePath}/transactions`, error);
         }
-      } catch (error) {
-        result = Promise.reject(error);
+        channels.endWait(signal);
+        if (client.roles.has('reader')) own['verbatim-height'] = String(channel.port.height);
       }
-      return Promise.resolve(result).then(format, formatError);
+      if (result.kind === 'problem') {
+        access.onProblem(result);
+        result = problemResponse(result, id, headers, location.prefix);
+      }
+      const constantLines = api.isClosing() ? closingLines : openLines;
+      return formatResponse(result, formatHeaders(own) + constantLines);
     };
   }
 }
