@@ -7,8 +7,16 @@ import { type Outcome, playRandomRun, playViewChangeRun } from './core-simulatio
 
 const seeds = Array.from({ length: 200 }, (_, i) => i + 1);
 
-function playAll(t: { ok(value: unknown): boolean }, playSeed: (seed: number) => Outcome): void {
-  const outcomes = seeds.map(playSeed);
+/** Plays all seeds without the fast path, and half of them with it. */
+function playAll(
+  t: { ok(value: unknown): boolean },
+  play: (seed: number, fastPath: boolean) => Outcome,
+): void {
+  const slow = seeds.map((seed) => play(seed, false));
+  const fast = seeds.slice(0, seeds.length / 2).map((seed) => play(seed, true));
+  t.ok(slow.every(({ fastDecisions }) => fastDecisions === 0));
+  t.ok(fast.some(({ fastDecisions, views }) => fastDecisions > 0 && views > 1));
+  const outcomes = [...slow, ...fast];
   t.ok(outcomes.some(({ byzantine }) => byzantine.length > 0));
   t.ok(outcomes.some(({ views }) => views > 1));
   t.ok(outcomes.every(({ decisions }) => decisions > 0));

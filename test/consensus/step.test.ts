@@ -86,3 +86,13 @@ t.test('step: throws on unknown inputs and violated invariants', async (t) => {
   broken.lowWatermark = 4;
   t.throws(() => step(broken, { kind: 'certified', sequence: 0 }), /broken invariant/);
 });
+
+t.test('prepare: no vote for a forged reference beside the true one of its batch', async (t) => {
+  const state = backup();
+  const reference = batch(0, 1);
+  const references = [{ ...reference, number: 2 }, reference];
+  const proposal = { content: 'batches', sequence: 1, time: 0, references } as const;
+  const message = { kind: 'pre-prepare', view: 0, proposal, digest: 'a' } as const;
+  step(state, { kind: 'message', from: 0, message });
+  t.strictSame(step(state, { kind: 'ready', reference }), []);
+});

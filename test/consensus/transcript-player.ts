@@ -3,7 +3,7 @@
  * transcript has blocks of commands, a line `----`, and the expected output. Messages arrive in the
  * order in which they were sent, so the output is always the same.
  *
- *   cluster n=4 window=8       creates the replicas; always first. Defaults are below
+ *   cluster n=4 window=8       begins a run with new replicas. Defaults are below; `fastPath=1`
  *   ready 1 2 b/3              batch b/3 becomes ready at replicas 1 and 2
  *   config all c/1             the same for a batch that contains a config
  *   reject c/1                 this config will not take effect
@@ -13,9 +13,11 @@
  *   heal                       ends all drops
  *   stop 0                     stops a replica
  *   start 0                    restarts it from its journal
+ *   stall 0                    its disk hangs: what follows a record waits, and `start` loses both
+ *   leave 1 2                  these replicas request the next view, as if a quorum suspected
  *   forget 0                   restarts it without its journal
  *   rollback 0 3               restarts it from the first three records of its journal
- *   send 0 → 2: prepare 0/1 [b/1]   sends a forged message
+ *   send 0 → 2: prepare 0/1 [b/1]   sends a forged message; `view-change 1: P nothing; Q 0/1 [b/1]`
  *   claim 3 prepared 2/1 [b/1]      replica 3 forges P and Q in its next view-changes; `claim 3 nothing`
  *   choose 1 null              replica 1 forges the choices of its next new-views
  *   show decide by             from now on, shows only lines with one of these words; `show all`
@@ -26,9 +28,11 @@ import type { Message, NewView, ViewChange } from '../../orderer/consensus/pbft/
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
+import { startViewChange } from '../../orderer/consensus/pbft/view-change.ts';
 import type { Digest, Reference, ReplicaId, Sequence } from '../../orderer/consensus/types.ts';
 import { type ChainPoint, SimulatedChain } from './core-simulation/simulated-chain.ts';
-import { digests, proposalOf, reference } from './readable-digests.ts';
+import { digests, reference } from './readable-digests.ts';
+import { describe, describeRecord, parseEntries, parseMessage } from './transcript-text.ts';
 
 const defaultSettings = {
   n: 4,
@@ -39,66 +43,14 @@ const defaultSettings = {
   viewTimeoutTicks: 3,
   paceTicks: 2,
   statusTicks: 2,
+  fastPath: 0,
 };
-
-function describe(message: Message): string | undefined {
-  switch (message.kind) {
-    case 'pre-prepare':
-    case 'prepare':
-    case 'commit':
-      return `${message.kind} ${message.view}/${message.digest}`;
-    case 'decided':
-    case 'proposal-request':
-    case 'proposal-response':
-      return `${message.kind} ${message.digest}`;
-    case 'checkpoint':
-      return `checkpoint ${message.sequence}`;
-    case 'stable-checkpoint':
-      return `stable-checkpoint ${message.certificate.sequence}`;
-    case 'view-change': {
-      const list = (entries: ViewChange['prepared']): string =>
-        entries.map(({ view, digest }) => `${view}/${digest}`).join(', ') || 'nothing';
-      const { view, checkpoint, prepared, prePrepared } = message;
-      return `view-change ${view} above ${checkpoint.sequence}: P ${list(prepared)}; Q ${list(prePrepared)}`;
-    }
-    case 'new-view': {
-      const from = message.viewChanges.map(({ replica }) => replica).join(' ');
-      const choices = message.choices.map(({ digest }) => digest).join(', ') || 'nothing';
-      return `new-view ${message.view} by ${from}: ${choices}`;
-    }
-    case 'view-change-request':
-      return `view-change-request of ${message.replica}`;
-    case 'status': {
-      // Frequent, so only suspicions are shown.
-      const { view, requestedView, suspectedView } = message;
-      if (requestedView > view) return undefined;
-      return suspectedView >= view ? `status: suspects view ${view}` : undefined;
-    }
-  }
-}
-
-function describeRecord(record: CoreRecord): string {
-  switch (record.kind) {
-    case 'pre-prepared':
-    case 'prepared':
-      return `${record.kind} ${record.view}/${record.digest}`;
-    case 'view': {
-      const { message } = record;
-      const of = message.kind === 'view-change' ? ` of ${message.from}` : '';
-      return `${message.kind} ${message.view}${of}`;
-    }
-    case 'stable':
-      return `stable ${record.certificate.sequence}`;
-    case 'learned':
-      return `learned ${record.sequence}`;
-    case 'recovering':
-      return 'recovering';
-  }
-}
 
 type PlayedReplica = {
   core: Replica | undefined;
   records: CoreRecord[];
+  /** `writing`: the disk hangs, and a record waits for it. */
+  disk: 'working' | 'stalled' | 'writing';
   point: ChainPoint;
   readonly ready: Map<Digest, Reference>;
 };
@@ -128,6 +80,12 @@ export class TranscriptPlayer {
     return this.#output.filter((line) =>
       line.split(' ').some((word) => this.#outputFilter.includes(word)),
     );
+  }
+
+  coreOf(id: ReplicaId): Replica {
+    const { core } = this.#replica(id);
+    if (core === undefined) throw new Error(`replica ${id} is stopped`);
+    return core;
   }
 
   #runCommand(command: string): void {
@@ -162,6 +120,12 @@ export class TranscriptPlayer {
         break;
       case 'stop':
         this.#replica(words[0]).core = undefined;
+        break;
+      case 'stall':
+        this.#replica(words[0]).disk = 'stalled';
+        break;
+      case 'leave':
+        for (const id of this.#ids(words)) this.#leave(id);
         break;
       case 'forget':
         this.#replica(words[0]).records = [{ kind: 'recovering' }];
@@ -204,9 +168,13 @@ export class TranscriptPlayer {
       .map((word) => word.split('='))
       .map(([name, value]) => [name, Number(value)]);
     this.#settings = { ...defaultSettings, ...Object.fromEntries(overrides) };
+    this.#inbox = [];
+    this.#droppedMessages.clear();
+    this.#decided.clear();
     this.#replicas = Array.from({ length: this.#settings.n }, () => ({
       core: undefined,
       records: [],
+      disk: 'working',
       point: this.#chain.genesis,
       ready: new Map(),
     }));
@@ -223,12 +191,14 @@ export class TranscriptPlayer {
       ...this.#settings,
       ...byzantineFaultModel(this.#settings.n),
       self,
+      fastPath: this.#settings.fastPath === 1,
       blockEnvelopesMax: 100,
       blockBytesMax: 100,
       uncertifiedBytesMax: 100,
       digests,
     };
     const genesis = { ...this.#chain.genesis, signatures: [] };
+    replica.disk = 'working';
     replica.core = restore(config, replica.records, { certificate: genesis });
     replica.point = this.#chain.at(replica.core.stableCheckpoint.state) ?? this.#chain.genesis;
     for (const reference of replica.ready.values()) this.#notifyReady(self, reference);
@@ -276,6 +246,13 @@ export class TranscriptPlayer {
     this.#settle();
   }
 
+  #leave(id: ReplicaId): void {
+    const core = this.coreOf(id);
+    const effects: Effect[] = [];
+    startViewChange(core, core.requestedView + 1, effects);
+    for (const effect of effects) this.#effect(id, effect);
+  }
+
   #input(id: ReplicaId, input: Input): void {
     const { core } = this.#replica(id);
     if (core === undefined) return;
@@ -283,6 +260,13 @@ export class TranscriptPlayer {
   }
 
   #effect(id: ReplicaId, effect: Effect): void {
+    const { disk } = this.#replica(id);
+    if (disk === 'writing' && !(effect.kind === 'multicast' && effect.early)) return;
+    if (disk === 'stalled' && effect.kind === 'persist') {
+      this.#replica(id).disk = 'writing';
+      this.#output.push(`${id}: begin to persist ${describeRecord(effect.record)}`);
+      return;
+    }
     switch (effect.kind) {
       case 'persist':
         this.#replica(id).records.push(effect.record);
@@ -372,9 +356,7 @@ export class TranscriptPlayer {
   #forge(id: ReplicaId, message: Message): ViewChange | NewView | undefined {
     const [claim, choice] = [this.#forgedClaims.get(id), this.#forgedChoices.get(id)];
     if (message.kind === 'view-change' && claim !== undefined) {
-      const [view = '0', digest = ''] = claim.split(/\/(.*)/);
-      const entry = { view: Number(view), digest, sequence: proposalOf(digest).sequence };
-      const entries = digest === '' ? [] : [entry];
+      const entries = parseEntries(claim);
       return { ...message, prepared: entries, prePrepared: entries };
     }
     if (message.kind !== 'new-view' || choice === undefined) return undefined;
@@ -387,12 +369,8 @@ export class TranscriptPlayer {
 
   /** `0 → 2: prepare 0/1 [b/1]`. */
   #sendForged(words: string): void {
-    const [, from, to, kind, view, digest = ''] =
-      /^(\d) → ([^:]*): (\S+) (\d+)\/(.*)$/.exec(words) ?? [];
-    const proposal = proposalOf(digest);
-    const { sequence } = proposal;
-    const vote = { kind, view: Number(view), sequence, digest } as Message;
-    const message = kind === 'pre-prepare' ? ({ ...vote, proposal } as Message) : vote;
+    const [, from, to, text = ''] = /^(\d) → ([^:]*): (.*)$/.exec(words) ?? [];
+    const message = parseMessage(text, Number(from), { ...this.#chain.genesis, signatures: [] });
     this.#send(Number(from), this.#ids((to ?? '').split(' ')), message, to ?? '');
   }
 }

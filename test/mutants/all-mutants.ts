@@ -1,5 +1,6 @@
 /** All mutants, and the sample of them that CI runs. */
 import type { SeededRandom } from '../simulation/seeded-random.ts';
+import { fastPathBugs } from './fast-path.ts';
 import { knownBugs } from './known-bugs.ts';
 import type { Mutant } from './mutant.ts';
 import { omittedGuards } from './omitted-guards.ts';
@@ -15,6 +16,7 @@ export const allMutants: readonly Mutant[] = [
   ...coordinationRights,
   ...fabricRights,
   ...apiRights,
+  ...fastPathBugs,
 ];
 
 /** The top-level folder of its file. */

@@ -17,8 +17,10 @@ const profileNames = Object.keys(faultProfiles).filter(
 
 for (let seed = 1; !isOver(); seed++) {
   if (target === 'core') {
-    playCore(seed);
-    playViewChangeRun(seed);
+    for (const fastPath of [false, true]) {
+      playCore(seed, fastPath);
+      playViewChangeRun(seed, fastPath);
+    }
     continue;
   }
   const profile = profileNames[seed % profileNames.length] as FaultProfileName;

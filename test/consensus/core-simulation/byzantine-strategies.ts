@@ -147,6 +147,20 @@ export const stale: ByzantineStrategy = {
   },
 };
 
+/** Gives its PREPARE to one replica only, which may decide fast, and denies the vote afterwards. */
+export const favouring: ByzantineStrategy = {
+  name: 'favouring',
+  rewrite(cluster, from, to, message) {
+    if (message.kind === 'commit' || message.kind === 'decided') return [];
+    if (message.kind === 'view-change')
+      return forgingViewChanges.rewrite(cluster, from, to, message, 0);
+    if (message.kind !== 'prepare') return [message];
+    // Every other vote goes to all, so that the replicas hold their next COMMIT.
+    const { sequence } = message;
+    return sequence % 2 === 1 || to === (sequence / 2) % cluster.replicas.length ? [message] : [];
+  },
+};
+
 export const strategies: readonly ByzantineStrategy[] = [
   silent,
   withholding,

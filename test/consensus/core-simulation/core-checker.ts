@@ -3,7 +3,7 @@
  * that leave a replica, its decisions, and the records that are durable at that moment.
  */
 import type { CoreRecord } from '../../../orderer/consensus/pbft/effect.ts';
-import type { Message } from '../../../orderer/consensus/pbft/message.ts';
+import type { Entry, Message } from '../../../orderer/consensus/pbft/message.ts';
 import type { Digest, FaultReport, ReplicaId, Sequence } from '../../../orderer/consensus/types.ts';
 
 export class CoreChecker {
@@ -17,8 +17,16 @@ export class CoreChecker {
   /** By replica: the highest view that it requested. */
   readonly #requestedViews: number[] = [];
   readonly reports = new Map<string, number>();
+  /** By view, sequence and digest: the number of correct replicas that sent this PREPARE. */
+  readonly #prepares = new Map<string, number>();
+  readonly #preparesToDecide: number | undefined;
 
-  constructor(byzantine: ReadonlySet<ReplicaId>) {
+  /**
+   * `preparesToDecide`: with the fast path, the number of correct replicas. Their PREPAREs count as
+   * a decision, because the Byzantine replicas can complete them at any time.
+   */
+  constructor(byzantine: ReadonlySet<ReplicaId>, preparesToDecide?: number) {
+    this.#preparesToDecide = preparesToDecide;
     this.#byzantine = byzantine;
   }
 
@@ -40,6 +48,10 @@ export class CoreChecker {
     if (sequence !== this.#nextSequences[replica])
       this.#fail(replica, `decided ${sequence} out of order`);
     this.#nextSequences[replica] = sequence + 1;
+    this.#recordDecision(replica, sequence, digest);
+  }
+
+  #recordDecision(replica: ReplicaId, sequence: Sequence, digest: Digest): void {
     const previous = this.#decided.get(sequence) ?? digest;
     if (previous !== digest)
       this.#fail(replica, `decided ${digest} at ${sequence}, not ${previous}`);
@@ -77,6 +89,7 @@ export class CoreChecker {
               : record.kind === 'pre-prepared' && kind === 'prepare' && record.digest === digest,
           );
           if (!isRecorded) this.#fail(replica, `${kind} ${sequence} left before its record`);
+          if (kind === 'prepare') this.#countPrepare(replica, message);
         });
         return;
       }
@@ -108,6 +121,13 @@ export class CoreChecker {
       }
       default:
     }
+  }
+
+  #countPrepare(replica: ReplicaId, { view, sequence, digest }: Entry): void {
+    const key = `${view} ${sequence} ${digest}`;
+    const prepares = (this.#prepares.get(key) ?? 0) + 1;
+    this.#prepares.set(key, prepares);
+    if (prepares === this.#preparesToDecide) this.#recordDecision(replica, sequence, digest);
   }
 
   #checkSentOnce(replica: ReplicaId, place: string, content: string, onFirst: () => void): void {

@@ -28,6 +28,7 @@ export type Settings = {
   readonly checkpointInterval: number;
   readonly depth: number;
   readonly viewTimeoutTicks: number;
+  readonly fastPath?: boolean;
   readonly byzantine: ReadonlyMap<ReplicaId, ByzantineStrategy>;
 };
 
@@ -61,7 +62,11 @@ export class SimulatedCoreCluster {
     this.random = new Random(seed);
     this.byzantine = byzantine;
     this.crypto = new SimulatedCrypto(n, byzantineFaultModel(n).quorum);
-    this.checker = new CoreChecker(new Set(byzantine.keys()));
+    const { fastPath = false } = settings;
+    this.checker = new CoreChecker(
+      new Set(byzantine.keys()),
+      fastPath ? n - byzantine.size : undefined,
+    );
     const common: Omit<CoreConfig, 'self'> = {
       ...byzantineFaultModel(n),
       window,
@@ -74,6 +79,7 @@ export class SimulatedCoreCluster {
       viewTimeoutTicks,
       paceTicks: 1,
       statusTicks: 10,
+      fastPath,
       digests: this.crypto,
     };
     this.replicas = Array.from(

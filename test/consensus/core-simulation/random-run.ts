@@ -9,16 +9,19 @@ import {
   type ByzantineStrategy,
   doubleVoting,
   equivocating,
+  favouring,
   forgingViewChanges,
   strategies,
   twin,
 } from './byzantine-strategies.ts';
-import { SimulatedCoreCluster } from './core-cluster.ts';
+import { type Settings, SimulatedCoreCluster } from './core-cluster.ts';
 import { Random } from './random.ts';
 import type { SimulatedReplica } from './simulated-replica.ts';
 
 export type Outcome = {
   readonly decisions: number;
+  /** Those of the correct replicas together, since their last start. */
+  readonly fastDecisions: number;
   readonly views: number;
   readonly byzantine: readonly string[];
   /** Duration of the fault-free phase until everything was ordered, ms. */
@@ -28,28 +31,27 @@ export type Outcome = {
 type FaultScenario = (cluster: SimulatedCoreCluster, random: Random) => void;
 
 /** A run with all kinds of faults. Throws if a check fails; the message contains the seed. */
-export function playRandomRun(seed: number): Outcome {
+export function playRandomRun(seed: number, fastPath = false): Outcome {
   const random = new Random(seed ^ 0x5eed);
   const n = random.pick([4, 4, 5, 6, 7]);
   const byzantineCount = random.below(byzantineFaultModel(n).f + 1);
   // A replica that forgot its votes counts as one of the f faulty ones.
   const hasAmnesia = random.chance(0.3) && byzantineCount < byzantineFaultModel(n).f;
-  return run(seed, random, n, byzantineCount, strategies, (cluster) =>
+  return run({ seed, n, fastPath }, random, byzantineCount, strategies, (cluster) =>
     injectFaults(cluster, random, hasAmnesia),
   );
 }
 
 /** A short run about view changes: votes reach only some replicas, and one replica is Byzantine. */
-export function playViewChangeRun(seed: number): Outcome {
+export function playViewChangeRun(seed: number, fastPath = false): Outcome {
   const random = new Random(seed ^ 0xd0e1);
   const strategies = [twin, equivocating, doubleVoting, forgingViewChanges, forgingViewChanges];
-  return run(seed, random, 4, 1, strategies, voteLossRounds);
+  return run({ seed, n: 4, fastPath }, random, 1, strategies, voteLossRounds);
 }
 
 function run(
-  seed: number,
+  { seed, n, fastPath }: Required<Pick<Settings, 'seed' | 'n' | 'fastPath'>>,
   random: Random,
-  n: number,
   byzantineCount: number,
   strategies: readonly ByzantineStrategy[],
   scenario: FaultScenario,
@@ -57,10 +59,12 @@ function run(
   const checkpointInterval = random.pick([2, 4, 8]);
   const byzantine = new Map<ReplicaId, ByzantineStrategy>();
   const first = random.below(n);
-  for (let i = 0; i < byzantineCount; i++) byzantine.set((first + i) % n, random.pick(strategies));
+  const choices = fastPath ? [...strategies, favouring, favouring] : strategies;
+  for (let i = 0; i < byzantineCount; i++) byzantine.set((first + i) % n, random.pick(choices));
   const cluster = new SimulatedCoreCluster({
     n,
     seed,
+    fastPath,
     window: checkpointInterval * random.pick([2, 4]),
     checkpointInterval,
     depth: random.pick([1, 4, 16]),
@@ -78,6 +82,10 @@ function run(
   }
   return {
     decisions: cluster.checker.decisions,
+    fastDecisions: cluster.correct.reduce(
+      (sum, { core }) => sum + (core?.fastPath.decisions ?? 0),
+      0,
+    ),
     views: Math.max(...cluster.correct.map(({ core }) => core?.view ?? 0)),
     byzantine: [...byzantine.values()].map(({ name }) => name),
     settledMs,

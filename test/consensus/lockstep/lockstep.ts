@@ -19,11 +19,18 @@ import { digests, proposalOf } from '../readable-digests.ts';
 const sequence = 1;
 const genesis = { sequence: 0, height: 1, tip: 'genesis', state: 'genesis', signatures: [] };
 
+type Setup = {
+  readonly n: number;
+  readonly byzantine: readonly ReplicaId[];
+  readonly fastPath: boolean;
+};
+
 /** `uncertifiedBytesMax` is 1, so that no second sequence is proposed. */
-export function configOf(n: number, self: ReplicaId): CoreConfig {
+export function configOf(n: number, self: ReplicaId, fastPath = false): CoreConfig {
   return {
     ...byzantineFaultModel(n),
     self,
+    fastPath,
     window: 2,
     checkpointInterval: 1,
     depth: 1,
@@ -52,6 +59,7 @@ export function proposalBy(replica: ReplicaId, number = 1): Digest {
 export class Lockstep {
   readonly n: number;
   readonly byzantine: readonly ReplicaId[];
+  readonly fastPath: boolean;
   /** The current view, or the one that the replicas request. */
   view: View = 0;
   /** Correct replicas only. Clones share cores: each is copied before its first change. */
@@ -63,20 +71,21 @@ export class Lockstep {
   /** The choices so far, for error messages. */
   #history: readonly string[] = [];
 
-  constructor(n: number, byzantine: readonly ReplicaId[], from?: Lockstep) {
+  constructor({ n, byzantine, fastPath }: Setup, from?: Lockstep) {
     this.n = n;
     this.byzantine = byzantine;
+    this.fastPath = fastPath;
     this.#cores = new Map(from === undefined ? [] : from.#cores);
     if (from !== undefined) return;
     for (let self = 0; self < n; self++) {
       if (byzantine.includes(self)) continue;
-      this.#cores.set(self, initialState(configOf(n, self), { certificate: genesis }));
+      this.#cores.set(self, initialState(configOf(n, self, fastPath), { certificate: genesis }));
     }
     for (const self of this.correct) this.#providePayload(self, proposalBy(self));
   }
 
   clone(): Lockstep {
-    const clone = new Lockstep(this.n, this.byzantine, this);
+    const clone = new Lockstep(this, this);
     this.#copiedCores.clear();
     clone.view = this.view;
     clone.#sent = this.#sent;
@@ -103,7 +112,12 @@ export class Lockstep {
     ]);
     // What the next primary could propose.
     const ready = this.#cores.get((this.view + 1) % this.n)?.pool.batches.keys();
-    return JSON.stringify([states, [...(ready ?? [])].sort()]);
+    return JSON.stringify([states, this.#decided, [...(ready ?? [])].sort()]);
+  }
+
+  /** What a replica has decided, or could decide fast with the votes of the Byzantine ones. */
+  get decided(): Digest | undefined {
+    return this.#decided;
   }
 
   get correct(): readonly ReplicaId[] {
@@ -217,10 +231,8 @@ export class Lockstep {
         this.#recordSent(self, effect.message);
         return;
       case 'decide':
-        if (effect.sequence !== sequence) return;
-        this.#decided ??= effect.digest;
-        if (effect.digest === this.#decided) return;
-        throw new Error(`fork: replica ${self} decides ${effect.digest}, not ${this.#decided}`);
+        if (effect.sequence === sequence) this.#recordDecision(`replica ${self}`, effect.digest);
+        return;
       case 'report': {
         const { code, replica } = effect.fault;
         if (replica === undefined || !this.#cores.has(replica)) return;
@@ -228,6 +240,12 @@ export class Lockstep {
       }
       default:
     }
+  }
+
+  #recordDecision(decider: string, digest: Digest): void {
+    this.#decided ??= digest;
+    if (digest !== this.#decided)
+      throw new Error(`fork: ${decider} decides ${digest}, not ${this.#decided}`);
   }
 
   #recordSent(from: ReplicaId, message: Message): void {
@@ -246,5 +264,8 @@ export class Lockstep {
         return;
     }
     this.#sent = [...this.#sent, { from, message }];
+    if (!this.fastPath || message.kind !== 'prepare') return;
+    const votes = this.messagesOf('prepare').filter(({ digest }) => digest === message.digest);
+    if (votes.length === this.#cores.size) this.#recordDecision('the fast path', message.digest);
   }
 }

@@ -63,7 +63,7 @@ export const votingPhase: Phase = (cluster, pick) => {
 export const leavingPhase: Phase = (cluster) => cluster.changeView();
 
 /** View-changes of Byzantine replicas: empty, or with a forged P or Q. */
-function forgedViewChanges({ byzantine, view, proposals }: Lockstep): ViewChange[][] {
+function forgedViewChanges({ byzantine, view, proposals, fastPath }: Lockstep): ViewChange[][] {
   const all = [...new Set([...proposals, nullRequest])].sort();
   const entry = (digest: Digest, view: number): Entry => ({ sequence: 1, digest, view });
   const claims = all.flatMap((digest) =>
@@ -73,6 +73,8 @@ function forgedViewChanges({ byzantine, view, proposals }: Lockstep): ViewChange
   const contents = [
     { prepared: [], prePrepared: [] },
     ...[[], ...claims].map((prepared) => ({ prepared, prePrepared })),
+    // Rule B compares the views of single votes.
+    ...(fastPath ? claims.map((claim) => ({ prepared: [], prePrepared: claim })) : []),
   ];
   return contents.map((content) =>
     byzantine.map((from) => ({
@@ -89,7 +91,7 @@ function forgedViewChanges({ byzantine, view, proposals }: Lockstep): ViewChange
 /** Sets of view-changes with which the next view could begin: one for each possible result. */
 function viewChangeSets(cluster: Lockstep): ViewChange[][] {
   const { n, primary, correct } = cluster;
-  const config = configOf(n, primary);
+  const config = configOf(n, primary, cluster.fastPath);
   const correctViewChanges = cluster.messagesOf('view-change');
   const sets = new Map<string, ViewChange[]>();
   for (const forged of forgedViewChanges(cluster)) {
@@ -108,13 +110,23 @@ function viewChangeSets(cluster: Lockstep): ViewChange[][] {
   return [...sets.values()];
 }
 
-function newView({ n, primary, view }: Lockstep, set: readonly ViewChange[]): NewView {
+/** Throws if the next view could begin with anything but the decision. */
+export const checkingPhase: Phase = (cluster) => {
+  if (cluster.decided === undefined) return;
+  for (const set of viewChangeSets(cluster)) {
+    const digest = newView(cluster, set).choices[0]?.digest;
+    if (digest !== cluster.decided) throw new Error(`${digest} is chosen, not ${cluster.decided}`);
+  }
+};
+
+function newView(cluster: Lockstep, set: readonly ViewChange[]): NewView {
+  const { n, primary, view } = cluster;
   const sorted = [...set].sort((a, b) => a.from - b.from);
   const viewChanges = sorted.map((message) => ({
     replica: message.from,
     digest: digests.viewChange(message),
   }));
-  const choices = computeViewStart(configOf(n, primary), sorted)?.choices ?? [];
+  const choices = computeViewStart(configOf(n, primary, cluster.fastPath), sorted)?.choices ?? [];
   return { kind: 'new-view', view, viewChanges, choices, proof: 'signed' };
 }
 

@@ -1,0 +1,101 @@
+/** When replicas hold their COMMITs, over many sequences. The transcripts show single ones. */
+import t from 'tap';
+import { isIdle } from '../../orderer/consensus/pbft/step.ts';
+import { timeoutTicks } from '../../orderer/consensus/pbft/suspicion.ts';
+import { TranscriptPlayer } from './transcript-player.ts';
+
+/** Replica 3 is the one that may be late. */
+const others = [0, 1, 2];
+
+function startCluster(settings = ''): TranscriptPlayer {
+  const player = new TranscriptPlayer();
+  player.run(`cluster fastPath=1 statusTicks=1000 ${settings}`.trim());
+  return player;
+}
+
+/**
+ * Orders one batch. If `isLate`, the PREPARE of replica 3 arrives after all other messages and after
+ * up to `ticksMax` ticks. Returns the ticks that the decision took, and the records of COMMITs.
+ */
+function order(player: TranscriptPlayer, sequence: number, isLate = false, ticksMax = 10) {
+  const commands = [...(isLate ? ['drop all 3 → all'] : []), `ready all a/${sequence}`, 'settle'];
+  const lines = commands.flatMap((command) => player.run(command));
+  let ticks = 0;
+  for (; player.coreOf(0).decided < sequence && ticks < ticksMax; ticks++) player.run('tick');
+  player.run('heal');
+  if (isLate) player.run(`send 3 → 0 1 2: prepare 0/${sequence} [a/${sequence}]`);
+  player.run('settle');
+  if (others.some((id) => player.coreOf(id).decided !== sequence))
+    throw new Error(`${sequence} is not decided`);
+  return { ticks, commits: lines.filter((line) => line.includes('persist prepared')).length };
+}
+
+const sequences = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1);
+
+t.test('fast path: correct replicas commit only the first sequence and every 16th', async (t) => {
+  const player = startCluster();
+  const committed = sequences(40).filter((sequence) => order(player, sequence).commits > 0);
+  t.strictSame(committed, [1, 16, 32]);
+  t.equal(player.coreOf(0).fastPath.decisions, 40);
+});
+
+t.test('fast path: nothing waits for a replica that is always late', async (t) => {
+  const player = startCluster();
+  t.ok(sequences(40).every((sequence) => order(player, sequence, true).ticks === 0));
+});
+
+t.test('fast path: a race reveals a replica that is late by less than a tick', async (t) => {
+  const player = startCluster();
+  order(player, 1);
+  const later = sequences(40).slice(1);
+  const held = later.filter((sequence) => order(player, sequence, true, 0).commits === 0);
+  t.strictSame(held, sequences(15).slice(1));
+});
+
+for (const ticksMax of [1, 2]) {
+  t.test(
+    `fast path: a replica that wins each race and delays each hold by ${ticksMax} ticks stops the holds`,
+    async (t) => {
+      const player = startCluster();
+      const delayed = sequences(400).filter((sequence) => {
+        const { isFaster, pausedTo } = player.coreOf(0).fastPath;
+        const isHeld = isFaster && sequence > pausedTo && sequence % 16 !== 0;
+        return order(player, sequence, isHeld, ticksMax).ticks > 0;
+      });
+      t.ok(delayed.length > 0 && delayed.length <= 8, `delayed: ${delayed}`);
+    },
+  );
+}
+
+t.test('fast path: a tick that falls into a hold now and then causes no pause', async (t) => {
+  const player = startCluster();
+  for (const sequence of sequences(100)) order(player, sequence, sequence % 16 === 5, 1);
+  t.equal(player.coreOf(0).fastPath.pausedTo, 0);
+});
+
+t.test('fast path: a replica that holds a COMMIT needs ticks, and none afterwards', async (t) => {
+  const player = startCluster();
+  order(player, 1);
+  for (const command of ['drop all 3 → all', 'ready all a/2', 'settle']) player.run(command);
+  t.notOk(isIdle(player.coreOf(0)));
+  for (const command of ['heal', 'send 3 → 0: prepare 0/2 [a/2]', 'settle']) player.run(command);
+  for (const peer of player.coreOf(0).peers) peer.status = undefined;
+  t.ok(isIdle(player.coreOf(0)));
+});
+
+t.test('fast path: the view timeout falls as fast as with COMMITs', async (t) => {
+  const player = startCluster('viewTimeoutTicks=20');
+  t.equal(timeoutTicks(player.coreOf(0)), 120);
+  for (const sequence of sequences(20)) order(player, sequence);
+  t.equal(timeoutTicks(player.coreOf(0)), 20);
+});
+
+t.test('fast path: a race measures a slow round, although the fast path wins it', async (t) => {
+  const player = startCluster();
+  for (const command of ['drop commit all → all', 'ready all a/1', 'settle', 'tick 9', 'heal'])
+    player.run(command);
+  for (const from of [1, 2]) player.run(`send ${from} → 0: commit 0/1 [a/1]`);
+  player.run('settle');
+  for (const sequence of sequences(10).slice(1)) order(player, sequence);
+  t.equal(player.coreOf(0).timers.voteRound, 9);
+});
