@@ -290,58 +290,53 @@ export type HeaderViews = Omit<Headers, 'channel' | 'txId' | 'timestampMs'> & {
   readonly timestamp: Uint8Array;
 };
 
-const { channelId, timestamp: time, txId } = proto.ChannelHeader;
-const payloadFields = Object.values(proto.Payload);
-const headerFields = Object.values(proto.Header);
+const payloadFields = [proto.Payload.header, proto.Payload.data];
+const headerFields = [proto.Header.channelHeader, proto.Header.signatureHeader];
+const { timestamp: time, channelId, txId } = proto.ChannelHeader;
 const channelFields = [time, channelId, txId];
-const signatureFields = Object.values(proto.SignatureHeader);
+const signatureFields = [proto.SignatureHeader.creator, proto.SignatureHeader.nonce];
 
 /** As `parseHeaders`, and decodes nothing. */
 export function headerViews(payloadBytes: Uint8Array): HeaderViews | undefined {
   const payload = readFields(payloadBytes, payloadFields);
-  const header = payload && readFields(payload[proto.Payload.header] ?? empty, headerFields);
-  if (header === undefined) return undefined;
-  const channelBytes = header[proto.Header.channelHeader] ?? empty;
-  const channelHeader = readFields(channelBytes, channelFields, proto.ChannelHeader.type);
-  const signer = readFields(header[proto.Header.signatureHeader] ?? empty, signatureFields);
+  const header = payload && readFields(payload.views[0]!, headerFields);
+  if (!payload || !header) return undefined;
+  const channelHeader = readFields(header.views[0]!, channelFields, proto.ChannelHeader.type);
+  const signer = readFields(header.views[1]!, signatureFields);
   if (!channelHeader || !signer) return undefined;
   return {
     type: channelHeader.varint,
-    channel: channelHeader[channelId] ?? empty,
-    txId: channelHeader[txId] ?? empty,
-    timestamp: channelHeader[time] ?? empty,
-    creator: signer[proto.SignatureHeader.creator] ?? empty,
-    nonce: signer[proto.SignatureHeader.nonce] ?? empty,
-    data: payload?.[proto.Payload.data] ?? empty,
+    timestamp: channelHeader.views[0]!,
+    channel: channelHeader.views[1]!,
+    txId: channelHeader.views[2]!,
+    creator: signer.views[0]!,
+    nonce: signer.views[1]!,
+    data: payload.views[1]!,
   };
 }
 
-type FieldViews = { [number: number]: Uint8Array; varint: number };
-
 /**
- * Reads one message of the payload: views of its bytes fields by number, and the value of its
- * varint field.
+ * Reads one message of the payload: views of its bytes fields in the order of `bytesFields`, and the
+ * value of its varint field.
  */
-function readFields(
-  message: Uint8Array,
-  bytesFields: readonly number[],
-  varintField?: number,
-): FieldViews | undefined {
-  const found: FieldViews = { varint: 0 };
+function readFields(message: Uint8Array, bytesFields: readonly number[], varintField?: number) {
+  const views = bytesFields.map((): Uint8Array => empty);
+  let varint = 0;
   let lastNumber = 0;
   const reader = new FieldReader(message);
   for (; reader.number !== 0; reader.next()) {
     if (reader.number <= lastNumber) return undefined;
     lastNumber = reader.number;
+    const index = bytesFields.indexOf(lastNumber);
     if (lastNumber === varintField) {
       if (reader.wireType !== wireTypes.varint) return undefined;
-      found.varint = reader.value;
-    } else if (bytesFields.includes(lastNumber)) {
+      varint = reader.value;
+    } else if (index >= 0) {
       if (reader.wireType !== wireTypes.bytes) return undefined;
-      found[lastNumber] = reader.view;
+      views[index] = reader.view;
     }
   }
-  return reader.isFinished ? found : undefined;
+  return reader.isFinished ? { views, varint } : undefined;
 }
 
 /** google.protobuf.Timestamp */
