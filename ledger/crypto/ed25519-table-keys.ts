@@ -10,8 +10,8 @@ import { isStrictPoint, isStrictSignature } from './strict-ed25519.ts';
 
 /** B, from RFC 8032. */
 const basePoint = new Uint8Array(32).fill(0x66).fill(0x58, 0, 1);
-/** A table has 330 KB, and making one takes as much time as it saves in 30 signatures. */
-const defaultOptions: KeyTablesOptions = { slots: 32, usesMin: 30, periodUses: 65_536 };
+/** A table has 500 KB, and making one takes as much time as it saves in 40 signatures. */
+const defaultOptions: KeyTablesOptions = { slots: 32, usesMin: 40, periodUses: 65_536 };
 
 export class Ed25519TableKeys {
   readonly #tables: Ed25519Tables;

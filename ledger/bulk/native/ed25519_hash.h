@@ -26,23 +26,31 @@ class Hash {
     if (!bytes.empty()) SHA512_Update(context_, bytes.data(), bytes.size());
   }
 
-  /// Long division, bit by bit. No call may follow.
+  /// Long division, byte by byte. No call may follow.
   field25519::Encoded finish() {
     uint8_t digest[64];
     SHA512_Final(digest, context_);
-    Half high = 0, low = 0;  // the remainder, which stays below L < 2^253
+    Half high = 0, low = 0;  // the remainder, which stays below 2L
     for (int i = 63; i >= 33; i--) {  // 248 bits are less than L
       high = high << 8 | low >> 120;
       low = low << 8 | digest[i];
     }
-    for (int bit = 8 * 33 - 1; bit >= 0; bit--) {
-      high = high << 1 | low >> 127;
-      low = low << 1 | (digest[bit / 8] >> bit % 8 & 1);
-      const Half highLessOrder = high - orderHigh - (low < orderLow);
-      // All ones if the difference is not negative. A branch would be mispredicted half the time.
-      const Half mask = (highLessOrder >> 127) - 1;
-      high = (highLessOrder & mask) | (high & ~mask);
-      low -= orderLow & mask;
+    for (int i = 32; i >= 0; i--) {
+      // L is 2^252 + orderLow. So the bits that pass 2^252 count as −orderLow each, which is less
+      // than 2^135 in all. L is added, so that the remainder does not become negative.
+      const uint64_t excess = static_cast<uint64_t>(high >> 116);
+      high = (high << 8 | low >> 120) % orderHigh + orderHigh;
+      low = (low << 8 | digest[i]) + orderLow;
+      high += low < orderLow;
+      const Half productLow = excess * orderLow;
+      const Half carry = excess * Half{static_cast<uint64_t>(orderLow)} >> 64;
+      const Half productHigh = (excess * (orderLow >> 64) + carry) >> 64;
+      high -= productHigh + (low < productLow);
+      low -= productLow;
+    }
+    while (high > orderHigh || (high == orderHigh && low >= orderLow)) {
+      high -= orderHigh + (low < orderLow);
+      low -= orderLow;
     }
     field25519::Encoded factor;
     for (int i = 0; i < 32; i++)

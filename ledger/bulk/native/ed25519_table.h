@@ -1,8 +1,8 @@
 // Multiples of a point of Ed25519's curve, −x² + y² = 1 + d·x²·y² (RFC 8032, section 5.1). With a
-// table for each of two points, a·P + b·Q takes 86 additions and no doubling.
+// table for each of two points, a·P + b·Q takes 64 additions and no doubling.
 //
 // libsodium and OpenSSL have no interface for such tables, so the arithmetic is ours. It only verifies
-// and sees no secret, and the tests compare it with two libraries. A table takes 330 KB.
+// and sees no secret, and the tests compare it with two libraries. A table takes 500 KB.
 #pragma once
 
 #include <optional>
@@ -34,6 +34,8 @@ inline Term toTerm(const Point& point, const Number& inverse) {
   const Number x = point.x * inverse, y = point.y * inverse;
   return {y - x, y + x, x * y * twiceD};
 }
+
+inline Term negate(const Term& q) { return {q.yPlusX, q.yMinusX, zero - q.twiceDT}; }
 
 /// RFC 8032, section 5.1.4. Correct for all points of the curve, also for equal ones.
 inline Point add(const Point& p, const Term& q) {
@@ -67,32 +69,31 @@ inline Encoded encodePoint(const Point& point) {
   return bytes;
 }
 
-/// A factor has 43 digits of 6 bits.
-constexpr int digitBits = 6;
-constexpr int digitCount = 43;
-constexpr int digitValues = 1 << digitBits;
+/// A factor has one digit for each byte, from −127 to 128.
+constexpr int digitCount = 32;
+constexpr int digitMax = 128;
 
 struct Table {
-  /// [i][digit] is digit · 64^i · P.
-  Term multiples[digitCount][digitValues];
+  /// [i][digit] is digit · 256^i · P.
+  Term multiples[digitCount][digitMax + 1];
 };
 
-/// Fills the row with 0 · P, 1 · P and so on. Returns the next multiple.
-inline Term fillRow(Term (&row)[digitValues], const Term& point) {
+/// Fills the row with 0 · P, 1 · P and so on. Returns 256 · P.
+inline Term fillRow(Term (&row)[digitMax + 1], const Term& point) {
   // One inversion serves all points: products[i] is that of the z of the points before i.
-  Point points[digitValues + 1] = {neutral};
-  Number products[digitValues + 1] = {one};
-  for (int i = 1; i <= digitValues; i++) {
+  Point points[digitMax + 1] = {neutral};
+  Number products[digitMax + 1] = {one};
+  for (int i = 1; i <= digitMax; i++) {
     points[i] = add(points[i - 1], point);
     products[i] = products[i - 1] * points[i - 1].z;
   }
-  Number inverse = invert(products[digitValues] * points[digitValues].z);
-  Term next;
-  for (int i = digitValues; i >= 0; i--) {
-    (i < digitValues ? row[i] : next) = toTerm(points[i], inverse * products[i]);
+  Number inverse = invert(products[digitMax] * points[digitMax].z);
+  for (int i = digitMax; i >= 0; i--) {
+    row[i] = toTerm(points[i], inverse * products[i]);
     inverse = inverse * points[i].z;
   }
-  return next;
+  const Point next = add(points[digitMax], row[digitMax]);
+  return toTerm(next, invert(next.z));
 }
 
 inline void fillTable(Table& table, const Point& point) {
@@ -100,18 +101,21 @@ inline void fillTable(Table& table, const Point& point) {
   for (auto& row : table.multiples) multiple = fillRow(row, multiple);
 }
 
-/// sum + factor · P. The factor is little-endian.
+/// sum + factor · P. The factor is little-endian and below 2^255, so its last digit carries nothing.
 inline Point addMultiple(Point sum, const Table& table, const Encoded& factor) {
   const Term* terms[digitCount];
+  bool isNegative[digitCount];
   for (int i = 0; i < digitCount; i++) {
-    const int byte = digitBits * i / 8;
-    const unsigned bits = factor[byte] | (byte < 31 ? factor[byte + 1] << 8 : 0);
-    terms[i] = &table.multiples[i][(bits >> digitBits * i % 8) % digitValues];
+    const int value = factor[i] + (i > 0 && isNegative[i - 1]);
+    isNegative[i] = value > digitMax;
+    terms[i] = &table.multiples[i][isNegative[i] ? 256 - value : value];
     // The blocks that are hashed between two signatures push the tables out of the cache.
     for (const size_t offset : {size_t{0}, sizeof(Term) / 2, sizeof(Term) - 1})
       __builtin_prefetch(reinterpret_cast<const char*>(terms[i]) + offset);
   }
-  for (const Term* term : terms) sum = add(sum, *term);
+  for (int i = 0; i < digitCount; i++) {
+    sum = add(sum, isNegative[i] ? negate(*terms[i]) : *terms[i]);
+  }
   return sum;
 }
 

@@ -34,8 +34,10 @@ constexpr Number one{{1}};
   return a + Number{{low - y[0], high - y[1], high - y[2], high - y[3], high - y[4]}};
 }
 
-/// 2^255 is 19 modulo p, so what exceeds the five limbs is added at the bottom, times 19.
-[[gnu::always_inline]] constexpr Number operator*(const Number& a, const Number& b) {
+/// 2^255 is 19 modulo p, so what exceeds the five limbs is added at the bottom, times 19. A square
+/// has each product of two different limbs twice, and computes it once.
+template <bool isSquare>
+[[gnu::always_inline]] constexpr Number multiply(const Number& a, const Number& b) {
   using Wide = unsigned __int128;
   Number product{};
   Wide sum = 0;  // below 2^115
@@ -43,7 +45,10 @@ constexpr Number one{{1}};
   for (int i = 0; i < 5; i++) {
 #pragma GCC unroll 5
     for (int j = 0; j < 5; j++) {
-      sum += Wide{a.limbs[j]} * (j <= i ? b.limbs[i - j] : 19 * b.limbs[i - j + 5]);
+      const int k = (i - j + 5) % 5;
+      if (isSquare && j > k) continue;
+      const uint64_t left = isSquare && j < k ? 2 * a.limbs[j] : a.limbs[j];
+      sum += Wide{left} * (j <= i ? b.limbs[k] : 19 * b.limbs[k]);
     }
     product.limbs[i] = static_cast<uint64_t>(sum) & limbMask;
     sum >>= limbBits;
@@ -55,9 +60,13 @@ constexpr Number one{{1}};
   return product;
 }
 
+[[gnu::always_inline]] constexpr Number operator*(const Number& a, const Number& b) {
+  return multiply<false>(a, b);
+}
+
 /// z^(2^n)
 constexpr Number squareTimes(Number z, int n) {
-  for (int i = 0; i < n; i++) z = z * z;
+  for (int i = 0; i < n; i++) z = multiply<true>(z, z);
   return z;
 }
 

@@ -57,7 +57,7 @@ t.test('Ed25519 tables: accept the same encodings of points as noble', async (t)
 
 t.test('Ed25519 tables: sums are those of noble, for points of any order', async (t) => {
   const points = encodings.flatMap((bytes) => decodePoint(bytes) ?? []);
-  const edgeFactors = [0n, 1n, 63n, 64n, order - 1n, order, 2n ** 255n - 1n];
+  const edgeFactors = [0n, 1n, 128n, 129n, 0x7f81n, 0xff81n, order - 1n, order, 2n ** 255n - 1n];
   const pickFactor = (): bigint => edgeFactors[random.below(20)] ?? randomFactor();
   t.ok(points.length > 200);
   for (const p of points) {
