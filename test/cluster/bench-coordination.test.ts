@@ -44,6 +44,22 @@ t.test('bench coordination: measures a gateway, and ZooKeeper if it is installed
   t.strictSame(readdirSync(tempFolder), []);
 });
 
+t.test(
+  'bench coordination: --writes measures only the clients that wait for a write',
+  async (t) => {
+    const options = ['--writes', '--warmup', '0', '--duration', '1', '--rounds', '1', '--json'];
+    const environment = { TMPDIR: await makeTempFolder(t) };
+    const { code, stdout, stderr } = await verbatim(
+      ['bench', 'coordination', ...options],
+      environment,
+    );
+    t.equal(code, 0, stderr);
+    const [result] = JSON.parse(stdout).results;
+    t.match(result, { writes: load, loneWrite: round.loneWrite, rounds: [{ writes: load }] });
+    t.strictSame(Object.keys(result), ['service', 'writes', 'loneWrite', 'rounds']);
+  },
+);
+
 t.test('bench coordination: wrong options start nothing', async (t) => {
   const folder = await makeTempFolder(t);
   for (const [args, message] of [
