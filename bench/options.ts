@@ -1,8 +1,14 @@
 /** The options of `verbatim bench`, and those that its commands for REST orderers share with it. */
 import { availableParallelism } from 'node:os';
 import { InvalidArgumentError, Option } from 'commander';
+import { isFastPathDefault } from '../cli/network/fast-path.ts';
 import type { Provider } from '../cli/network/home.ts';
-import { durabilityOption, integerParser, providerOption } from '../cli/terminal/output.ts';
+import {
+  durabilityOption,
+  fastPathOption,
+  integerParser,
+  providerOption,
+} from '../cli/terminal/output.ts';
 import { warnIfInMemory } from './harness/temporary-home.ts';
 import { type Fault, faults, slowCycleMs } from './rest/faults.ts';
 import type { Wait } from './rest/submissions.ts';
@@ -60,11 +66,6 @@ function durationSeconds(text: string): number {
   throw new InvalidArgumentError(`It must be a number from ${secondsMin} to ${secondsMax}.`);
 }
 
-function parseSwitch(text: string): boolean {
-  if (text === 'true' || text === 'false') return text === 'true';
-  throw new InvalidArgumentError('It must be true or false.');
-}
-
 const faultOptions = ['killPrimary', 'stopPrimary', 'overload', 'idle'];
 const loadOptions = ['perRequest', 'connections', 'rate', 'oneInFlight'];
 const otherServices = ['compareEtcd', 'compareZookeeper'];
@@ -97,13 +98,11 @@ export const networkOptions: readonly Option[] = [
     .default('anyone'),
   durabilityOption(),
   providerOption(),
+  fastPathOption().default(isFastPathDefault),
   new Option(
-    '--fast-path <true|false>',
-    'decide after one round of votes if all orderers vote alike',
+    '--poll-us <µs>',
+    'time for which an orderer polls before it sleeps (its setting transport.pollUs)',
   )
-    .argParser(parseSwitch)
-    .default(true),
-  new Option('--poll-us <µs>', 'time for which an orderer polls for messages before it sleeps')
     .argParser(integerParser(0, 10_000))
     .default(0),
 ];

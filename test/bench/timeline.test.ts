@@ -21,6 +21,8 @@ const transactions = findTransactions(requests, {
   answering: repeat(
     ['request read', 20],
     ['batch sent', 60],
+    ['write begun', 70], // left over from the transaction before
+    ['proposal received', 180],
     ['write begun', 200],
     ['write done', 500],
     ['vote sent', 520],
@@ -57,6 +59,7 @@ t.test(
       other: { atMicros: 750, workedMicros: 305 },
     });
     t.strictSame(steps.get('second write begun'), { other: { atMicros: 700, workedMicros: 280 } });
+    t.match(steps.get('write begun'), { answering: { atMicros: 200 }, primary: { atMicros: 130 } });
     t.notOk(steps.has('certified'));
   },
 );

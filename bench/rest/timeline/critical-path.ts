@@ -30,9 +30,21 @@ const message = (name: string): Part => [
   },
 ];
 
+/** A backup that has read the batch before the proposal was sent did that off the path. */
+const workBeforeWrite: Part = [
+  'other works: proposal received to write begun, with the batch if that was unread',
+  ({ primary, other }) => {
+    const isBatchUnread = timeOf(other['batch received']) > timeOf(primary['proposal sent']);
+    const first = Math.min(
+      cpuTimeOf(other['proposal received']),
+      isBatchUnread ? cpuTimeOf(other['batch received']) : Infinity,
+    );
+    return cpuTimeOf(other['write begun']) - first;
+  },
+];
+
 /** A durable write, the vote that waits for it, and the way of that vote. */
-const round = (from: StepName, prefix: '' | 'second '): Part[] => [
-  work('other', from, `${prefix}write begun`),
+const round = (prefix: '' | 'second '): Part[] => [
   [
     `the ${prefix}write becomes durable`,
     (transaction) => {
@@ -65,8 +77,9 @@ function partsOf(wait: Wait, hasFastPath: boolean): Part[] {
     message('the batch'),
     work('primary', 'batch received', 'proposal sent'),
     message('the proposal'),
-    ...round('proposal received', ''),
-    ...(hasFastPath ? [] : round('vote sent', 'second ')),
+    workBeforeWrite,
+    ...round(''),
+    ...(hasFastPath ? [] : [work('other', 'vote sent', 'second write begun'), ...round('second ')]),
     ...afterVotes[wait],
     [
       'the answer travels, and is read',

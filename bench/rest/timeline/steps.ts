@@ -10,16 +10,17 @@ export type StepName = EventKind | `second ${'write begun' | 'write done' | 'vot
 
 /**
  * A step is the first event of its kind, or the first one after the step that it needs. So work that
- * is left over from the transaction before does not count.
+ * is left over from the transaction before does not count. Of several steps, it needs the first
+ * listed one that this orderer has.
  */
-const steps: readonly (readonly [name: StepName, kind: EventKind, after?: StepName])[] = [
+const steps: readonly (readonly [name: StepName, kind: EventKind, ...after: StepName[]])[] = [
   ['request read', 'request read'],
   ['sealed', 'sealed'],
   ['batch sent', 'batch sent'],
   ['batch received', 'batch received'],
   ['proposal sent', 'proposal sent'],
   ['proposal received', 'proposal received'],
-  ['write begun', 'write begun'],
+  ['write begun', 'write begun', 'proposal received', 'batch received'],
   ['write done', 'write done', 'write begun'],
   ['vote sent', 'vote sent', 'write done'],
   ['second write begun', 'write begun', 'write begun'],
@@ -72,9 +73,9 @@ function splitEvents(requests: readonly Request[], events: readonly Event[]): Ev
 
 function findSteps(events: readonly Event[]): Steps {
   const found: Steps = {};
-  for (const [name, kind, after] of steps) {
-    const needed = after && found[after];
-    if (after !== undefined && needed === undefined) continue;
+  for (const [name, kind, ...after] of steps) {
+    const needed = after.map((step) => found[step]).find((event) => event !== undefined);
+    if (after.length > 0 && needed === undefined) continue;
     const first = needed === undefined ? 0 : events.indexOf(needed) + 1;
     const event = events.slice(first).find((each) => each.kind === kind);
     if (event !== undefined) found[name] = event;

@@ -91,6 +91,11 @@ async function sendRequests(network: Network, id: number, run: Run, timing: Timi
   }
 }
 
+const pollingLine: Line = [
+  '',
+  'Polling counts as work, so a part in which an orderer waits is too long.',
+];
+
 export function describeTimeline(report: Awaited<ReturnType<typeof measureTimeline>>): Text {
   const { transactions, latencyMicros, steps, criticalPath } = report;
   const format = (micros: number | undefined, missing = '') =>
@@ -115,6 +120,7 @@ export function describeTimeline(report: Awaited<ReturnType<typeof measureTimeli
         criticalPath.estimateMicros,
         'in all. This is a sum, and was not measured as a whole',
       ),
+      ...(report.pollUs > 0 ? [pollingLine] : []),
       [
         'steps',
         'medians in µs. at: since the request was sent. worked: CPU time since the first step there',
