@@ -10,8 +10,8 @@
  * takes 0.5 ms. A write on the main thread saves 3 to 15 % of that time, but a disk that hangs would
  * stop `/readyz` and the other channels. io_uring saves 5 %, but containers forbid it by default, so
  * the thread would have to stay beside it. Linux AIO saves no time, and would keep the sockets of a
- * crashed process open 30 ms longer, which delays failover. A bare futex saves nothing, and neither
- * does keeping the thread on its caller's core.
+ * crashed process open 30 ms longer, which delays failover. A bare futex, a wait without a timeout
+ * and a thread that stays on its caller's core save no more than the runs differ.
  */
 import { performance } from 'node:perf_hooks';
 import { getSystemErrorMap } from 'node:util';
@@ -29,18 +29,12 @@ const loopClock: LoopClock = {
   idle: () => performance.nodeTiming.idleTime,
 };
 
-/**
- * Longer than the kernel's usual tick of up to 4 ms. For an earlier timeout the kernel sets the
- * processor's timer twice in each write, which costs a virtual machine 10 to 20 µs.
- */
-const waitMsMax = 5;
-/** After a write that took this long, the next one is not waited for. */
-const slowWriteMs = 2;
+const waitMsMax = 2;
 /**
  * The event loop earns the time that it may wait by being idle. So waiting takes no time from a loop
  * that is saturated.
  */
-const credit = { perIdleMs: 4, msMax: 8 } as const;
+const credit = { perIdleMs: 4, msMax: 4 * waitMsMax } as const;
 const offsetMax = 2 ** 32 - 1;
 
 export class UrgentWrites {
@@ -91,7 +85,7 @@ export class UrgentWrites {
       this.#idleMs = idleMs;
       this.#creditMs = Math.min(credit.msMax, this.#creditMs + earnedMs);
     }
-    return this.#creditMs > 0 && this.#lastDurationMs < slowWriteMs;
+    return this.#creditMs > 0 && this.#lastDurationMs < waitMsMax;
   }
 }
 
