@@ -15,9 +15,16 @@ export type BlockEnvelopeIds = { readonly number: number; readonly envelopeIds: 
 export class DuplicateWindow {
   readonly table: EnvelopeIdTable;
   readonly #envelopeIdsMax: number;
-  /** The envelope IDs of each block, oldest first. */
-  readonly #blocks = new Set<Uint8Array>();
-  #envelopeIdCount = 0;
+  /**
+   * The envelope IDs in the table, in the order of the chain. An array for each block would keep the
+   * garbage collector busy.
+   */
+  readonly #ring: Uint8Array;
+  /** By position in the ring: the number of envelopes of the block that begins there. */
+  readonly #blockCounts: Uint32Array;
+  /** Position of the oldest ID. */
+  #oldest = 0;
+  #count = 0;
 
   /**
    * The table has room for one more block, since a new one is added before the oldest are removed.
@@ -25,6 +32,9 @@ export class DuplicateWindow {
   constructor(bulk: BulkOperations, envelopeIdsMax: number, blockEnvelopesMax: number) {
     this.table = bulk.envelopeIdTable(envelopeIdsMax + blockEnvelopesMax);
     this.#envelopeIdsMax = envelopeIdsMax;
+    // Not cleared, so that their pages use no memory in an idle channel.
+    this.#ring = new Uint8Array(Buffer.allocUnsafeSlow(32 * envelopeIdsMax).buffer);
+    this.#blockCounts = new Uint32Array(Buffer.allocUnsafeSlow(4 * envelopeIdsMax).buffer);
   }
 
   /**
@@ -32,23 +42,39 @@ export class DuplicateWindow {
    * blocks above the limit.
    */
   addNewest(envelopeIds: Uint8Array): void {
-    this.#blocks.add(envelopeIds);
-    this.#envelopeIdCount += envelopeIds.length / 32;
-    for (const oldest of this.#blocks) {
-      if (this.#envelopeIdCount <= this.#envelopeIdsMax) break;
-      this.#remove(oldest);
+    const max = this.#envelopeIdsMax;
+    const count = envelopeIds.length / 32;
+    if (count === 0) return;
+    if (count > max) {
+      // Earlier versions accepted settings with such blocks.
+      this.clear();
+      this.table.remove(envelopeIds, 0, count);
+      return;
     }
+    while (this.#count + count > max) this.#removeOldestBlock();
+    const at = (this.#oldest + this.#count) % max;
+    const untilEnd = Math.min(count, max - at);
+    if (untilEnd === count) this.#ring.set(envelopeIds, 32 * at);
+    else {
+      this.#ring.set(envelopeIds.subarray(0, 32 * untilEnd), 32 * at);
+      this.#ring.set(envelopeIds.subarray(32 * untilEnd));
+    }
+    this.#blockCounts[at] = count;
+    this.#count += count;
   }
 
-  #remove(envelopeIds: Uint8Array): void {
-    const count = envelopeIds.length / 32;
-    this.table.remove(envelopeIds, 0, count);
-    this.#blocks.delete(envelopeIds);
-    this.#envelopeIdCount -= count;
+  #removeOldestBlock(): void {
+    const max = this.#envelopeIdsMax;
+    const count = this.#blockCounts[this.#oldest] as number;
+    const untilEnd = Math.min(count, max - this.#oldest);
+    this.table.remove(this.#ring, this.#oldest, untilEnd);
+    if (untilEnd < count) this.table.remove(this.#ring, 0, count - untilEnd);
+    this.#oldest = (this.#oldest + count) % max;
+    this.#count -= count;
   }
 
   clear(): void {
-    for (const envelopeIds of this.#blocks) this.#remove(envelopeIds);
+    while (this.#count > 0) this.#removeOldestBlock();
   }
 
   /** Adds the blocks that follow, in ascending order. */
