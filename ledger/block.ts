@@ -4,8 +4,9 @@
  * store different, equally valid certificates for the same block.
  */
 
+import { allocateBytes, joinBytes } from './allocate-bytes.ts';
 import type { Crypto } from './crypto-interface.ts';
-import { encodeUnsigned } from './der.ts';
+import { tags } from './der.ts';
 import {
   bytesField,
   concat,
@@ -42,25 +43,36 @@ export type RawDataBlock = Omit<Block, 'data'> & { readonly data: Uint8Array };
  * The header in the form that Fabric signs and hashes: DER SEQUENCE { INTEGER number, OCTET STRING
  * previous hash, OCTET STRING data hash }.
  */
-export function headerDer(header: BlockHeader): Uint8Array {
-  const digits: number[] = [];
-  for (let rest = header.number; rest > 0; rest = Math.floor(rest / 256))
-    digits.unshift(rest % 256);
-  const number = encodeUnsigned(digits);
-  const { previousHash, dataHash } = header;
-  return concat([
-    Uint8Array.of(0x30, number.length + 4 + previousHash.length + dataHash.length),
-    number,
-    Uint8Array.of(0x04, previousHash.length),
-    previousHash,
-    Uint8Array.of(0x04, dataHash.length),
-    dataHash,
-  ]);
+export function headerDer(
+  { number, previousHash, dataHash }: BlockHeader,
+  allocate = (length: number): Uint8Array => new Uint8Array(length),
+): Uint8Array {
+  // Zero has one digit, and a top bit would be a sign.
+  let digits = 1;
+  for (let rest = number; rest >= 0x80; rest = Math.floor(rest / 256)) digits++;
+  const previousHashAt = 4 + digits + 2;
+  const dataHashAt = previousHashAt + previousHash.length + 2;
+  const der = allocate(dataHashAt + dataHash.length);
+  writeHead(der, 0, tags.sequence, der.length - 2);
+  writeHead(der, 2, tags.integer, digits);
+  for (let at = 3 + digits, rest = number; rest > 0; rest = Math.floor(rest / 256))
+    der[at--] = rest % 256;
+  writeHead(der, previousHashAt - 2, tags.octetString, previousHash.length);
+  der.set(previousHash, previousHashAt);
+  writeHead(der, dataHashAt - 2, tags.octetString, dataHash.length);
+  der.set(dataHash, dataHashAt);
+  return der;
+}
+
+/** The two bytes before a DER element of less than 128 bytes. */
+function writeHead(der: Uint8Array, at: number, tag: number, length: number): void {
+  der[at] = tag;
+  der[at + 1] = length;
 }
 
 /** The hash that identifies a block; the next block has it as `previousHash`. */
 export function headerHash(sha256: Crypto['sha256'], header: BlockHeader): Uint8Array {
-  return sha256(headerDer(header));
+  return sha256(headerDer(header, allocateBytes));
 }
 
 /** The value of `header.dataHash`: SHA-256 of the concatenated envelopes, without lengths. */
@@ -121,7 +133,7 @@ export function parseRawDataBlock(bytes: Uint8Array): RawDataBlock | undefined {
  * `dataBytes` includes the tag and length in front of each envelope.
  */
 export function encodeBlockPrefix(header: BlockHeader, dataBytes: number): Uint8Array {
-  return concat([
+  return joinBytes([
     ...fieldParts(proto.Block.header, [
       uintField(proto.BlockHeader.number, header.number),
       bytesField(proto.BlockHeader.previousHash, header.previousHash),
@@ -136,7 +148,7 @@ export function encodeBlockPrefix(header: BlockHeader, dataBytes: number): Uint8
 export function encodeBlockSuffix(metadata: readonly Uint8Array[]): Uint8Array {
   const slots: Uint8Array[] = [];
   for (const slot of metadata) slots.push(...fieldParts(proto.BlockMetadata.metadata, [slot]));
-  return messageField(proto.Block.metadata, ...slots);
+  return joinBytes(fieldParts(proto.Block.metadata, slots));
 }
 
 /**

@@ -5,6 +5,7 @@
  * certify the same header, because a correct orderer signs only decided blocks.
  */
 
+import { joinBytes } from './allocate-bytes.ts';
 import type { Signer } from './crypto-interface.ts';
 import {
   bytesField,
@@ -131,7 +132,7 @@ export function signBlock(
   headerDer: Uint8Array,
 ): BlockSignature {
   const header = signerHeader(consenter, nonce24);
-  const signature = consenter.signer.sign(signedBytes(value, header, headerDer));
+  const signature = consenter.signer.sign(signedBytes(value, header, headerDer, joinBytes));
   return {
     consenter: namesIdentity(header) ? 0 : consenter.id,
     identifierHeader: header,
@@ -154,7 +155,7 @@ export function certificateMetadata(
       : [...signatureField, bytesField(proto.MetadataSignature.identifierHeader, header)];
     parts.push(...fieldParts(proto.Metadata.signatures, fields));
   }
-  return [concat(parts), ...unsignedSlots(lastConfig)];
+  return [joinBytes(parts), ...unsignedSlots(lastConfig)];
 }
 
 function unsignedSlots(lastConfig: BlockNumber): Uint8Array[] {

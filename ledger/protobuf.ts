@@ -302,7 +302,12 @@ export function fromUtf8(bytes: Uint8Array): string {
 }
 
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false;
-  for (let index = 0; index < a.length; index++) if (a[index] !== b[index]) return false;
+  return a.length === b.length && hasBytesAt(a, 0, b);
+}
+
+/** True if `bytes` has `part` at this offset. */
+export function hasBytesAt(bytes: Uint8Array, offset: number, part: Uint8Array): boolean {
+  for (let index = 0; index < part.length; index++)
+    if (bytes[offset + index] !== part[index]) return false;
   return true;
 }

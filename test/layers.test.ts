@@ -141,9 +141,9 @@ const layers: Readonly<Record<string, Rule>> = {
   // It chooses the protocol of an epoch.
   'orderer/epoch/': { imports: [...base, 'orderer/consensus/'], types: services },
   'orderer/observability/': { imports: [...base, 'api/metrics/', 'node:'], types: ['api'] },
-  'orderer/consensus/pbft/': { imports: ['orderer/consensus', 'orderer/encoding/'] },
+  'orderer/consensus/pbft/': { imports: ['orderer/consensus', 'orderer/encoding/', 'ledger'] },
   'orderer/consensus': { imports: [...pureLedger, 'orderer/encoding/'] },
-  'orderer/encoding/': { imports: [] },
+  'orderer/encoding/': { imports: ['ledger'] },
   'orderer/settings/': { imports: ['ledger', 'fastest-levenshtein', 'node:'] },
   'orderer/files/': { imports: ['ledger/', 'node:'] },
   'orderer/runtime/': { imports: ['node:'] },

@@ -3,6 +3,7 @@
  * compiled from `native/`; the addon validates all arguments itself.
  */
 import { createRequire } from 'node:module';
+import { allocateBytes } from '../allocate-bytes.ts';
 import { attempt } from '../attempt.ts';
 import type { EnvelopeRule } from '../envelope-rule.ts';
 import {
@@ -125,8 +126,8 @@ export function nativeBulk(): BulkOperations | string {
       }
       const memory = allocate(blockDataBytesMax(batches));
       const rowsMax = batches.reduce((sum, batch) => sum + batch.lengths.length / 4, 0);
-      const envelopeIds = new Uint8Array(32 * rowsMax);
-      const dataHash = new Uint8Array(32);
+      const envelopeIds = allocateBytes(32 * rowsMax);
+      const dataHash = allocateBytes(32);
       const parts: Uint8Array[] = [];
       for (const batch of batches)
         parts.push(batch.lengths, batch.envelopes, batch.envelopeIds, batch.envelopesHash);
@@ -135,8 +136,7 @@ export function nativeBulk(): BulkOperations | string {
         count,
         data: memory.subarray(0, bytes),
         dataHash,
-        // Copied if it is too long, because callers keep it for a long time.
-        envelopeIds: count === rowsMax ? envelopeIds : envelopeIds.slice(0, 32 * count),
+        envelopeIds: count === rowsMax ? envelopeIds : envelopeIds.subarray(0, 32 * count),
       };
     },
 

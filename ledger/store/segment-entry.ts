@@ -15,6 +15,7 @@
  * The marker is random, different in each file, and part of the file's name. It shows where the next
  * entry begins after a damaged one. Clients cannot know it, so no envelope can contain a forged entry.
  */
+import { allocateBytes } from '../allocate-bytes.ts';
 import { crc32 } from '../io/crc32.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
@@ -105,17 +106,12 @@ export function encodeSummary(
   block: Uint8Array,
   envelopeIds: Uint8Array,
 ): Uint8Array {
-  const summary = new Uint8Array(shortIdsOffset + envelopeIds.length / 4 + checksumBytes);
+  const summary = allocateBytes(shortIdsOffset + envelopeIds.length / 4 + checksumBytes);
   summary.set(headerHash);
-  const view = new DataView(summary.buffer);
-  view.setUint32(blockChecksumOffset, crc32(block), true);
-  const source = new DataView(envelopeIds.buffer, envelopeIds.byteOffset, envelopeIds.length);
-  for (let from = 0, to = shortIdsOffset; from < envelopeIds.length; from += 32) {
-    view.setInt32(to, source.getInt32(from, true), true);
-    view.setInt32(to + 4, source.getInt32(from + 4, true), true);
-    to += shortIdBytes;
-  }
-  view.setUint32(summary.length - checksumBytes, summaryChecksum(summary, number), true);
+  setWord(summary, blockChecksumOffset, crc32(block));
+  for (let from = 0, to = shortIdsOffset; from < envelopeIds.length; from += 32)
+    for (let i = 0; i < shortIdBytes; i++) summary[to++] = envelopeIds[from + i]!;
+  setWord(summary, summary.length - checksumBytes, summaryChecksum(summary, number));
   return summary;
 }
 
@@ -156,4 +152,8 @@ function wordAt(bytes: Uint8Array, at: number): number {
   return (
     (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
   );
+}
+
+function setWord(bytes: Uint8Array, at: number, word: number): void {
+  for (let i = 0; i < 4; i++) bytes[at + i] = word >>> (8 * i);
 }

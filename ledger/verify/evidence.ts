@@ -12,7 +12,7 @@
 import { headerDer } from '../block.ts';
 import { metadataValue, signedBytes, signerHeader } from '../certificate.ts';
 import type { Crypto } from '../crypto-interface.ts';
-import { empty, equalBytes, FieldReader, toUtf8, wireTypes } from '../protobuf.ts';
+import { empty, equalBytes, FieldReader, hasBytesAt, toUtf8, wireTypes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { fromBase64, toBase64, toHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
@@ -80,7 +80,7 @@ export function locateStatement(signed: Uint8Array): StatementLayout | undefined
     return { kind: 'block', subjectAt, subjectEnd, contentAt: length - hashBytes };
   }
   for (const { kind, prefix } of prefixes) {
-    if (!equalBytes(prefix, signed.subarray(0, prefix.length))) continue;
+    if (!hasBytesAt(signed, 0, prefix)) continue;
     const contentAt = prefix.length + hashBytes + subjectBytes[kind];
     if (length <= contentAt || length > contentAt + (contentBytesMax[kind] ?? length)) break;
     return { kind, subjectAt: prefix.length, subjectEnd: contentAt, contentAt };

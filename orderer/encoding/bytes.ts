@@ -4,6 +4,7 @@
  * u64 must be a safe integer. Layouts with fixed offsets use the functions beneath both directly.
  */
 
+import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 import { digestBytes, readDigest, writeHex } from './hex.ts';
 
 /** The global is a getter, which each use would call. */
@@ -62,25 +63,6 @@ export function writeU32(bytes: Uint8Array, at: number, value: number): void {
 export function writeU64(bytes: Uint8Array, at: number, value: number): void {
   writeU32(bytes, at, value >>> 0);
   writeU32(bytes, at + 4, Math.floor(value / 2 ** 32));
-}
-
-const slabBytes = 8 << 10;
-let slab = new ArrayBuffer(slabBytes);
-let slabOffset = 0;
-
-/**
- * Zeros for a message. Short ones are parts of a shared buffer, which takes a third of the time of a
- * new one. No part is given out twice.
- */
-export function allocateBytes(count: number): Uint8Array {
-  if (count > slabBytes / 2) return new Uint8Array(count);
-  if (slabOffset + count > slabBytes) {
-    slab = new ArrayBuffer(slabBytes);
-    slabOffset = 0;
-  }
-  const bytes = new Uint8Array(slab, slabOffset, count);
-  slabOffset += count;
-  return bytes;
 }
 
 export class ByteWriter {

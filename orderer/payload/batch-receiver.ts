@@ -2,6 +2,7 @@
  * Takes in the batches of other orderers, whether pushed, requested or replayed: checks digest,
  * origin, room and envelopes, then journals the batch and passes it to `batch-validator.ts`.
  */
+import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { Reference } from '../consensus/types.ts';
@@ -179,7 +180,7 @@ export class BatchReceiver {
     const { scanner, rows, bufferPool, bulk } = this.#dependencies;
     const { count } = received.reference;
     const buffer = bufferPool.acquire(bytes.length);
-    const batch = copyBatch(received, bytes, buffer, new Uint8Array(32 * count));
+    const batch = copyBatch(received, bytes, buffer, allocateBytes(32 * count));
     const isAdmissible =
       scanner.scanBatch(batch.lengths, batch.envelopes, rows) === count && areAllValid(rows, count);
     if (isAdmissible) {

@@ -11,10 +11,14 @@
  * second part of a payload record is exactly the envelopes. The hash of that part is then the data
  * hash of a block that consists of this batch. The cost is one more hash, of head and lengths.
  */
+
+import { copyBytes } from '../../ledger/allocate-bytes.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { isConfigEnvelope } from '../../ledger/envelope.ts';
-import type { BatchNumber, Reference } from '../consensus/types.ts';
-import { ByteWriter, toHex } from '../encoding/bytes.ts';
+import { hasBytesAt } from '../../ledger/protobuf.ts';
+import type { BatchNumber, Digest, Reference } from '../consensus/types.ts';
+import { ByteWriter, readU32, readU64, writeU32, writeU64 } from '../encoding/bytes.ts';
+import { readDigest } from '../encoding/hex.ts';
 
 /** The admitted envelopes of a batch that is not sealed yet, concatenated. */
 export type UnsealedBatch = {
@@ -61,7 +65,7 @@ export function envelopesOffset(count: number): number {
  * cannot deny one.
  */
 export function encodeBatchId(epoch: Uint8Array, reference: Reference): Uint8Array {
-  return new ByteWriter(128)
+  return new ByteWriter(96)
     .text('verbatim/batch/1')
     .raw(epoch)
     .u32(reference.origin)
@@ -69,6 +73,15 @@ export function encodeBatchId(epoch: Uint8Array, reference: Reference): Uint8Arr
     .u64(reference.number)
     .digest(reference.digest)
     .finish();
+}
+
+/** The two hashes from which a digest is made. */
+const hashes = new Uint8Array(64);
+
+function batchDigest(bulk: BulkOperations, envelopesHash: Uint8Array, head: Uint8Array): Digest {
+  hashes.set(envelopesHash);
+  hashes.set(bulk.sha256(head), 32);
+  return readDigest(bulk.sha256(hashes), 0);
 }
 
 export type BatchHeader = BatchNumber & { readonly configSequence: number };
@@ -87,19 +100,17 @@ export function sealBatch(
   const trailerOffset = split - trailerBytes;
   const buffer = acquire(split + envelopes.length);
   const bytes = buffer.subarray(0, split + envelopes.length);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   bytes.set(epoch);
-  view.setUint32(32, header.origin, true);
-  view.setUint32(36, header.incarnation, true);
-  view.setBigUint64(40, BigInt(header.number), true);
-  view.setBigUint64(48, BigInt(header.configSequence), true);
-  view.setUint32(56, count, true);
-  for (let i = 0; i < count; i++) {
-    view.setUint32(headerBytes + 4 * i, unsealed.lengths[i] as number, true);
-  }
+  writeU32(bytes, 32, header.origin);
+  writeU32(bytes, 36, header.incarnation);
+  writeU64(bytes, 40, header.number);
+  writeU64(bytes, 48, header.configSequence);
+  writeU32(bytes, 56, count);
+  for (let i = 0; i < count; i++)
+    writeU32(bytes, headerBytes + 4 * i, unsealed.lengths[i] as number);
   bytes.set(envelopes, split);
-  const envelopesHash = bulk.sha256(envelopes);
-  const digest = toHex(bulk.sha256(envelopesHash, bulk.sha256(bytes.subarray(0, trailerOffset))));
+  const envelopesHash = copyBytes(bulk.sha256(envelopes));
+  const digest = batchDigest(bulk, envelopesHash, bytes.subarray(0, trailerOffset));
   const { origin, incarnation, number } = header;
   const reference: Reference = {
     origin,
@@ -111,9 +122,9 @@ export function sealBatch(
   };
   const signature = sign(encodeBatchId(epoch, reference));
   bytes.fill(0, trailerOffset, split);
-  view.setUint16(trailerOffset, signature.length, true);
+  bytes[trailerOffset] = signature.length;
   bytes.set(signature, trailerOffset + 2);
-  const envelopeIds = unsealed.envelopeIds.slice(0, 32 * count);
+  const envelopeIds = copyBytes(unsealed.envelopeIds.subarray(0, 32 * count));
   return batchIn(buffer, { reference, split, envelopesHash }, envelopeIds);
 }
 
@@ -124,9 +135,13 @@ export function isConfigBatch({ reference, envelopes }: Pick<Batch, 'reference' 
 
 /** The origin's signature over the batch ID, not copied. */
 export function signatureOf({ bytes, split }: Pick<Batch, 'bytes' | 'split'>): Uint8Array {
+  const start = split - trailerBytes + 2;
+  return bytes.subarray(start, start + signatureLength(bytes, split));
+}
+
+function signatureLength(bytes: Uint8Array, split: number): number {
   const offset = split - trailerBytes;
-  const length = (bytes[offset] as number) + 256 * (bytes[offset + 1] as number);
-  return bytes.subarray(offset + 2, offset + 2 + length);
+  return (bytes[offset] as number) + 256 * (bytes[offset + 1] as number);
 }
 
 /** The head of a received batch. Its format is valid; the envelopes have not been scanned. */
@@ -154,28 +169,26 @@ export function readBatch(
   envelopesHash?: Uint8Array,
 ): ReceivedBatch | undefined {
   if (bytes.length < envelopesOffset(1)) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let i = 0; i < 32; i++) if (bytes[i] !== epoch[i]) return undefined;
-  const origin = view.getUint32(32, true);
-  const incarnation = view.getUint32(36, true);
-  const number = Number(view.getBigUint64(40, true));
-  const configSequence = Number(view.getBigUint64(48, true));
-  const count = view.getUint32(56, true);
-  if (origin >= limits.n || number < 1 || !Number.isSafeInteger(number)) return undefined;
-  if (!Number.isSafeInteger(configSequence)) return undefined;
+  if (!hasBytesAt(bytes, 0, epoch)) return undefined;
+  const origin = readU32(bytes, 32);
+  const incarnation = readU32(bytes, 36);
+  const number = readU64(bytes, 40);
+  const configSequence = readU64(bytes, 48);
+  const count = readU32(bytes, 56);
+  if (origin >= limits.n || number < 1 || configSequence < 0) return undefined;
   if (count < 1 || count > limits.batchEnvelopesMax) return undefined;
   const split = envelopesOffset(count);
   const envelopeBytes = bytes.length - split;
   if (envelopeBytes < 1 || envelopeBytes > limits.batchBytesMax) return undefined;
   const trailerOffset = split - trailerBytes;
-  if (view.getUint16(trailerOffset, true) > signatureBytesMax) return undefined;
-  const hash = envelopesHash ?? bulk.sha256(bytes.subarray(split));
-  const digest = toHex(bulk.sha256(hash, bulk.sha256(bytes.subarray(0, trailerOffset))));
+  if (signatureLength(bytes, split) > signatureBytesMax) return undefined;
+  const hash = copyBytes(envelopesHash ?? bulk.sha256(bytes.subarray(split)));
+  const digest = batchDigest(bulk, hash, bytes.subarray(0, trailerOffset));
   return {
     reference: { origin, incarnation, number, digest, count, bytes: envelopeBytes },
     configSequence,
     split,
-    envelopesHash: new Uint8Array(hash),
+    envelopesHash: hash,
   };
 }
 

@@ -5,7 +5,8 @@
  *   8 sequence u64 · 16 digest, 32 bytes
  */
 
-import { allocateBytes, readU32, readU64, writeU32, writeU64 } from '../../../encoding/bytes.ts';
+import { allocateBytes } from '../../../../ledger/allocate-bytes.ts';
+import { readU32, readU64, writeU32, writeU64 } from '../../../encoding/bytes.ts';
 import { digestBytes, readDigest, writeHex } from '../../../encoding/hex.ts';
 import type { VoteCodec } from '../../interface.ts';
 import type { Commit, Prepare } from '../message.ts';
