@@ -18,6 +18,7 @@ import {
 import type { Protocol } from '../consensus/interface.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
+import { RecentStatements, type Statement } from './recent-statements.ts';
 
 /** Statements to keep for each orderer, of the kinds that the stages sign. */
 const stageStatementsMax = { batch: 256, block: 64 };
@@ -29,21 +30,6 @@ const framesPerTickMax = 4;
 const signatureChecksPerTickMax = 32;
 const statementBytesMax = 2 ** 20;
 const signatureBytesMax = 128;
-
-/** Bytes as Latin-1 text, which is cheaper to copy, keep and compare than an array. */
-type KnownStatement = {
-  readonly signed: string;
-  readonly signature: string;
-  readonly content: string;
-};
-
-const toText = (bytes: Uint8Array): string =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
-
-function toSignedStatement({ signed, signature }: KnownStatement): SignedStatement {
-  const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
-  return { signed: toBytes(signed), signature: toBytes(signature) };
-}
 
 export type Equivocation = {
   readonly orderer: ReplicaId;
@@ -61,11 +47,10 @@ export interface EquivocationPort {
 export class EquivocationDetector {
   readonly #keys: readonly PublicKey[];
   readonly #port: EquivocationPort;
-  readonly #statementsMax: Protocol['statementsMax'];
-  /** By orderer and kind: subject → statement, oldest first. */
-  readonly #known: { [Kind in StatementKind]?: Map<string, KnownStatement> }[];
+  /** By orderer and kind. */
+  readonly #known: { [Kind in StatementKind]?: RecentStatements }[];
   /** The members of `#known` from which evidence was made. */
-  readonly #reported = new Set<Map<string, KnownStatement>>();
+  readonly #reported = new Set<RecentStatements>();
   /** Orderers of which a contested statement was broadcast since the last tick. */
   readonly #contested = new Set<ReplicaId>();
   /** Statement frames by sender, since the last tick. */
@@ -80,9 +65,10 @@ export class EquivocationDetector {
   ) {
     this.#keys = keys;
     this.#port = port;
-    this.#statementsMax = { ...statementsMax, ...stageStatementsMax };
-    const kinds = Object.keys(this.#statementsMax);
-    this.#known = keys.map(() => Object.fromEntries(kinds.map((kind) => [kind, new Map()])));
+    const kinds = Object.entries({ ...statementsMax, ...stageStatementsMax });
+    this.#known = keys.map(() =>
+      Object.fromEntries(kinds.map(([kind, countMax]) => [kind, new RecentStatements(countMax)])),
+    );
     this.#framesReceived = keys.map(() => 0);
   }
 
@@ -101,29 +87,23 @@ export class EquivocationDetector {
     if (layout === undefined) return;
     const { kind } = layout;
     const known = this.#known[signer]?.[kind];
-    if (known === undefined) return;
-    const text = toText(signed);
-    const subject = text.slice(layout.subjectAt, layout.subjectEnd);
-    const content = text.slice(layout.contentAt);
-    const previous = known.get(subject);
-    if (previous?.content === content || this.#reported.has(known)) return;
-    const statement = { signed: text, signature: toText(signature), content };
-    if (previous === undefined) {
-      if (known.size >= this.#statementsMax[kind]!)
-        known.delete(known.keys().next().value as string);
-      known.set(subject, statement);
-      if (kind === 'block' || kind === 'checkpoint')
-        this.#compare(kind, subject, signer, statement);
+    if (known === undefined || this.#reported.has(known)) return;
+    const statement = { signed, signature, layout };
+    const index = known.indexOf(statement);
+    if (index < 0) {
+      known.add(statement);
+      if (kind === 'block' || kind === 'checkpoint') this.#compare(signer, statement);
       return;
     }
-    if (!this.#isAuthentic(signer, statement)) return;
+    if (known.hasSameContent(index, statement) || !this.#isAuthentic(signer, statement)) return;
+    const previous = known.get(index);
     // The previous statement may be a forgery: its signature has not been verified yet.
-    known.set(subject, statement);
+    known.set(index, statement);
     if (!this.#isAuthentic(signer, previous)) return;
     this.#reported.add(known);
     this.#broadcast(signer, previous);
     this.#broadcast(signer, statement);
-    const statements = [toSignedStatement(previous), toSignedStatement(statement)] as const;
+    const statements = [previous, known.get(index)] as const;
     this.#port.onEquivocation({ orderer: signer, kind, statements });
   }
 
@@ -132,23 +112,20 @@ export class EquivocationDetector {
    * one, so conflicting statements are broadcast: another orderer may have a statement that
    * contradicts one of them.
    */
-  #compare(
-    kind: StatementKind,
-    subject: string,
-    signer: ReplicaId,
-    statement: KnownStatement,
-  ): void {
-    for (const other of this.#keys.keys()) {
-      const conflicting = this.#known[other]?.[kind]?.get(subject);
-      if (conflicting === undefined || conflicting.content === statement.content) continue;
+  #compare(signer: ReplicaId, statement: Statement): void {
+    for (let other = 0; other < this.#keys.length; other++) {
+      const known = this.#known[other]?.[statement.layout.kind];
+      if (known === undefined || other === signer) continue;
+      const index = known.indexOf(statement);
+      if (index < 0 || known.hasSameContent(index, statement)) continue;
       // Do not broadcast the others' statements because of a forged one.
       if (!this.#broadcastContested(signer, statement)) return;
-      this.#broadcastContested(other, conflicting);
+      this.#broadcastContested(other, known.get(index));
     }
   }
 
   /** Broadcasts a statement, at most one per signer and tick. False if it is not authentic. */
-  #broadcastContested(signer: ReplicaId, statement: KnownStatement): boolean {
+  #broadcastContested(signer: ReplicaId, statement: SignedStatement): boolean {
     if (this.#contested.has(signer)) return true;
     if (!this.#isAuthentic(signer, statement)) return false;
     this.#contested.add(signer);
@@ -156,16 +133,14 @@ export class EquivocationDetector {
     return true;
   }
 
-  #isAuthentic(signer: ReplicaId, statement: KnownStatement): boolean {
+  #isAuthentic(signer: ReplicaId, { signed, signature }: SignedStatement): boolean {
     if (this.#signatureChecks >= signatureChecksPerTickMax) return false;
     this.#signatureChecks++;
-    const { signed, signature } = toSignedStatement(statement);
     if (parseStatement(signed) === undefined) return false;
     return this.#keys[signer]?.verify(signed, signature) === true;
   }
 
-  #broadcast(signer: ReplicaId, statement: KnownStatement): void {
-    const { signed, signature } = toSignedStatement(statement);
+  #broadcast(signer: ReplicaId, { signed, signature }: SignedStatement): void {
     // Receivers reject longer frames as a violation of the protocol.
     if (signed.length > statementBytesMax) return;
     const frame = new ByteWriter(signed.length + 256)
