@@ -1,13 +1,16 @@
 /**
- * Timers that expire at the multiples of their interval. Those of all idle channels of a thread then
- * share one wake-up, which costs more than the work of a channel.
+ * Timers that expire when the wall clock reaches a multiple of their interval. Those of all idle
+ * channels of a thread then share one wake-up, which costs more than the work of a channel. And
+ * orderers with synchronised clocks do their periodic work at the same time: a decision needs all or
+ * most of them, so one common pause delays fewer decisions than a pause of each.
  */
 
 /** A timer can expire a little early, and must not be set for the same moment again. */
 const earlyMsMax = 2;
 
 export function msUntilMultiple(intervalMs: number): number {
-  return Math.round(intervalMs + earlyMsMax - ((performance.now() + earlyMsMax) % intervalMs));
+  const earlyMs = Math.min(earlyMsMax, Math.floor(intervalMs / 5));
+  return intervalMs + earlyMs - ((Date.now() + earlyMs) % intervalMs);
 }
 
 /** Returns the function that ends it. */

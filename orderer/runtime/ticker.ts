@@ -50,7 +50,7 @@ export class Ticker {
   #schedule(): void {
     const target = this.#target;
     this.#isFast = target?.isBusy === true;
-    const ms = this.#isFast ? this.#tickMs : msUntilMultiple(idleIntervalTicks * this.#tickMs);
+    const ms = msUntilMultiple((this.#isFast ? 1 : idleIntervalTicks) * this.#tickMs);
     const dueAt = performance.now() + ms;
     this.#timer = setTimeout(() => {
       const missedTicks = Math.floor((performance.now() - dueAt) / this.#tickMs);

@@ -5,6 +5,7 @@ import { Ticker } from '../../orderer/runtime/ticker.ts';
 t.test('ticker: the interval is short while the target is busy, and long otherwise', async (t) => {
   mock.timers.enable({ apis: ['setTimeout'] });
   mock.method(performance, 'now', () => 0);
+  mock.method(Date, 'now', () => 0);
   t.teardown(() => mock.reset());
   const target = { isBusy: false, ticks: 0, tick: () => target.ticks++ };
   const ticker = new Ticker(10, (error) => t.error(error));
@@ -38,6 +39,7 @@ t.test('ticker: a late tick reports how many ticks were missed', async (t) => {
   mock.timers.enable({ apis: ['setTimeout'] });
   let now = 0;
   mock.method(performance, 'now', () => now);
+  mock.method(Date, 'now', () => 0);
   t.teardown(() => mock.reset());
   const seen: number[] = [];
   const ticker = new Ticker(10, (error) => t.error(error));
@@ -49,3 +51,17 @@ t.test('ticker: a late tick reports how many ticks were missed', async (t) => {
   ticker.stop();
   t.same(seen, [0, 0, 3]);
 });
+
+t.test(
+  'ticker: ticks are due when the wall clock reaches a multiple of the interval',
+  async (t) => {
+    mock.timers.enable({ apis: ['setTimeout', 'Date'], now: 1_004 });
+    t.teardown(() => mock.reset());
+    const times: number[] = [];
+    const ticker = new Ticker(10, (error) => t.error(error));
+    ticker.start({ isBusy: true, tick: () => times.push(Date.now()) });
+    for (let ms = 0; ms < 30; ms++) mock.timers.tick(1);
+    ticker.stop();
+    t.same(times, [1_010, 1_020, 1_030]);
+  },
+);
