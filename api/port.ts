@@ -17,6 +17,13 @@ import type {
   WarningJson,
 } from './json-types.ts';
 
+/** A block by its header hash and its agreed time. */
+export type BlockSummary = {
+  readonly number: BlockNumber;
+  readonly hash: Digest;
+  readonly timeMs: number;
+};
+
 /** Result for one envelope of a submission. */
 export type ItemResult =
   | {
@@ -25,6 +32,8 @@ export type ItemResult =
       readonly duplicate: boolean;
       readonly status: TransactionStage;
       readonly place: Place | undefined;
+      /** The block of that place, if it is certified and known without the ledger. */
+      readonly block?: BlockSummary;
     }
   | {
       readonly kind: 'rejected';
@@ -148,6 +157,11 @@ export interface ChannelPort {
    */
   watchNewestBlocks(): () => boolean;
   readonly envelopeBytesMax: number;
+  /**
+   * Number of blocks up to the newest one that a client was told is certified, if that can be more than
+   * `height`. The ledger has those blocks within milliseconds, and reads wait for them.
+   */
+  readonly certifiedHeight?: number;
   /** True while the pool has no capacity: every submission would be rejected. */
   readonly isPoolFull: boolean;
   /**

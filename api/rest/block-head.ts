@@ -1,4 +1,5 @@
 /** What the API says about a block apart from its transactions. The block's record suffices for it. */
+
 import type { BlockRecord } from '../../ledger/block-record.ts';
 import {
   type Certificate,
@@ -10,6 +11,7 @@ import { empty, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockNumber, Place } from '../../ledger/types.ts';
 import type { BlockJson, CertificateJson, HeaderJson, PlaceJson } from '../json-types.ts';
+import type { BlockSummary } from '../port.ts';
 import { base64, formatTime, hex } from './text.ts';
 
 export type BlockHead = {
@@ -71,6 +73,10 @@ export function placeIn(
   index: number,
 ): PlaceJson {
   return time === null ? { number, index, hash } : { number, index, hash, time };
+}
+
+export function placeInSummary({ number, hash, timeMs }: BlockSummary, index: number): PlaceJson {
+  return placeIn({ header: { number: String(number), hash, time: formatTime(timeMs) } }, index);
 }
 
 /** `BlockJson` as text. */

@@ -62,7 +62,8 @@ export function addCurrentHeaders(request: FastifyRequest, reply: FastifyReply):
   if (isClosing()) reply.header('connection', 'close');
   if (!request.routeOptions.config.isOfChannel || !request.client.roles.has('reader')) return;
   const channel = request.channel ?? channels.find(request.location.name);
-  if (channel !== undefined) reply.header('verbatim-height', String(channel.port.height));
+  if (channel !== undefined)
+    reply.header('verbatim-height', String(channel.port.certifiedHeight ?? channel.port.height));
 }
 
 function checkAccess(request: FastifyRequest, reply: FastifyReply): Problem | undefined {

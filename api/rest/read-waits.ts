@@ -4,7 +4,9 @@ import type { FastifyRequest } from 'fastify';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { HandlerResult } from '../http/responses.ts';
 import type { ValueOf } from '../json-schema.ts';
+import type { CancelSignal } from '../port.ts';
 import { pollUntil } from '../waits.ts';
+import type { ChannelContext } from './channel-contexts.ts';
 import type { App } from './context.ts';
 import { parameter, query, timeoutParameter, uint64Text } from './schemas/parameters.ts';
 import { formatNumber } from './text.ts';
@@ -32,6 +34,7 @@ export function addReadWaits(app: App): void {
         ...(request.params as object),
         ...(request.query as object),
       });
+      await waitForCertifiedBlocks(request.channel, request.getSignal);
       const reason =
         (await waitForMinHeight(request)) ?? (isOfNewest && (await waitForNewest(request)));
       if (reason) throw reason;
@@ -42,6 +45,16 @@ export function addReadWaits(app: App): void {
       return readWithoutFalseDenial(request, isLarge ? () => app.api.largeResponses(read) : read);
     };
   });
+}
+
+/** A client reads what it was told is certified, although the ledger may get that block a moment later. */
+export async function waitForCertifiedBlocks(
+  { port, heightWaiters }: ChannelContext,
+  getSignal: () => CancelSignal,
+): Promise<void> {
+  const { certifiedHeight = 0, height } = port;
+  if (height < certifiedHeight)
+    await heightWaiters.waitFor(certifiedHeight, denialWaitMs, getSignal());
 }
 
 async function waitForMinHeight({

@@ -133,7 +133,8 @@ export class SubmissionServer {
           result = failureProblem(api, id, `${location.basePath}/transactions`, error);
         }
         channels.endWait(signal);
-        if (client.roles.has('reader')) own['verbatim-height'] = String(channel.port.height);
+        if (client.roles.has('reader'))
+          own['verbatim-height'] = String(channel.port.certifiedHeight ?? channel.port.height);
       }
       if (result.kind === 'problem') {
         access.onProblem(result);

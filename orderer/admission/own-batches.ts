@@ -4,11 +4,12 @@
  * after sealing: `payload/payload.ts` sends the batch to all orderers.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
+import type { BlockSummary } from '../../api/port.ts';
 import type { Reference, ReplicaId } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { Batch, UnsealedBatch } from '../payload/batch.ts';
 import { type EnvelopePool, largeBatchEnvelopes } from './envelope-pool.ts';
-import type { PendingBatch } from './pending-batch.ts';
+import type { AwaitedStages, PendingBatch } from './pending-batch.ts';
 
 export type OwnBatchesOptions = {
   readonly self: ReplicaId;
@@ -46,7 +47,7 @@ export class OwnBatches {
   readonly #options: OwnBatchesOptions;
   readonly #pool: EnvelopePool;
   readonly #createBatch: (number: number, unsealed: UnsealedBatch) => Batch;
-  readonly #broadcast: (batch: Batch) => void;
+  readonly #broadcast: (batch: Batch, pending: PendingBatch) => void;
   #nextNumber = 1;
 
   /**
@@ -57,7 +58,7 @@ export class OwnBatches {
     options: OwnBatchesOptions,
     pool: EnvelopePool,
     createBatch: (number: number, unsealed: UnsealedBatch) => Batch,
-    broadcast: (batch: Batch) => void,
+    broadcast: (batch: Batch, pending: PendingBatch) => void,
   ) {
     this.#options = options;
     this.#pool = pool;
@@ -67,14 +68,12 @@ export class OwnBatches {
 
   /** Seals the open batch if it is due. */
   sealIfDue(): void {
-    const { openBatch, undecidedCount } = this.#pool;
-    const reason = sealReason(openBatch, undecidedCount, this.#options);
+    const { openBatch } = this.#pool;
+    if (openBatch.count === 0) return;
+    const reason = sealReason(openBatch, this.#pool.undecidedCount, this.#options);
     // A full pool admits nothing more, so that a held batch could not grow.
     const isHeld =
-      openBatch.count > 0 &&
-      this.#options.isBatchHeld?.(openBatch) === true &&
-      reason !== 'full' &&
-      !this.#pool.isFull();
+      this.#options.isBatchHeld?.(openBatch) === true && reason !== 'full' && !this.#pool.isFull();
     if (openBatch.hasConfig || (reason !== 'wait' && !isHeld)) this.sealOpenBatch();
   }
 
@@ -83,17 +82,28 @@ export class OwnBatches {
     const oldest = this.#pool.oldestUndecided ?? this.#nextNumber;
     if (this.#nextNumber - oldest >= this.#options.undecidedBatchesMax) return false;
     const batch = this.#createBatch(this.#nextNumber++, this.#pool.unsealedBatch());
-    this.#pool.markSealed(batch);
-    this.#broadcast(batch);
+    this.#broadcast(batch, this.#pool.markSealed(batch));
     return true;
   }
 
-  /** These batches took effect. `hasDuplicates`: the chain had some of their envelopes already. */
-  onDecided(effective: readonly Reference[], hasDuplicates: boolean): void {
+  /**
+   * These batches took effect. `hasDuplicates`: the chain had some of their envelopes already. Returns
+   * the stages for which their clients wait.
+   */
+  onDecided(
+    effective: readonly Reference[],
+    hasDuplicates: boolean,
+    block: BlockSummary | undefined,
+  ): AwaitedStages {
+    const awaited = { decided: false, certified: false };
     for (const pending of this.#pendingBatches(effective)) {
+      awaited.decided ||= pending.isAwaited('decided');
+      awaited.certified ||= pending.isAwaited('certified');
       pending.hasDuplicates = hasDuplicates;
+      pending.block = block;
       pending.advanceTo('decided');
     }
+    return awaited;
   }
 
   /**
@@ -135,12 +145,14 @@ export class OwnBatches {
     this.#pool.release(pending);
   }
 
-  *#pendingBatches(references: readonly Reference[]): Generator<PendingBatch> {
+  #pendingBatches(references: readonly Reference[]): PendingBatch[] {
     const { self, incarnation } = this.#options;
+    const batches: PendingBatch[] = [];
     for (const reference of references) {
       if (reference.origin !== self || reference.incarnation !== incarnation) continue;
       const pending = this.#pool.getByNumber(reference.number);
-      if (pending !== undefined) yield pending;
+      if (pending !== undefined) batches.push(pending);
     }
+    return batches;
   }
 }

@@ -1,5 +1,6 @@
 /** The progress of an own batch, and the clients that wait for it. `envelope-pool.ts` has its envelopes. */
 import type { RejectionCode, TransactionStage } from '../../api/json-types.ts';
+import type { BlockSummary } from '../../api/port.ts';
 import type { Batch } from '../payload/batch.ts';
 
 /** True for each stage for which a client waits. */
@@ -23,6 +24,8 @@ export class PendingBatch {
    * have other content.
    */
   hasDuplicates = false;
+  /** The block of the sequence in which the batch took effect, if it made one. */
+  block: BlockSummary | undefined;
   /** True if the batch holds a config envelope, which must be its only one. */
   hasConfig = false;
   #rejections: Map<string, RejectionCode> | undefined;

@@ -191,6 +191,8 @@ export class SubmissionResult {
       place ??= findPlace(this.#chain.recentEnvelopeIds, itemId);
     if (place === undefined) return { kind: 'admitted', id, duplicate, status: 'admitted', place };
     const status = place.block < this.#chain.height() ? 'certified' : 'decided';
-    return { kind: 'admitted', id, duplicate, status, place };
+    return status === 'certified' && pending?.block?.number === place.block
+      ? { kind: 'admitted', id, duplicate, status, place, block: pending.block }
+      : { kind: 'admitted', id, duplicate, status, place };
   }
 }

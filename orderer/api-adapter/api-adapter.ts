@@ -63,6 +63,10 @@ export class ChannelApi implements ChannelPort {
     return this.#dependencies.store.height;
   }
 
+  get certifiedHeight(): number {
+    return this.#activeChannel.certifiedHeight;
+  }
+
   get isCatchingUp(): boolean {
     return this.#dependencies.epochs.isCatchingUp;
   }

@@ -1,15 +1,17 @@
 /**
  * Assembles a block, or none, from each decided sequence, its payload and the previous header
  * (protocol.md §3.8). Sequences are assembled in order; missing payload delays a sequence and all
- * that follow. All correct replicas assemble the same blocks. Next step: `certifier.ts` collects
- * signatures.
+ * that follow. All correct replicas assemble the same blocks. Next step: `block-signer.ts`.
  */
 
-import { encodeBlockPrefix, headerDer } from '../../ledger/block.ts';
+import { allocateBytes } from '../../ledger/allocate-bytes.ts';
+import { headerDer } from '../../ledger/block.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
+import type { BlockHeader } from '../../ledger/types.ts';
 import type { Decision, Digest, Reference, Sequence } from '../consensus/types.ts';
-import { fromHex, toHex } from '../encoding/bytes.ts';
+import { fromHex } from '../encoding/bytes.ts';
+import { readDigest } from '../encoding/hex.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
 import type { ChannelState } from './channel-state.ts';
@@ -19,10 +21,10 @@ import type { DuplicateWindow } from './duplicate-window.ts';
 export type DecidedBlock = {
   readonly number: number;
   readonly sequence: Sequence;
+  readonly header: BlockHeader;
   readonly headerDer: Uint8Array;
   readonly headerHash: Uint8Array;
-  /** The encoded common.Block up to its metadata: `head`, then the body of BlockData. */
-  readonly head: Uint8Array;
+  /** The body of common.BlockData. */
   readonly data: Uint8Array;
   /** Signed together with the header: last config block, sequence, agreed time. */
   readonly metadataValue: Uint8Array;
@@ -132,10 +134,10 @@ export class Assembler {
     }
     this.#duplicates.addNewest(assembled.envelopeIds);
     const header = { number, previousHash: fromHex(state.chain.tip), dataHash: assembled.dataHash };
-    const der = headerDer(header);
+    const der = headerDer(header, allocateBytes);
     const headerHash = bulk.sha256(der);
     state.chain.height = number + 1;
-    state.chain.tip = toHex(headerHash);
+    state.chain.tip = readDigest(headerHash, 0);
     if (isConfig) state.chain.lastConfigBlock = number;
     const { lastConfigBlock } = state.chain;
     const { sequence } = decision;
@@ -143,9 +145,9 @@ export class Assembler {
     const block: DecidedBlock = {
       number,
       sequence,
+      header,
       headerDer: der,
       headerHash,
-      head: encodeBlockPrefix(header, assembled.data.length),
       data: assembled.data,
       metadataValue: metadataValue(lastConfigBlock, consenterValue),
       lastConfigBlock,

@@ -3,9 +3,14 @@
  * passes three stages, once and in order: it is assembled, its block is certified, and the ledger
  * has it on disk. Blocks from state transfer and repair are appended here, too. Next step:
  * `deliver/deliver.ts` notifies readers.
+ *
+ * Only assembly happens at once. A block is signed and certified at once if a client or reader waits
+ * for it, and otherwise after the next tick (`signature-demand.ts`). So a client may get its answer
+ * while blocks before its own still lack signatures, and its block is not in the ledger yet. The
+ * certificate of its block covers those blocks too, by the hash chain.
  */
 import { strict as assert } from 'node:assert';
-import { encodeBlockSuffix } from '../../ledger/block.ts';
+import { encodeBlockPrefix, encodeBlockSuffix } from '../../ledger/block.ts';
 import { certificateMetadata } from '../../ledger/certificate.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
@@ -15,15 +20,19 @@ import type {
   Decision,
   Digest,
   Reference,
+  ReplicaId,
   Sequence,
 } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
+import type { DecidedBlock } from './assembler.ts';
 import { Assembler, type AssemblerDependencies, type AssemblyResult } from './assembler.ts';
+import { BlockSigner } from './block-signer.ts';
 import { Certifier, type CertifierDependencies, type CertifierOptions } from './certifier.ts';
 import { ChannelState } from './channel-state.ts';
 import { DuplicateWindow, readNewestEnvelopeIds } from './duplicate-window.ts';
+import { SignatureDemand } from './signature-demand.ts';
 
 export type BlocksOptions = CertifierOptions & {
   readonly n: number;
@@ -33,11 +42,14 @@ export type BlocksOptions = CertifierOptions & {
 };
 
 export type BlocksDependencies = AssemblerDependencies &
-  CertifierDependencies &
-  Pick<Services, 'store'> & { readonly port: BlocksPort };
+  Pick<CertifierDependencies, 'signatories' | 'equivocationDetector' | 'trace'> &
+  Pick<Services, 'store' | 'signer' | 'random' | 'afterAnswers'> & { readonly port: BlocksPort };
 
 /** The result of a sequence. `state` is empty unless it can become a checkpoint. */
 export type AssembledSequence = Required<Assembly> & {
+  readonly block:
+    | { readonly number: BlockNumber; readonly hash: Digest; readonly timeMs: number }
+    | undefined;
   /** True if envelopes were left out because the chain had them already. */
   readonly hasDuplicates: boolean;
   /** Why the config in this sequence is invalid, if it is. */
@@ -48,13 +60,26 @@ export interface BlocksPort {
   getBatch(digest: Digest): Batch | undefined;
   /** The next decided sequence needs the payload of these batches. */
   onMissing(references: readonly Reference[]): void;
-  onAssembled(sequence: AssembledSequence): void;
-  /** The block of this sequence, and all before it, are certified. */
+  /** Returns the stages of this sequence for which clients of this orderer wait. */
+  onAssembled(sequence: AssembledSequence): {
+    readonly decided: boolean;
+    readonly certified: boolean;
+  };
+  /** The block of a sequence for which a client waits is certified. Called before `onAppended`. */
   onCertified(sequence: AssembledSequence): void;
+  /** The block of this sequence, and all before it, are certified and in the ledger. */
+  onAppended(sequence: AssembledSequence): void;
   /** All blocks up to this sequence are certified and durable here. */
   onDurable(sequence: Sequence): void;
-  /** Sends a frame with this replica's signature to all others, before the turn ends. */
-  sendSignature(frame: Uint8Array): void;
+  /** Sends a frame with this replica's signature. */
+  sendSignature(to: readonly ReplicaId[] | 'all', frame: Uint8Array): void;
+  /** Tells the other orderers which signatures this one needs at once. */
+  sendDemand(frame: Uint8Array): void;
+  onInvalidSignature(replica: ReplicaId): void;
+  /** Sends the frames of this turn now. */
+  flush(): void;
+  /** Calls `advance` soon. */
+  scheduleTurn(): void;
   /** True if this replica may have forgotten what it signed. It then signs no blocks. */
   isRecovering(): boolean;
   /**
@@ -72,10 +97,14 @@ export class BlocksStage {
   /** Envelope IDs of the newest blocks → (block, index). */
   readonly duplicates: DuplicateWindow;
   readonly #assembler: Assembler;
-  readonly certifier: Certifier;
+  readonly demand: SignatureDemand;
+  readonly signer: BlockSigner;
+  readonly #certifier: Certifier;
   #state: ChannelState;
   /** Sequences that are assembled and not certified, oldest first. */
   readonly #uncertified: AssembledSequence[] = [];
+  /** Those of them for whose certificate a client of this orderer waits. */
+  readonly #awaited: AssembledSequence[] = [];
   /** Sequences that are certified and not durable, oldest first. */
   readonly #undurable: AssembledSequence[] = [];
   /** Encoded channel states after sequences that can become checkpoints. */
@@ -88,6 +117,12 @@ export class BlocksStage {
    */
   #rebuiltFor: ChannelState | undefined;
   #hasConflict = false;
+  /** True if blocks may be signed or certified that could not at the last attempt. */
+  #hasNews = false;
+  /** True from the decision for which a client waits until its answer is written. */
+  #isAnswering = false;
+  /** Number of blocks up to the newest one whose certificate a client was told of. */
+  #answeredHeight = 0;
   /** Unsubscribes from the ledger, which outlives this stage. */
   readonly close: () => void;
   /** Chain heights after the newest sequences, by sequence mod 2W. */
@@ -100,10 +135,22 @@ export class BlocksStage {
     // After a restart, peers can request this state.
     this.#states.set(state.sequence, state.encode());
     this.#heights = new Float64Array(2 * options.window);
-    const { bulk, store } = dependencies;
+    const { bulk, store, port } = dependencies;
     this.duplicates = new DuplicateWindow(bulk, options.duplicateWindow, options.blockEnvelopesMax);
     this.#assembler = new Assembler(dependencies, this.duplicates, () => this.#state);
-    this.certifier = new Certifier(options, dependencies, store.height);
+    const demand = new SignatureDemand(options.n, options.self, (replica) => {
+      if (replica === options.self) port.sendDemand(demand.encode());
+      this.signer.onDemandChange();
+      this.#hasNews = true;
+      port.scheduleTurn();
+    });
+    this.demand = demand;
+    this.signer = new BlockSigner(options.self, { ...dependencies, demand }, store.height);
+    this.#certifier = new Certifier(
+      options,
+      { ...dependencies, blockSigner: this.signer, onInvalidSignature: port.onInvalidSignature },
+      store.height,
+    );
     this.close = store.onDurable(() => this.#reportDurable());
   }
 
@@ -156,7 +203,14 @@ export class BlocksStage {
 
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
-    return this.certifier.uncertifiedCount > 0 || this.#assembler.waitingCount > 0;
+    return (
+      this.signer.isBusy || this.#certifier.uncertifiedCount > 0 || this.#assembler.waitingCount > 0
+    );
+  }
+
+  /** Number of certified blocks. The ledger has them after the next tick, or when a reader waits. */
+  get certifiedHeight(): number {
+    return Math.max(this.#answeredHeight, this.#dependencies.store.height);
   }
 
   /**
@@ -175,20 +229,39 @@ export class BlocksStage {
     this.#assembler.add(decision);
   }
 
-  /** Assembles and certifies blocks as far as payload and signatures allow. */
+  /** See `Certifier.onSignature`. */
+  onSignature(from: ReplicaId, frame: Uint8Array): ReturnType<Certifier['onSignature']> {
+    this.#hasNews = true;
+    return this.#certifier.onSignature(from, frame);
+  }
+
+  /** Signs the blocks for which nobody waits, and sends signatures again that may be lost. */
+  tick(): void {
+    this.signer.signAll();
+    for (const frame of this.#certifier.tick()) this.#dependencies.port.sendSignature('all', frame);
+    this.demand.tick();
+    this.#hasNews ||= this.#uncertified.length > 0;
+  }
+
+  /** Assembles, signs and certifies blocks as far as payload and signatures allow. */
   advance(): void {
-    if (this.#hasConflict) return;
-    if (this.#rebuiltFor === this.#state) this.#assemble();
-    else if (this.#assembler.waitingCount > 0) {
-      const reason = 'the identities of recent envelopes are being read';
-      const sequence = this.#state.sequence + 1;
-      this.#dependencies.trace?.('decision not assembled', { reason, sequence });
-    }
-    this.#certify();
+    if (this.#assembler.waitingCount > 0 && !this.#hasConflict) this.#assemble();
+    if (!this.#hasNews || this.#isAnswering || this.#hasConflict) return;
+    this.#hasNews = false;
+    this.signer.signUrgent();
+    // Peers wait for these signatures, and need not wait while this replica verifies theirs.
+    this.#dependencies.port.flush();
+    this.#certifyAwaited();
+    this.#appendCertified();
   }
 
   #assemble(): void {
     const { port, store, bufferPool, trace } = this.#dependencies;
+    if (this.#rebuiltFor !== this.#state) {
+      const reason = 'the identities of recent envelopes are being read';
+      trace?.('decision not assembled', { reason, sequence: this.#state.sequence + 1 });
+      return;
+    }
     for (
       let next = this.#assembler.assembleNext();
       next !== undefined;
@@ -208,6 +281,7 @@ export class BlocksStage {
           (reference) =>
             !effective.includes(reference) && !this.#state.canTakeEffectNext(reference),
         ),
+        block: block && { number: block.number, hash: chain.tip, timeMs: block.timeMs },
         hasDuplicates,
         rejection,
         isEpochEnd: block !== undefined && block.lastConfigBlock === block.number,
@@ -227,18 +301,35 @@ export class BlocksStage {
           port.onConflict(block.number);
           return;
         }
-      } else if (block !== undefined) {
-        const ownSignature = this.certifier.addBlock(block, port.isRecovering());
-        if (ownSignature !== undefined) port.sendSignature(ownSignature);
-      }
-      port.onAssembled(assembled);
+      } else if (block !== undefined) this.#addBlock(block, effective);
+      this.#hasNews = true;
+      const awaited = port.onAssembled(assembled);
+      if (awaited.certified) this.#awaited.push(assembled);
+      if (awaited.decided) this.#answerFirst();
     }
+    if (this.#assembler.waitingCount === 0) return;
     const missing = this.#assembler.missingBatches();
-    if (missing.length === 0) return;
     const reason = 'batches are missing';
     const sequence = this.#state.sequence + 1;
     trace?.('decision not assembled', { reason, sequence, batches: missing.length });
     port.onMissing(missing);
+  }
+
+  /** A recovering replica does not sign. */
+  #addBlock(block: DecidedBlock, effective: readonly Reference[]): void {
+    const origins = effective.map(({ origin }) => origin);
+    const isRecovering = this.#dependencies.port.isRecovering();
+    this.#certifier.addBlock(block, isRecovering ? undefined : this.signer.add(block, origins));
+  }
+
+  /** Signs nothing until the clients that wait for a decision have their answers. */
+  #answerFirst(): void {
+    if (this.#isAnswering || this.demand.isNone) return;
+    this.#isAnswering = true;
+    this.#dependencies.afterAnswers(() => {
+      this.#isAnswering = false;
+      this.#dependencies.port.scheduleTurn();
+    });
   }
 
   /** Keeps the current state and returns its digest, if its sequence can become a checkpoint. */
@@ -250,20 +341,32 @@ export class BlocksStage {
     return toHex(this.#dependencies.bulk.sha256(encoded));
   }
 
-  #certify(): void {
+  /** Certifies the blocks for which clients wait, whether or not earlier ones are certified. */
+  #certifyAwaited(): void {
+    for (let next = this.#awaited[0]; next !== undefined; next = this.#awaited[0]) {
+      if (!this.#certifier.isCertified(next.height - 1)) return;
+      this.#awaited.shift();
+      this.#answeredHeight = next.height;
+      this.#dependencies.port.onCertified(next);
+    }
+  }
+
+  /** Appends blocks to the ledger, up to the first that lacks a certificate. */
+  #appendCertified(): void {
     const { bufferPool, port, store } = this.#dependencies;
-    for (let next = this.certifier.takeCertified(); next; next = this.certifier.takeCertified()) {
+    for (let next = this.#certifier.takeCertified(); next; next = this.#certifier.takeCertified()) {
       const { block, signatures } = next;
       const metadata = certificateMetadata(block.metadataValue, signatures, block.lastConfigBlock);
       const { number, headerHash, envelopeIds } = block;
-      const parts = [block.head, block.data, encodeBlockSuffix(metadata)];
+      const prefix = encodeBlockPrefix(block.header, block.data.length);
+      const parts = [prefix, block.data, encodeBlockSuffix(metadata)];
       store.append({ number, headerHash, envelopeIds, parts });
       if (block.buffer !== undefined) bufferPool.release(block.buffer);
     }
     while (this.#uncertified[0] !== undefined && this.#uncertified[0].height <= store.height) {
       const certified = this.#uncertified.shift() as AssembledSequence;
       this.#undurable.push(certified);
-      port.onCertified(certified);
+      port.onAppended(certified);
     }
     this.#reportDurable();
   }
@@ -284,7 +387,8 @@ export class BlocksStage {
   append(block: NewBlock): void {
     const { store, bufferPool } = this.#dependencies;
     store.append(block);
-    for (const skipped of this.certifier.skipTo(store.height)) {
+    this.#hasNews = true;
+    for (const skipped of this.#certifier.skipTo(store.height)) {
       if (skipped.buffer !== undefined) bufferPool.release(skipped.buffer);
     }
   }
@@ -302,6 +406,7 @@ export class BlocksStage {
     if (state.sequence > this.#state.sequence) {
       this.#state = state;
       this.#uncertified.length = 0;
+      this.#awaited.length = 0;
       this.#undurable.length = 0;
     }
     const current = this.#state;

@@ -1,25 +1,35 @@
 /**
- * Signs decided blocks and collects the signatures of other replicas, until a quorum of them forms
- * the certificate (protocol.md §3.9). Votes do not wait for this, and a signature is verified only
- * while its block lacks a quorum. A replica signs a block only after the decision, so signatures
- * made in different views can be combined.
+ * Collects the signatures of decided blocks, until a quorum of them forms the certificate
+ * (protocol.md §3.9). Votes do not wait for this. A signature is verified only when the certificate
+ * of its block is asked for, and only while the block lacks a quorum.
  */
 
-import { type SignerName, signBlock, signedBytes, signerHeader } from '../../ledger/certificate.ts';
+import { copyBytes, joinBytes } from '../../ledger/allocate-bytes.ts';
+import { type SignerName, signedBytes, signerHeader } from '../../ledger/certificate.ts';
 import type { PublicKey } from '../../ledger/crypto-interface.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
+import { equalBytes, hasBytesAt } from '../../ledger/protobuf.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Services } from '../services/services.ts';
 import type { DecidedBlock } from './assembler.ts';
-import { nonceBytes, noSignature, readSignatureFrame, signatureFrame } from './signature-frames.ts';
+import type { BlockSigner, OwnSignature } from './block-signer.ts';
+import {
+  nonceBytes,
+  noSignature,
+  readSignatureFrame,
+  type SignatureFrame,
+  signatureFrame,
+} from './signature-frames.ts';
 
 export type Signatory = SignerName & { readonly key: PublicKey };
 
-export type CertifierDependencies = Pick<Services, 'signer' | 'random' | 'trace'> & {
+export type CertifierDependencies = Pick<Services, 'trace'> & {
   readonly signatories: readonly Signatory[];
   readonly equivocationDetector: EquivocationDetector;
+  readonly blockSigner: Pick<BlockSigner, 'sign'>;
+  /** This replica has sent a signature in its own name that is not valid. */
+  readonly onInvalidSignature: (replica: ReplicaId) => void;
 };
 
 export type CertifierOptions = {
@@ -37,9 +47,11 @@ type ReceivedSignature = {
 
 type UncertifiedBlock = {
   readonly block: DecidedBlock;
+  /** The valid signatures, and the replicas that made them. */
   readonly signatures: BlockSignature[];
-  readonly signers: Set<ReplicaId>;
-  ownSignature: BlockSignature | undefined;
+  readonly signers: ReplicaId[];
+  /** Undefined if this replica does not sign the block. */
+  readonly own: OwnSignature | undefined;
   /** Ticks since the block was decided. */
   ageTicks: number;
 };
@@ -54,15 +66,10 @@ export class Certifier {
   readonly #prefixes: readonly Uint8Array[];
   readonly #headerBytesMax: number;
   readonly #uncertified = new Map<number, UncertifiedBlock>();
-  /**
-   * Signatures that arrived before their block was decided here, and are not verified yet: at most
-   * one per replica and block number.
-   */
-  readonly #earlySignatures = new Map<number, ReceivedSignature[]>();
-  /** The first block without a certificate. */
+  /** By block number: at most one signature of each replica. The block need not be decided here. */
+  readonly #unverified = new Map<number, ReceivedSignature[]>();
+  /** The first block that was not taken. */
   #nextNumber: number;
-  /** In this epoch, this replica has signed no block from this number on. */
-  signedHeight: number;
 
   /** `height`: that of the ledger. */
   constructor(options: CertifierOptions, dependencies: CertifierDependencies, height: number) {
@@ -73,36 +80,15 @@ export class Certifier {
     );
     this.#headerBytesMax = nonceBytes + Math.max(0, ...this.#prefixes.map(({ length }) => length));
     this.#nextNumber = height;
-    this.signedHeight = height;
   }
 
-  /** Number of blocks that are decided and not certified. */
+  /** Number of blocks that are decided and not taken. */
   get uncertifiedCount(): number {
     return this.#uncertified.size;
   }
 
-  /**
-   * Signs a decided block and returns the signature as a frame. A recovering replica does not sign.
-   */
-  addBlock(block: DecidedBlock, isRecovering: boolean): Uint8Array | undefined {
-    const uncertified: UncertifiedBlock = {
-      block,
-      signatures: [],
-      signers: new Set(),
-      ownSignature: undefined,
-      ageTicks: 0,
-    };
-    this.#uncertified.set(block.number, uncertified);
-    if (!isRecovering) {
-      const { id, creator } = this.#dependencies.signatories[this.#options.self] as Signatory;
-      const consenter = { id, creator, signer: this.#dependencies.signer };
-      const nonce = this.#dependencies.random(nonceBytes);
-      uncertified.ownSignature = signBlock(consenter, nonce, block.metadataValue, block.headerDer);
-      uncertified.signatures.push(uncertified.ownSignature);
-      uncertified.signers.add(this.#options.self);
-      this.signedHeight = block.number + 1;
-    }
-    return uncertified.ownSignature && signatureFrame(block, uncertified.ownSignature, false);
+  addBlock(block: DecidedBlock, own: OwnSignature | undefined): void {
+    this.#uncertified.set(block.number, { block, signatures: [], signers: [], own, ageTicks: 0 });
   }
 
   /**
@@ -113,54 +99,89 @@ export class Certifier {
   onSignature(from: ReplicaId, bytes: Uint8Array): 'handled' | 'malformed' | 'request' {
     const frame = readSignatureFrame(bytes, this.#headerBytesMax);
     if (frame === undefined) return 'malformed';
-    const {
-      number,
-      isRequest,
-      identifierHeader: identifier,
-      signature,
-      metadataValue,
-      headerDer,
-    } = frame;
-    const isRequestOnly = isRequest && signature.length === 0;
-    const prefix = identifier.subarray(0, -nonceBytes);
-    const signer = this.#prefixes.findIndex((expected) => equalBytes(expected, prefix));
-    if (signer < 0 && !isRequestOnly) return 'malformed';
-    // `Buffer.concat` uses Node's pool. An array with memory of its own costs a call of `malloc`.
-    const signed = signedBytes(metadataValue, identifier, headerDer, Buffer.concat);
-    if (!isRequestOnly) this.#dependencies.equivocationDetector.observe(signer, signed, signature);
+    const { number, isRequest, metadataValue, identifierHeader, headerDer, signature } = frame;
+    if (isRequest && signature.length === 0) {
+      if (number < this.#nextNumber) return 'request';
+      this.#explain('the block is not certified here', from, number);
+      return 'handled';
+    }
+    const signer = this.#findSigner(identifierHeader);
+    if (signer < 0) return 'malformed';
+    const signed = signedBytes(metadataValue, identifierHeader, headerDer, joinBytes);
+    this.#dependencies.equivocationDetector.observe(signer, signed, signature);
     if (number < this.#nextNumber) {
       if (isRequest) return 'request';
       this.#explain('the block is certified', signer, number);
       return 'handled';
     }
-    if (isRequestOnly || number >= this.#nextNumber + 2 * this.#options.window) {
-      const reason = isRequestOnly
-        ? 'the block is not certified here'
-        : 'the block is too far ahead';
-      this.#explain(reason, from, number);
+    if (number >= this.#nextNumber + 2 * this.#options.window) {
+      this.#explain('the block is too far ahead', from, number);
       return 'handled';
     }
-    const { id, creator } = this.#dependencies.signatories[signer] as Signatory;
-    // Copied, because the transport reuses the frame's memory.
-    const received = {
-      replica: signer,
-      signed,
-      signature: {
-        consenter: creator === undefined ? id : 0,
-        identifierHeader: identifier.slice(),
-        signature: Buffer.concat([signature]),
-      },
-    };
+    const received = this.#copy(signer, signed, frame);
     const uncertified = this.#uncertified.get(number);
-    if (uncertified !== undefined)
-      return this.#addSignature(uncertified, received) ? 'handled' : 'malformed';
-    this.#explain('the block is not decided here yet', signer, number);
-    if (signer !== from) return 'handled';
-    const earlySignatures = (this.#earlySignatures.get(number) ?? []).filter(
-      ({ replica }) => replica !== from,
-    );
-    this.#earlySignatures.set(number, [...earlySignatures, received]);
+    if (uncertified === undefined)
+      this.#explain('the block is not decided here yet', signer, number);
+    if (signer === from) this.#keepUnverified(number, received);
+    // A forwarded signature is verified at once, so that a forged one displaces no other.
+    else if (uncertified !== undefined && !this.#addSignature(uncertified, received))
+      return 'malformed';
     return 'handled';
+  }
+
+  /** The replica that this header names, or −1. */
+  #findSigner(header: Uint8Array): ReplicaId {
+    for (let replica = 0; replica < this.#prefixes.length; replica++) {
+      const prefix = this.#prefixes[replica] as Uint8Array;
+      if (header.length === prefix.length + nonceBytes && hasBytesAt(header, 0, prefix))
+        return replica;
+    }
+    return -1;
+  }
+
+  /** The transport reuses the memory of the frame. */
+  #copy(replica: ReplicaId, signed: Uint8Array, frame: SignatureFrame): ReceivedSignature {
+    const { id, creator } = this.#dependencies.signatories[replica] as Signatory;
+    const identifierHeader = signed.subarray(
+      frame.metadataValue.length,
+      signed.length - frame.headerDer.length,
+    );
+    const signature = copyBytes(frame.signature);
+    const consenter = creator === undefined ? id : 0;
+    return { replica, signed, signature: { consenter, identifierHeader, signature } };
+  }
+
+  #keepUnverified(number: number, received: ReceivedSignature): void {
+    const unverified = this.#unverified.get(number) ?? [];
+    const index = unverified.findIndex(({ replica }) => replica === received.replica);
+    unverified[index < 0 ? unverified.length : index] = received;
+    this.#unverified.set(number, unverified);
+  }
+
+  /** True if a quorum has signed this block. Verifies as many signatures as that needs. */
+  isCertified(number: number): boolean {
+    const uncertified = this.#uncertified.get(number);
+    if (uncertified === undefined) return number < this.#nextNumber;
+    const unverified = this.#unverified.get(number);
+    // The own signature has to be made anyway, and saves a verification.
+    if (unverified !== undefined || uncertified.own?.signature !== undefined)
+      this.#addOwnSignature(uncertified);
+    if (unverified !== undefined) {
+      this.#unverified.delete(number);
+      for (const received of unverified) {
+        if (!this.#addSignature(uncertified, received))
+          this.#dependencies.onInvalidSignature(received.replica);
+      }
+    }
+    return this.#isComplete(uncertified);
+  }
+
+  #addOwnSignature(uncertified: UncertifiedBlock): void {
+    const { own, signers, signatures } = uncertified;
+    const { self } = this.#options;
+    if (own === undefined || signers.includes(self) || this.#isComplete(uncertified)) return;
+    signers.push(self);
+    signatures.push(this.#dependencies.blockSigner.sign(own));
   }
 
   /** False if the signature is invalid. */
@@ -169,11 +190,11 @@ export class Certifier {
     { replica, signed, signature }: ReceivedSignature,
   ): boolean {
     const { metadataValue, headerDer, number } = uncertified.block;
-    if (uncertified.signers.has(replica) || this.#isComplete(uncertified)) {
+    if (uncertified.signers.includes(replica) || this.#isComplete(uncertified)) {
       this.#explain('duplicate, or a quorum has signed', replica, number);
       return true;
     }
-    const bytes = signedBytes(metadataValue, signature.identifierHeader, headerDer, Buffer.concat);
+    const bytes = signedBytes(metadataValue, signature.identifierHeader, headerDer, joinBytes);
     // Either the signer is faulty or this replica is. In that case state transfer brings the right
     // block.
     if (!equalBytes(bytes, signed)) {
@@ -185,7 +206,7 @@ export class Certifier {
       this.#explain('invalid signature', replica, number);
       return false;
     }
-    uncertified.signers.add(replica);
+    uncertified.signers.push(replica);
     uncertified.signatures.push(signature);
     return true;
   }
@@ -204,12 +225,7 @@ export class Certifier {
    */
   takeCertified(): { block: DecidedBlock; signatures: readonly BlockSignature[] } | undefined {
     const uncertified = this.#uncertified.get(this.#nextNumber);
-    if (uncertified === undefined) return undefined;
-    // Not in `addBlock`: the other replicas wait for the signature that it returns.
-    for (const received of this.#earlySignatures.get(this.#nextNumber) ?? [])
-      this.#addSignature(uncertified, received);
-    this.#earlySignatures.delete(this.#nextNumber);
-    if (!this.#isComplete(uncertified)) return undefined;
+    if (uncertified === undefined || !this.isCertified(this.#nextNumber)) return undefined;
     this.#uncertified.delete(this.#nextNumber);
     this.#nextNumber++;
     const signatures = uncertified.signatures.sort((a, b) => a.consenter - b.consenter);
@@ -226,7 +242,7 @@ export class Certifier {
       const uncertified = this.#uncertified.get(this.#nextNumber);
       if (uncertified !== undefined) skipped.push(uncertified.block);
       this.#uncertified.delete(this.#nextNumber);
-      this.#earlySignatures.delete(this.#nextNumber);
+      this.#unverified.delete(this.#nextNumber);
     }
     return skipped;
   }
@@ -240,7 +256,7 @@ export class Certifier {
     for (const uncertified of this.#uncertified.values()) {
       uncertified.ageTicks++;
       if (uncertified.ageTicks % resendTicks > 0) continue;
-      const { block, ownSignature = noSignature } = uncertified;
+      const { block, own } = uncertified;
       const isRequest = block.number === this.#nextNumber;
       const signatures = uncertified.signatures.length;
       const reason = 'too few signatures';
@@ -249,8 +265,8 @@ export class Certifier {
         block: block.number,
         signatures,
       });
-      if (isRequest || uncertified.ownSignature)
-        due.push(signatureFrame(block, ownSignature, isRequest));
+      if (isRequest || own !== undefined)
+        due.push(signatureFrame(block, own?.signature ?? noSignature, isRequest));
     }
     return due;
   }

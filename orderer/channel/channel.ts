@@ -21,6 +21,8 @@ import type { PayloadRecord, PeerId, Receiver, Transport } from '../transport/tr
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
 import { Stages } from './stages.ts';
 
+const resolved = Promise.resolve();
+
 export class Channel implements Receiver {
   readonly epoch: Epoch;
   readonly config: ChannelConfig;
@@ -37,6 +39,8 @@ export class Channel implements Receiver {
   /** By peer: its last status before its connection ended. */
   readonly #outdatedStatuses: (PeerStatus | undefined)[] = [];
   #isTurnScheduled = false;
+  /** True if the view or a connection may have changed, which only ticks and frames can cause. */
+  #isReportDue = true;
   #isClosed = false;
 
   /** `previous`: the channel in the previous epoch. Its clients and readers stay connected. */
@@ -123,7 +127,12 @@ export class Channel implements Receiver {
 
   /** In this epoch, this orderer has signed no block from this number on. */
   get signedHeight(): number {
-    return this.#stages.blocks.certifier.signedHeight;
+    return this.#stages.blocks.signer.signedHeight;
+  }
+
+  /** See `BlocksStage.certifiedHeight`. */
+  get certifiedHeight(): number {
+    return this.#stages.blocks.certifiedHeight;
   }
 
   /** The chains of the other orderers were read; see `HistoryCheck`. */
@@ -166,7 +175,10 @@ export class Channel implements Receiver {
 
   onConnection(peer: PeerId, isUp: boolean): void {
     if (!isUp) this.#outdatedStatuses[peer] = this.consensus.peers[peer]?.status;
-    this.#stages.replica.onConnection(peer);
+    const { replica, blocks, peers } = this.#stages;
+    replica.onConnection(peer);
+    blocks.demand.onConnection(peer);
+    if (isUp) peers.sendDemand([peer], blocks.demand.encode());
   }
 
   onPayload(peer: PeerId, record: PayloadRecord): void {
@@ -190,23 +202,26 @@ export class Channel implements Receiver {
   }
 
   #dispatchFrame(peer: PeerId, kind: number, bytes: Uint8Array): boolean {
-    const { payload, peers, catchUp, replica } = this.#stages;
+    const { payload, blocks, peers, catchUp, replica } = this.#stages;
     switch (kind) {
       case frameKinds.payloadRequest:
       case frameKinds.payloadResponse:
         return payload.onFrame(peer, kind, bytes);
       case frameKinds.blockSignature:
         return this.#onBlockSignature(peer, bytes);
+      case frameKinds.signatureDemand:
+        return blocks.demand.onFrame(peer, bytes);
       case frameKinds.statement:
         return peers.equivocationDetector.onStatementFrame(peer, bytes);
       default:
+        this.#isReportDue = true;
         return catchUp.onFrame(peer, kind, bytes) ?? replica.onFrame(peer, kind, bytes);
     }
   }
 
   #onBlockSignature(peer: PeerId, frame: Uint8Array): boolean {
     const { blocks, catchUp } = this.#stages;
-    const outcome = blocks.certifier.onSignature(peer, frame);
+    const outcome = blocks.onSignature(peer, frame);
     if (outcome === 'request') {
       const request = Uint8Array.from(frame);
       const { store } = this.#dependencies;
@@ -216,20 +231,22 @@ export class Channel implements Receiver {
   }
 
   /**
-   * Ends a turn: seals the open batch if it is due, assembles and certifies blocks, requests
-   * journal writes, and flushes the transport.
+   * Ends a turn: assembles and certifies blocks, seals the open batch if it is due, requests journal
+   * writes, and flushes the transport. A stage without work returns at once.
    */
   turn(): void {
     const { ownBatches, blocks, journalCompactor, replica, peers } = this.#stages;
-    this.#isTurnScheduled = false;
     if (this.#isClosed) return;
     try {
-      ownBatches.sealIfDue();
+      this.#isTurnScheduled = false;
       blocks.advance();
+      // After the decisions: the open batch waits for that of the previous one.
+      ownBatches.sealIfDue();
       journalCompactor.trim();
       replica.turn();
-      peers.reporter.reportViewChanges();
       this.transport.flush();
+      if (this.#isReportDue) peers.reporter.reportViewChanges();
+      this.#isReportDue = false;
       this.#dependencies.onTurnEnd();
     } catch (error) {
       this.#fail(error as Error);
@@ -246,10 +263,13 @@ export class Channel implements Receiver {
   #scheduleTurn(): void {
     if (this.#isTurnScheduled) return;
     this.#isTurnScheduled = true;
-    queueMicrotask(() => {
-      if (this.#isTurnScheduled) this.turn();
-    });
+    // Not `queueMicrotask`, for which Node makes an `AsyncResource`.
+    void resolved.then(this.#runScheduledTurn);
   }
+
+  readonly #runScheduledTurn = (): void => {
+    if (this.#isTurnScheduled) this.turn();
+  };
 
   /**
    * Called every tick while `isBusy`, and at longer intervals otherwise. `missedTicks`: number of
@@ -266,10 +286,12 @@ export class Channel implements Receiver {
     payload.tick();
     catchUp.tick();
     peers.equivocationDetector.tick();
-    for (const frame of blocks.certifier.tick()) peers.broadcast(frameKinds.blockSignature, frame);
+    if (this.deliver.hasReaders) blocks.demand.onReader();
+    blocks.tick();
     pool.openBatch.ageTicks++;
     this.admission.tick();
     this.#stages.advanceStatistics();
+    this.#isReportDue = true;
     this.turn();
     // The next config came with blocks from other orderers. End this epoch even if its remaining
     // sequences cannot be fetched: their holders may be gone.
@@ -292,6 +314,14 @@ export class Channel implements Receiver {
 
   onConflict(number: BlockNumber): void {
     this.#stages.conflict.report(number);
+  }
+
+  /** Before a stop: resolves when the ledger has all decided blocks, or after the time-out. */
+  async finishBlocks(timeoutMs: number): Promise<void> {
+    if (this.#isClosed) return;
+    this.#stages.blocks.tick();
+    this.turn();
+    await this.deliver.waitForHeight(this.state.chain.height, timeoutMs);
   }
 
   /** Ends this epoch. Clients wait until the next one takes over. */

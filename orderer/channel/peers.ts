@@ -32,6 +32,20 @@ export class Peers {
     this.#dependencies.transport.send('all', kind, bytes);
   }
 
+  send(to: readonly PeerId[] | 'all', kind: number, bytes: Uint8Array): void {
+    if (to === 'all') this.broadcast(kind, bytes);
+    else for (const peer of to) this.#dependencies.transport.send(peer, kind, bytes);
+  }
+
+  /** Sends a frame of `SignatureDemand` to those of these peers that know it. */
+  sendDemand(to: readonly PeerId[], frame: Uint8Array): void {
+    const { transport } = this.#dependencies;
+    for (const peer of to) {
+      if (transport.isConnected(peer) && transport.peerInfo(peer).protocol >= fastPathProtocolMin)
+        transport.send(peer, frameKinds.signatureDemand, frame);
+    }
+  }
+
   /** Names each of these peers that is not connected, or does not know the fast path. */
   findFastPathObstacles(peers: readonly PeerId[]): string[] {
     const { transport, epoch } = this.#dependencies;

@@ -3,7 +3,7 @@
  * takes, from the client's list to the readers:
  *
  * The orderer that the client submits to:
- *   1. `SubmissionQueue.submit`           admission/submission-queue.ts  joins it with others
+ *   1. `SubmissionQueue.submit`           admission/submission-queue.ts  admits it, alone or with others
  *   2. `Admission.admit`                  admission/admission.ts         validates the envelopes
  *   3. `EnvelopePool.add`                 admission/envelope-pool.ts     adds them to the open batch
  *   4. `OwnBatches.sealOpenBatch`         admission/own-batches.ts       seals the batch when due
@@ -18,11 +18,14 @@
  *   9. `step`                             consensus/pbft/step.ts         proposes, votes and decides
  *  10. `BlocksStage.addDecision`          blocks/blocks.ts               takes over the decision
  *  11. `Assembler.assembleNext`           blocks/assembler.ts            makes a block of it
- *  12. `Certifier.addBlock`               blocks/certifier.ts            signs the block
- *  13. `Certifier.onSignature`            blocks/certifier.ts            collects a quorum
- *  14. `ChainStore.append`                ledger/store/chain-store.ts    stores the certified block
- *  15. `OwnBatches.onCertified`           admission/own-batches.ts       responds to the client
- *  16. `DeliverService.notifySubscribers` deliver/deliver.ts             notifies readers
+ *  12. `OwnBatches.onDecided`             admission/own-batches.ts       answers `wait=decided`
+ *
+ * At once if a client or a reader waits for the block, and otherwise after the next tick:
+ *  13. `BlockSigner.signUrgent`           blocks/block-signer.ts         signs it, sends the signature
+ *  14. `Certifier.isCertified`            blocks/certifier.ts            verifies a quorum of signatures
+ *  15. `OwnBatches.onCertified`           admission/own-batches.ts       answers `wait=certified`
+ *  16. `ChainStore.append`                ledger/store/chain-store.ts    stores the certified block
+ *  17. `DeliverService.notifySubscribers` deliver/deliver.ts             notifies readers
  */
 import {
   checkProposedUpdate,
@@ -34,6 +37,7 @@ import { Admission } from '../admission/admission.ts';
 import type { AdmissionDependencies } from '../admission/dependencies.ts';
 import { EnvelopePool } from '../admission/envelope-pool.ts';
 import { OwnBatches } from '../admission/own-batches.ts';
+import type { AwaitedStages } from '../admission/pending-batch.ts';
 import { type AssembledSequence, BlocksStage } from '../blocks/blocks.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import { CatchUp } from '../catch-up/catch-up.ts';
@@ -116,7 +120,8 @@ export class Stages {
       { ...options, ...settings, undecidedBatchesMax: settings.window / 2 },
       this.pool,
       (number, unsealed) => this.#sealBatch(number, unsealed),
-      (batch) => {
+      (batch, pending) => {
+        if (pending.isAwaited('certified')) this.blocks.demand.onClient();
         this.#batchTimer.onSealed(batch.reference);
         this.payload.publish(batch);
       },
@@ -125,6 +130,8 @@ export class Stages {
     this.replica = this.#makeReplica(restored);
     this.blocks = this.#makeBlocks(restored.channelState);
     this.deliver = previous?.deliver ?? new DeliverService(store);
+    this.deliver.onReader = () => this.blocks.demand.onReader();
+    if (this.deliver.hasReaders) this.blocks.demand.onReader();
     this.conflict = new ChainConflict(this, dependencies, port);
     this.catchUp = this.#makeCatchUp();
     this.admission = previous?.admission ?? new Admission(this.admissionDependencies());
@@ -158,7 +165,7 @@ export class Stages {
         recentEnvelopeIds: this.blocks.duplicates.table,
         mayHave: (envelopeIds, count, maybe) => store.mayHave(envelopeIds, count, maybe),
         transaction: (envelopeId) => store.transaction(envelopeId),
-        height: () => store.height,
+        height: () => this.blocks.certifiedHeight,
         envelopes: (block, timeoutMs) => this.deliver.envelopes(block, timeoutMs),
       },
     };
@@ -212,6 +219,7 @@ export class Stages {
             const rejection = this.#checkProposedConfig(envelope, clockAheadMsMax, peers);
             return rejection?.isHazard ? 'hazard' : rejection?.code;
           },
+          primary: () => this.consensus.primary,
           onFetched: () => this.#port.scheduleTurn(),
           attest: (attestation) => {
             this.replica.attest(attestation);
@@ -252,6 +260,7 @@ export class Stages {
           // Peers may wait for the votes of this turn, which must not wait for the assembly.
           transport.flush();
           this.blocks.addDecision(decision);
+          this.#port.scheduleTurn();
         },
         fetch: (...wanted) => this.payload.fetch(...wanted),
         catchUp: (certificate, from) => this.catchUp.start(certificate, from),
@@ -281,11 +290,17 @@ export class Stages {
           onMissing: (references) => this.payload.fetch(references, this.peers.others, true),
           onAssembled: (sequence) => this.#onAssembled(sequence),
           onCertified: (sequence) => this.#onCertified(sequence),
-          onDurable: (sequence) => this.replica.input({ kind: 'certified', sequence }),
-          sendSignature: (frame) => {
-            this.peers.broadcast(frameKinds.blockSignature, frame);
-            transport.flush();
+          onAppended: (sequence) => this.#onAppended(sequence),
+          onDurable: (sequence) => {
+            this.replica.input({ kind: 'certified', sequence });
+            this.#port.scheduleTurn();
           },
+          sendSignature: (to, frame) => this.peers.send(to, frameKinds.blockSignature, frame),
+          sendDemand: (frame) => this.peers.sendDemand(this.peers.others, frame),
+          onInvalidSignature: (peer) =>
+            this.peers.ban(peer, `malformed-frame-${frameKinds.blockSignature}`),
+          flush: () => transport.flush(),
+          scheduleTurn: () => this.#port.scheduleTurn(),
           isRecovering: () => this.consensus.recovering,
           onConflict: (number) => this.conflict.report(number),
           waitForRepair: (number) => this.catchUp.repair.waitForRepair(number),
@@ -338,16 +353,16 @@ export class Stages {
 
   // Results of a decided sequence
 
-  #onAssembled(assembled: AssembledSequence): void {
-    const { effective } = assembled;
-    const superseded = this.payload.onOrdered(effective);
-    const dropped = [...assembled.obsolete, ...superseded];
-    this.payload.settle(dropped, assembled.sequence);
-    this.ownBatches.onDecided(effective, assembled.hasDuplicates);
-    const { sequence, height, tip, state, rejection, isEpochEnd } = assembled;
-    if (rejection !== undefined) this.ownBatches.onRejected(dropped, rejection);
-    this.ownBatches.onWithdrawn(dropped);
-    this.#batchTimer.onDropped(dropped);
+  #onAssembled(assembled: AssembledSequence): AwaitedStages {
+    const { sequence, height, tip, state, effective, rejection, isEpochEnd } = assembled;
+    const awaited = this.ownBatches.onDecided(effective, assembled.hasDuplicates, assembled.block);
+    const dropped = assembled.obsolete.concat(this.payload.onOrdered(effective));
+    if (dropped.length > 0) {
+      this.payload.settle(dropped, sequence);
+      if (rejection !== undefined) this.ownBatches.onRejected(dropped, rejection);
+      this.ownBatches.onWithdrawn(dropped);
+      this.#batchTimer.onDropped(dropped);
+    }
     if (isEpochEnd) this.epochHandover.schedule(height - 1);
     this.#dependencies.metrics.count('sequences');
     this.replica.input({
@@ -360,9 +375,16 @@ export class Stages {
       obsolete: dropped,
       isEpochEnd,
     });
+    // With readers, blocks are certified in order, and a client's block is in the ledger at its answer.
+    return this.deliver.hasReaders ? { decided: awaited.decided, certified: false } : awaited;
   }
 
-  #onCertified({ sequence, height, effective }: AssembledSequence): void {
+  #onCertified({ effective }: AssembledSequence): void {
+    this.ownBatches.onCertified(effective);
+    this.#batchTimer.onAnswered(effective);
+  }
+
+  #onAppended({ sequence, height, effective }: AssembledSequence): void {
     this.payload.settle(effective, sequence);
     this.ownBatches.onCertified(effective);
     this.advanceStatistics();

@@ -10,6 +10,8 @@ export class DeliverService {
   readonly #store: Store;
   readonly #subscribers = new Set<(height: number) => void>();
   #announcedHeight: number;
+  /** Called when a reader begins to wait. Set by the stages of each epoch. */
+  onReader: (() => void) | undefined;
 
   constructor(store: Store) {
     this.#store = store;
@@ -21,17 +23,22 @@ export class DeliverService {
     return this.#store.height;
   }
 
+  get hasReaders(): boolean {
+    return this.#subscribers.size > 0;
+  }
+
   /**
    * Resolves to the envelopes of a block once it is certified; to undefined after the time-out, or
    * if the block cannot be read.
    */
   async envelopes(number: number, timeoutMs: number): Promise<readonly Uint8Array[] | undefined> {
-    if (!(await this.#waitForHeight(number + 1, timeoutMs))) return undefined;
+    if (!(await this.waitForHeight(number + 1, timeoutMs))) return undefined;
     const found = await this.#store.block(number);
     return found.kind === 'block' ? parseBlock(found.bytes)?.data : undefined;
   }
 
-  #waitForHeight(height: number, timeoutMs: number): Promise<boolean> {
+  /** Resolves to false after the time-out. */
+  waitForHeight(height: number, timeoutMs: number): Promise<boolean> {
     // Without a time-out, set no timer: in a simulation it would expire by the real clock.
     if (this.height >= height || timeoutMs === 0) return Promise.resolve(this.height >= height);
     return new Promise((resolve) => {
@@ -50,6 +57,7 @@ export class DeliverService {
   /** Calls back after new blocks, with the new height. Returns a function that unsubscribes. */
   subscribe(callback: (height: number) => void): () => void {
     this.#subscribers.add(callback);
+    this.onReader?.();
     return () => this.#subscribers.delete(callback);
   }
 

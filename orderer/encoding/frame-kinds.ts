@@ -11,4 +11,5 @@ export const frameKinds = {
   stateRequest: 17,
   stateResponse: 18,
   statement: 21,
+  signatureDemand: 26,
 } as const;

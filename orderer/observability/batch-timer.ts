@@ -43,16 +43,23 @@ export class BatchTimer {
     for (const { digest } of references) this.#startsMs.delete(digest);
   }
 
-  onCertified(references: readonly Reference[]): void {
-    const { statistics } = this.#metrics;
-    const nowMs = this.#metrics.clockMs();
+  /** The certificate of these batches is verified. They may reach the ledger a little later. */
+  onAnswered(references: readonly Reference[]): void {
     for (const { origin, digest, count } of references) {
-      statistics.countTransactions(count);
-      this.#metrics.count('envelopes', count);
       const startMs = this.#startsMs.get(digest);
       if (startMs === undefined) continue;
       this.#startsMs.delete(digest);
-      statistics.addLatency({ ms: nowMs - startMs, count, isOwn: origin === this.#self });
+      const ms = this.#metrics.clockMs() - startMs;
+      this.#metrics.statistics.addLatency({ ms, count, isOwn: origin === this.#self });
+    }
+  }
+
+  /** These batches are in the ledger. */
+  onCertified(references: readonly Reference[]): void {
+    this.onAnswered(references);
+    for (const { count } of references) {
+      this.#metrics.statistics.countTransactions(count);
+      this.#metrics.count('envelopes', count);
     }
   }
 

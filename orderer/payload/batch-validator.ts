@@ -193,9 +193,12 @@ export class BatchValidator {
       return;
     }
     stored.isVerifying = true;
-    Promise.resolve(verdicts)
-      .then((verdicts) => this.#onVerified(stored, verdicts))
-      .catch(this.#dependencies.onFatal);
+    if (verdicts instanceof Uint8Array) this.#onVerified(stored, verdicts);
+    else {
+      verdicts
+        .then((verdicts) => this.#onVerified(stored, verdicts))
+        .catch(this.#dependencies.onFatal);
+    }
   }
 
   #onVerified(stored: StoredBatch, verdicts: Uint8Array): void {

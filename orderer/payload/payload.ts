@@ -28,6 +28,9 @@ import { Provenance } from './provenance.ts';
  */
 const servedBytesPerTickMax = 2 ** 20;
 
+/** A larger batch is better read and checked while the primary does the same. */
+const quietBatchBytesMax = 16 << 10;
+
 export class PayloadStage {
   readonly #options: PayloadOptions;
   readonly #dependencies: PayloadDependencies;
@@ -95,7 +98,15 @@ export class PayloadStage {
 
   #broadcast(stored: StoredBatch): void {
     const { bytes, split, envelopesHash } = stored.batch;
-    this.#dependencies.transport.broadcastPayload([bytes], split, envelopesHash);
+    const { transport, port } = this.#dependencies;
+    // The other orderers have nothing to do with such a batch before the proposal wakes them.
+    const isQuiet = this.#options.verify === 'none' && bytes.length <= quietBatchBytesMax;
+    const primary = port.primary();
+    const wake =
+      isQuiet && (primary === this.#options.self || transport.isConnected(primary))
+        ? [primary]
+        : undefined;
+    transport.broadcastPayload([bytes], split, envelopesHash, wake);
     this.#validator.markValid(stored);
   }
 

@@ -53,6 +53,8 @@ export interface PayloadPort {
     envelope: Uint8Array,
     origin: ReplicaId,
   ): ConfigRejection['code'] | 'hazard' | undefined;
+  /** The primary of the current view. */
+  primary(): ReplicaId;
   /** A batch arrived that had been requested. */
   onFetched(reference: Reference): void;
   /** Sends an attestation to all replicas, by the vote board. */

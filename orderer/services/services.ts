@@ -40,6 +40,8 @@ export type Services = {
   readonly random: (bytes: number) => Uint8Array;
   /** Wall clock, ms. */
   readonly clock: () => number;
+  /** Calls back once the answers that this turn has released are written to their clients. */
+  readonly afterAnswers: (callback: () => void) => void;
   readonly log: Log;
   readonly trace?: Trace | undefined;
   readonly metrics: Metrics;

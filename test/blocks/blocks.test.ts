@@ -76,6 +76,7 @@ function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage
       signatories: [],
       equivocationDetector: noopEquivocationDetector(),
       random: (bytes) => new Uint8Array(bytes),
+      afterAnswers: setImmediate,
       validateConfig: () => undefined,
       port: port as BlocksPort,
     },
@@ -141,8 +142,12 @@ t.test(
     const heights: number[] = [];
     const blocks = createBlocks(store, {
       getBatch: () => batch,
-      onAssembled: ({ height }) => heights.push(height),
-      onCertified: () => undefined,
+      onAssembled: ({ height }) => {
+        heights.push(height);
+        return { decided: false, certified: false };
+      },
+      flush: () => undefined,
+      onAppended: () => undefined,
       onDurable: () => undefined,
       isRecovering: () => true,
     });

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import t from 'tap';
 import { encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
@@ -9,6 +10,11 @@ import { readSignatures, signatureFrame } from '../../orderer/blocks/signature-f
 import { ByteWriter } from '../../orderer/encoding/bytes.ts';
 import { noopEquivocationDetector } from '../support/noop-equivocation.ts';
 import { SignedChain } from '../support/signed-chain.ts';
+
+const unusedPorts = {
+  blockSigner: { sign: () => assert.fail('no block is decided') },
+  onInvalidSignature: () => assert.fail('no signature is verified'),
+};
 
 t.test(
   'certifier: signatures with an overlong nonce are not forwarded from a fetched certificate',
@@ -33,9 +39,8 @@ t.test(
       block: async (number) => (number === 1 ? { kind: 'block', bytes } : { kind: 'missing' }),
     });
     const dependencies = {
-      signer: signers[3]!,
       signatories: config.consenters,
-      random: randomBytes,
+      ...unusedPorts,
       equivocationDetector: noopEquivocationDetector(),
     };
     const certifier = new Certifier({ self: 3, quorum: 3, window: 8 }, dependencies, 1);
@@ -51,9 +56,8 @@ t.test('certifier: the debug log says why a signature is not counted', async (t)
   const certifier = new Certifier(
     { self: 3, quorum: 3, window: 8 },
     {
-      signer: signers[3]!,
       signatories: config.consenters,
-      random: randomBytes,
+      ...unusedPorts,
       equivocationDetector: noopEquivocationDetector(),
       trace: (_message, { reason, replica, block }) => log.push([reason, replica, block]),
     },

@@ -38,6 +38,7 @@ function createReplica({
     canTakeEffect: ({ number }) => !effective.has(number),
     canTakeEffectNext: () => true,
     highWatermark: () => 8,
+    primary: () => 0,
     onFetched: () => undefined,
     validateConfig,
     report: () => undefined,

@@ -18,18 +18,18 @@ const cases = [
 // biome-ignore format: a table
 const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   //                    certified  decided  fast path off  one down
-  turns:              [      34.0,    34.0,          47.2,     28.6],
+  turns:              [      29.0,    27.0,          44.2,     26.8],
   batches:            [       3.0,     3.0,           3.0,      2.0],
   proposals:          [       3.0,     3.0,           3.0,      2.0],
   registers:          [      12.8,    12.8,          24.0,     12.0],
   frames:             [      12.4,    12.4,          12.6,      6.3],
-  wakeups:            [      30.4,    30.4,          41.9,     21.6],
+  wakeups:            [      22.7,    19.7,          34.4,     18.5],
   fileWrites:         [       4.7,     4.7,           8.7,      6.5],
   ledgerWrites:       [       0.1,     0.1,           0.1,      0.1],
   blockSignatures:    [       4.0,     4.0,           4.0,      3.0],
   otherSignatures:    [       1.1,     1.1,           1.1,      1.1],
   verifications:      [       8.2,     8.2,           8.2,      6.1],
-  signedBeforeAnswer: [       4.0,     2.6,           4.0,      3.0],
+  signedBeforeAnswer: [       4.0,     0.6,           4.0,      3.0],
 };
 
 /** One checkpoint interval. */
@@ -39,7 +39,7 @@ const settleMs = 200;
 
 for (const [column, { name, wait, fastPath, running }] of cases.entries()) {
   t.test(`budgets: a lone transaction stays within its budget: ${name}`, async (t) => {
-    const scenario = await startWarm(fastPath);
+    const scenario = await startWarm(fastPath, wait);
     for (const orderer of scenario.orderers.slice(running.length)) orderer.kill();
     await scenario.advance(settleMs);
     const { work, checker } = scenario.cluster;

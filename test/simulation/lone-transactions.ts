@@ -14,16 +14,21 @@ export type Answer = {
   readonly latencyMs: number;
   /** Signatures of blocks that all orderers made between the submission and its answer. */
   readonly blockSignatures: number;
+  /** By orderer, at the moment of the answer: blocks that are decided there, and not in its ledger. */
+  readonly blocksBehind: readonly number[];
 };
 
 /** Starts four orderers with the default channel settings, and orders some transactions. */
-export async function startWarm(fastPath: boolean): Promise<Scenario> {
+export async function startWarm(
+  fastPath: boolean,
+  wait: 'decided' | 'certified' = 'certified',
+): Promise<Scenario> {
   const noDelays = { travelMs: 0, syncMs: 0, ledgerMs: 0, readMs: 0, checkMs: 0, wakeupLoss: 0 };
   const scenario = await Scenario.start({
     profile: { ...noDelays, settings: { ...defaultSettings, fastPath } },
   });
   for (const { storage } of scenario.orderers) storage.syncMsMin = durableWriteMs;
-  await submitOneByOne(scenario, warmupTransactions, 'certified', [0, 1, 2, 3]);
+  await submitOneByOne(scenario, warmupTransactions, wait, [0, 1, 2, 3]);
   return scenario;
 }
 
@@ -43,7 +48,10 @@ export async function submitOneByOne(
       const [startMs, signaturesBefore] = [eventQueue.now, work.blockSignatures];
       await scenario.clients.submitOne(orderer, wait);
       const blockSignatures = work.blockSignatures - signaturesBefore;
-      answers.push({ latencyMs: eventQueue.now - startMs, blockSignatures });
+      const blocksBehind = scenario.orderers.map(({ channel }) =>
+        channel === undefined ? 0 : channel.state.chain.height - channel.deliver.height,
+      );
+      answers.push({ latencyMs: eventQueue.now - startMs, blockSignatures, blocksBehind });
     }
   };
   await Promise.all([

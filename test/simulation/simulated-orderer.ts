@@ -203,6 +203,7 @@ export class SimulatedOrderer {
       signatureVerifiers: () => createSignatureVerifiers(cluster, this),
       random: (bytes) => random.nonces.bytes(bytes),
       clock,
+      afterAnswers: (callback) => this.schedule(0, callback),
       onTurnEnd: () => cluster.work.turns++,
       onFatal,
       onEquivocation: ({ orderer, kind }) => {

@@ -245,6 +245,7 @@ export class TestCluster {
         signatureVerifiers: (rule) => this.#signatureVerifiers ?? inlineVerifier(rule),
         random: randomBytes,
         clock: () => Date.now() + this.clockOffsetMs,
+        afterAnswers: setImmediate,
         onTurnEnd: () => undefined,
         onFatal: (error) => {
           throw error;

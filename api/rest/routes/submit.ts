@@ -14,10 +14,10 @@ import { arrayOf, binary, text, type ValueOf } from '../../json-schema.ts';
 import type { ItemJson, PlaceJson, TransactionJson, TransactionStage } from '../../json-types.ts';
 import { keepConnection } from '../../limits/connection-limit.ts';
 import type { ItemResult, ListResult } from '../../port.ts';
-import { placeJson } from '../block-head.ts';
-import type { ChannelContext } from '../channel-contexts.ts';
+import { placeInSummary, placeJson } from '../block-head.ts';
 import type { Api, App } from '../context.ts';
 import { parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
+import { waitForCertifiedBlocks } from '../read-waits.ts';
 import { bodyOf, idempotencyKeyHeader, responses } from '../schemas/operations.ts';
 import { enumParameter, query, timeoutParameter } from '../schemas/parameters.ts';
 import { schemaRef } from '../schemas.ts';
@@ -105,20 +105,20 @@ export function createSubmitHandler(
     );
     if (!submission.isSingle)
       return listResponse(result, refusedItems, wait, results === 'refused');
-    return refusedItems.get(0) ?? singleResponse(channel, basePath, result.item(0), wait);
+    return refusedItems.get(0) ?? singleResponse(request, basePath, result.item(0), wait);
   };
 
   const submit = (request: SubmitRequest, submission: Submission | Problem): SubmitResult => {
     if (isProblem(submission)) return submission;
     if (key !== undefined) return submitKeyed(request, key, submission);
-    const { channel, socket } = request;
+    const { channel, socket, getSignal } = request;
     const { list, isSingle, invalidItems = noItems } = submission;
     const submitted = channel.port.submit(list, {
       wait,
       timeoutMs,
       // A list with invalid items is answered item by item, too.
       needsItems: isSingle || results === 'all' || invalidItems.size > 0,
-      signal: wait === 'admitted' ? undefined : request.getSignal(),
+      signal: wait === 'admitted' ? undefined : getSignal(),
     });
     // The callback must not use `list`, so that it can be freed while the client waits.
     return submitted.then((result) => {
@@ -127,7 +127,7 @@ export function createSubmitHandler(
       // A writer that signs its envelopes needs no other credentials to keep its connection.
       if (result.admittedCount > 0) keepConnection(socket);
       return isSingle
-        ? singleResponse(channel, basePath, result.item(0), wait)
+        ? singleResponse({ channel, getSignal }, basePath, result.item(0), wait)
         : listResponse(result, invalidItems, wait, results === 'refused');
     });
   };
@@ -146,12 +146,12 @@ const noItems: ReadonlyMap<number, Problem> = new Map();
 const cacheControl = noStore['cache-control'];
 
 function singleResponse(
-  { port, blockCache }: ChannelContext,
+  { channel, getSignal }: Pick<SubmitRequest, 'channel' | 'getSignal'>,
   base: string,
   result: ItemResult,
   wait: TransactionStage,
 ): SubmitResult {
-  if (result.kind === 'rejected') return rejectionProblem(result, port.envelopeBytesMax);
+  if (result.kind === 'rejected') return rejectionProblem(result, channel.port.envelopeBytesMax);
   const { id, duplicate, status, place } = result;
   const location = `${base}/transactions/${id}`;
   const headers: Record<string, string> = { location, 'cache-control': cacheControl };
@@ -162,9 +162,11 @@ function singleResponse(
       : { id, status, duplicate };
     return httpResponse(jsonType, JSON.stringify(body), headers, httpStatus(result, wait));
   };
-  return place !== undefined && status === 'certified'
-    ? blockCache.readPlace(place).then(respond)
-    : respond(place && placeJson(place));
+  if (place === undefined || status !== 'certified') return respond(place && placeJson(place));
+  if (result.block !== undefined) return respond(placeInSummary(result.block, place.index));
+  return waitForCertifiedBlocks(channel, getSignal)
+    .then(() => channel.blockCache.readPlace(place))
+    .then(respond);
 }
 
 /** 200 if the transaction is certified, or decided and that was requested; else 202. */

@@ -8,8 +8,8 @@ import { Socket } from 'node:net';
 import { isMainThread } from 'node:worker_threads';
 import { OwnBatches } from '../../../orderer/admission/own-batches.ts';
 import { SubmissionQueue } from '../../../orderer/admission/submission-queue.ts';
+import { BlockSigner } from '../../../orderer/blocks/block-signer.ts';
 import { BlocksStage } from '../../../orderer/blocks/blocks.ts';
-import { Certifier } from '../../../orderer/blocks/certifier.ts';
 import { Channel } from '../../../orderer/channel/channel.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { JournalWriter } from '../../../orderer/journal/journal-writer.ts';
@@ -72,12 +72,13 @@ function observeStages(): void {
   observe(Channel.prototype, 'onProposal', () => record('proposal received'));
   observe(BlocksStage.prototype, 'addDecision', () => record('decided'));
   observe(OwnBatches.prototype, 'onDecided', () => record('assembled'));
-  observe(
-    Certifier.prototype,
-    'addBlock',
-    () => {},
-    () => record('signed'),
-  );
+  const { sign } = BlockSigner.prototype;
+  BlockSigner.prototype.sign = function (own) {
+    const isNew = own.signature === undefined;
+    const signature = sign.call(this, own);
+    if (isNew) record('signed');
+    return signature;
+  };
   observe(OwnBatches.prototype, 'onCertified', () => record('certified'));
   observe(Socket.prototype, 'write', (data) => {
     if (typeof data === 'string' && data.startsWith('HTTP/1.1 200')) record('answer written');

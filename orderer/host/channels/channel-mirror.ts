@@ -43,6 +43,8 @@ export class ChannelMirror {
     this.#api = api;
     this.#send = send;
     this.state = api.readState();
+    // The readers of the main thread are not known here, so every block is certified at once.
+    api.onHeight(() => {});
   }
 
   /** Sends the state if it has changed. */

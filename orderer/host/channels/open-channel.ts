@@ -54,6 +54,8 @@ const envelopesMax = 10_000;
 const mebibyte = 2 ** 20;
 /** After this number of sequences, the compiler's work on their code will probably pay. */
 const sequencesUntilOptimised = 50;
+/** How long a stop waits for the signatures of decided blocks. The journal keeps those without. */
+const lastBlocksWaitMs = 100;
 const pruningIntervalMs = 1_000;
 /** A block of the administrators that begins a new epoch at the next start. */
 const restartFile = 'restart.block';
@@ -123,6 +125,7 @@ export async function openChannel(
       random: randomNonce,
       onFatal,
       clock: Date.now,
+      afterAnswers: setImmediate,
       onTurnEnd() {
         ticker.onTurnEnd();
         if (metrics.get('sequences') >= sequencesUntilOptimised) optimiseEarly();
@@ -150,6 +153,7 @@ export async function openChannel(
   await epochs.start(journalReplay, journalState, restartBlock);
   await rm(restartPath, { force: true });
   ticker.start(epochs);
+  onOpened(() => epochs.channel.finishBlocks(lastBlocksWaitMs));
   if (retention !== undefined) {
     const closing = new AbortController();
     const sources = { crypto: fastestCrypto, store, configs: epochs.configs, clock: Date.now, log };

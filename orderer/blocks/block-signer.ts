@@ -1,0 +1,112 @@
+/**
+ * Signs decided blocks, and sends the signatures: at once to the orderers that wait for them
+ * (`signature-demand.ts`), and at the next tick to the others. A block for which nobody waits is not
+ * signed before that tick. A replica signs a block only after the decision, so signatures made in
+ * different views can be combined. Next step: `certifier.ts` collects a quorum.
+ */
+import { type SignerName, signBlock } from '../../ledger/certificate.ts';
+import type { BlockSignature } from '../../ledger/types.ts';
+import type { ReplicaId } from '../consensus/types.ts';
+import type { Services } from '../services/services.ts';
+import type { SignatureDemand } from './signature-demand.ts';
+import { nonceBytes, type SignedBlock, signatureFrame } from './signature-frames.ts';
+
+export type SignerDependencies = Pick<Services, 'signer' | 'random'> & {
+  readonly signatories: readonly SignerName[];
+  readonly demand: Pick<SignatureDemand, 'isUrgent'>;
+  readonly port: {
+    sendSignature(to: readonly ReplicaId[] | 'all', frame: Uint8Array): void;
+  };
+};
+
+/** A signature that this replica has made, or will make. */
+export type OwnSignature = {
+  readonly block: SignedBlock;
+  /** Of the batches in the block. */
+  readonly origins: readonly ReplicaId[];
+  signature: BlockSignature | undefined;
+  /** The peers to which it was not sent yet. */
+  owedTo: readonly ReplicaId[];
+};
+
+export class BlockSigner {
+  readonly #self: ReplicaId;
+  readonly #others: readonly ReplicaId[];
+  readonly #dependencies: SignerDependencies;
+  /** Those of the blocks since the last tick, oldest first. */
+  #recent: OwnSignature[] = [];
+  /** How many of them were compared with the present demand. */
+  #comparedCount = 0;
+  /** In this epoch, this replica has signed no block from this number on, and owes no signature. */
+  signedHeight: number;
+
+  /** `height`: that of the ledger. */
+  constructor(self: ReplicaId, dependencies: SignerDependencies, height: number) {
+    this.#self = self;
+    this.#others = [...dependencies.signatories.keys()].filter((peer) => peer !== self);
+    this.#dependencies = dependencies;
+    this.signedHeight = height;
+  }
+
+  /** True while the next tick may have signatures to send. */
+  get isBusy(): boolean {
+    return this.#recent.length > 0;
+  }
+
+  add(block: SignedBlock, origins: readonly ReplicaId[]): OwnSignature {
+    const own = { block, origins, signature: undefined, owedTo: this.#others };
+    this.#recent.push(own);
+    this.signedHeight = block.number + 1;
+    return own;
+  }
+
+  /** Signs the block, unless that was done before. */
+  sign(own: OwnSignature): BlockSignature {
+    if (own.signature !== undefined) return own.signature;
+    const { signatories, signer, random } = this.#dependencies;
+    const { id, creator } = signatories[this.#self] as SignerName;
+    const { metadataValue, headerDer } = own.block;
+    own.signature = signBlock(
+      { id, creator, signer },
+      random(nonceBytes),
+      metadataValue,
+      headerDer,
+    );
+    return own.signature;
+  }
+
+  onDemandChange(): void {
+    this.#comparedCount = 0;
+  }
+
+  /** Signs the blocks for which an orderer waits, and sends the signatures to those that do. */
+  signUrgent(): void {
+    const { demand } = this.#dependencies;
+    while (this.#comparedCount < this.#recent.length) {
+      const own = this.#recent[this.#comparedCount++] as OwnSignature;
+      const waiting: ReplicaId[] = [];
+      const others: ReplicaId[] = [];
+      for (const peer of own.owedTo)
+        (demand.isUrgent(peer, own.origins) ? waiting : others).push(peer);
+      own.owedTo = others;
+      this.#send(own, waiting);
+      if (demand.isUrgent(this.#self, own.origins)) this.sign(own);
+    }
+  }
+
+  /** Signs all blocks, and sends all signatures that are still owed. */
+  signAll(): void {
+    for (const own of this.#recent) {
+      this.sign(own);
+      this.#send(own, own.owedTo);
+    }
+    this.#recent = [];
+    this.#comparedCount = 0;
+  }
+
+  #send(own: OwnSignature, to: readonly ReplicaId[]): void {
+    if (to.length === 0) return;
+    const frame = signatureFrame(own.block, this.sign(own), false);
+    this.#dependencies.port.sendSignature(to.length === this.#others.length ? 'all' : to, frame);
+  }
+}
