@@ -83,6 +83,17 @@ t.test('fast path: a replica that holds a COMMIT needs ticks, and none afterward
   t.ok(isIdle(player.coreOf(0)));
 });
 
+t.test('fast path: the status of a replica that was idle asks for no COMMIT', async (t) => {
+  const player = startCluster('statusTicks=1');
+  order(player, 1);
+  const commands = ['tick 3', 'drop prepare 3 → all', 'ready all a/2', 'settle', 'tick'];
+  const lines = commands.flatMap((command) => player.run(command));
+  t.strictSame(
+    lines.filter((line) => line.includes('commit')),
+    [],
+  );
+});
+
 t.test('fast path: the view timeout falls as fast as with COMMITs', async (t) => {
   const player = startCluster('viewTimeoutTicks=20');
   t.equal(timeoutTicks(player.coreOf(0)), 120);

@@ -1,7 +1,7 @@
 /**
- * The commit phase (protocol.md §3.7). After a quorum of PREPAREs a replica votes COMMIT. A quorum
- * of COMMITs decides the sequence, and so do f+1 equal `decided` messages. Decisions are emitted in
- * sequence, without gaps.
+ * The commit phase (protocol.md §3.7). After a quorum of PREPAREs a replica votes COMMIT, unless
+ * `fast-path.ts` withholds that. A quorum of COMMITs decides the sequence, and so do f+1 equal
+ * `decided` messages. Decisions are emitted in sequence, without gaps.
  */
 
 import type { Digest, ReplicaId, View } from '../types.ts';

@@ -73,16 +73,17 @@ export function onStatus(state: Replica, from: ReplicaId, status: Status, out: E
   for (const message of missingMessages(state, checkedStatus, status)) {
     out.push({ kind: 'send', to: from, message });
   }
-  if (status.decided === checkedStatus.decided) sendWithheldCommits(state, status, out);
+  if (status.decided === checkedStatus.decided) sendWithheldCommits(state, checkedStatus, out);
 }
 
 /**
- * The other replica makes no progress, and may lack a COMMIT that the fast path withheld. Its own
- * COMMIT would have asked for that, but may be lost, and nobody repeats it to a replica that decided.
+ * The other replica has decided nothing since this status, and may lack a COMMIT that the fast path
+ * withheld. Its own COMMIT asks for that, but may be lost, and nobody repeats it to a replica that has
+ * decided. Only what it had accepted by then counts: an idle replica makes no progress either.
  */
-function sendWithheldCommits(state: Replica, { decided }: Status, out: Effect[]): void {
+function sendWithheldCommits(state: Replica, { accepted, decided }: Status, out: Effect[]): void {
   if (state.config.fastPath !== true) return;
-  const to = Math.min(state.accepted, decided + state.config.checkpointInterval);
+  const to = Math.min(state.accepted, accepted, decided + state.config.checkpointInterval);
   for (let sequence = Math.max(decided, state.lowWatermark) + 1; sequence <= to; sequence++) {
     const slot = findSlot(state, sequence);
     if (slot === undefined) continue;
