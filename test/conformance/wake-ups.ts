@@ -137,11 +137,15 @@ export function wakeUpSuite(provider: string, makeAddress: () => string): void {
     async (t) => {
       const owner = open(t);
       const awaitEcho = await linkWithEcho(t, owner);
+      // Several times, because any other event of the loop hides a lost wake-up.
+      const others = Array.from({ length: 8 }, () => open(t));
       await awaitEcho();
-      // This runs at the end of a burst, just before the loop waits.
-      listen(open(t));
-      await awaitEcho();
-      t.equal(owner.registers.length, 2);
+      for (const other of others) {
+        // This runs at the end of a burst, just before the loop waits.
+        listen(other);
+        await awaitEcho();
+      }
+      t.equal(owner.registers.length, 9);
     },
   );
 
