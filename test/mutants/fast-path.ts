@@ -1,4 +1,4 @@
-/** M157–M182: each breaks one rule of the fast path. */
+/** M157–M183: each breaks one rule of the fast path. */
 import type { Mutant } from './mutant.ts';
 
 const core = 'orderer/consensus/pbft';
@@ -196,5 +196,13 @@ export const fastPathBugs: readonly Mutant[] = [
     file: `${core}/commit`,
     was: 'if ((slot.decided ?? digest) !== digest)',
     becomes: 'if (false)',
+  },
+  {
+    id: 'M183',
+    bug: 'passes a decision on before the record of its own PREPARE is durable',
+    file: 'orderer/replica/replica-runner',
+    was: "case 'decide':",
+    becomes: "case 'decide': port.decide(effect); return; case 'never':",
+    tests: ['replica/replica-runner'],
   },
 ];

@@ -59,3 +59,21 @@ t.test('runner: invalid signatures and older registers are logged', async (t) =>
     'register ignored: older than the last one in this register',
   ]);
 });
+
+t.test('runner: a decision waits until the records before it are durable', async (t) => {
+  const events: string[] = [];
+  const writes: (() => void)[] = [];
+  const dependencies = {
+    protocol: { ...pbft, step: () => [{ kind: 'persist', record: {} }, { kind: 'decide' }] },
+    context: { n: 4 },
+    board: new VoteBoard(pbft.votes, 4, config.window),
+    journal: { whenDurable: (onDurable: () => void) => writes.push(onDurable) },
+    port: { persist: () => events.push('persist'), decide: () => events.push('decide'), turn() {} },
+  } as unknown as ConstructorParameters<typeof ReplicaRunner>[2];
+  const runner = new ReplicaRunner(undefined, 1, dependencies);
+  runner.input({ kind: 'certified', sequence: 0 });
+  runner.turn();
+  t.strictSame(events, ['persist']);
+  for (const onDurable of writes) onDurable();
+  t.strictSame(events, ['persist', 'decide']);
+});
