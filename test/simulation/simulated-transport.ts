@@ -1,13 +1,14 @@
 /**
  * The transport of one orderer over simulated shared memory. It reads a peer's writes when the peer
- * wakes it, and at its own ticks, because wake-ups can get lost.
+ * wakes it, and at its own ticks, because wake-ups can get lost. `InterceptedTransport` makes a
+ * `Transport` of it.
  */
 import assert from 'node:assert/strict';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
 import { frameBytesMax, queueBytesMax } from '../../orderer/transport/frames.ts';
-import type { PeerId, PeerInfo, Receiver, Transport } from '../../orderer/transport/transport.ts';
+import type { PeerId, PeerInfo, Receiver } from '../../orderer/transport/transport.ts';
 import { recordBytesMax, registerBytes, rings } from '../../rdma-binding/interface.ts';
-import { MemoryRegion, type RingRecord } from './memory-region.ts';
+import { MemoryRegion, type ReceivedItem, type RingRecord } from './memory-region.ts';
 import type { SimulatedNetwork } from './simulated-network.ts';
 
 /** Probability that a write takes longer than the others of its flush. */
@@ -27,10 +28,11 @@ class PeerState {
   readonly registers = new Map<number, Uint8Array>();
   readonly changedRegisters = new Set<number>();
   pendingRecords: RingRecord[] = [];
+  /** How many of them are payload for which the peer need not be woken. */
+  quietRecords = 0;
 }
 
-export class SimulatedTransport implements Transport {
-  readonly name = 'simulation';
+export class SimulatedTransport {
   readonly registerCount: number;
   readonly payloadBytesMax = recordBytesMax[rings.payload];
   readonly #network: SimulatedNetwork;
@@ -69,9 +71,10 @@ export class SimulatedTransport implements Transport {
 
   // Sending.
 
-  broadcastPayload(parts: readonly Uint8Array[], split: number): void {
+  broadcastPayload(parts: readonly Uint8Array[], split: number, wake = this.peers): void {
     const record = this.#createPayloadRecord(Buffer.concat(parts), split);
-    for (const peer of this.peers) this.#enqueue(peer, record);
+    for (const peer of this.peers)
+      if (this.#enqueue(peer, record) && !wake.includes(peer)) this.#peerState(peer).quietRecords++;
   }
 
   /** Sends a payload to one peer only. Only Byzantine orderers do that. */
@@ -125,12 +128,15 @@ export class SimulatedTransport implements Transport {
   }
 
   #postWrites(peer: PeerId): void {
-    const { registers, changedRegisters, pendingRecords } = this.#peerState(peer);
+    const peerState = this.#peerState(peer);
+    const { registers, changedRegisters, pendingRecords, quietRecords } = peerState;
     if (changedRegisters.size + pendingRecords.length === 0) return;
     const region = this.#network.transportOf(peer)?.regionOf(this.#self);
     if (region === undefined) return;
     const { random, now, drawLatencyMs, wakeupLoss, countEvent, work } = this.#network.options;
-    work.wakeups++;
+    const needsWakeup = changedRegisters.size + pendingRecords.length > quietRecords;
+    region.hasQuietPayload ||= quietRecords > 0;
+    peerState.quietRecords = 0;
     work.registers += changedRegisters.size;
     for (const { lane } of pendingRecords) work[workByLane[lane]]++;
     const usualDelayMs = drawLatencyMs(this.#self, peer);
@@ -147,6 +153,8 @@ export class SimulatedTransport implements Transport {
       region.writeRegister(register, registers.get(register)!, drawCompletionTime());
     changedRegisters.clear();
     for (const record of pendingRecords.splice(0)) region.push(record, drawCompletionTime());
+    if (!needsWakeup) return;
+    work.wakeups++;
     for (const delayMs of delays) {
       if (random.chance(wakeupLoss)) countEvent('wake-up lost');
       else this.#network.options.schedule(peer, delayMs, () => this.#wakeReader(peer, region));
@@ -170,20 +178,31 @@ export class SimulatedTransport implements Transport {
     for (const peer of this.peers) if (this.isConnected(peer)) this.poll(peer);
   }
 
-  /** Passes a peer's complete writes to the receiver. */
+  /** Passes a peer's complete writes to the receiver, after all payload that woke nobody. */
   poll(from: PeerId): void {
-    const peer = this.#peerState(from);
-    const { region } = peer;
-    const { receiver } = this;
-    if (region === undefined || receiver === undefined) return;
-    let hasReceived = this.#reportConnection(from);
+    if (!this.isConnected(from) || this.receiver === undefined) return;
     const { now, random, isByzantine, countEvent } = this.#network.options;
+    let hasReceived = false;
+    for (const peer of this.peers) {
+      if (this.regionOf(peer)?.hasQuietPayload !== true) continue;
+      if (this.#receive(peer, (region) => region.readPayload(now()))) hasReceived = true;
+    }
     const byzantineRandom = isByzantine(from) ? random : undefined;
-    const items =
+    const readAll = (region: MemoryRegion): Iterable<ReceivedItem> =>
       byzantineRandom || region.hasUnread(now())
         ? region.read(now(), byzantineRandom, countEvent)
         : [];
-    for (const item of items) {
+    if (this.#receive(from, readAll) || hasReceived) this.receiver?.turn();
+  }
+
+  /** Passes on what `read` finds in the region of a peer. True if the receiver was told anything. */
+  #receive(from: PeerId, read: (region: MemoryRegion) => Iterable<ReceivedItem>): boolean {
+    const peer = this.#peerState(from);
+    const { region } = peer;
+    const { receiver } = this;
+    if (region === undefined || receiver === undefined) return false;
+    let hasReceived = this.#reportConnection(from);
+    for (const item of read(region)) {
       hasReceived = true;
       const bytes = new Uint8Array(item.bytes);
       if (item.lane === 'register') receiver.onRegister(from, item.register, bytes);
@@ -195,7 +214,7 @@ export class SimulatedTransport implements Transport {
       // The receiver may have ended the connection or closed this transport.
       if (peer.region !== region || this.receiver !== receiver) break;
     }
-    if (hasReceived) this.receiver?.turn();
+    return hasReceived;
   }
 
   // Connections.
@@ -205,6 +224,7 @@ export class SimulatedTransport implements Transport {
     const peer = this.#peerState(from);
     peer.region = new MemoryRegion();
     peer.pendingRecords = [];
+    peer.quietRecords = 0;
     for (const register of peer.registers.keys()) peer.changedRegisters.add(register);
     this.#reportConnectionLater(from);
   }

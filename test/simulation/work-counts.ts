@@ -7,7 +7,7 @@ export const workKinds = [
   'proposals',
   'registers',
   'frames',
-  /** Flushes that reach a peer with new data. */
+  /** Flushes that reach a peer with new data for which it is woken. */
   'wakeups',
   /** Durable writes and syncs of files: nearly all are the journal's. */
   'fileWrites',
