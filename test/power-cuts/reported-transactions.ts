@@ -1,4 +1,4 @@
-/** Submits transactions, and records those that an orderer has reported as certified. */
+/** Submits transactions, and records those that an orderer has reported as certified or decided. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
@@ -12,6 +12,9 @@ export type ReportedTransaction = {
   readonly index: number;
 };
 
+/** The stage for which a client waits. */
+export type Wait = 'decided' | 'certified';
+
 const envelopesPerList = 5;
 const paceMs = 20;
 
@@ -21,14 +24,20 @@ export class TransactionLoad {
   readonly #done: Promise<unknown>;
   #isStopped = false;
 
-  /** `reported`: the list that is continued. */
-  constructor(network: Network, reported: ReportedTransaction[]) {
+  /** `reported`: the list that is continued. The clients take their stages from `waits` in turn. */
+  constructor(
+    network: Network,
+    reported: ReportedTransaction[],
+    waits: readonly Wait[] = ['certified'],
+  ) {
     this.reported = reported;
     const { home, channel } = network;
     const sign = createEnvelopeSigner({ key: keyFile(home, 'client'), msp: clientMsp, channel });
     const urls = network.orderers.map((id) => apiUrl(network, id));
     this.#done = Promise.all(
-      urls.map((_, own) => this.#submit(sign, [...urls.slice(own), ...urls.slice(0, own)])),
+      urls.map((_, own) =>
+        this.#submit(sign, [...urls.slice(own), ...urls.slice(0, own)], waits[own % waits.length]!),
+      ),
     );
   }
 
@@ -37,12 +46,12 @@ export class TransactionLoad {
     await this.#done;
   }
 
-  async #submit(sign: (data: Uint8Array) => Uint8Array, orderers: readonly string[]) {
+  async #submit(sign: (data: Uint8Array) => Uint8Array, orderers: readonly string[], wait: Wait) {
     const client = new Client({ orderers, silenceMs: 500 });
     while (!this.#isStopped) {
       const list = Array.from({ length: envelopesPerList }, () => sign(Buffer.from('power cut')));
       // Without a response, nothing was reported.
-      for (const { id, block } of await client.submitList(list).catch(() => [])) {
+      for (const { id, block } of await client.submitList(list, { wait }).catch(() => [])) {
         if (id && block) this.reported.push({ id, block: block.number, index: block.index });
       }
       await sleep(paceMs);

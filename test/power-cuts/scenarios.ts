@@ -5,12 +5,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { networkFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { unpackReleased } from '../support/released-network.ts';
-import { type ReportedTransaction, TransactionLoad } from './reported-transactions.ts';
+import { type ReportedTransaction, TransactionLoad, type Wait } from './reported-transactions.ts';
 
 /** The network on the disk. */
 export type Site = {
   readonly home: string;
-  /** Transactions that were reported as certified. */
+  /** Transactions that were reported as certified or decided. */
   readonly reported: ReportedTransaction[];
   /** Runs `verbatim …` and returns its output. Throws if it fails. */
   run(args: string): Promise<string>;
@@ -43,8 +43,8 @@ async function startWithLoad(site: Site): Promise<() => Promise<void>> {
   return () => load.stop();
 }
 
-async function submitSome({ home, reported }: Site): Promise<void> {
-  const load = new TransactionLoad(openNetwork(home), reported);
+async function submitSome({ home, reported }: Site, waits?: readonly Wait[]): Promise<void> {
+  const load = new TransactionLoad(openNetwork(home), reported, waits);
   const target = reported.length + loadTransactions;
   while (reported.length < target) await sleep(10);
   await load.stop();
@@ -91,7 +91,11 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       await load.stop();
     },
   },
-  load: { prepare: (site) => site.network('up'), run: submitSome },
+  /** Half of the clients take a decision as their answer, which is mostly one of the fast path. */
+  load: {
+    prepare: (site) => site.network('up'),
+    run: (site) => submitSome(site, ['decided', 'certified']),
+  },
   /** Orderers are restored from snapshots of their disks. */
   snapshots: {
     prepare: (site) => site.network('up'),
