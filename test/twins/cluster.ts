@@ -17,6 +17,7 @@ import type {
   ReplicaId,
 } from '../../orderer/consensus/types.ts';
 import { type ChainPoint, SimulatedChain } from '../consensus/core-simulation/simulated-chain.ts';
+import { checkVote, createUnanimity, type FastVote, type Unanimity } from './unanimity.ts';
 
 /** A protocol without bytes and keys, and what the rounds need to know about it. */
 export interface TwinsProtocol<State = unknown, Message = Tagged>
@@ -26,9 +27,19 @@ export interface TwinsProtocol<State = unknown, Message = Tagged>
   sign(message: Message, signer: ReplicaId): Message;
   /** True for proposals and votes, and false for the messages that change the view. */
   isOrderMessage(message: Message): boolean;
+  /** The vote in this message, if it is one that decides on the fast path when all cast it. */
+  fastVoteOf(message: Message): FastVote | undefined;
   /** Lets the view timeouts expire at the next tick. */
   expireTimers(state: State): void;
 }
+
+export type Setup = {
+  readonly protocol: TwinsProtocol;
+  readonly n: number;
+  /** The replicas that are doubled. */
+  readonly twins: readonly ReplicaId[];
+  readonly fastPath: boolean;
+};
 
 /** By process: the replica id that it uses. */
 export type Identities = readonly ReplicaId[];
@@ -44,6 +55,8 @@ export type Cluster = {
   pending: PendingMessage[];
   /** Decisions of correct replicas, by sequence. */
   readonly decided: Map<number, Digest>;
+  /** Undefined without the fast path. */
+  readonly unanimity: Unanimity | undefined;
 };
 
 const chain = new SimulatedChain();
@@ -69,22 +82,19 @@ function batch(origin: ReplicaId): Reference {
  * A cluster in its initial state. Correct replicas have two batches. Each of two twins has one of
  * them, so that they propose different batches as primary.
  */
-export function createCluster(
-  protocol: TwinsProtocol,
-  n: number,
-  twins: readonly ReplicaId[],
-): Cluster {
+export function createCluster({ protocol, n, twins, fastPath }: Setup): Cluster {
   const identities = [...Array.from({ length: n }, (_, id) => id), ...twins];
   const certificate = { ...chain.genesis, signatures: [] };
   const cluster: Cluster = {
     protocol,
     identities,
     cores: identities.map((self) =>
-      protocol.initialState({ ...common, ...byzantineFaultModel(n), self }, certificate),
+      protocol.initialState({ ...common, ...byzantineFaultModel(n), self, fastPath }, certificate),
     ),
     points: identities.map(() => chain.genesis),
     pending: [],
     decided: new Map(),
+    unanimity: fastPath ? createUnanimity(n - twins.length) : undefined,
   };
   for (const process of identities.keys()) {
     const batches = [batch(0), batch(1)];
@@ -121,6 +131,9 @@ function applyEffect(
     case 'send':
     case 'multicast': {
       const { message } = effect;
+      const vote = cluster.protocol.fastVoteOf(message);
+      if (cluster.unanimity !== undefined && vote !== undefined && !isTwin(cluster, from))
+        checkVote(cluster.unanimity, self, vote);
       for (const [to, id] of cluster.identities.entries()) {
         const isRecipient = effect.kind === 'send' ? id === effect.to : id !== self;
         if (isRecipient) cluster.pending.push({ from, to, message });

@@ -3,7 +3,7 @@
  * future, so it is explored only once.
  */
 import { Random } from '../consensus/core-simulation/random.ts';
-import { type Cluster, createCluster, type Identities, type TwinsProtocol } from './cluster.ts';
+import { type Cluster, createCluster, type Identities, type Setup } from './cluster.ts';
 import { clusterHash, deepCopy } from './cluster-copy.ts';
 import { deliveryPattern, playRound, type Round } from './rounds.ts';
 
@@ -24,9 +24,9 @@ export class Explorer {
   /** Rounds that were run: fewer than the schedules contain, because equal clusters are skipped. */
   playedRounds = 0;
 
-  constructor(protocol: TwinsProtocol, n: number, twins: readonly number[]) {
-    this.#start = createCluster(protocol, n, twins);
-    const { identities, cores } = this.#start;
+  constructor(setup: Setup) {
+    this.#start = createCluster(setup);
+    const { protocol, identities, cores } = this.#start;
     const { quorum } = protocol.status(cores[0]).faultModel;
     this.#unpartitioned = 'a'.repeat(identities.length);
     this.#choices = partitions(identities).flatMap((groups): Round[] => [

@@ -30,6 +30,7 @@ export const twinsPbft: TwinsProtocol<Replica, Message> = {
   initialState: (config, certificate) => initialState({ ...config, digests }, { certificate }),
   sign: (message, signer) => ({ ...message, proof: `${signer}` }),
   isOrderMessage: ({ kind }) => orderMessages.includes(kind),
+  fastVoteOf: (message) => (message.kind === 'prepare' ? message : undefined),
   expireTimers({ timers }) {
     timers.noProgress = pastTimeoutTicks;
     timers.viewChange = pastTimeoutTicks;
