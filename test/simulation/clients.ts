@@ -25,11 +25,22 @@ type AcceptedEnvelope = {
 /** The timeout of a waiting client is measured in real time, so no run may reach it. */
 const realWaitMsMax = 60_000;
 
+/** Clients wait for these in turn. */
+const stages = ['certified', 'admitted', 'decided'] as const;
+
+/** Tells the orderer which stage a client waits for, but has it answer at once, without a real timer. */
+const announce = (wait: (typeof stages)[number]) => ({
+  wait,
+  timeoutMs: 0,
+  signal: AbortSignal.abort(),
+});
+
 export class SimulatedClients {
   readonly #cluster: SimulatedCluster;
   readonly #creator: Uint8Array;
   readonly #submitted: SubmittedEnvelope[] = [];
   #accepted: AcceptedEnvelope[] = [];
+  #listCount = 0;
   readonly #pendingReceipts = new Set<Pick<AcceptedEnvelope, 'orderer' | 'startCount'>>();
 
   constructor(cluster: SimulatedCluster) {
@@ -91,7 +102,10 @@ export class SimulatedClients {
     if (channel === undefined) return false;
     const { checker } = this.#cluster;
     const list = encodeList(envelopes);
-    const response = await channel.admission.submit(list, { wait: 'admitted', timeoutMs: 0 });
+    const response = await channel.admission.submit(
+      list,
+      announce(stages[this.#listCount++ % stages.length]!),
+    );
     if (response === undefined) throw new Error('a valid list was not parsed');
     for (let index = 0; index < response.count; index++) {
       const result = response.item(index);
@@ -157,7 +171,7 @@ export class SimulatedClients {
   async submitAndWait(orderer: SimulatedOrderer, count: number): Promise<boolean> {
     const random = this.#cluster.random.clients;
     const envelopes = Array.from({ length: count }, () => this.#createEnvelope(random.bytes(24)));
-    const waitOptions = { wait: 'admitted', timeoutMs: 0 } as const;
+    const waitOptions = announce('certified');
     const response = await orderer.channel?.admission.submit(encodeList(envelopes), waitOptions);
     if (response === undefined || response.rejectedCount > 0) return false;
     for (const { pending } of response.runs)

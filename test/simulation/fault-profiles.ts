@@ -17,6 +17,7 @@ type FaultProfile = {
 const viewChangeEvents = ['new-view sent'];
 const fetchEvents = ['payload fetched', 'proposal fetched', 'decision sent'];
 const stateTransferEvents = ['state transfer', 'blocks fetched'];
+const fastEvent = 'orderer decided fast';
 const noAttacks = new Map();
 const fastPathAttacks = ['B1', 'B45', 'B46', 'B47', 'B47'];
 
@@ -24,7 +25,7 @@ export const faultProfiles = {
   swarm: {
     description: 'a few of all faults; each run leaves most of them out',
     drawOverrides: () => ({}),
-    expectedEvents: [...viewChangeEvents, ...fetchEvents, ...stateTransferEvents],
+    expectedEvents: [...viewChangeEvents, ...fetchEvents, ...stateTransferEvents, fastEvent],
   },
   calm: {
     description: 'correct orderers on a good network: long chains in little time',
@@ -100,7 +101,6 @@ export const faultProfiles = {
         cut: random.pick([0, 0.1]),
         freeze: random.pick([0, 0.02]),
         lostLedger: random.pick([0, 0.02]),
-        switchFastPath: random.between(0, 0.05),
       },
     }),
     expectedEvents: ['config in force', 'config: replace', 'config: key', 'chain followed'],
@@ -128,7 +128,7 @@ export const faultProfiles = {
         syncMs: random.pick([0.3, 3]),
       };
     },
-    expectedEvents: [...viewChangeEvents, 'config in force'],
+    expectedEvents: [...viewChangeEvents, 'config in force', fastEvent],
   },
   large: {
     description: '10 to 16 orderers, with Byzantine ones and all faults',

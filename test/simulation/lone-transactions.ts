@@ -4,8 +4,9 @@
  */
 import { defaultSettings } from '../../ledger/config/settings.ts';
 import { Scenario } from './scenario.ts';
+import type { SimulationOptions } from './simulate.ts';
 
-export const durableWriteMs = 0.2;
+const durableWriteMs = 0.2;
 /** Between an answer and the next submission. All orderers finish the transaction meanwhile. */
 const pauseMs = 1;
 const warmupTransactions = 8;
@@ -18,16 +19,27 @@ export type Answer = {
   readonly blocksBehind: readonly number[];
 };
 
-/** Starts four orderers with the default channel settings, and orders some transactions. */
-export async function startWarm(
+/** Starts four orderers with the default channel settings. */
+export async function startWithFixedDelays(
   fastPath: boolean,
-  wait: 'decided' | 'certified' = 'certified',
+  options: SimulationOptions = {},
 ): Promise<Scenario> {
   const noDelays = { travelMs: 0, syncMs: 0, ledgerMs: 0, readMs: 0, checkMs: 0, wakeupLoss: 0 };
   const scenario = await Scenario.start({
+    ...options,
     profile: { ...noDelays, settings: { ...defaultSettings, fastPath } },
   });
   for (const { storage } of scenario.orderers) storage.syncMsMin = durableWriteMs;
+  return scenario;
+}
+
+/** The same, after each orderer has answered some clients that wait for this stage. */
+export async function startWarm(
+  fastPath: boolean,
+  wait: 'decided' | 'certified' = 'certified',
+  options?: SimulationOptions,
+): Promise<Scenario> {
+  const scenario = await startWithFixedDelays(fastPath, options);
   await submitOneByOne(scenario, warmupTransactions, wait, [0, 1, 2, 3]);
   return scenario;
 }

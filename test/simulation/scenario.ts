@@ -131,9 +131,9 @@ export class Scenario {
     this.#throwOnFailure();
   }
 
-  /** Advances virtual time until the condition is true. */
-  async waitUntil(condition: string, isDone: () => boolean): Promise<void> {
-    const hasHappened = await this.cluster.run(timeoutMs, isDone);
+  /** Advances virtual time until the condition is true, which is checked every `stepMs`. */
+  async waitUntil(condition: string, isDone: () => boolean, stepMs?: number): Promise<void> {
+    const hasHappened = await this.cluster.run(timeoutMs, isDone, stepMs);
     this.#throwOnFailure();
     if (!hasHappened) throw new Error(`timeout while waiting: ${condition}`);
   }

@@ -70,6 +70,8 @@ export async function simulate(seed: bigint, options: SimulationOptions = {}): P
     startWorkload(cluster, clients);
     await cluster.run(cluster.profile.safetyMs, () => cluster.checker.height > blocksMax);
     recoveryMs = await recover(cluster, clients);
+    for (const { channel } of cluster.orderers)
+      if (channel?.consensus.fastDecisions) cluster.countEvent('orderer decided fast');
     if (cluster.failures.length === 0) await checkIdleTraffic(cluster);
   } finally {
     process.off('unhandledRejection', onRejection);

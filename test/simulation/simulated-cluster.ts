@@ -188,12 +188,16 @@ export class SimulatedCluster {
   }
 
   /**
-   * Advances virtual time. Returns true as soon as `isDone` is true, which is checked every 20 ms.
+   * Advances virtual time. Returns true as soon as `isDone` is true, which is checked every `stepMs`.
    */
-  async run(durationMs: number, isDone: () => boolean = () => false): Promise<boolean> {
+  async run(
+    durationMs: number,
+    isDone: () => boolean = () => false,
+    stepMs = 20,
+  ): Promise<boolean> {
     const endMs = this.eventQueue.now + durationMs;
     while (this.eventQueue.now < endMs && this.failures.length === 0) {
-      const stepEndMs = Math.min(endMs, this.eventQueue.now + 20);
+      const stepEndMs = Math.min(endMs, this.eventQueue.now + stepMs);
       // Run all promise callbacks that an event triggered before the next event.
       while (this.eventQueue.runNext(stepEndMs)) await new Promise(process.nextTick);
       if (isDone()) return true;

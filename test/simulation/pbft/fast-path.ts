@@ -69,23 +69,27 @@ export const claims = ['nothing', 'a rival in Q', 'a rival in P and Q'] as const
 export type Claim = (typeof claims)[number];
 
 /**
- * Hides its votes in each view-change, and may claim a rival instead: a digest that another replica
- * voted for in an earlier view, or else the null request.
+ * Hides its votes in each view-change, and may claim rivals instead: digests that another replica
+ * voted for in an earlier view. If there are none, it claims null requests.
  */
 export function denyVotes(setup: AttackSetup, claim: Claim): AttackHooks {
   const receivedVotes = new Map<Sequence, Entry[]>();
-  const rivalOf = ({ sequence, digest, view }: Entry): Entry =>
-    receivedVotes.get(sequence)?.findLast((vote) => vote.view < view && vote.digest !== digest) ?? {
-      sequence,
-      digest: nullRequestDigest(setup, sequence),
-      view,
-    };
+  const rivalsOf = (votes: readonly Entry[]): Entry[] => {
+    const rivals = votes.flatMap(
+      ({ sequence, digest, view }) =>
+        receivedVotes
+          .get(sequence)
+          ?.findLast((vote) => vote.view < view && vote.digest !== digest) ?? [],
+    );
+    if (rivals.length > 0) return rivals;
+    return votes.map((vote) => ({ ...vote, digest: nullRequestDigest(setup, vote.sequence) }));
+  };
   const forgedViewChanges = forgeViewChanges(setup, (message) => {
     const votes = message.prePrepared.toSorted(
       (a, b) => a.sequence - b.sequence || a.view - b.view,
     );
     const lastVotes = new Map(votes.map((vote) => [vote.sequence, vote]));
-    const rivals = claim === 'nothing' ? [] : [...lastVotes.values()].map(rivalOf);
+    const rivals = claim === 'nothing' ? [] : rivalsOf([...lastVotes.values()]);
     // The highest view that a well-formed entry can have.
     const prePrepared = rivals.map((rival) => ({ ...rival, view: message.view - 1 }));
     return { ...message, prepared: claim === 'a rival in P and Q' ? rivals : [], prePrepared };
