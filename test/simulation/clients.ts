@@ -111,7 +111,6 @@ export class SimulatedClients {
       const result = response.item(index);
       if (result.kind === 'rejected') continue;
       this.#accepted.push({ orderer, startCount, envelopeId: result.id });
-      if (result.status === 'certified') checker.onCertifiedReported(orderer.id, result.id);
     }
     this.#reportPlaces(orderer, response, 0, response.count);
     for (const { from, to, pending } of response.runs) {
@@ -125,7 +124,8 @@ export class SimulatedClients {
         this.#pendingReceipts.delete(receipt);
         for (let index = from; index < to; index++) {
           const id = Buffer.from(response.envelopeId(index)).toString('hex');
-          if (!pending.rejections.has(id)) checker.onCertifiedReported(orderer.id, id);
+          if (!pending.rejections.has(id))
+            checker.onCertifiedReported(orderer.id, id, pending.block?.number);
         }
       });
     }
@@ -149,8 +149,10 @@ export class SimulatedClients {
     const { checker } = this.#cluster;
     for (let row = from; row < to; row++) {
       const result = response.item(row);
-      if (result.kind === 'admitted' && result.place !== undefined)
-        checker.onPlaceReported(id, result.id, result.place.block, result.place.index);
+      if (result.kind === 'rejected' || result.place === undefined) continue;
+      const { block, index } = result.place;
+      checker.onPlaceReported(id, result.id, block, index);
+      if (result.status === 'certified') checker.onCertifiedReported(id, result.id, block);
     }
   }
 

@@ -193,13 +193,27 @@ export class InvariantChecker {
     return this.#blockNumbers.has(envelopeId);
   }
 
-  /** An orderer reported to a client that this envelope is certified. */
-  onCertifiedReported(ordererId: number, envelopeId: string): void {
-    if (!this.#isFaulty(ordererId) && !this.isCertified(envelopeId))
+  /**
+   * An orderer reported to a client that this envelope is certified. The answer may come before any
+   * ledger has the block. Then it names the block's `number`, and `onPlaceReported` checks the rest.
+   */
+  onCertifiedReported(ordererId: number, envelopeId: string, number: number | undefined): void {
+    if (this.#isFaulty(ordererId) || this.isCertified(envelopeId)) return;
+    if (number === undefined || !this.#couldCertify(ordererId, number))
       this.#reportViolation(
         ordererId,
-        `reported ${envelopeId} as certified, but no block contains it`,
+        `reported ${envelopeId} as certified, but no quorum has signed a block with it`,
       );
+  }
+
+  /** True if this orderer may have the signatures of a quorum for this block or one that links to it. */
+  #couldCertify(ordererId: number, number: number): boolean {
+    const { members } = this;
+    return [...this.#pendingSignatures].some(([signedNumber, headers]) => {
+      const senders = new Set([ordererId, ...headers.map((header) => header.ordererId)]);
+      const signers = members.filter((member) => senders.has(member) || this.#isFaulty(member));
+      return signedNumber >= number && signers.length >= quorumOf(members);
+    });
   }
 
   /** An orderer reported to a client that this envelope is decided at this place, or certified. */

@@ -8,8 +8,9 @@ import type { SetTimer } from '../../ledger/store/chain-store.ts';
 import { fileNames } from '../../ledger/store/file-names.ts';
 import { emptyTip, openChain } from '../../ledger/store/open-chain.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 import { createJournal, openJournal } from '../../orderer/journal/disk-journal.ts';
-import type { Journal, JournalState } from '../../orderer/journal/journal.ts';
+import type { Journal, JournalRecord, JournalState } from '../../orderer/journal/journal.ts';
 import type { JournalLocation } from '../../orderer/journal/journal-options.ts';
 import {
   createIncarnation,
@@ -104,6 +105,8 @@ export class SimulatedStorage {
     const folder = this.disk.mount();
     const store = await this.#openObservedStore(folder, onFatal);
     const journalReplay = new JournalReplay();
+    /** Those of the newest epoch. The checker could not tell to which epoch earlier ones belong. */
+    let records: JournalRecord[] = [];
     const { journal, state } = await openJournal(
       {
         ...this.#journalOptions(folder),
@@ -114,10 +117,12 @@ export class SimulatedStorage {
       },
       (record) => {
         journalReplay.visit(record);
-        const { kind, sequence, view, bytes } = record;
-        checker.onRecordDurable(this.#orderer.id, kind, sequence, view, bytes);
+        if (record.kind === recordKinds.epochStart) records = [];
+        records.push({ ...record, bytes: Uint8Array.from(record.bytes) });
       },
     );
+    for (const { kind, sequence, view, bytes } of records)
+      checker.onRecordDurable(this.#orderer.id, kind, sequence, view, bytes);
     const incarnation = await nextIncarnation(
       folder,
       clock,
@@ -177,11 +182,11 @@ export class SimulatedStorage {
   /** Reports each durable record to the checker. */
   #observeJournal(journal: Journal): Journal {
     const { id } = this.#orderer;
-    type JournalRecord = Parameters<Journal['append']>;
-    let pendingRecords: JournalRecord[] = [];
+    type AppendedRecord = Parameters<Journal['append']>;
+    let pendingRecords: AppendedRecord[] = [];
     return {
       mode: journal.mode,
-      append(...[kind, sequence, view, parts]: JournalRecord) {
+      append(...[kind, sequence, view, parts]: AppendedRecord) {
         journal.append(kind, sequence, view, parts);
         pendingRecords.push([kind, sequence, view, [Buffer.concat(parts)]]);
       },
