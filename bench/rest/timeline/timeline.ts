@@ -21,6 +21,8 @@ import { findTransactions, medianMicros, type Request, roles, summarizeSteps } f
 
 /** After each answer, so that the orderers finish one transaction before the next one begins. */
 const pauseMs = 5;
+/** Of fewer, the median of a step says little, so a short measurement goes on until it has these. */
+const requestsMin = 40;
 /** The probe has room for the events of so many. */
 const requestsMax = 5_000;
 
@@ -80,11 +82,11 @@ async function sendRequests(network: Network, id: number, run: Run, timing: Timi
     showProgress(`Measuring for ${timing.seconds} s …`);
     await sleep(pauseMs);
     const end = nowMicros() + 1e6 * timing.seconds;
-    do {
+    while (requests.length < (nowMicros() < end ? requestsMax : requestsMin)) {
       const times = await send();
       await sleep(pauseMs);
       requests.push({ ...times, endMicros: nowMicros() });
-    } while (nowMicros() < end && requests.length < requestsMax);
+    }
     return requests;
   } finally {
     sender.stop();
