@@ -1,6 +1,7 @@
 #include "reactor.h"
 
 #include <fcntl.h>
+#include <sched.h>
 
 #include <algorithm>
 #include <utility>
@@ -157,6 +158,9 @@ void Reactor::beforeSleep() noexcept {
   if (burst_.count() > 0) {
     deliverBurst();
     flush();
+  } else if (pollsUntil_) {
+    // The thread that this one waits for may be waiting for this core.
+    ::sched_yield();
   }
   if (loop_ == nullptr) return;
   for (auto next = connections_.begin(); next != connections_.end();) {
