@@ -18,12 +18,12 @@ const cases = [
 // biome-ignore format: a table
 const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   //                    certified  decided  fast path off  one down
-  turns:              [      29.0,    27.0,          44.2,     26.8],
+  turns:              [      27.5,    25.5,          42.7,     26.1],
   batches:            [       3.0,     3.0,           3.0,      2.0],
   proposals:          [       3.0,     3.0,           3.0,      2.0],
   registers:          [      12.8,    12.8,          24.0,     12.0],
   frames:             [      12.4,    12.4,          12.6,      6.3],
-  wakeups:            [      22.7,    19.7,          34.4,     18.5],
+  wakeups:            [      21.2,    18.2,          32.9,     17.8],
   fileWrites:         [       4.7,     4.7,           8.7,      6.5],
   ledgerWrites:       [       0.1,     0.1,           0.1,      0.1],
   blockSignatures:    [       4.0,     4.0,           4.0,      3.0],

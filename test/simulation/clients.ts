@@ -124,8 +124,9 @@ export class SimulatedClients {
         this.#pendingReceipts.delete(receipt);
         for (let index = from; index < to; index++) {
           const id = Buffer.from(response.envelopeId(index)).toString('hex');
-          if (!pending.rejections.has(id))
-            checker.onCertifiedReported(orderer.id, id, pending.block?.number);
+          // A batch whose envelopes were submitted again in the next epoch has no block of its own.
+          const number = response.item(index).place?.block ?? pending.block?.number;
+          if (!pending.rejections.has(id)) checker.onCertifiedReported(orderer.id, id, number);
         }
       });
     }
