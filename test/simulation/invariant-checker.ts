@@ -195,11 +195,11 @@ export class InvariantChecker {
 
   /**
    * An orderer reported to a client that this envelope is certified. The answer may come before any
-   * ledger has the block. Then it names the block's `number`, and `onPlaceReported` checks the rest.
+   * ledger has the block. It names the block's `number`, unless that has left the duplicate window.
    */
   onCertifiedReported(ordererId: number, envelopeId: string, number: number | undefined): void {
     if (this.#isFaulty(ordererId) || this.isCertified(envelopeId)) return;
-    if (number === undefined || !this.#couldCertify(ordererId, number))
+    if (!this.#couldCertify(ordererId, number ?? this.height))
       this.#reportViolation(
         ordererId,
         `reported ${envelopeId} as certified, but no quorum has signed a block with it`,
