@@ -70,6 +70,11 @@ function consensusMetrics({
     ),
     counter('verbatim_batches_total', 'Batches sealed by this orderer.', metrics.get('batches')),
     counter('verbatim_sequences_total', 'Decided sequences.', metrics.get('sequences')),
+    counter(
+      'verbatim_fast_decisions_total',
+      'Sequences that were decided on the fast path, since the start or the last config.',
+      channel.consensus.fastDecisions,
+    ),
     counter('verbatim_envelopes_total', 'Certified envelopes.', metrics.get('envelopes')),
     counter(
       'verbatim_slow_primaries_total',
