@@ -55,9 +55,10 @@ export class ChannelState {
   }
 
   /** True if a batch with this number may still take effect, now or after other batches. */
-  canTakeEffect({ origin, incarnation, number }: BatchNumber): boolean {
+  canTakeEffect(batch: BatchNumber): boolean {
+    const { origin, incarnation, number } = batch;
     const incarnations = this.#origins[origin] as OriginState;
-    const state = incarnations.find((known) => known.incarnation === incarnation);
+    const state = this.#incarnationOf(batch);
     if (state === undefined)
       return (
         incarnations.length < 2 || incarnation > (incarnations[1] as IncarnationState).incarnation
@@ -68,7 +69,8 @@ export class ChannelState {
 
   /** True if a batch with this number would take effect if it were ordered next. */
   canTakeEffectNext(batch: BatchNumber): boolean {
-    return batch.number <= this.#highestNumber(batch) + this.#window && this.canTakeEffect(batch);
+    const highestNumber = this.#incarnationOf(batch)?.highestNumber ?? 0;
+    return batch.number <= highestNumber + this.#window && this.canTakeEffect(batch);
   }
 
   #hasTakenEffect({ effectiveBits }: IncarnationState, number: number): boolean {
@@ -90,9 +92,9 @@ export class ChannelState {
   #apply(reference: Reference): boolean {
     if (!this.canTakeEffectNext(reference)) return false;
     const { origin, incarnation, number } = reference;
-    const incarnations = this.#origins[origin] as OriginState;
-    let state = incarnations.find((known) => known.incarnation === incarnation);
+    let state = this.#incarnationOf(reference);
     if (state === undefined) {
+      const incarnations = this.#origins[origin] as OriginState;
       state = { incarnation, highestNumber: 0, effectiveBits: new Uint8Array(this.#window / 8) };
       incarnations.push(state);
       incarnations.sort((a, b) => b.incarnation - a.incarnation);
@@ -112,12 +114,11 @@ export class ChannelState {
     effectiveBits[slot >> 3] = value ? byte | bit : byte & ~bit;
   }
 
-  /** The highest batch number of this incarnation that took effect; 0 if none did. */
-  #highestNumber({ origin, incarnation }: BatchNumber): number {
-    return (
-      (this.#origins[origin] as OriginState).find((state) => state.incarnation === incarnation)
-        ?.highestNumber ?? 0
-    );
+  /** Undefined if the batch is of an incarnation that is new, or older than the two newest. */
+  #incarnationOf({ origin, incarnation }: BatchNumber): IncarnationState | undefined {
+    for (const state of this.#origins[origin] as OriginState)
+      if (state.incarnation === incarnation) return state;
+    return undefined;
   }
 
   encode(): Uint8Array {
