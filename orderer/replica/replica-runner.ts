@@ -82,10 +82,12 @@ export class ReplicaRunner {
   input(input: Input<Tagged>): void {
     if (this.#isClosed) return;
     if (input.kind === 'tick') this.#signatureChecks.fill(0);
-    this.#inputs.push(input);
-    if (this.#isStepping) return;
+    if (this.#isStepping) {
+      this.#inputs.push(input);
+      return;
+    }
     this.#isStepping = true;
-    for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
+    for (let next: typeof input | undefined = input; next; next = this.#inputs.shift()) {
       for (const effect of this.#dependencies.protocol.step(this.state, next))
         this.#execute(effect);
     }
