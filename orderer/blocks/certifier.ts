@@ -4,7 +4,7 @@
  * of its block is asked for, and only while the block lacks a quorum.
  */
 
-import { copyBytes, joinBytes } from '../../ledger/allocate-bytes.ts';
+import { joinBytes } from '../../ledger/allocate-bytes.ts';
 import { type SignerName, signedBytes, signerHeader } from '../../ledger/certificate.ts';
 import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import { equalBytes, hasBytesAt } from '../../ledger/protobuf.ts';
@@ -38,12 +38,7 @@ export type CertifierOptions = {
   readonly window: number;
 };
 
-type ReceivedSignature = {
-  readonly replica: ReplicaId;
-  /** The bytes that the sender claims were signed. */
-  readonly signed: Uint8Array;
-  readonly signature: BlockSignature;
-};
+type ReceivedSignature = { readonly replica: ReplicaId; readonly frame: SignatureFrame };
 
 type UncertifiedBlock = {
   readonly block: DecidedBlock;
@@ -58,6 +53,11 @@ type UncertifiedBlock = {
 
 /** Ticks after which a signature is sent again while its block has no certificate. */
 const resendTicks = 20;
+
+/** The bytes that the sender of a frame claims were signed. */
+function signedIn({ metadataValue, identifierHeader, headerDer }: SignatureFrame): Uint8Array {
+  return signedBytes(metadataValue, identifierHeader, headerDer, joinBytes);
+}
 
 export class Certifier {
   readonly #options: CertifierOptions;
@@ -99,7 +99,7 @@ export class Certifier {
   onSignature(from: ReplicaId, bytes: Uint8Array): 'handled' | 'malformed' | 'request' {
     const frame = readSignatureFrame(bytes, this.#headerBytesMax);
     if (frame === undefined) return 'malformed';
-    const { number, isRequest, metadataValue, identifierHeader, headerDer, signature } = frame;
+    const { number, isRequest, identifierHeader, signature } = frame;
     if (isRequest && signature.length === 0) {
       if (number < this.#nextNumber) return 'request';
       this.#explain('the block is not certified here', from, number);
@@ -107,8 +107,7 @@ export class Certifier {
     }
     const signer = this.#findSigner(identifierHeader);
     if (signer < 0) return 'malformed';
-    const signed = signedBytes(metadataValue, identifierHeader, headerDer, joinBytes);
-    this.#dependencies.equivocationDetector.observe(signer, signed, signature);
+    this.#dependencies.equivocationDetector.observeLater(signer, () => signedIn(frame), signature);
     if (number < this.#nextNumber) {
       if (isRequest) return 'request';
       this.#explain('the block is certified', signer, number);
@@ -118,7 +117,7 @@ export class Certifier {
       this.#explain('the block is too far ahead', from, number);
       return 'handled';
     }
-    const received = this.#copy(signer, signed, frame);
+    const received = { replica: signer, frame };
     const uncertified = this.#uncertified.get(number);
     if (uncertified === undefined)
       this.#explain('the block is not decided here yet', signer, number);
@@ -137,18 +136,6 @@ export class Certifier {
         return replica;
     }
     return -1;
-  }
-
-  /** The transport reuses the memory of the frame. */
-  #copy(replica: ReplicaId, signed: Uint8Array, frame: SignatureFrame): ReceivedSignature {
-    const { id, creator } = this.#dependencies.signatories[replica] as Signatory;
-    const identifierHeader = signed.subarray(
-      frame.metadataValue.length,
-      signed.length - frame.headerDer.length,
-    );
-    const signature = copyBytes(frame.signature);
-    const consenter = creator === undefined ? id : 0;
-    return { replica, signed, signature: { consenter, identifierHeader, signature } };
   }
 
   #keepUnverified(number: number, received: ReceivedSignature): void {
@@ -185,29 +172,30 @@ export class Certifier {
   }
 
   /** False if the signature is invalid. */
-  #addSignature(
-    uncertified: UncertifiedBlock,
-    { replica, signed, signature }: ReceivedSignature,
-  ): boolean {
+  #addSignature(uncertified: UncertifiedBlock, { replica, frame }: ReceivedSignature): boolean {
     const { metadataValue, headerDer, number } = uncertified.block;
     if (uncertified.signers.includes(replica) || this.#isComplete(uncertified)) {
       this.#explain('duplicate, or a quorum has signed', replica, number);
       return true;
     }
-    const bytes = signedBytes(metadataValue, signature.identifierHeader, headerDer, joinBytes);
     // Either the signer is faulty or this replica is. In that case state transfer brings the right
     // block.
-    if (!equalBytes(bytes, signed)) {
+    if (
+      !equalBytes(frame.headerDer, headerDer) ||
+      !equalBytes(frame.metadataValue, metadataValue)
+    ) {
       this.#explain('the signer has another block with this number', replica, number);
       return true;
     }
-    const { key } = this.#dependencies.signatories[replica] as Signatory;
-    if (!key.verify(bytes, signature.signature)) {
+    const { key, id, creator } = this.#dependencies.signatories[replica] as Signatory;
+    const { identifierHeader, signature } = frame;
+    if (!key.verify(signedIn(frame), signature)) {
       this.#explain('invalid signature', replica, number);
       return false;
     }
+    const consenter = creator === undefined ? id : 0;
     uncertified.signers.push(replica);
-    uncertified.signatures.push(signature);
+    uncertified.signatures.push({ consenter, identifierHeader, signature });
     return true;
   }
 

@@ -6,6 +6,7 @@
  * first block that it cannot certify. The answer holds the signatures of that block and of many
  * after it.
  */
+import { copyBytes } from '../../ledger/allocate-bytes.ts';
 import { headerDer, parseBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { empty, FieldReader } from '../../ledger/protobuf.ts';
@@ -24,7 +25,7 @@ export type SignedBlock = {
 
 type Signature = Pick<BlockSignature, 'identifierHeader' | 'signature'>;
 
-/** Its arrays are views of the frame. */
+/** Its arrays are views of a copy of the frame, because the transport reuses its memory. */
 export type SignatureFrame = SignedBlock & Signature & { readonly isRequest: boolean };
 
 /** Blocks that one request returns signatures for, and bytes of blocks that are read for it. */
@@ -36,6 +37,8 @@ const signatureBytesMax = 80;
 export const nonceBytes = 24;
 /** Block number, flag, and four lengths. */
 const fixedBytes = 8 + 1 + 4 * 4;
+/** The longest frame, without the header that names the signer. */
+const frameBytesMax = fixedBytes + signatureBytesMax + metadataValueBytesMax + headerDerBytesMax;
 
 /**
  * Sent in place of a signature by a recovering replica, which signs nothing and only requests
@@ -66,7 +69,8 @@ export function readSignatureFrame(
   bytes: Uint8Array,
   headerBytesMax: number,
 ): SignatureFrame | undefined {
-  const reader = new ByteReader(bytes);
+  if (bytes.length > frameBytesMax + headerBytesMax) return undefined;
+  const reader = new ByteReader(copyBytes(bytes));
   const frame = {
     number: reader.u64(),
     isRequest: reader.u8() === 1,

@@ -2,7 +2,7 @@
  * Takes in the batches of other orderers, whether pushed, requested or replayed: checks digest,
  * origin, room and envelopes, then journals the batch and passes it to `batch-validator.ts`.
  */
-import { allocateBytes } from '../../ledger/allocate-bytes.ts';
+import { allocateBytes, copyBytes } from '../../ledger/allocate-bytes.ts';
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { Reference } from '../consensus/types.ts';
@@ -119,8 +119,9 @@ export class BatchReceiver {
     if (received === undefined || (split !== undefined && received.split !== split))
       return undefined;
     const { reference } = received;
-    const signature = signatureOf({ bytes, split: received.split });
-    equivocationDetector.observe(reference.origin, encodeBatchId(epoch, reference), signature);
+    const signature = copyBytes(signatureOf({ bytes, split: received.split }));
+    const encode = () => encodeBatchId(epoch, reference);
+    equivocationDetector.observeLater(reference.origin, encode, signature);
     return received;
   }
 

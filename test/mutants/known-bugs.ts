@@ -320,7 +320,7 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M48',
     bug: 'counts a block signature without verifying it',
     file: 'orderer/blocks/certifier',
-    was: 'if (!key.verify(bytes, signature.signature))',
+    was: 'if (!key.verify(signedIn(frame), signature))',
     becomes: 'if (false)',
   },
   {

@@ -54,7 +54,7 @@ function createReplica({
   };
   const scanner: Partial<Scanner> = { scanBatch: ({ length }) => (areAdmissible ? length / 4 : 0) };
   const journal: Partial<Journal> = { append: () => undefined };
-  const equivocationDetector: Partial<EquivocationDetector> = { observe: () => undefined };
+  const equivocationDetector: Partial<EquivocationDetector> = { observeLater: () => undefined };
   const signatureVerifiers: PayloadDependencies['signatureVerifiers'] = {
     verify(_source, _bytes, lengths) {
       const verdict = getVerdict();
