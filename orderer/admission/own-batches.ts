@@ -9,6 +9,7 @@ import type { Reference, ReplicaId } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { Batch, UnsealedBatch } from '../payload/batch.ts';
 import { type EnvelopePool, largeBatchEnvelopes } from './envelope-pool.ts';
+import type { Gathering } from './gathering.ts';
 import type { AwaitedStages, PendingBatch } from './pending-batch.ts';
 
 export type OwnBatchesOptions = {
@@ -22,6 +23,8 @@ export type OwnBatchesOptions = {
   /** Own batches that may be sealed and not decided. */
   readonly undecidedBatchesMax: number;
 };
+
+type GatheringView = Pick<Gathering, 'isOpen' | 'holds' | 'onSealed'>;
 
 export type SealReason = 'full' | 'idle' | 'age' | 'wait';
 
@@ -46,6 +49,7 @@ export function sealReason(
 export class OwnBatches {
   readonly #options: OwnBatchesOptions;
   readonly #pool: EnvelopePool;
+  readonly #gathering: GatheringView;
   readonly #createBatch: (number: number, unsealed: UnsealedBatch) => Batch;
   readonly #broadcast: (batch: Batch, pending: PendingBatch) => void;
   #nextNumber = 1;
@@ -57,11 +61,13 @@ export class OwnBatches {
   constructor(
     options: OwnBatchesOptions,
     pool: EnvelopePool,
+    gathering: GatheringView,
     createBatch: (number: number, unsealed: UnsealedBatch) => Batch,
     broadcast: (batch: Batch, pending: PendingBatch) => void,
   ) {
     this.#options = options;
     this.#pool = pool;
+    this.#gathering = gathering;
     this.#createBatch = createBatch;
     this.#broadcast = broadcast;
   }
@@ -70,10 +76,16 @@ export class OwnBatches {
   sealIfDue(): void {
     const { openBatch } = this.#pool;
     if (openBatch.count === 0) return;
-    const reason = sealReason(openBatch, this.#pool.undecidedCount, this.#options);
+    const isSmall = openBatch.count < largeBatchEnvelopes;
+    // While the primary waits, a further batch joins the same sequence as the undecided ones.
+    const undecidedCount = isSmall && this.#gathering.isOpen ? 0 : this.#pool.undecidedCount;
+    const reason = sealReason(openBatch, undecidedCount, this.#options);
     // A full pool admits nothing more, so that a held batch could not grow.
     const isHeld =
-      this.#options.isBatchHeld?.(openBatch) === true && reason !== 'full' && !this.#pool.isFull();
+      ((isSmall && this.#gathering.holds(openBatch.count)) ||
+        this.#options.isBatchHeld?.(openBatch) === true) &&
+      reason !== 'full' &&
+      !this.#pool.isFull();
     if (openBatch.hasConfig || (reason !== 'wait' && !isHeld)) this.sealOpenBatch();
   }
 
@@ -82,6 +94,7 @@ export class OwnBatches {
     const oldest = this.#pool.oldestUndecided ?? this.#nextNumber;
     if (this.#nextNumber - oldest >= this.#options.undecidedBatchesMax) return false;
     const batch = this.#createBatch(this.#nextNumber++, this.#pool.unsealedBatch());
+    this.#gathering.onSealed();
     this.#broadcast(batch, this.#pool.markSealed(batch));
     return true;
   }

@@ -235,11 +235,13 @@ export class Channel implements Receiver {
    * writes, and flushes the transport. A stage without work returns at once.
    */
   turn(): void {
-    const { ownBatches, blocks, journalCompactor, replica, peers } = this.#stages;
+    const { gathering, ownBatches, blocks, journalCompactor, replica, peers } = this.#stages;
     if (this.#isClosed) return;
     try {
       this.#isTurnScheduled = false;
       blocks.advance();
+      const { accepted } = this.consensus;
+      if (accepted > blocks.state.sequence) gathering.onSequence(accepted);
       // After the decisions: the open batch waits for that of the previous one.
       ownBatches.sealIfDue();
       journalCompactor.trim();
@@ -331,8 +333,9 @@ export class Channel implements Receiver {
   }
 
   close(): void {
-    const { blocks, catchUp, replica } = this.#stages;
+    const { gathering, blocks, catchUp, replica } = this.#stages;
     this.#isClosed = true;
+    gathering.close();
     blocks.close();
     catchUp.close();
     replica.close();

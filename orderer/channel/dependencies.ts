@@ -21,6 +21,8 @@ export type NodeOptions = {
   /** Duration of a tick. */
   readonly tickMs: number;
   readonly sealTicks: number;
+  /** Longest wait for returning clients (`admission/gathering.ts`). By default there is none. */
+  readonly gatheringMsMax?: number;
   /** True while the open batch is to wait for more envelopes. By default it never does. */
   readonly isBatchHeld?: ((batch: OpenBatch) => boolean) | undefined;
   /** Maximum bytes of own envelopes that are not certified yet. */

@@ -35,7 +35,14 @@ export function restoreReplica(
     signatures: [],
   };
   const blockBytesMax = settings.blockBytesPreferred;
-  const config = { ...settings, ...options, ...faultModel, blockBytesMax, trace };
+  const config = {
+    ...settings,
+    ...options,
+    ...faultModel,
+    blockBytesMax,
+    trace,
+    isGathering: (options.gatheringMsMax ?? 0) > 0,
+  };
   const records = amnesiaCause === undefined && options.self >= 0 ? core : undefined;
   const start = { certificate, records, isCheckingChains, clock: clock() };
   const stable = stableState && ChannelState.decode(stableState, faultModel.n, settings.window);

@@ -36,13 +36,14 @@ import type { NewBlock } from '../../ledger/store/store.ts';
 import { Admission } from '../admission/admission.ts';
 import type { AdmissionDependencies } from '../admission/dependencies.ts';
 import { EnvelopePool } from '../admission/envelope-pool.ts';
+import { Gathering } from '../admission/gathering.ts';
 import { OwnBatches } from '../admission/own-batches.ts';
 import type { AwaitedStages } from '../admission/pending-batch.ts';
 import { type AssembledSequence, BlocksStage } from '../blocks/blocks.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import { CatchUp } from '../catch-up/catch-up.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
-import type { CheckpointCertificate, ReplicaId } from '../consensus/types.ts';
+import type { CheckpointCertificate, Reference, ReplicaId } from '../consensus/types.ts';
 import { DeliverService } from '../deliver/deliver.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import { codecContext } from '../epoch/epoch.ts';
@@ -66,6 +67,7 @@ const clockAheadMsMax = 2000;
 export class Stages {
   readonly admission: Admission;
   readonly pool: EnvelopePool;
+  readonly gathering: Gathering;
   readonly ownBatches: OwnBatches;
   readonly payload: PayloadStage;
   readonly replica: ReplicaRunner;
@@ -116,9 +118,14 @@ export class Stages {
       { ...settings, ...options, poolEnvelopesMax: settings.duplicateWindow },
       dependencies.clock,
     );
+    this.gathering = new Gathering(options.gatheringMsMax ?? 0, dependencies.timers, {
+      onBatchDue: () => port.scheduleTurn(),
+      onProposalDue: () => this.#onProposalDue(),
+    });
     this.ownBatches = new OwnBatches(
       { ...options, ...settings, undecidedBatchesMax: settings.window / 2 },
       this.pool,
+      this.gathering,
       (number, unsealed) => this.#sealBatch(number, unsealed),
       (batch, pending) => {
         if (pending.isAwaited('certified')) this.blocks.demand.onClient();
@@ -375,8 +382,35 @@ export class Stages {
       obsolete: dropped,
       isEpochEnd,
     });
+    if (this.consensus.accepted === sequence) this.#gather(effective);
     // With readers, blocks are certified in order, and a client's block is in the ledger at its answer.
     return this.deliver.hasReaders ? { decided: awaited.decided, certified: false } : awaited;
+  }
+
+  /** No sequence is in flight after the one with these batches. */
+  #gather(effective: readonly Reference[]): void {
+    const { self } = this.#options;
+    let [ordered, ownOrdered] = [0, 0];
+    for (const { origin, count } of effective) {
+      ordered += count;
+      if (origin === self) ownOrdered += count;
+    }
+    this.gathering.onAssembled({
+      ordered,
+      ownOrdered,
+      open: this.pool.openBatch.count,
+      hasWaitingBatches: this.payload.hasUnorderedBatches,
+      isPrimary: this.consensus.primary === self,
+    });
+  }
+
+  #onProposalDue(): void {
+    try {
+      this.replica.input({ kind: 'proposal-due' });
+      this.#port.scheduleTurn();
+    } catch (error) {
+      this.#port.onFatal(error as Error);
+    }
   }
 
   #onCertified({ effective }: AssembledSequence): void {

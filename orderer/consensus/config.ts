@@ -28,6 +28,11 @@ export type ReplicaConfig = FaultModel & {
    * Undefined: the next batch ends its view.
    */
   readonly idleTimeoutTicks?: number | undefined;
+  /**
+   * Local: true if a primary waits after each decision until as many envelopes are ready as were just
+   * ordered or waiting, or for the input `proposal-due`.
+   */
+  readonly isGathering?: boolean;
   /** Local: maximum interval between two status messages, in ticks. */
   readonly statusTicks: number;
   /** Local: explains delays and rejections in the debug log. */

@@ -31,6 +31,8 @@ export type Input<Message> =
    * replica signed, of a sequence above all in its journal.
    */
   | { readonly kind: 'chains-checked'; readonly isOldCopy: boolean }
+  /** A primary is to wait for no further batches; see `ReplicaConfig.isGathering`. */
+  | { readonly kind: 'proposal-due' }
   /** The administrators are about to begin a new epoch: this replica votes no more in this one. */
   | { readonly kind: 'abstain' }
   /** All blocks up to this sequence are certified and durable here. Never goes back. */

@@ -91,6 +91,11 @@ export class PayloadStage {
     return isServing || this.#fetcher.isBusy || this.#store.waiting.size > 0;
   }
 
+  get hasUnorderedBatches(): boolean {
+    for (const { isOrdered } of this.#store.waiting) if (!isOrdered) return true;
+    return false;
+  }
+
   /** Journals an own batch, sends it to all orderers and reports it as ready. */
   publish(batch: Batch): void {
     this.#broadcast(this.receiver.storeBatch(batch));

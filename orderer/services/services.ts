@@ -42,6 +42,11 @@ export type Services = {
   readonly clock: () => number;
   /** Calls back once the answers that this turn has released are written to their clients. */
   readonly afterAnswers: (callback: () => void) => void;
+  /** For waits that are shorter than a tick. The clock is monotonic, and `after` returns the function that cancels. */
+  readonly timers: {
+    nowMs(): number;
+    after(ms: number, callback: () => void): () => void;
+  };
   readonly log: Log;
   readonly trace?: Trace | undefined;
   readonly metrics: Metrics;

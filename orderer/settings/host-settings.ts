@@ -125,6 +125,8 @@ export function readHostSettings(
     /**
      * Age at which a batch is sealed. It is sealed earlier if it is full or no own batch is
      * pending. One of 500 envelopes or more waits for `paceMs` instead, if that is longer.
+     * After a decision for several clients, an orderer waits at most twice this time for them to
+     * submit again, so that they share the next sequence. With 0 it does not wait.
      */
     sealMs: source.read('sealMs', integer(0, 10_000), 5),
     /** Memory of each channel for envelopes of own clients. When it is full, they must try later. */

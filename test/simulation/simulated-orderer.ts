@@ -180,6 +180,7 @@ export class SimulatedOrderer {
         statusTicks: 10,
         tickMs,
         sealTicks: 1,
+        gatheringMsMax: 10,
         poolBytesMax: profile.poolBytesMax,
       },
       selectProtocol: () => cluster.protocol.protocol,
@@ -204,6 +205,16 @@ export class SimulatedOrderer {
       random: (bytes) => random.nonces.bytes(bytes),
       clock,
       afterAnswers: (callback) => this.schedule(0, callback),
+      timers: {
+        nowMs: () => cluster.eventQueue.now,
+        after: (ms, callback) => {
+          let isCancelled = false;
+          this.scheduleIfAlive(ms, () => isCancelled || callback());
+          return () => {
+            isCancelled = true;
+          };
+        },
+      },
       onTurnEnd: () => cluster.work.turns++,
       onFatal,
       onEquivocation: ({ orderer, kind }) => {

@@ -28,6 +28,7 @@ import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.t
 import { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
+import { systemTimers } from '../../orderer/runtime/system-timers.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 import { SignatureCheck } from '../../orderer/verification/signature-check.ts';
 import {
@@ -246,6 +247,7 @@ export class TestCluster {
         random: randomBytes,
         clock: () => Date.now() + this.clockOffsetMs,
         afterAnswers: setImmediate,
+        timers: systemTimers,
         onTurnEnd: () => undefined,
         onFatal: (error) => {
           throw error;

@@ -202,6 +202,14 @@ export function hasFreeBatches({ pool }: Replica): boolean {
   return false;
 }
 
+/** Number of envelopes in the batches that are in no proposal. */
+export function countFreeEnvelopes({ pool }: Replica): number {
+  let count = 0;
+  for (const waiting of pool.waitingByOrigin)
+    for (const { sequence, reference } of waiting) if (sequence === 0) count += reference.count;
+  return count;
+}
+
 export type Selection = {
   readonly content: PooledBatch['content'];
   readonly references: readonly Reference[];

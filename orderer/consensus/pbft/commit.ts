@@ -11,7 +11,7 @@ import type { Effect } from './effect.ts';
 import { withholdsCommit } from './fast-path.ts';
 import { assert } from './invariants.ts';
 import type { Decided, Vote } from './message.ts';
-import { findProposal, isBlockedByConfig, reasons } from './pre-prepare.ts';
+import { awaitReturningClients, findProposal, isBlockedByConfig, reasons } from './pre-prepare.ts';
 import { agreedValue } from './quorum.ts';
 import { isNonVoting } from './rollback-check.ts';
 import { findSlot, getOrCreateSlot } from './slot.ts';
@@ -112,6 +112,7 @@ function emitDecision(state: Replica, slot: Slot, digest: Digest, out: Effect[])
   state.agreedTime = Math.max(state.agreedTime, proposal.time);
   for (const { bytes } of proposal.references) slot.payloadBytes += bytes;
   state.uncertifiedBytes += slot.payloadBytes;
+  awaitReturningClients(state, proposal);
   state.timers.missingPayload = 0;
   state.timers.behindCheckpoint = 0;
   const isRecorded = sequence <= Math.max(state.lastVoted, state.lastLearned);

@@ -104,6 +104,7 @@ export function initialState(
     fastPath: { isFaster: false, lateTicks: 0, pausedTo: 0, decisions: 0 },
     nullRequestsTo: 0,
     proposedAt: 0,
+    awaitedEnvelopes: 0,
     lastStatus: undefined,
     lastStatusAt: 0,
     shouldResend: false,

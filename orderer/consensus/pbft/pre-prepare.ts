@@ -6,11 +6,18 @@
  * A primary waits up to the pace interval for more batches, unless nothing is in flight and few
  * envelopes wait. One sequence costs as much as hundreds of envelopes: proposing at every
  * opportunity made three times as many sequences, and cost an eighth of the throughput. The wait
- * adds up to 30 ms of latency under load.
+ * adds up to 30 ms of latency under load. Small proposals wait only for the clients of the last
+ * decision, and only for milliseconds; `admission/gathering.ts` has the reasons and the timer.
  */
 
 import type { Digest, Proposal, Reference, ReplicaId, Sequence } from '../types.ts';
-import { assignSequence, fitsInBlock, hasFreeBatches, selectBatches } from './batch-pool.ts';
+import {
+  assignSequence,
+  countFreeEnvelopes,
+  fitsInBlock,
+  hasFreeBatches,
+  selectBatches,
+} from './batch-pool.ts';
 import { agreedDigest } from './board.ts';
 import type { CoreConfig } from './config.ts';
 import type { Effect } from './effect.ts';
@@ -208,12 +215,22 @@ function proposalTime({ agreedTime, clock, peers, weakQuorum }: Replica): number
 
 /**
  * Maximum size of a proposal that does not wait for more batches. A sequence costs as much as
- * hundreds of envelopes, so larger ones wait until they are full or the pace interval is over.
+ * hundreds of envelopes, so larger ones wait until they are full or the pace interval is over. An
+ * orderer serves fewer single requests than this in a pace interval, so it does not slow them.
  */
-const smallProposalEnvelopesMax = 500;
+const smallProposalEnvelopesMax = 999;
 
-function isSmallProposal(references: readonly Reference[]): boolean {
-  return references.reduce((sum, { count }) => sum + count, 0) <= smallProposalEnvelopesMax;
+function countEnvelopes(references: readonly Reference[]): number {
+  let envelopes = 0;
+  for (const { count } of references) envelopes += count;
+  return envelopes;
+}
+
+/** Call at each decision: its clients are about to be answered, and may submit again. */
+export function awaitReturningClients(state: Replica, { references }: Proposal): void {
+  const { config, view } = state;
+  if (config.isGathering === true && primaryOf(state, view) === config.self)
+    state.awaitedEnvelopes = countEnvelopes(references) + countFreeEnvelopes(state);
 }
 
 function nextProposal(state: Replica, sequence: Sequence): Proposal | undefined {
@@ -224,7 +241,9 @@ function nextProposal(state: Replica, sequence: Sequence): Proposal | undefined 
   }
   const isDue = isFull || state.elapsedTicks - state.proposedAt >= config.paceTicks;
   const isIdle = sequence === state.decided + 1;
-  if (!isDue && !(isIdle && isSmallProposal(references))) {
+  const envelopes = countEnvelopes(references);
+  const isComplete = envelopes >= state.awaitedEnvelopes && envelopes <= smallProposalEnvelopesMax;
+  if (!isDue && !(isIdle && isComplete)) {
     const reason = 'more batches may follow';
     config.trace?.('batches not proposed', { reason, view: state.view, sequence });
     return undefined;
@@ -248,7 +267,7 @@ function findObstacle(state: Replica, sequence: Sequence): string | undefined {
 
 /**
  * Proposes the next sequence if this replica is the primary and a proposal is due: when it is full,
- * when the pace interval is over, or at once when nothing is in flight and few envelopes wait.
+ * when the pace interval is over, or when nothing is in flight and a small proposal is complete.
  * After a restart it proposes nothing in the view that the journal names: proposals that it sent
  * there may be missing in the journal.
  */

@@ -121,6 +121,8 @@ export type Replica = {
   nullRequestsTo: Sequence;
   /** `elapsedTicks` at the last proposal. */
   proposedAt: number;
+  /** The primary's next proposal waits for this many envelopes, unless the pace interval is over. */
+  awaitedEnvelopes: number;
   /** The last status sent, and the tick. */
   lastStatus: Status | undefined;
   lastStatusAt: number;

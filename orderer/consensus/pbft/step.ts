@@ -109,6 +109,9 @@ function applyInput(state: Replica, input: Input, out: Effect[]): void {
       if (input.isOldCopy) recoverFromOldCopy(state, out);
       beginVoting(state, out);
       return;
+    case 'proposal-due':
+      state.awaitedEnvelopes = 0;
+      return;
     case 'abstain':
       beginRecovering(state, out);
       return;

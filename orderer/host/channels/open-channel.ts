@@ -20,6 +20,7 @@ import { type Environment, EpochManager } from '../../reconfiguration/epoch-mana
 import { BufferPool } from '../../runtime/buffer-pool.ts';
 import { randomNonce } from '../../runtime/nonces.ts';
 import { optimiseEarly } from '../../runtime/optimise-early.ts';
+import { systemTimers } from '../../runtime/system-timers.ts';
 import { Ticker } from '../../runtime/ticker.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { sharedBlockVerifier } from '../../verification/block-verifier-pool.ts';
@@ -102,6 +103,7 @@ export async function openChannel(
         statusTicks: toTicks(100),
         tickMs: settings.tickMs,
         sealTicks: toTicks(settings.sealMs),
+        gatheringMsMax: 2 * settings.sealMs,
         isBatchHeld: settings.isBatchHeld,
         poolBytesMax: settings.poolBytes / 4,
       },
@@ -126,6 +128,7 @@ export async function openChannel(
       onFatal,
       clock: Date.now,
       afterAnswers: setImmediate,
+      timers: systemTimers,
       onTurnEnd() {
         ticker.onTurnEnd();
         if (metrics.get('sequences') >= sequencesUntilOptimised) optimiseEarly();
