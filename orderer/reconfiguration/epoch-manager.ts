@@ -156,8 +156,10 @@ export class EpochManager {
     const epoch = isJournalOutdated ? ledgerEpoch : journalEpoch;
     // The config block may be damaged in the ledger.
     this.configs.markRepaired(epoch.config.block, epoch.config);
+    const standbyCause = await this.#environment.findStandbyCause?.(epoch, store);
+    if (this.#isClosed) return;
     if (isJournalOutdated) this.#journalEpochStart(epoch, journalEpoch);
-    await this.#startEpoch(epoch, {
+    await this.#startEpoch(epoch, standbyCause, {
       ...replayed,
       amnesiaCause: isJournalOutdated ? this.#amnesiaCause : amnesiaCause,
       isCheckingChains: true,
@@ -197,7 +199,8 @@ export class EpochManager {
 
   /**
    * Marks the beginning of an epoch in the journal. The mark is kept as long as the journal may
-   * contain records of the previous epoch.
+   * contain records of the previous epoch. Await nothing between this and `#startEpoch`: a mark that
+   * is durable without the record `recovering` would say that no votes were lost.
    */
   #journalEpochStart({ configBlock, config, sequence }: Epoch, previous: Epoch): void {
     const windows = [config, previous.config].map(({ settings }) => settings.window);
@@ -209,10 +212,12 @@ export class EpochManager {
     journal.whenDurable(() => {});
   }
 
-  async #startEpoch(epoch: Epoch, recovered: RecoveredState, previous?: Channel): Promise<void> {
-    const { findStandbyCause, store } = this.#environment;
-    const standbyCause = findStandbyCause && (await findStandbyCause(epoch, store));
-    if (this.#isClosed) return;
+  async #startEpoch(
+    epoch: Epoch,
+    standbyCause: string | undefined,
+    recovered: RecoveredState,
+    previous?: Channel,
+  ): Promise<void> {
     const channel = this.#createChannel(epoch, recovered, previous, standbyCause);
     this.#channel = channel;
     this.#environment.onEpoch?.(epoch, this.self, this.configs.upTo(epoch.config.block));
@@ -233,6 +238,8 @@ export class EpochManager {
     channel.retire();
     await channel.transport.close();
     if (this.#isClosed) return;
+    const standbyCause = await this.#environment.findStandbyCause?.(epoch, store);
+    if (this.#isClosed) return;
     log({ level: 'info', message: 'another config is in force', block: configBlock });
     this.configs.add(epoch.config);
     this.#journalEpochStart(epoch, channel.epoch);
@@ -240,7 +247,7 @@ export class EpochManager {
       this.#amnesiaCause = undefined;
     const isCheckingChains = this.#historyCheck?.isDone === false;
     const recovered = { ...emptyReplay, amnesiaCause: this.#amnesiaCause, isCheckingChains };
-    await this.#startEpoch(epoch, recovered, channel);
+    await this.#startEpoch(epoch, standbyCause, recovered, channel);
   }
 
   #createChannel(

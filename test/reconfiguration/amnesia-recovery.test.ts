@@ -68,6 +68,23 @@ t.test('amnesia recovery: votes may be lost again during the recovery (H4)', asy
   await until(() => isVoting(cluster.orderers[2]));
 });
 
+t.test('amnesia recovery: a power cut during the start does not hide the loss (H4)', async (t) => {
+  const cluster = await startCluster(t);
+  // In a later epoch, a new journal begins with a record of that epoch.
+  await loseVotes(cluster, 2);
+  await until(() => isVoting(cluster.orderers[2]));
+  const damaged = cluster.crash(2);
+  damaged.journal.damage('damaged by the test');
+  await new Promise<void>((onAsked) => {
+    cluster.findStandbyCause = () => new Promise(() => onAsked());
+    void cluster.start(2, damaged);
+  });
+  cluster.findStandbyCause = undefined;
+  const { journal } = cluster.orderers[2] as TestOrderer;
+  await new Promise<void>((resolve) => journal.whenDurable(resolve));
+  t.notOk(isVoting(await cluster.start(2, cluster.crash(2))));
+});
+
 t.test('amnesia recovery: after too many losses, a restart block is needed (H4)', async (t) => {
   const cluster = await startCluster(t);
   await cluster.orderers[0]?.channel.admission.submit(cluster.list('before'), certified);

@@ -25,7 +25,7 @@ import type { Equivocation } from '../../orderer/evidence/equivocation.ts';
 import type { DebugLog, Log, LogEntry } from '../../orderer/observability/log.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
-import { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
+import { type Environment, EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import { systemTimers } from '../../orderer/runtime/system-timers.ts';
@@ -86,6 +86,8 @@ export class TestCluster {
   readonly signers: Signer[];
   /** Added to the clocks of all orderers. */
   clockOffsetMs = 0;
+  /** For the orderers that start from now on. */
+  findStandbyCause: Environment['findStandbyCause'];
   readonly #bulk: BulkOperations;
   readonly #incarnations: number[];
   readonly #log: (entry: object) => void;
@@ -254,6 +256,7 @@ export class TestCluster {
         },
         onEquivocation: (equivocation) => orderer.equivocations.push(equivocation),
         log: this.#createLog(self),
+        ...(this.findStandbyCause && { findStandbyCause: this.findStandbyCause }),
         ...(fabric && {
           isSelf: (consenter) => fabric.signer(self, consenter) !== undefined,
           signer: (consenter) => fabric.signer(self, consenter),
