@@ -14,13 +14,7 @@ import type { SubmitOptions } from '../../api/port.ts';
 import { countExactItems, countItems } from '../../ledger/envelope.ts';
 import { validationCodes } from '../../ledger/envelope-rule.ts';
 import { admitConfig, admitRows, admitRun, hasValidRow, scanList } from './admit-rows.ts';
-import {
-  type ChainLookup,
-  type ChainView,
-  findConflicts,
-  findPlace,
-  findPlaces,
-} from './chain-lookup.ts';
+import { type ChainLookup, type ChainView, findConflicts, findPlaces } from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
 import type { PendingBatch } from './pending-batch.ts';
 import { Resubmitter } from './resubmission.ts';
@@ -257,14 +251,13 @@ export class Admission {
     // The chain is read only after the turn of the channel in which the wait has ended.
     await Promise.resolve();
     const earlyRejections = result.rejectedCount;
-    for (const [row, code] of result.lateRejections()) result.reject(row, code);
-    // An envelope ID that the chain had before may belong to an envelope with other content.
+    // An envelope ID that the chain had before may belong to an envelope with other content. Its block
+    // may have left the duplicate window.
     const { chain } = this.#dependencies;
-    const duplicates = result.possibleDuplicates().flatMap((row) => {
-      const place = findPlace(chain.recentEnvelopeIds, result.envelopeId(row));
-      return place === undefined ? [] : [[row, place] as const];
-    });
-    const conflicts = await findConflicts(chain, list, duplicates, options.timeoutMs);
+    const { places } = await findPlaces(chain, result.possibleDuplicates(), result);
+    for (const [row, place] of places) result.markPlaced(row, place);
+    for (const [row, code] of result.lateRejections()) result.reject(row, code);
+    const conflicts = await findConflicts(chain, list, places, options.timeoutMs);
     for (const { row, place, code } of conflicts) result.reject(row, code, place);
     if (result.rejectedCount > earlyRejections) this.#explainRejections(result);
     return result;

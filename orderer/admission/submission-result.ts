@@ -38,6 +38,8 @@ type Exception =
   | { readonly kind: 'pending'; readonly pending: PendingBatch }
   /** The same envelope is in the chain already, at this place. */
   | { readonly kind: 'ordered'; readonly place: Place }
+  /** It was added to a batch, and the chain has its ID at this place. */
+  | { readonly kind: 'placed'; readonly place: Place }
   /** Only the ledger can tell if the chain has this envelope already. */
   | { readonly kind: 'unresolved' };
 
@@ -110,6 +112,10 @@ export class SubmissionResult {
 
   markOrdered(row: number, place: Place): void {
     this.#setException(row, { kind: 'ordered', place });
+  }
+
+  markPlaced(row: number, place: Place): void {
+    this.#setException(row, { kind: 'placed', place });
   }
 
   markUnresolved(row: number): void {
@@ -186,7 +192,7 @@ export class SubmissionResult {
       exception?.kind === 'pending'
         ? exception.pending
         : this.runs.find(({ from, to }) => from <= row && row < to)?.pending;
-    let place = exception?.kind === 'ordered' ? exception.place : undefined;
+    let place = exception !== undefined && 'place' in exception ? exception.place : undefined;
     if (pending?.progress !== 'admitted')
       place ??= findPlace(this.#chain.recentEnvelopeIds, itemId);
     if (place === undefined) return { kind: 'admitted', id, duplicate, status: 'admitted', place };

@@ -184,6 +184,19 @@ t.test(
   },
 );
 
+t.test('admission: a duplicate is found after its block has left the window', async (t) => {
+  const chain: Uint8Array[] = [];
+  const { admission, pool } = createAdmission({}, chain);
+  const list = encodeList([envelope('1'), envelope('2')]);
+  const submitted = admission.submit(list, { wait: 'certified', timeoutMs: 60_000 });
+  chain.push(envelope('1'), envelope('2', 'other data'));
+  pool.openBatch.hasDuplicates = true;
+  pool.openBatch.advanceTo('certified');
+  const result = await submitted;
+  t.match(result?.item(0), { status: 'certified', place: { block: 1, index: 0 } });
+  t.match(result?.item(1), { code: 'identity-conflict', place: { block: 2, index: 0 } });
+});
+
 t.test('admission: an unverified signature is not reported as bad', async (t) => {
   let isFull = true;
   const { admission } = createAdmission({

@@ -2,6 +2,7 @@
 import { allocateColumns } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { computeEnvelopeId, encodeEnvelope, encodePayload } from '../../ledger/envelope.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Place } from '../../ledger/types.ts';
 import { Admission } from '../../orderer/admission/admission.ts';
 import type { AdmissionDependencies } from '../../orderer/admission/dependencies.ts';
@@ -46,9 +47,10 @@ export function createAdmission(
     },
     () => clock.ms,
   );
-  const envelopeIds = chain.map((envelope) => Buffer.from(computeEnvelopeId(sha256, envelope)));
   const findPlace = (envelopeId: Uint8Array): Place | undefined => {
-    const index = envelopeIds.findIndex((other) => other.equals(envelopeId));
+    const index = chain.findIndex((other) =>
+      equalBytes(computeEnvelopeId(sha256, other), envelopeId),
+    );
     return index < 0 ? undefined : { block: index + 1, index: 0 };
   };
   let number = 0;
