@@ -6,7 +6,7 @@
 import t from 'tap';
 import { problems } from '../../api/http/errors.ts';
 import type { Limits } from '../../api/http/limits.ts';
-import type { ChannelPort, Port } from '../../api/port.ts';
+import type { ChannelPort } from '../../api/port.ts';
 import { buildServer } from '../../api/rest/server.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
@@ -17,7 +17,7 @@ import {
   serializedIdentity,
 } from '../../ledger/envelope.ts';
 import { concat } from '../../ledger/protobuf.ts';
-import { ChannelApi } from '../../orderer/api-adapter/api-adapter.ts';
+import { portOf } from '../support/orderer-port.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
@@ -104,35 +104,13 @@ const rows: Readonly<Record<string, Row>> = {
   'a range from beyond the end': ['/v1/blocks?from=2', 'no-such-block'],
 };
 
-function createApi(self: number): Port {
-  const { epochs, store, metrics } = cluster.orderers[self] as TestOrderer;
-  const channel = new ChannelApi({
-    stopped: new AbortController().signal,
-    epochs,
-    store,
-    metrics,
-    journal: { waitMs: 0, statistics: () => ({ bytes: 0, syncMicros: 0, groups: 0 }) },
-    version: 'test',
-    crypto: nodeCrypto,
-    readinessMonitor: { lagOf: () => 0 },
-    durability: 'memory',
-    signForClients: true,
-    endpoints: () => ({}),
-    evidence: { list: [] },
-    log: () => undefined,
-  });
-  return {
-    version: 'test',
-    defaultChannel: channel.channel,
-    channel: (name) => (name === channel.channel ? channel : undefined),
-    channels: () => [],
-    checks: () => [],
-  };
-}
-
 async function serve(self: number, limits: Partial<Limits> = {}): Promise<string> {
   const logger = { error: (details: object) => t.fail('internal error', details) };
-  const server = buildServer(createApi(self), { crypto: nodeCrypto, logger, limits });
+  const server = buildServer(portOf(cluster.orderers[self] as TestOrderer), {
+    crypto: nodeCrypto,
+    logger,
+    limits,
+  });
   t.teardown(() => server.close());
   return server.listen({ host: '127.0.0.1', port: 0 });
 }
@@ -226,7 +204,7 @@ t.test('signatures: an envelope rejected for its high s is accepted with the low
 });
 
 t.test('pool: submissions that are not validated yet count towards its limit', async (t) => {
-  const channelApi = createApi(1).channel('main') as ChannelPort;
+  const channelApi = portOf(cluster.orderers[1] as TestOrderer).channel('main') as ChannelPort;
   const submissions = Array.from({ length: 16 }, () =>
     channelApi.submit(encodeList(Array(500).fill(bytes(1))), { wait: 'admitted', timeoutMs: 0 }),
   );

@@ -132,7 +132,7 @@ export function createSubmitHandler(
     });
   };
 
-  return (request) => {
+  const handle = (request: SubmitRequest): SubmitResult => {
     const { channel, client, body } = request;
     const options = { client, contentType, isData, hasKey, itemsMax };
     const submission = readSubmission(channel.port, body, options);
@@ -140,6 +140,11 @@ export function createSubmitHandler(
       ? submission.then((submission) => submit(request, submission))
       : submit(request, submission);
   };
+
+  if (timeoutMs > 0) return handle;
+  // A repeat is compared with its block, for which this request has no time to wait later.
+  return (request) =>
+    waitForCertifiedBlocks(request.channel, request.getSignal).then(() => handle(request));
 }
 
 const noItems: ReadonlyMap<number, Problem> = new Map();
