@@ -38,7 +38,7 @@ export const lastEventIdHeader = named({
 });
 
 export const responseHeaders = {
-  'Verbatim-Height': described(uint64, 'The number of blocks on this orderer'),
+  'Verbatim-Height': described(uint64, 'The number of certified blocks that this orderer serves'),
   'Verbatim-Accepted': described(uint, 'Accepted items of a list'),
   'Verbatim-Rejected': described(uint, 'Rejected items of a list'),
   Location: described(text, 'The path of a single transaction, or the base URL of a channel'),
