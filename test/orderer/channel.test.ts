@@ -257,7 +257,7 @@ t.test('repair: a start repairs damaged blocks that it needs before it continues
     certified,
   );
   t.equal(after?.isComplete, true);
-  t.strictSame(await audit(cluster, 3), await audit(cluster, 0));
+  await agree(t, cluster);
 });
 
 t.test(
