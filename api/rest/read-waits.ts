@@ -35,6 +35,7 @@ export function addReadWaits(app: App): void {
         ...(request.query as object),
       });
       await waitForCertifiedBlocks(request.channel, request.getSignal);
+      await waitForHeldBackBlocks(request);
       const reason =
         (await waitForMinHeight(request)) ?? (isOfNewest && (await waitForNewest(request)));
       if (reason) throw reason;
@@ -55,6 +56,19 @@ export async function waitForCertifiedBlocks(
   const { certifiedHeight = 0, height } = port;
   if (height < certifiedHeight)
     await heightWaiters.waitFor(certifiedHeight, denialWaitMs, getSignal());
+}
+
+/** Signatures that are asked for take a round trip. Without them the read has the older blocks. */
+const heldBackWaitMs = 100;
+
+/** Another orderer may have told this client that one of these blocks is certified. */
+async function waitForHeldBackBlocks({
+  channel: { port, heightWaiters },
+  getSignal,
+}: FastifyRequest): Promise<void> {
+  const { heldBackHeight = 0, height } = port;
+  if (height < heldBackHeight)
+    await heightWaiters.waitFor(heldBackHeight, heldBackWaitMs, getSignal());
 }
 
 async function waitForMinHeight({

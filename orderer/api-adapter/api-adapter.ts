@@ -67,6 +67,10 @@ export class ChannelApi implements ChannelPort {
     return this.#activeChannel.certifiedHeight;
   }
 
+  get heldBackHeight(): number | undefined {
+    return this.#activeChannel.heldBackHeight;
+  }
+
   get isCatchingUp(): boolean {
     return this.#dependencies.epochs.isCatchingUp;
   }

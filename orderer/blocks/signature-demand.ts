@@ -37,6 +37,11 @@ export class SignatureDemand {
     return demand === 'all-blocks' || (demand === 'own-blocks' && origins.includes(replica));
   }
 
+  /** True if this orderer needs the signatures of all blocks at once. */
+  get needsAllBlocks(): boolean {
+    return this.#demands[this.#self] === 'all-blocks';
+  }
+
   /** True if no replica needs any signature at once. */
   get isNone(): boolean {
     for (const demand of this.#demands) if (demand !== 'none') return false;

@@ -135,6 +135,11 @@ export class Channel implements Receiver {
     return this.#stages.blocks.certifiedHeight;
   }
 
+  /** Number of decided blocks; undefined while this orderer asks for all signatures at once. */
+  get heldBackHeight(): number | undefined {
+    return this.#stages.blocks.demand.needsAllBlocks ? undefined : this.state.chain.height;
+  }
+
   /** The chains of the other orderers were read; see `HistoryCheck`. */
   endHistoryCheck(isOldCopy: boolean): void {
     this.#stages.replica.input({ kind: 'chains-checked', isOldCopy });

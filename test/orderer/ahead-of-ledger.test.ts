@@ -1,4 +1,4 @@
-/** What a REST client sees right after a certified answer whose block is not in the ledger yet. */
+/** What a REST client sees right after a certified answer whose block is not in a ledger yet. */
 import t, { type Test } from 'tap';
 import { buildServer } from '../../api/rest/server.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -41,6 +41,7 @@ async function startWithLateSignatures(t: Test) {
   channel.deliver.onReader = () => {
     onReader?.();
     for (const send of late.splice(0)) send();
+    for (const { transport } of [other, ...others]) transport.flush();
   };
   await other.channel.admission.submit(cluster.list('first'), certified);
   await until(() => late.length >= 3 && channel.state.chain.height === 2);
@@ -68,6 +69,12 @@ t.test('certified answer: its block and receipt can be read at once', async (t) 
   t.match(verifyReceipt(nodeCrypto, receipt, cluster.genesisBlock), { ok: true });
   t.match(latest, { number: '2' });
   t.match(chain, { height: '3', tip: block.hash });
+});
+
+t.test('certified answer: a read at another orderer asks for its block', async (t) => {
+  const { app, store } = await startWithLateSignatures(t);
+  t.equal(store.height, 1);
+  t.match((await app.inject('/v1/blocks/latest')).json(), { number: '1' });
 });
 
 for (const repeated of ['envelope', 'key']) {
