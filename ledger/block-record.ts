@@ -1,5 +1,5 @@
 /** What a ledger knows about a block without reading its envelopes. */
-import { isOwnCertificate, parseConsenterMetadata } from './certificate.ts';
+import { readAgreedTime } from './certificate.ts';
 import { empty, getBytes, getUint } from './protobuf.ts';
 import { proto } from './protobuf-fields.ts';
 import type { BlockHeader, BlockNumber, Digest } from './types.ts';
@@ -34,6 +34,5 @@ export function readSignedValue([certificate = empty]: readonly Uint8Array[]) {
   const lastConfigMessage = getBytes(value, proto.OrdererBlockMetadata.lastConfig);
   const lastConfig = getUint(lastConfigMessage, proto.LastConfig.index);
   const consenterMetadata = getBytes(value, proto.OrdererBlockMetadata.consenterMetadata);
-  const isOwn = isOwnCertificate({ value, lastConfig, consenterMetadata, signatures: [] });
-  return { lastConfig, timeMs: isOwn ? parseConsenterMetadata(consenterMetadata)!.timeMs : 0 };
+  return { lastConfig, timeMs: readAgreedTime(consenterMetadata) };
 }

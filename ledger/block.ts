@@ -4,18 +4,17 @@
  * store different, equally valid certificates for the same block.
  */
 
-import { allocateBytes, joinBytes } from './allocate-bytes.ts';
+import { allocateBytes } from './allocate-bytes.ts';
 import type { Crypto } from './crypto-interface.ts';
 import { tags } from './der.ts';
 import {
-  bytesField,
+  bytesFieldLength,
   concat,
   FieldReader,
-  fieldParts,
+  FieldWriter,
   messageField,
-  uintField,
-  varint,
-  wireTypes,
+  messageFieldLength,
+  uintFieldLength,
 } from './protobuf.ts';
 import { proto } from './protobuf-fields.ts';
 import type { BlockHeader } from './types.ts';
@@ -103,29 +102,31 @@ export function splitBlockData(data: Uint8Array): Uint8Array[] | undefined {
  */
 export function parseRawDataBlock(bytes: Uint8Array): RawDataBlock | undefined {
   const block = new FieldReader(bytes);
-  const [header, data, metadata] = [
-    block.message(proto.Block.header),
-    block.message(proto.Block.data),
-    block.message(proto.Block.metadata),
-  ];
-  if (!block.isFinished || !header || !data || !metadata) return undefined;
-  const headerFields = new FieldReader(header);
-  const number = headerFields.uint(proto.BlockHeader.number);
-  const previousHash = headerFields.bytes(proto.BlockHeader.previousHash);
-  const dataHash = headerFields.bytes(proto.BlockHeader.dataHash);
-  const slots = new FieldReader(metadata);
-  const parsed = {
-    header: { number, previousHash, dataHash },
-    data,
-    metadata: slots.items(proto.BlockMetadata.metadata, metadataSlotCount),
-  };
+  const header = readHeader(block);
+  const data = block.message(proto.Block.data);
+  const metadataMessage = block.message(proto.Block.metadata);
+  if (!block.isFinished || !header || !data || !metadataMessage) return undefined;
+  const slots = new FieldReader(metadataMessage);
+  const metadata = slots.items(proto.BlockMetadata.metadata, metadataSlotCount);
+  const hasAllSlots = slots.isFinished && metadata.length === metadataSlotCount;
+  return hasAllSlots ? { header, data, metadata } : undefined;
+}
+
+/** Parses the header at the start of a block. The rest of the block is not checked. */
+export function parseBlockHeader(bytes: Uint8Array): BlockHeader | undefined {
+  return readHeader(new FieldReader(bytes));
+}
+
+function readHeader(block: FieldReader): BlockHeader | undefined {
+  const message = block.message(proto.Block.header);
+  if (message === undefined) return undefined;
+  const fields = new FieldReader(message);
+  const number = fields.uint(proto.BlockHeader.number);
+  const previousHash = fields.bytes(proto.BlockHeader.previousHash);
+  const dataHash = fields.bytes(proto.BlockHeader.dataHash);
   const isWellFormed =
-    headerFields.isFinished &&
-    previousHash.length === (number === 0 ? 0 : 32) &&
-    dataHash.length === 32 &&
-    slots.isFinished &&
-    parsed.metadata.length === metadataSlotCount;
-  return isWellFormed ? parsed : undefined;
+    fields.isFinished && previousHash.length === (number === 0 ? 0 : 32) && dataHash.length === 32;
+  return isWellFormed ? { number, previousHash, dataHash } : undefined;
 }
 
 /**
@@ -133,22 +134,31 @@ export function parseRawDataBlock(bytes: Uint8Array): RawDataBlock | undefined {
  * `dataBytes` includes the tag and length in front of each envelope.
  */
 export function encodeBlockPrefix(header: BlockHeader, dataBytes: number): Uint8Array {
-  return joinBytes([
-    ...fieldParts(proto.Block.header, [
-      uintField(proto.BlockHeader.number, header.number),
-      bytesField(proto.BlockHeader.previousHash, header.previousHash),
-      bytesField(proto.BlockHeader.dataHash, header.dataHash),
-    ]),
-    varint(proto.Block.data * 8 + wireTypes.bytes),
-    varint(dataBytes),
-  ]);
+  const headerBytes =
+    uintFieldLength(proto.BlockHeader.number, header.number) +
+    bytesFieldLength(proto.BlockHeader.previousHash, header.previousHash) +
+    bytesFieldLength(proto.BlockHeader.dataHash, header.dataHash);
+  const dataHeadBytes = messageFieldLength(proto.Block.data, dataBytes) - dataBytes;
+  const prefix = allocateBytes(messageFieldLength(proto.Block.header, headerBytes) + dataHeadBytes);
+  return new FieldWriter(prefix)
+    .begin(proto.Block.header, headerBytes)
+    .uint(proto.BlockHeader.number, header.number)
+    .bytes(proto.BlockHeader.previousHash, header.previousHash)
+    .bytes(proto.BlockHeader.dataHash, header.dataHash)
+    .begin(proto.Block.data, dataBytes)
+    .finish();
 }
 
 /** The bytes of a block after its envelopes: the metadata slots. */
 export function encodeBlockSuffix(metadata: readonly Uint8Array[]): Uint8Array {
-  const slots: Uint8Array[] = [];
-  for (const slot of metadata) slots.push(...fieldParts(proto.BlockMetadata.metadata, [slot]));
-  return joinBytes(fieldParts(proto.Block.metadata, slots));
+  let length = 0;
+  for (const slot of metadata)
+    length += messageFieldLength(proto.BlockMetadata.metadata, slot.length);
+  const writer = new FieldWriter(allocateBytes(messageFieldLength(proto.Block.metadata, length)));
+  writer.begin(proto.Block.metadata, length);
+  for (const slot of metadata)
+    writer.begin(proto.BlockMetadata.metadata, slot.length).content(slot);
+  return writer.finish();
 }
 
 /**

@@ -5,17 +5,19 @@
  * certify the same header, because a correct orderer signs only decided blocks.
  */
 
-import { joinBytes } from './allocate-bytes.ts';
+import { allocateBytes, joinBytes } from './allocate-bytes.ts';
 import type { Signer } from './crypto-interface.ts';
 import {
   bytesField,
+  bytesFieldLength,
   concat,
   empty,
   equalBytes,
   FieldReader,
-  fieldParts,
-  messageField,
+  FieldWriter,
+  messageFieldLength,
   uintField,
+  uintFieldLength,
   wireTypes,
 } from './protobuf.ts';
 import { proto } from './protobuf-fields.ts';
@@ -30,11 +32,15 @@ const consenterMetadataVersion = 1;
 
 /** Encodes the metadata, which is opaque to Fabric peers. */
 export function consenterMetadata({ sequence, timeMs }: ConsenterMetadata): Uint8Array {
-  return concat([
-    uintField(proto.ConsenterMetadata.version, consenterMetadataVersion),
-    uintField(proto.ConsenterMetadata.sequence, sequence),
-    uintField(proto.ConsenterMetadata.timeMs, timeMs),
-  ]);
+  const length =
+    uintFieldLength(proto.ConsenterMetadata.version, consenterMetadataVersion) +
+    uintFieldLength(proto.ConsenterMetadata.sequence, sequence) +
+    uintFieldLength(proto.ConsenterMetadata.timeMs, timeMs);
+  return new FieldWriter(new Uint8Array(length))
+    .uint(proto.ConsenterMetadata.version, consenterMetadataVersion)
+    .uint(proto.ConsenterMetadata.sequence, sequence)
+    .uint(proto.ConsenterMetadata.timeMs, timeMs)
+    .finish();
 }
 
 /** Returns undefined for the metadata of other orderers, such as Fabric's own. */
@@ -50,6 +56,12 @@ export function parseConsenterMetadata(bytes: Uint8Array): ConsenterMetadata | u
 
 /** The beginning of 2020: no block of this project is older. */
 const firstTimeMs = 1_577_836_800_000;
+
+/** The agreed time in the metadata; 0 if it has none, as that of Fabric's own orderers. */
+export function readAgreedTime(consenterMetadata: Uint8Array): number {
+  const timeMs = parseConsenterMetadata(consenterMetadata)?.timeMs ?? 0;
+  return timeMs >= firstTimeMs ? timeMs : 0;
+}
 
 /**
  * False for blocks that Fabric's own orderers ordered. The metadata of its BFT orderers can have the
@@ -67,21 +79,26 @@ export function isOwnCertificate({ consenterMetadata, signatures }: Certificate)
 
 /** common.OrdererBlockMetadata: the signed part of the metadata, the same for all signers. */
 export function metadataValue(lastConfig: BlockNumber, consenterMetadata: Uint8Array): Uint8Array {
-  return concat([
-    messageField(
-      proto.OrdererBlockMetadata.lastConfig,
-      uintField(proto.LastConfig.index, lastConfig),
-    ),
-    bytesField(proto.OrdererBlockMetadata.consenterMetadata, consenterMetadata),
-  ]);
+  const lastConfigBytes = uintFieldLength(proto.LastConfig.index, lastConfig);
+  const length =
+    messageFieldLength(proto.OrdererBlockMetadata.lastConfig, lastConfigBytes) +
+    bytesFieldLength(proto.OrdererBlockMetadata.consenterMetadata, consenterMetadata);
+  return new FieldWriter(new Uint8Array(length))
+    .begin(proto.OrdererBlockMetadata.lastConfig, lastConfigBytes)
+    .uint(proto.LastConfig.index, lastConfig)
+    .bytes(proto.OrdererBlockMetadata.consenterMetadata, consenterMetadata)
+    .finish();
 }
 
 /** common.IdentifierHeader. `nonce24` is 24 random bytes, by Fabric's convention. */
 export function identifierHeader(consenterId: number, nonce24: Uint8Array): Uint8Array {
-  return concat([
-    uintField(proto.IdentifierHeader.identifier, consenterId),
-    bytesField(proto.IdentifierHeader.nonce, nonce24),
-  ]);
+  const length =
+    uintFieldLength(proto.IdentifierHeader.identifier, consenterId) +
+    bytesFieldLength(proto.IdentifierHeader.nonce, nonce24);
+  return new FieldWriter(new Uint8Array(length))
+    .uint(proto.IdentifierHeader.identifier, consenterId)
+    .bytes(proto.IdentifierHeader.nonce, nonce24)
+    .finish();
 }
 
 /** How block signatures name a consenter. */
@@ -146,16 +163,29 @@ export function certificateMetadata(
   signatures: readonly BlockSignature[],
   lastConfig: BlockNumber,
 ): Uint8Array[] {
-  const parts = [bytesField(proto.Metadata.value, value)];
-  for (const { signature, identifierHeader: header } of signatures) {
-    const signatureField =
-      signature.length === 0 ? [] : fieldParts(proto.MetadataSignature.signature, [signature]);
-    const fields = namesIdentity(header)
-      ? [bytesField(proto.MetadataSignature.signatureHeader, header), ...signatureField]
-      : [...signatureField, bytesField(proto.MetadataSignature.identifierHeader, header)];
-    parts.push(...fieldParts(proto.Metadata.signatures, fields));
-  }
-  return [joinBytes(parts), ...unsignedSlots(lastConfig)];
+  let length = bytesFieldLength(proto.Metadata.value, value);
+  for (const signature of signatures)
+    length += messageFieldLength(proto.Metadata.signatures, signatureLength(signature));
+  const writer = new FieldWriter(allocateBytes(length)).bytes(proto.Metadata.value, value);
+  for (const signature of signatures) writeSignature(writer, signature);
+  return [writer.finish(), ...unsignedSlots(lastConfig)];
+}
+
+/** The length of a common.MetadataSignature. Both kinds of header have a tag of one byte. */
+function signatureLength({ signature, identifierHeader: header }: BlockSignature): number {
+  return (
+    bytesFieldLength(proto.MetadataSignature.signature, signature) +
+    bytesFieldLength(proto.MetadataSignature.identifierHeader, header)
+  );
+}
+
+function writeSignature(writer: FieldWriter, blockSignature: BlockSignature): void {
+  const { signature, identifierHeader: header } = blockSignature;
+  const isIdentity = namesIdentity(header);
+  writer.begin(proto.Metadata.signatures, signatureLength(blockSignature));
+  if (isIdentity) writer.bytes(proto.MetadataSignature.signatureHeader, header);
+  writer.bytes(proto.MetadataSignature.signature, signature);
+  if (!isIdentity) writer.bytes(proto.MetadataSignature.identifierHeader, header);
 }
 
 function unsignedSlots(lastConfig: BlockNumber): Uint8Array[] {

@@ -243,14 +243,70 @@ export function concat(parts: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
+/** The number of bytes that `FieldWriter.uint` writes. Throws unless the value can be encoded. */
+export function uintFieldLength(number: number, value: number): number {
+  assertUint(value);
+  return value === 0 ? 0 : varintLength(number * 8) + varintLength(value);
+}
+
+/** The number of bytes that `FieldWriter.bytes` writes. */
+export function bytesFieldLength(number: number, value: Uint8Array): number {
+  return value.length === 0 ? 0 : messageFieldLength(number, value.length);
+}
+
+/** The number of bytes of an embedded message with `length` bytes of content. */
+export function messageFieldLength(number: number, length: number): number {
+  return varintLength(number * 8) + varintLength(length) + length;
+}
+
+/** Writes fields one after the other into an array of their total length. */
+export class FieldWriter {
+  readonly #output: Uint8Array;
+  #at = 0;
+
+  constructor(output: Uint8Array) {
+    this.#output = output;
+  }
+
+  /** Writes an integer field, unless the value is 0. */
+  uint(number: number, value: number): this {
+    return value === 0 ? this : this.#tagAndVarint(number * 8 + wireTypes.varint, value);
+  }
+
+  /** Writes a bytes field, unless the value is empty. */
+  bytes(number: number, value: Uint8Array): this {
+    return value.length === 0 ? this : this.begin(number, value.length).content(value);
+  }
+
+  /** Begins an embedded message or an item of a repeated field. The next `length` bytes are its content. */
+  begin(number: number, length: number): this {
+    return this.#tagAndVarint(number * 8 + wireTypes.bytes, length);
+  }
+
+  /** Writes content that is encoded already. */
+  content(bytes: Uint8Array): this {
+    this.#output.set(bytes, this.#at);
+    this.#at += bytes.length;
+    return this;
+  }
+
+  #tagAndVarint(tag: number, value: number): this {
+    this.#at = writeVarint(this.#output, writeVarint(this.#output, this.#at, tag), value);
+    return this;
+  }
+
+  /** Returns the array, which must be full. */
+  finish(): Uint8Array {
+    if (this.#at === this.#output.length) return this.#output;
+    throw new RangeError(`the fields have ${this.#at} bytes, not ${this.#output.length}`);
+  }
+}
+
 /** Encodes an integer field; empty if the value is 0. */
 export function uintField(number: number, value: number): Uint8Array {
   if (value === 0) return empty;
-  assertUint(value);
-  const tag = number * 8 + wireTypes.varint;
-  const bytes = new Uint8Array(varintLength(tag) + varintLength(value));
-  writeVarint(bytes, writeVarint(bytes, 0, tag), value);
-  return bytes;
+  const bytes = new Uint8Array(uintFieldLength(number, value));
+  return new FieldWriter(bytes).uint(number, value).finish();
 }
 
 /** Encodes a bytes field; empty if the value is empty. */
@@ -266,14 +322,10 @@ export function textField(number: number, value: string): Uint8Array {
 export function messageField(number: number, ...parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
-  const tag = number * 8 + wireTypes.bytes;
-  const bytes = new Uint8Array(varintLength(tag) + varintLength(length) + length);
-  let at = writeVarint(bytes, writeVarint(bytes, 0, tag), length);
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
+  const writer = new FieldWriter(new Uint8Array(messageFieldLength(number, length)));
+  writer.begin(number, length);
+  for (const part of parts) writer.content(part);
+  return writer.finish();
 }
 
 /**
@@ -283,10 +335,8 @@ export function messageField(number: number, ...parts: readonly Uint8Array[]): U
 export function fieldParts(number: number, parts: readonly Uint8Array[]): Uint8Array[] {
   let length = 0;
   for (const part of parts) length += part.length;
-  const tag = number * 8 + wireTypes.bytes;
-  const head = new Uint8Array(varintLength(tag) + varintLength(length));
-  writeVarint(head, writeVarint(head, 0, tag), length);
-  return [head, ...parts];
+  const head = new Uint8Array(messageFieldLength(number, length) - length);
+  return [new FieldWriter(head).begin(number, length).finish(), ...parts];
 }
 
 export function toUtf8(text: string): Uint8Array {

@@ -13,6 +13,7 @@ import {
 import {
   concat,
   FieldReader,
+  FieldWriter,
   getBytes,
   getUint,
   readVarint,
@@ -116,4 +117,18 @@ t.test('protobuf: a field that is repeated thousands of times costs one view', a
     return reader.isFinished;
   };
   t.strictSame([isRead(10_000), isRead(9_999)], [true, false]);
+});
+
+t.test('protobuf: a writer omits default values, and must fill its array', async (t) => {
+  const write = (length: number): Uint8Array =>
+    new FieldWriter(new Uint8Array(length))
+      .uint(1, 0)
+      .uint(2, 300)
+      .bytes(3, Uint8Array.of())
+      .begin(4, 3)
+      .bytes(1, Uint8Array.of(7))
+      .finish();
+  t.strictSame(write(8), Uint8Array.of(0x10, 0xac, 0x02, 0x22, 3, 0x0a, 1, 7));
+  t.throws(() => write(7), RangeError);
+  t.throws(() => write(9), RangeError);
 });
