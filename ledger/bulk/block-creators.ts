@@ -24,8 +24,10 @@ export function findCreators(data: Uint8Array, creatorsMax: number): BlockCreato
   if (!native?.findCreators(data, words)) return referenceFindCreators(data, creatorsMax);
   const [count, length] = [words[0]!, words[1]!];
   if (length > creatorsMax) return { count, creators: undefined };
-  const creatorAt = (at: number) => data.subarray(words[at], words[at]! + words[at + 1]!);
-  return { count, creators: Array.from({ length }, (_, i) => creatorAt(2 + 2 * i)) };
+  const creators: Uint8Array[] = [];
+  for (let at = 2; creators.length < length; at += 2)
+    creators.push(data.subarray(words[at], words[at]! + words[at + 1]!));
+  return { count, creators };
 }
 
 export function referenceFindCreators(data: Uint8Array, creatorsMax: number): BlockCreators {

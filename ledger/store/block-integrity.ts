@@ -1,6 +1,6 @@
 /** Checks blocks against their hashes and checksums. A disk can return wrong bytes without an error. */
 
-import { headerHash, parseRawDataBlock } from '../block.ts';
+import { headerHash, parseBlockHeader, parseRawDataBlock } from '../block.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
@@ -60,7 +60,7 @@ export function assertFollows(
   bytes: Uint8Array,
   tip: Uint8Array,
 ): void {
-  const header = parseRawDataBlock(bytes)?.header;
+  const header = parseBlockHeader(bytes);
   if (header?.number !== number || !equalBytes(headerHash(sha256, header), hash)) {
     throw new Error(`block ${number}: the header does not match the given number and hash`);
   }

@@ -16,9 +16,14 @@ import type { StoredChain } from './stored-chain.ts';
 
 /**
  * Delay between the first buffered block and the write. A write starts earlier if `writeBatchBytes`
- * are buffered.
+ * or `writeBatchBlocks` are buffered.
  */
 const writeDelayMs = 100;
+/**
+ * The window of consensus moves on only when blocks are durable. Its default of 256 sequences has room
+ * for these blocks, for a checkpoint interval, and for the blocks that arrive during the write.
+ */
+const writeBatchBlocks = 96;
 /**
  * Also the limit for one write: copying more at once costs the main thread twice as much per byte,
  * because the memory is fresh.
@@ -189,7 +194,8 @@ export class ChainStore implements ChainWriter {
 
   #schedule(): void {
     if (this.#writing !== undefined || this.waiting.size === 0) return;
-    if (this.waitingBytes >= writeBatchBytes) this.#write();
+    if (this.waitingBytes >= writeBatchBytes || this.waiting.size >= writeBatchBlocks)
+      this.#write();
     else this.#cancelWrite ??= this.#dependencies.setTimer(() => this.#write(), writeDelayMs);
   }
 

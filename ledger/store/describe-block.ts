@@ -2,7 +2,7 @@
 import { parseRawDataBlock } from '../block.ts';
 import { type BlockRecord, readSignedValue } from '../block-record.ts';
 import { findCreators } from '../bulk/block-creators.ts';
-import { describeCreator } from '../creator.ts';
+import { type Creator, describeCreator } from '../creator.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { encodeText, listOf, unlisted } from './record-keys.ts';
 import { type Entry, headerHashOf } from './segment-entry.ts';
@@ -61,16 +61,27 @@ export function describeBlock(crypto: Crypto, entry: Entry, timeMsMin: number): 
   const { count, creators } = findCreators(block.data, listedCreatorsMax);
   const hash = encodeText(headerHashOf(entry), 'hex');
   const timeMs = Math.max(timeMsMin, signed.timeMs);
-  const lists = creators?.flatMap((creator) => listsOf(crypto, creator)) ?? [unlisted];
   return {
     record: { number, hash, header, metadata, timeMs, count, size: bytes.length },
     isConfig: signed.lastConfig === number,
-    lists: [...new Set(lists)],
+    lists: creators === undefined ? [unlisted] : listsOfAll(crypto, creators),
   };
 }
 
-function listsOf({ sha256 }: Crypto, creator: Uint8Array): readonly string[] {
-  const { fingerprint, mspId } = describeCreator(sha256, creator);
+function listsOfAll({ sha256 }: Crypto, creators: readonly Uint8Array[]): readonly string[] {
+  const lists = creators.map((creator) => listsOf(describeCreator(sha256, creator)));
+  return lists.length === 1 ? lists[0]! : [...new Set(lists.flat())];
+}
+
+/** The lists of the creators that `describeCreator` remembers. */
+const knownLists = new WeakMap<Creator, readonly string[]>();
+
+function listsOf(creator: Creator): readonly string[] {
+  const known = knownLists.get(creator);
+  if (known !== undefined) return known;
+  const { fingerprint, mspId } = creator;
   const isListed = Buffer.byteLength(mspId) <= mspIdBytesMax;
-  return [listOf({ fingerprint }), isListed ? listOf({ mspId }) : unlisted];
+  const lists = [listOf({ fingerprint }), isListed ? listOf({ mspId }) : unlisted];
+  knownLists.set(creator, lists);
+  return lists;
 }

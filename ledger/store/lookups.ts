@@ -19,21 +19,25 @@ export function createLookups(
   store: ChainStore,
   reader: BlockReader,
 ): Lookups {
+  /** The last result of `listUnwritten`, which only grows until the next write. */
+  let described: BlockDescription[] = [];
+
   /** The blocks that follow those in the database. */
-  function listUnwritten(): BlockDescription[] {
-    const found: BlockDescription[] = [];
-    for (const entry of store.waiting.values()) {
-      if (entry.number < chain.end.height) continue;
-      found.push(describeUnwritten(crypto, entry, (found.at(-1)?.record ?? chain.end).timeMs));
+  function listUnwritten(): readonly BlockDescription[] {
+    const first = Math.max(chain.end.height, store.durableHeight);
+    if (described[0]?.record.number !== first) described = [];
+    for (let number = first + described.length; number < store.height; number++) {
+      const { timeMs } = described.at(-1)?.record ?? chain.end;
+      described.push(describeUnwritten(crypto, store.waiting.get(number)!, timeMs));
     }
-    return found;
+    return described;
   }
 
   async function records(from: BlockNumber, countMax: number): Promise<BlockRecord[]> {
     const [to, { height }] = [from + countMax, chain.end];
     const unwritten = (to > height ? listUnwritten() : [])
-      .map(({ record }) => record)
-      .filter(({ number }) => number >= from && number < to);
+      .filter(({ record }) => record.number >= from && record.number < to)
+      .map(({ record }) => record);
     const written =
       from < Math.min(to, height) ? await chain.records(from, Math.min(to, height)) : [];
     const end = written.findIndex((record, i) => !record || !isStored(chain.range, from + i));

@@ -7,12 +7,21 @@ import type { BlockNumber } from '../types.ts';
 /** Until it is full for the first time, the ring has this size: an orderer may have many quiet channels. */
 const firstBytes = 256 << 10;
 
+/** The position of a block in the buffer. `next`: the block that was added after it. */
+type Place = {
+  readonly number: BlockNumber;
+  readonly from: number;
+  readonly to: number;
+  next: Place | undefined;
+};
+
 export class RecentBlocks {
   readonly #bytesMax: number;
   #memory: Uint8Array;
-  /** Position of each block in the buffer, oldest first. */
-  readonly #blocks = new Map<BlockNumber, { readonly from: number; readonly to: number }>();
-  #end = 0;
+  readonly #blocks = new Map<BlockNumber, Place>();
+  /** The ends of a list of the places. A Map finds its first entry slowly after many deletions. */
+  #oldest: Place | undefined;
+  #newest: Place | undefined;
   #durableHeight: BlockNumber = 0;
 
   constructor(bytes: number) {
@@ -27,7 +36,8 @@ export class RecentBlocks {
 
   /** Joins the parts of a block. The result does not change until the block is durable. */
   add(number: BlockNumber, parts: readonly Uint8Array[]): Uint8Array {
-    const length = parts.reduce((sum, part) => sum + part.length, 0);
+    let length = 0;
+    for (const part of parts) length += part.length;
     const bytes = this.#reserve(number, length) ?? new Uint8Array(length);
     let at = 0;
     for (const part of parts) {
@@ -52,21 +62,24 @@ export class RecentBlocks {
    * blocks that are not durable yet.
    */
   #reserve(number: BlockNumber, length: number): Uint8Array | undefined {
-    if (this.#end + length > this.#memory.length && this.#memory.length < this.#bytesMax) {
+    const end = this.#newest?.to ?? 0;
+    if (end + length > this.#memory.length && this.#memory.length < this.#bytesMax) {
       const full = this.#memory;
       this.#memory = new Uint8Array(this.#bytesMax);
       this.#memory.set(full);
     }
     const { length: ringBytes } = this.#memory;
     if (length > ringBytes) return undefined;
-    const wraps = this.#end + length > ringBytes;
-    const from = wraps ? 0 : this.#end;
-    if (wraps && !this.#evict(this.#end, ringBytes)) return undefined;
+    const wraps = end + length > ringBytes;
+    const from = wraps ? 0 : end;
+    if (wraps && !this.#evict(end, ringBytes)) return undefined;
     if (!this.#evict(from, from + length)) return undefined;
-    this.#end = from + length;
-    this.#blocks.delete(number);
-    this.#blocks.set(number, { from, to: this.#end });
-    return this.#memory.subarray(from, this.#end);
+    const place: Place = { number, from, to: from + length, next: undefined };
+    if (this.#newest !== undefined) this.#newest.next = place;
+    this.#newest = place;
+    this.#oldest ??= place;
+    this.#blocks.set(number, place);
+    return this.#memory.subarray(from, place.to);
   }
 
   /**
@@ -74,10 +87,12 @@ export class RecentBlocks {
    * durable.
    */
   #evict(from: number, to: number): boolean {
-    for (const [number, place] of this.#blocks) {
+    for (let place = this.#oldest; place !== undefined; place = place.next) {
       if (place.from < from || place.from >= to) break;
-      if (number >= this.#durableHeight) return false;
-      this.#blocks.delete(number);
+      if (place.number >= this.#durableHeight) return false;
+      // A block that the store refused has the same number as the one that it took afterwards.
+      if (this.#blocks.get(place.number) === place) this.#blocks.delete(place.number);
+      this.#oldest = place.next;
     }
     return true;
   }

@@ -52,19 +52,22 @@ export const entryLength = ({ summary, bytes }: Entry): number =>
 
 /** The consecutive parts of the entries of one write. */
 export function encodeEntries(marker: Uint8Array, entries: readonly Entry[]): Uint8Array[] {
-  const headers = new Uint8Array(entries.length * entryHeaderBytes);
-  const view = new DataView(headers.buffer);
-  return entries.flatMap(({ number, summary, bytes }, i) => {
-    const at = i * entryHeaderBytes;
-    headers.set(marker, at);
-    view.setUint32(at + 8, number % 2 ** 32, true);
-    view.setUint32(at + 12, Math.floor(number / 2 ** 32), true);
-    view.setUint32(at + 16, i, true);
-    view.setUint32(at + summaryBytesOffset, summary.length, true);
-    view.setUint32(at + blockBytesOffset, bytes.length, true);
-    view.setUint32(at + checksumOffset, crc32(headers.subarray(at, at + checksumOffset)), true);
-    return [headers.subarray(at, at + entryHeaderBytes), summary, bytes];
-  });
+  const parts: Uint8Array[] = [];
+  for (const [position, entry] of entries.entries())
+    parts.push(encodeHeader(marker, entry, position), entry.summary, entry.bytes);
+  return parts;
+}
+
+function encodeHeader(marker: Uint8Array, entry: Entry, position: number): Uint8Array {
+  const header = allocateBytes(entryHeaderBytes);
+  header.set(marker);
+  setWord(header, 8, entry.number % 2 ** 32);
+  setWord(header, 12, Math.floor(entry.number / 2 ** 32));
+  setWord(header, 16, position);
+  setWord(header, summaryBytesOffset, entry.summary.length);
+  setWord(header, blockBytesOffset, entry.bytes.length);
+  setWord(header, checksumOffset, crc32(header.subarray(0, checksumOffset)));
+  return header;
 }
 
 /** Undefined if `bytes` does not begin with a valid header. */

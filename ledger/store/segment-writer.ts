@@ -25,15 +25,21 @@ export class SegmentWriter {
   /** The pieces are durable when the promise resolves. After a failure, nothing may be appended. */
   async append(pieces: readonly Uint8Array[]): Promise<void> {
     for (const piece of pieces) {
-      for (let from = 0; from < piece.length; ) {
-        if (this.#buffered === this.#buffer.length) await this.#write();
-        const part = piece.subarray(from, from + this.#buffer.length - this.#buffered);
-        this.#buffer.set(part, this.#buffered);
-        this.#buffered += part.length;
-        from += part.length;
+      let rest = piece;
+      while (this.#buffered + rest.length > this.#buffer.length) {
+        const room = this.#buffer.length - this.#buffered;
+        this.#add(rest.subarray(0, room));
+        rest = rest.subarray(room);
+        await this.#write();
       }
+      this.#add(rest);
     }
     await this.#write();
+  }
+
+  #add(bytes: Uint8Array): void {
+    this.#buffer.set(bytes, this.#buffered);
+    this.#buffered += bytes.length;
   }
 
   async #write(): Promise<void> {

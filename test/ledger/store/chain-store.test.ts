@@ -1,4 +1,4 @@
-/** The order in which the store writes the ledger and its tip file. */
+/** When and in which order the store writes the ledger and its tip file. */
 import t from 'tap';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { SlotValue } from '../../../ledger/io/dual-slot-file.ts';
@@ -6,11 +6,11 @@ import { ChainStore, type ChainStoreDependencies } from '../../../ledger/store/c
 import type { Entry } from '../../../ledger/store/segment-entry.ts';
 import { makeChain } from '../../support/unsigned-chain.ts';
 
-t.test('chain store: updates the tip file only after the blocks are durable (M35)', async (t) => {
-  const written: string[] = [];
+/** A store whose timers never expire. It notes its writes in `written`. */
+function createStore(written: string[]): ChainStore {
   const close = async (): Promise<void> => undefined;
   const none = (): void => undefined;
-  const store = new ChainStore({
+  return new ChainStore({
     crypto: nodeCrypto,
     chain: {
       close,
@@ -25,8 +25,22 @@ t.test('chain store: updates the tip file only after the blocks are durable (M35
     index: { close, height: 0, add: none, markDurable: none },
     setTimer: () => none,
   } as unknown as ChainStoreDependencies);
+}
+
+t.test('chain store: updates the tip file only after the blocks are durable (M35)', async (t) => {
+  const written: string[] = [];
+  const store = createStore(written);
   for (const block of makeChain(3)) store.append(block);
   await store.close();
   t.strictSame(written, ['blocks 3', 'tip 3']);
   t.equal(store.durableHeight, 3);
+});
+
+t.test('chain store: many small blocks are written without waiting for the timer', async (t) => {
+  const written: string[] = [];
+  const store = createStore(written);
+  for (const block of makeChain(100)) store.append(block);
+  t.strictSame(written, ['blocks 96']);
+  await store.close();
+  t.strictSame(written, ['blocks 96', 'tip 96', 'blocks 4', 'tip 100']);
 });
