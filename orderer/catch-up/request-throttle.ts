@@ -40,6 +40,8 @@ export class RequestThrottle {
   }
 
   tick(): void {
+    // Only the requests of peers that were served wait.
+    if (this.#served.size === 0) return;
     this.#served.clear();
     for (const [peer, request] of this.#requests) void this.#respond(peer, request);
     this.#requests.clear();

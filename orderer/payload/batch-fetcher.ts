@@ -165,6 +165,7 @@ export class BatchFetcher {
   }
 
   tick(): void {
+    if (this.#requests.size === 0) return;
     const budget = { needed: requestsPerTickMax, attested: requestsPerTickMax };
     for (const [digest, request] of [...this.#requests]) {
       request.neededTicks = Math.max(0, request.neededTicks - 1);

@@ -53,7 +53,7 @@ export class BatchStore {
   readonly #waitingBytes: number[];
   readonly #waitingBatches: number[];
   /** Oldest first. */
-  readonly #settled = new Set<StoredBatch>();
+  readonly #settled: StoredBatch[] = [];
   readonly #rejected = new Set<Digest>();
   #settledBytes = 0;
 
@@ -139,13 +139,13 @@ export class BatchStore {
     const stored = this.#byDigest.get(digest);
     if (stored === undefined || !this.#removeWaiting(stored)) return;
     stored.settledSequence = sequence;
-    this.#settled.add(stored);
+    this.#settled.push(stored);
     this.#settledBytes += stored.batch.buffer.length;
-    for (const oldest of this.#settled) {
+    for (let oldest = this.#settled[0]; oldest !== undefined; oldest = this.#settled[0]) {
       const isRecent = oldest.settledSequence > sequence - this.#limits.settledSequences;
       if (isRecent && this.#settledBytes <= this.#limits.settledBytes) break;
       if (oldest.settledSequence > this.#lowestPeerSequence()) break;
-      this.#settled.delete(oldest);
+      this.#settled.shift();
       this.#settledBytes -= oldest.batch.buffer.length;
       this.#delete(oldest);
     }
@@ -155,7 +155,7 @@ export class BatchStore {
   clear(): void {
     for (const stored of this.#byDigest.values()) this.#delete(stored);
     this.#waiting.clear();
-    this.#settled.clear();
+    this.#settled.length = 0;
   }
 
   /** Removes a batch with invalid envelopes. It is not accepted again from any sender. */

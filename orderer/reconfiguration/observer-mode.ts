@@ -46,10 +46,15 @@ export class ObserverMode {
 
   tick(channel: Channel): void {
     const { height } = this.#dependencies.store;
-    const isIsolated = !hasVotingQuorum(channel);
-    const isStalled = height === this.#height && (isIsolated || channel.isBusy);
-    this.#stalledTicks = isStalled ? this.#stalledTicks + 1 : 0;
+    const hasGrown = height !== this.#height;
     this.#height = height;
+    if (hasGrown && this.#follower === undefined) {
+      this.#stalledTicks = 0;
+      return;
+    }
+    const isIsolated = !hasVotingQuorum(channel);
+    const isStalled = !hasGrown && (isIsolated || channel.isBusy);
+    this.#stalledTicks = isStalled ? this.#stalledTicks + 1 : 0;
     if (this.#stalledTicks >= stallTimeoutTicks[isIsolated ? 'isolated' : 'stalled']) {
       this.#follower ??= new ChainFollower(this.#dependencies);
     } else if (!isIsolated && this.#follower?.isBusy === false) this.close();

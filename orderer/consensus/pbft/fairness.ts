@@ -32,7 +32,7 @@ export function countWaitingTicks(state: Replica, isPaused: boolean, timeout: nu
     else if (!isPaused) stats.waitingTicks++;
     if (isLate && stats.comparedAbove === 0)
       stats.comparedAbove = state.accepted + state.config.depth;
-    if (!isLate) {
+    if (!isLate && stats.comparedAbove !== 0) {
       stats.comparedAbove = 0;
       stats.surplus.fill(0);
     }

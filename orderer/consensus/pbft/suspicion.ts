@@ -178,10 +178,11 @@ export function watchPrimary(state: Replica, ticksPassed: number): void {
     findSuspicionCause(state) ?? (shouldJoin ? 'an orderer requests a higher view' : undefined);
   if (cause !== undefined) suspect(state, cause);
   timers.unsuspected += ticksPassed;
-  if (timers.unsuspected >= suspicionExpiryTimeouts * timeoutTicks(state)) {
+  const timeout = timeoutTicks(state);
+  if (timers.unsuspected >= suspicionExpiryTimeouts * timeout) {
     state.suspectedView = Math.min(state.suspectedView, state.view - 1);
   }
-  if (timers.unsuspected >= 100 * timeoutTicks(state)) {
+  if (timers.unsuspected >= 100 * timeout) {
     timers.unsuspected = 0;
     timers.doublings = Math.max(0, timers.doublings - 1);
   }
