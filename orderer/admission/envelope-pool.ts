@@ -184,9 +184,9 @@ export class EnvelopePool {
 
   /** The contents of the open batch, not copied. */
   unsealedBatch(): UnsealedBatch {
-    const { count, bytes } = this.openBatch;
+    const { count, bytes, hasConfig: isConfig } = this.openBatch;
     const envelopes = this.#envelopes.subarray(0, bytes);
-    return { count, envelopes, lengths: this.#lengths, envelopeIds: this.#envelopeIds };
+    return { count, envelopes, lengths: this.#lengths, envelopeIds: this.#envelopeIds, isConfig };
   }
 
   /** The bytes of one envelope in the pool. */

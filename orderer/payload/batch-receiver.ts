@@ -4,7 +4,7 @@
  */
 import { allocateBytes, copyBytes } from '../../ledger/allocate-bytes.ts';
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
-import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import type { Reference } from '../consensus/types.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import type { PayloadRecord, PeerId } from '../transport/transport.ts';
@@ -12,7 +12,6 @@ import {
   type Batch,
   copyBatch,
   encodeBatchId,
-  isConfigBatch,
   type ReceivedBatch,
   readBatch,
   signatureOf,
@@ -188,9 +187,9 @@ export class BatchReceiver {
       batch.envelopeIds.set(rows.envelopeId.subarray(0, 32 * count));
       return batch;
     }
-    if (isConfigBatch(batch)) {
+    if (count === 1 && isConfigEnvelope(batch.envelopes)) {
       batch.envelopeIds.set(computeEnvelopeId(bulk.sha256, batch.envelopes));
-      return batch;
+      return { ...batch, isConfig: true };
     }
     bufferPool.release(buffer);
     return undefined;

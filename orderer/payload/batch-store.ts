@@ -6,7 +6,7 @@
  */
 import type { Digest, ReplicaId } from '../consensus/types.ts';
 import type { BufferPool } from '../runtime/buffer-pool.ts';
-import { type Batch, isConfigBatch } from './batch.ts';
+import type { Batch } from './batch.ts';
 
 export type StoredBatch = {
   readonly batch: Batch;
@@ -99,7 +99,7 @@ export class BatchStore {
   add(batch: Batch, journalled: number): StoredBatch {
     const stored = {
       batch,
-      isConfig: isConfigBatch(batch),
+      isConfig: batch.isConfig,
       isValid: false,
       isOrdered: false,
       journalled,

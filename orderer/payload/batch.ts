@@ -14,7 +14,6 @@
 
 import { copyBytes } from '../../ledger/allocate-bytes.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
-import { isConfigEnvelope } from '../../ledger/envelope.ts';
 import { hasBytesAt } from '../../ledger/protobuf.ts';
 import type { BatchNumber, Digest, Reference } from '../consensus/types.ts';
 import { ByteWriter, readU32, readU64, writeU32, writeU64 } from '../encoding/bytes.ts';
@@ -28,6 +27,8 @@ export type UnsealedBatch = {
   readonly lengths: Uint32Array;
   /** Envelope IDs, 32 bytes each. */
   readonly envelopeIds: Uint8Array;
+  /** True if the only envelope is a config. */
+  readonly isConfig?: boolean;
 };
 
 /**
@@ -47,6 +48,8 @@ export type Batch = {
   readonly envelopesHash: Uint8Array;
   /** Envelope IDs, 32 bytes each. */
   readonly envelopeIds: Uint8Array;
+  /** True if the batch consists of one config envelope. */
+  readonly isConfig: boolean;
   /** The buffer to release to the `BufferPool`. */
   readonly buffer: Uint8Array;
 };
@@ -125,12 +128,12 @@ export function sealBatch(
   bytes[trailerOffset] = signature.length;
   bytes.set(signature, trailerOffset + 2);
   const envelopeIds = copyBytes(unsealed.envelopeIds.subarray(0, 32 * count));
-  return batchIn(buffer, { reference, split, envelopesHash }, envelopeIds);
-}
-
-/** True if the batch consists of one config envelope. */
-export function isConfigBatch({ reference, envelopes }: Pick<Batch, 'reference' | 'envelopes'>) {
-  return reference.count === 1 && isConfigEnvelope(envelopes);
+  return batchIn(
+    buffer,
+    { reference, split, envelopesHash },
+    envelopeIds,
+    unsealed.isConfig === true,
+  );
 }
 
 /** The origin's signature over the batch ID, not copied. */
@@ -193,7 +196,8 @@ export function readBatch(
 }
 
 /**
- * Copies a received batch into `buffer`. `envelopeIds`: those that the scan of its envelopes found.
+ * Copies a received batch into `buffer`. The caller scans its envelopes: that fills `envelopeIds`, and
+ * shows whether it is a config after all.
  */
 export function copyBatch(
   received: ReceivedBatch,
@@ -202,7 +206,7 @@ export function copyBatch(
   envelopeIds: Uint8Array,
 ): Batch {
   buffer.set(bytes);
-  return batchIn(buffer, received, envelopeIds);
+  return batchIn(buffer, received, envelopeIds, false);
 }
 
 /** The views of the batch with which `buffer` begins. */
@@ -210,9 +214,20 @@ function batchIn(
   buffer: Uint8Array,
   { reference, split, envelopesHash }: Omit<ReceivedBatch, 'configSequence'>,
   envelopeIds: Uint8Array,
+  isConfig: boolean,
 ): Batch {
   const bytes = buffer.subarray(0, split + reference.bytes);
   const lengths = bytes.subarray(headerBytes, split - trailerBytes);
   const envelopes = bytes.subarray(split);
-  return { reference, bytes, split, lengths, envelopes, envelopesHash, envelopeIds, buffer };
+  return {
+    reference,
+    bytes,
+    split,
+    lengths,
+    envelopes,
+    envelopesHash,
+    envelopeIds,
+    isConfig,
+    buffer,
+  };
 }

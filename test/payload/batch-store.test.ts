@@ -21,7 +21,7 @@ function createBatch(
   const reference = { origin, incarnation: 1, number, digest, count: 1, bytes: 2900 };
   const empty = new Uint8Array(0);
   const views = { lengths: empty, envelopes: empty, envelopesHash: empty, envelopeIds: empty };
-  return { reference, bytes, split: 100, ...views, buffer };
+  return { reference, bytes, split: 100, ...views, isConfig: false, buffer };
 }
 
 t.test('batch store: an origin that floods it crowds out only its own batches', async (t) => {

@@ -40,6 +40,7 @@ function createReplica({
     highWatermark: () => 8,
     primary: () => 0,
     onFetched: () => undefined,
+    scheduleTurn: () => undefined,
     validateConfig,
     report: () => undefined,
     lowestPeerSequence: () => 0,
@@ -195,7 +196,7 @@ t.test('payload: config validations are rate-limited, however often one is attes
     validations++;
     return 'restart-too-soon' as const;
   };
-  const { payload } = createReplica({ validateConfig });
+  const { payload } = createReplica({ validateConfig, areAdmissible: false });
   const empty = new Uint8Array(0);
   const headers = { type: headerTypes.config, channel: 'main', timestampMs: 0 };
   const config = encodePayload({ ...headers, creator: empty, nonce: empty, data: empty });
