@@ -240,13 +240,12 @@ export class Channel implements Receiver {
    * writes, and flushes the transport. A stage without work returns at once.
    */
   turn(): void {
-    const { gathering, ownBatches, blocks, journalCompactor, replica, peers } = this.#stages;
+    const { ownBatches, blocks, journalCompactor, replica, peers } = this.#stages;
     if (this.#isClosed) return;
     try {
       this.#isTurnScheduled = false;
       blocks.advance();
-      const { accepted } = this.consensus;
-      if (accepted > blocks.state.sequence) gathering.onSequence(accepted);
+      this.#stages.noteSequenceInFlight();
       // After the decisions: the open batch waits for that of the previous one.
       ownBatches.sealIfDue();
       journalCompactor.trim();

@@ -131,6 +131,8 @@ export class Stages {
         if (pending.isAwaited('certified')) this.blocks.demand.onClient();
         this.#batchTimer.onSealed(batch.reference);
         this.payload.publish(batch);
+        // A primary may have proposed the batch.
+        this.noteSequenceInFlight();
       },
     );
     this.payload = this.#makePayload();
@@ -217,8 +219,8 @@ export class Stages {
           onReady: (reference, isConfig) => {
             this.#batchTimer.onReady(reference);
             this.replica.input({ kind: 'ready', reference, isConfig });
-            this.#port.scheduleTurn();
           },
+          scheduleTurn: () => this.#port.scheduleTurn(),
           // The origin's clock may be ahead of the local one. The origin has checked the versions
           // of all orderers, unless its own is an earlier one.
           validateConfig: (envelope, origin) => {
@@ -385,6 +387,11 @@ export class Stages {
     if (this.consensus.accepted === sequence) this.#gather(effective);
     // With readers, blocks are certified in order, and a client's block is in the ledger at its answer.
     return this.deliver.hasReaders ? { decided: awaited.decided, certified: false } : awaited;
+  }
+
+  noteSequenceInFlight(): void {
+    const { accepted } = this.consensus;
+    if (accepted > this.blocks.state.sequence) this.gathering.onSequence(accepted);
   }
 
   /** No sequence is in flight after the one with these batches. */

@@ -196,7 +196,10 @@ export class BatchValidator {
     if (verdicts instanceof Uint8Array) this.#onVerified(stored, verdicts);
     else {
       verdicts
-        .then((verdicts) => this.#onVerified(stored, verdicts))
+        .then((verdicts) => {
+          this.#onVerified(stored, verdicts);
+          this.#dependencies.port.scheduleTurn();
+        })
         .catch(this.#dependencies.onFatal);
     }
   }

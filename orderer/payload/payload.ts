@@ -249,6 +249,7 @@ export class PayloadStage {
       if (stored.batch.reference.origin === this.#options.self) this.#broadcast(stored);
       else this.#validator.updateValidity(stored);
     }
+    if (this.#store.waiting.size > 0) this.#dependencies.port.scheduleTurn();
   }
 
   /** Releases all buffers. */

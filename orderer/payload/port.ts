@@ -45,6 +45,8 @@ export type PayloadDependencies = Pick<
 export interface PayloadPort {
   /** The batch is stored and valid: the core can order it and vote for it. */
   onReady(reference: Reference, isConfig: boolean): void;
+  /** Ends a turn soon. For batches that become ready outside of one. */
+  scheduleTurn(): void;
   /**
    * Undefined if the config in force permits this config envelope now. `hazard`: it does, but the
    * channel could not work afterwards.

@@ -18,7 +18,7 @@ const cases = [
 // biome-ignore format: a table
 const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   //                    certified  decided  fast path off  one down
-  turns:              [      27.5,    25.5,          42.7,     26.1],
+  turns:              [      27.5,    24.5,          42.7,     26.1],
   batches:            [       3.0,     3.0,           3.0,      2.0],
   proposals:          [       3.0,     3.0,           3.0,      2.0],
   registers:          [      12.8,    12.8,          24.0,     12.0],
