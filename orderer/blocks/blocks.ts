@@ -5,8 +5,8 @@
  * `deliver/deliver.ts` notifies readers.
  *
  * Only assembly happens at once. A block is signed and certified at once if a client or reader waits
- * for it, and otherwise after the next tick (`signature-demand.ts`). So a client may get its answer
- * while blocks before its own still lack signatures, and its block is not in the ledger yet. The
+ * for it, and otherwise after the next tick (`signature-demand.ts`). Without readers, a client gets
+ * its answer before its block is appended, and even while earlier blocks still lack signatures. The
  * certificate of its block covers those blocks too, by the hash chain.
  */
 import { strict as assert } from 'node:assert';
@@ -119,7 +119,7 @@ export class BlocksStage {
   #hasConflict = false;
   /** True if blocks may be signed or certified that could not at the last attempt. */
   #hasNews = false;
-  /** True from the decision for which a client waits until its answer is written. */
+  /** True from the decision or certificate for which a client waits until its answer is written. */
   #isAnswering = false;
   /** Number of blocks up to the newest one whose certificate a client was told of. */
   #answeredHeight = 0;
@@ -252,7 +252,7 @@ export class BlocksStage {
     // Peers wait for these signatures, and need not wait while this replica verifies theirs.
     this.#dependencies.port.flush();
     this.#certifyAwaited();
-    this.#appendCertified();
+    if (!this.#isAnswering) this.#appendCertified();
   }
 
   #assemble(): void {
@@ -305,7 +305,7 @@ export class BlocksStage {
       this.#hasNews = true;
       const awaited = port.onAssembled(assembled);
       if (awaited.certified) this.#awaited.push(assembled);
-      if (awaited.decided) this.#answerFirst();
+      if (awaited.decided && !this.demand.isNone) this.#answerFirst();
     }
     if (this.#assembler.waitingCount === 0) return;
     const missing = this.#assembler.missingBatches();
@@ -322,12 +322,13 @@ export class BlocksStage {
     this.#certifier.addBlock(block, isRecovering ? undefined : this.signer.add(block, origins));
   }
 
-  /** Signs nothing until the clients that wait for a decision have their answers. */
+  /** Signs and appends nothing until the clients whose results are known have their answers. */
   #answerFirst(): void {
-    if (this.#isAnswering || this.demand.isNone) return;
+    if (this.#isAnswering) return;
     this.#isAnswering = true;
     this.#dependencies.afterAnswers(() => {
       this.#isAnswering = false;
+      this.#hasNews = true;
       this.#dependencies.port.scheduleTurn();
     });
   }
@@ -348,6 +349,7 @@ export class BlocksStage {
       this.#awaited.shift();
       this.#answeredHeight = next.height;
       this.#dependencies.port.onCertified(next);
+      this.#answerFirst();
     }
   }
 

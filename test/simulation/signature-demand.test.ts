@@ -68,6 +68,20 @@ t.test('blocks: an orderer with a reader answers `decided` before it signs', asy
   t.ok(signatureFrames > 0, 'the other reader gets the signature right afterwards');
 });
 
+t.test('blocks: a client gets its certificate before its block is appended', async (t) => {
+  const scenario = await startWarm(true);
+  await scenario.advance(2 * tickMs);
+  const { deliver, state } = scenario.channelOf(1);
+  const observed = new Promise<number[]>((resolve) => {
+    void scenario.clients.submitOne(scenario.orderers[1]!, 'certified').then(() => {
+      const heightAtAnswer = deliver.height;
+      scenario.cluster.eventQueue.schedule(0.001, () => resolve([heightAtAnswer, deliver.height]));
+    });
+  });
+  await scenario.advance(2 * tickMs);
+  t.same(await observed, [state.chain.height - 1, state.chain.height], 'no tick lies between');
+});
+
 t.test('blocks: a malformed demand for signatures is reported', async (t) => {
   const scenario = await startWarm(true);
   const channel = scenario.channelOf(0);

@@ -183,6 +183,8 @@ export class FabricCluster {
     const item = result?.item(0);
     if (item?.kind === 'rejected') return item.code;
     if (result?.isComplete !== true) throw new Error('an admitted envelope is not ordered');
+    // The block is appended right after the answer.
+    await new Promise(setImmediate);
     return undefined;
   }
 
