@@ -7,6 +7,7 @@
  * the primary until as many envelopes are ready as were just ordered or waiting. Neither waits longer
  * than those three sequences would take. A single client never waits.
  */
+import type { Reference, ReplicaId } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
 
 export type GatheringPort = {
@@ -16,17 +17,18 @@ export type GatheringPort = {
   onProposalDue(): void;
 };
 
-/** Envelopes at the moment at which a sequence is assembled, and no other one is in flight. */
+/** The state at the moment at which a sequence is assembled, and no other one is in flight. */
 export type Round = {
-  /** In that sequence: of all orderers, and of this one. */
-  readonly ordered: number;
-  readonly ownOrdered: number;
-  /** In the open batch. */
+  /** The batches of that sequence. */
+  readonly effective: readonly Reference[];
+  /** Envelopes in the open batch. */
   readonly open: number;
   /** True if sealed batches of any orderer wait. */
   readonly hasWaitingBatches: boolean;
-  readonly isPrimary: boolean;
+  readonly primary: ReplicaId;
 };
+
+export type GatheringOptions = { readonly self: ReplicaId; readonly gatheringMsMax?: number };
 
 /** A client returns after one or two: its block is certified meanwhile. */
 const waitSequencesMax = 3;
@@ -34,6 +36,7 @@ const waitSequencesMax = 3;
 const timerStepMs = 1;
 
 export class Gathering {
+  readonly #self: ReplicaId;
   readonly #waitMsMax: number;
   readonly #timers: Services['timers'];
   readonly #port: GatheringPort;
@@ -46,8 +49,13 @@ export class Gathering {
   #isOpen = false;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(waitMsMax: number, timers: Services['timers'], port: GatheringPort) {
-    this.#waitMsMax = waitMsMax;
+  constructor(
+    { self, gatheringMsMax = 0 }: GatheringOptions,
+    timers: Services['timers'],
+    port: GatheringPort,
+  ) {
+    this.#self = self;
+    this.#waitMsMax = gatheringMsMax;
     this.#timers = timers;
     this.#port = port;
   }
@@ -74,7 +82,13 @@ export class Gathering {
     this.close();
   }
 
-  onAssembled({ ordered, ownOrdered, open, hasWaitingBatches, isPrimary }: Round): void {
+  onAssembled({ effective, open, hasWaitingBatches, primary }: Round): void {
+    let ordered = 0;
+    let ownOrdered = 0;
+    for (const { origin, count } of effective) {
+      ordered += count;
+      if (origin === this.#self) ownOrdered += count;
+    }
     const startMs = this.#sequenceStartMs;
     this.#sequenceStartMs = undefined;
     // Clients may choose another orderer for each request: count on the lesser of two rounds.
@@ -82,6 +96,7 @@ export class Gathering {
     this.#lastOwnOrdered = ownOrdered;
     this.close();
     if (ordered + open <= 1 && !hasWaitingBatches) return;
+    const isPrimary = primary === this.#self;
     const sequenceMs = startMs === undefined ? 0 : this.#timers.nowMs() - startMs;
     const waitMs = Math.floor(Math.min(waitSequencesMax * sequenceMs, this.#waitMsMax));
     if (waitMs < timerStepMs) {

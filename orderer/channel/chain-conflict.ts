@@ -52,7 +52,7 @@ export class ChainConflict {
     // The chains may have separated earlier.
     const request = signatureRequest(Math.max(1, number + 1 - blocksPerResponseMax));
     for (const frame of await readSignatures(request, this.#services.store))
-      blocks.onSignature(peers.self, frame);
+      blocks.certification.onSignature(peers.self, frame);
     peers.broadcast(frameKinds.blockSignature, request);
     this.#port.scheduleTurn();
   }

@@ -127,17 +127,19 @@ export class Channel implements Receiver {
 
   /** In this epoch, this orderer has signed no block from this number on. */
   get signedHeight(): number {
-    return this.#stages.blocks.signer.signedHeight;
+    return this.#stages.blocks.certification.signer.signedHeight;
   }
 
-  /** See `BlocksStage.certifiedHeight`. */
+  /** See `Certification.certifiedHeight`. */
   get certifiedHeight(): number {
-    return this.#stages.blocks.certifiedHeight;
+    return this.#stages.blocks.certification.certifiedHeight;
   }
 
   /** Number of decided blocks; undefined while this orderer asks for all signatures at once. */
   get heldBackHeight(): number | undefined {
-    return this.#stages.blocks.demand.needsAllBlocks ? undefined : this.state.chain.height;
+    return this.#stages.blocks.certification.demand.needsAllBlocks
+      ? undefined
+      : this.state.chain.height;
   }
 
   /** The chains of the other orderers were read; see `HistoryCheck`. */
@@ -182,8 +184,8 @@ export class Channel implements Receiver {
     if (!isUp) this.#outdatedStatuses[peer] = this.consensus.peers[peer]?.status;
     const { replica, blocks, peers } = this.#stages;
     replica.onConnection(peer);
-    blocks.demand.onConnection(peer);
-    if (isUp) peers.sendDemand([peer], blocks.demand.encode());
+    blocks.certification.demand.onConnection(peer);
+    if (isUp) peers.sendDemand([peer], blocks.certification.demand.encode());
   }
 
   onPayload(peer: PeerId, record: PayloadRecord): void {
@@ -215,7 +217,7 @@ export class Channel implements Receiver {
       case frameKinds.blockSignature:
         return this.#onBlockSignature(peer, bytes);
       case frameKinds.signatureDemand:
-        return blocks.demand.onFrame(peer, bytes);
+        return blocks.certification.demand.onFrame(peer, bytes);
       case frameKinds.statement:
         return peers.equivocationDetector.onStatementFrame(peer, bytes);
       default:
@@ -226,7 +228,7 @@ export class Channel implements Receiver {
 
   #onBlockSignature(peer: PeerId, frame: Uint8Array): boolean {
     const { blocks, catchUp } = this.#stages;
-    const outcome = blocks.onSignature(peer, frame);
+    const outcome = blocks.certification.onSignature(peer, frame);
     if (outcome === 'request') {
       const request = Uint8Array.from(frame);
       const { store } = this.#dependencies;
@@ -292,8 +294,8 @@ export class Channel implements Receiver {
     payload.tick();
     catchUp.tick();
     peers.equivocationDetector.tick();
-    if (this.deliver.hasReaders) blocks.demand.onReader();
-    blocks.tick();
+    if (this.deliver.hasReaders) blocks.certification.demand.onReader();
+    blocks.certification.tick();
     pool.openBatch.ageTicks++;
     this.admission.tick();
     this.#stages.advanceStatistics();
@@ -325,7 +327,7 @@ export class Channel implements Receiver {
   /** Before a stop: resolves when the ledger has all decided blocks, or after the time-out. */
   async finishBlocks(timeoutMs: number): Promise<void> {
     if (this.#isClosed) return;
-    this.#stages.blocks.tick();
+    this.#stages.blocks.certification.tick();
     this.turn();
     await this.deliver.waitForHeight(this.state.chain.height, timeoutMs);
   }
@@ -340,7 +342,7 @@ export class Channel implements Receiver {
     const { gathering, blocks, catchUp, replica } = this.#stages;
     this.#isClosed = true;
     gathering.close();
-    blocks.close();
+    blocks.certification.close();
     catchUp.close();
     replica.close();
   }

@@ -43,7 +43,7 @@ import { type AssembledSequence, BlocksStage } from '../blocks/blocks.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import { CatchUp } from '../catch-up/catch-up.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
-import type { CheckpointCertificate, Reference, ReplicaId } from '../consensus/types.ts';
+import type { Assembly, CheckpointCertificate, ReplicaId } from '../consensus/types.ts';
 import { DeliverService } from '../deliver/deliver.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import { codecContext } from '../epoch/epoch.ts';
@@ -118,7 +118,7 @@ export class Stages {
       { ...settings, ...options, poolEnvelopesMax: settings.duplicateWindow },
       dependencies.clock,
     );
-    this.gathering = new Gathering(options.gatheringMsMax ?? 0, dependencies.timers, {
+    this.gathering = new Gathering(options, dependencies.timers, {
       onBatchDue: () => port.scheduleTurn(),
       onProposalDue: () => this.#onProposalDue(),
     });
@@ -128,7 +128,7 @@ export class Stages {
       this.gathering,
       (number, unsealed) => this.#sealBatch(number, unsealed),
       (batch, pending) => {
-        if (pending.isAwaited('certified')) this.blocks.demand.onClient();
+        if (pending.isAwaited('certified')) this.blocks.certification.demand.onClient();
         this.#batchTimer.onSealed(batch.reference);
         this.payload.publish(batch);
         // A primary may have proposed the batch.
@@ -139,8 +139,8 @@ export class Stages {
     this.replica = this.#makeReplica(restored);
     this.blocks = this.#makeBlocks(restored.channelState);
     this.deliver = previous?.deliver ?? new DeliverService(store);
-    this.deliver.onReader = () => this.blocks.demand.onReader();
-    if (this.deliver.hasReaders) this.blocks.demand.onReader();
+    this.deliver.onReader = () => this.blocks.certification.demand.onReader();
+    if (this.deliver.hasReaders) this.blocks.certification.demand.onReader();
     this.conflict = new ChainConflict(this, dependencies, port);
     this.catchUp = this.#makeCatchUp();
     this.admission = previous?.admission ?? new Admission(this.admissionDependencies());
@@ -174,7 +174,7 @@ export class Stages {
         recentEnvelopeIds: this.blocks.duplicates.table,
         mayHave: (envelopeIds, count, maybe) => store.mayHave(envelopeIds, count, maybe),
         transaction: (envelopeId) => store.transaction(envelopeId),
-        height: () => this.blocks.certifiedHeight,
+        height: () => this.blocks.certification.certifiedHeight,
         envelopes: (block, timeoutMs) => this.deliver.envelopes(block, timeoutMs),
       },
     };
@@ -341,7 +341,7 @@ export class Stages {
 
   /** Appends a certified block from another orderer, which the caller has verified. */
   append(block: NewBlock): void {
-    this.blocks.append(block);
+    this.blocks.certification.append(block);
     this.deliver.notifySubscribers();
   }
 
@@ -384,31 +384,22 @@ export class Stages {
       obsolete: dropped,
       isEpochEnd,
     });
-    if (this.consensus.accepted === sequence) this.#gather(effective);
+    if (this.consensus.accepted === sequence) {
+      this.gathering.onAssembled({
+        effective,
+        open: this.pool.openBatch.count,
+        hasWaitingBatches: this.payload.hasUnorderedBatches,
+        primary: this.consensus.primary,
+      });
+    }
     // With readers, blocks are certified in order, and a client's block is in the ledger at its answer.
     return this.deliver.hasReaders ? { decided: awaited.decided, certified: false } : awaited;
   }
 
+  /** The duration of a sequence bounds how long returning clients are awaited. */
   noteSequenceInFlight(): void {
     const { accepted } = this.consensus;
     if (accepted > this.blocks.state.sequence) this.gathering.onSequence(accepted);
-  }
-
-  /** No sequence is in flight after the one with these batches. */
-  #gather(effective: readonly Reference[]): void {
-    const { self } = this.#options;
-    let [ordered, ownOrdered] = [0, 0];
-    for (const { origin, count } of effective) {
-      ordered += count;
-      if (origin === self) ownOrdered += count;
-    }
-    this.gathering.onAssembled({
-      ordered,
-      ownOrdered,
-      open: this.pool.openBatch.count,
-      hasWaitingBatches: this.payload.hasUnorderedBatches,
-      isPrimary: this.consensus.primary === self,
-    });
   }
 
   #onProposalDue(): void {
@@ -420,12 +411,12 @@ export class Stages {
     }
   }
 
-  #onCertified({ effective }: AssembledSequence): void {
+  #onCertified({ effective }: Assembly): void {
     this.ownBatches.onCertified(effective);
     this.#batchTimer.onAnswered(effective);
   }
 
-  #onAppended({ sequence, height, effective }: AssembledSequence): void {
+  #onAppended({ sequence, height, effective }: Assembly): void {
     this.payload.settle(effective, sequence);
     this.ownBatches.onCertified(effective);
     this.advanceStatistics();

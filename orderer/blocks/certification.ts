@@ -1,0 +1,213 @@
+/**
+ * The way of an assembled block into the ledger: it is signed (`block-signer.ts`), certified
+ * (`certifier.ts`) and appended, and then the ledger has it on disk. Blocks from state transfer are
+ * appended here, too. Next step: `deliver/deliver.ts` notifies readers.
+ *
+ * That happens at once if a client or reader waits for the block, and otherwise after the next tick
+ * (`signature-demand.ts`). So a client may get its answer while blocks before its own still lack
+ * signatures, and its block is not in the ledger yet. The certificate of its block covers those
+ * blocks too, by the hash chain.
+ */
+import { encodeBlockPrefix, encodeBlockSuffix } from '../../ledger/block.ts';
+import { certificateMetadata } from '../../ledger/certificate.ts';
+import type { NewBlock } from '../../ledger/store/store.ts';
+import type { Assembly, Reference, ReplicaId, Sequence } from '../consensus/types.ts';
+import type { Services } from '../services/services.ts';
+import type { DecidedBlock } from './assembler.ts';
+import { BlockSigner } from './block-signer.ts';
+import { Certifier, type CertifierDependencies, type CertifierOptions } from './certifier.ts';
+import { SignatureDemand } from './signature-demand.ts';
+
+export type CertificationOptions = CertifierOptions & { readonly n: number };
+
+export type CertificationDependencies = Pick<
+  CertifierDependencies,
+  'signatories' | 'equivocationDetector' | 'trace'
+> &
+  Pick<Services, 'store' | 'signer' | 'random' | 'afterAnswers' | 'bufferPool'> & {
+    readonly port: CertificationPort;
+  };
+
+/** The stages of a sequence for which clients of this orderer wait. */
+export type AwaitedStages = { readonly decided: boolean; readonly certified: boolean };
+
+export interface CertificationPort {
+  /** The block of a sequence for which a client waits is certified. Called before `onAppended`. */
+  onCertified(sequence: Assembly): void;
+  /** The block of this sequence, and all before it, are certified and in the ledger. */
+  onAppended(sequence: Assembly): void;
+  /** All blocks up to this sequence are certified and durable here. */
+  onDurable(sequence: Sequence): void;
+  /** Sends a frame with this replica's signature. */
+  sendSignature(to: readonly ReplicaId[] | 'all', frame: Uint8Array): void;
+  /** Tells the other orderers which signatures this one needs at once. */
+  sendDemand(frame: Uint8Array): void;
+  onInvalidSignature(replica: ReplicaId): void;
+  /** Sends the frames of this turn now. */
+  flush(): void;
+  /** Calls `advance` soon. */
+  scheduleTurn(): void;
+  /** True if this replica may have forgotten what it signed. It then signs no blocks. */
+  isRecovering(): boolean;
+}
+
+export class Certification {
+  readonly #dependencies: CertificationDependencies;
+  readonly demand: SignatureDemand;
+  readonly signer: BlockSigner;
+  readonly #certifier: Certifier;
+  /** Sequences that are assembled and not certified, oldest first. */
+  readonly #uncertified: Assembly[] = [];
+  /** Those of them for whose certificate a client of this orderer waits. */
+  readonly #awaited: Assembly[] = [];
+  /** Sequences that are certified and not durable, oldest first. */
+  readonly #undurable: Assembly[] = [];
+  /** True if blocks may be signed or certified that could not at the last attempt. */
+  #hasNews = false;
+  /** True from the decision or certificate for which a client waits until its answer is written. */
+  #isAnswering = false;
+  /** Number of blocks up to the newest one whose certificate a client was told of. */
+  #answeredHeight = 0;
+  /** Unsubscribes from the ledger, which outlives this stage. */
+  readonly close: () => void;
+
+  constructor(options: CertificationOptions, dependencies: CertificationDependencies) {
+    const { store, port } = dependencies;
+    this.#dependencies = dependencies;
+    const demand = new SignatureDemand(options.n, options.self, (replica) => {
+      if (replica === options.self) port.sendDemand(demand.encode());
+      this.signer.onDemandChange();
+      this.#hasNews = true;
+      port.scheduleTurn();
+    });
+    this.demand = demand;
+    this.signer = new BlockSigner(options.self, { ...dependencies, demand }, store.height);
+    this.#certifier = new Certifier(
+      options,
+      { ...dependencies, blockSigner: this.signer, onInvalidSignature: port.onInvalidSignature },
+      store.height,
+    );
+    this.close = store.onDurable(() => this.#reportDurable());
+  }
+
+  /** True while there is work that depends on ticks. */
+  get isBusy(): boolean {
+    return this.signer.isBusy || this.#certifier.uncertifiedCount > 0;
+  }
+
+  /** Number of certified blocks. The ledger has them after the next tick, or when a reader waits. */
+  get certifiedHeight(): number {
+    return Math.max(this.#answeredHeight, this.#dependencies.store.height);
+  }
+
+  /** A recovering replica does not sign. */
+  addBlock(block: DecidedBlock, effective: readonly Reference[]): void {
+    const origins = effective.map(({ origin }) => origin);
+    const isRecovering = this.#dependencies.port.isRecovering();
+    this.#certifier.addBlock(block, isRecovering ? undefined : this.signer.add(block, origins));
+  }
+
+  /** Adds the next sequence, after its block if it has one. */
+  addSequence(sequence: Assembly, awaited: AwaitedStages): void {
+    this.#uncertified.push(sequence);
+    this.#hasNews = true;
+    if (awaited.certified) this.#awaited.push(sequence);
+    if (awaited.decided && !this.demand.isNone) this.#answerFirst();
+  }
+
+  /** A state transfer has passed all sequences that were added. */
+  forgetSequences(): void {
+    this.#uncertified.length = 0;
+    this.#awaited.length = 0;
+    this.#undurable.length = 0;
+  }
+
+  /** See `Certifier.onSignature`. */
+  onSignature(from: ReplicaId, frame: Uint8Array): ReturnType<Certifier['onSignature']> {
+    this.#hasNews = true;
+    return this.#certifier.onSignature(from, frame);
+  }
+
+  /** Signs the blocks for which nobody waits, and sends signatures again that may be lost. */
+  tick(): void {
+    this.signer.signAll();
+    for (const frame of this.#certifier.tick()) this.#dependencies.port.sendSignature('all', frame);
+    this.demand.tick();
+    this.#hasNews ||= this.#uncertified.length > 0;
+  }
+
+  /** Signs, certifies and appends blocks as far as demand and signatures allow. */
+  advance(): void {
+    if (!this.#hasNews || this.#isAnswering) return;
+    this.#hasNews = false;
+    this.signer.signUrgent();
+    // Peers wait for these signatures, and need not wait while this replica verifies theirs.
+    this.#dependencies.port.flush();
+    this.#certifyAwaited();
+    if (!this.#isAnswering) this.#appendCertified();
+  }
+
+  /** Signs and appends nothing until the clients whose results are known have their answers. */
+  #answerFirst(): void {
+    if (this.#isAnswering) return;
+    this.#isAnswering = true;
+    this.#dependencies.afterAnswers(() => {
+      this.#isAnswering = false;
+      this.#hasNews = true;
+      this.#dependencies.port.scheduleTurn();
+    });
+  }
+
+  /** Certifies the blocks for which clients wait, whether or not earlier ones are certified. */
+  #certifyAwaited(): void {
+    for (let next = this.#awaited[0]; next !== undefined; next = this.#awaited[0]) {
+      if (!this.#certifier.isCertified(next.height - 1)) return;
+      this.#awaited.shift();
+      this.#answeredHeight = next.height;
+      this.#dependencies.port.onCertified(next);
+      this.#answerFirst();
+    }
+  }
+
+  /** Appends blocks to the ledger, up to the first that lacks a certificate. */
+  #appendCertified(): void {
+    const { bufferPool, port, store } = this.#dependencies;
+    for (let next = this.#certifier.takeCertified(); next; next = this.#certifier.takeCertified()) {
+      const { block, signatures } = next;
+      const metadata = certificateMetadata(block.metadataValue, signatures, block.lastConfigBlock);
+      const { number, headerHash, envelopeIds } = block;
+      const prefix = encodeBlockPrefix(block.header, block.data.length);
+      const parts = [prefix, block.data, encodeBlockSuffix(metadata)];
+      store.append({ number, headerHash, envelopeIds, parts });
+      if (block.buffer !== undefined) bufferPool.release(block.buffer);
+    }
+    while (this.#uncertified[0] !== undefined && this.#uncertified[0].height <= store.height) {
+      const certified = this.#uncertified.shift() as Assembly;
+      this.#undurable.push(certified);
+      port.onAppended(certified);
+    }
+    this.#reportDurable();
+  }
+
+  #reportDurable(): void {
+    const { durableHeight } = this.#dependencies.store;
+    let last: Assembly | undefined;
+    while (this.#undurable[0] !== undefined && this.#undurable[0].height <= durableHeight) {
+      last = this.#undurable.shift();
+    }
+    if (last !== undefined) this.#dependencies.port.onDurable(last.sequence);
+  }
+
+  /**
+   * Appends a certified block from another orderer, which the caller has verified. Own blocks up to
+   * it need no more signatures.
+   */
+  append(block: NewBlock): void {
+    const { store, bufferPool } = this.#dependencies;
+    store.append(block);
+    this.#hasNews = true;
+    for (const skipped of this.#certifier.skipTo(store.height)) {
+      if (skipped.buffer !== undefined) bufferPool.release(skipped.buffer);
+    }
+  }
+}
