@@ -446,6 +446,8 @@ type ClusterJson = {
     readonly transactionsPerSecond: number;
     readonly provider: string;
     readonly durability: 'sync' | 'memory';
+    /** The channel setting: one round of votes decides when all orderers vote alike. Earlier versions, which do not know it, omit it. */
+    readonly fastPath?: boolean;
     readonly members: readonly MemberJson[];
     /** The disk of the ledger. Absent if it cannot be read. */
     readonly disk?: {
@@ -960,6 +962,11 @@ type ChannelSettings = {
      * `duplicateWindow` cannot grow, because the blocks of a larger window may have been deleted.
      */
     readonly pruning: 'forbidden' | 'allowed';
+    /**
+     * True if one round of votes decides when all orderers vote alike. The view change must preserve
+     * such decisions, so only orderers that know this setting may take part.
+     */
+    readonly fastPath: boolean;
 };
 
 /**
