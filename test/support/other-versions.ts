@@ -62,8 +62,8 @@ const nextChanges: readonly Change[] = [
   ],
   [
     'channel/channel',
-    'this.#stages.replica.onConnection(peer);',
-    `this.#stages.replica.onConnection(peer);
+    'replica.onConnection(peer);',
+    `replica.onConnection(peer);
      const { transport } = this.#dependencies;
      if (transport.isConnected(peer) && transport.peerInfo(peer).protocol >= ${nextProtocol})
        transport.send(peer, frameKinds.greeting, Uint8Array.of(1));`,
