@@ -62,7 +62,7 @@ for (const ticksMax of [1, 2]) {
         const isHeld = isFaster && sequence > pausedTo && sequence % 16 !== 0;
         return order(player, sequence, isHeld, ticksMax).ticks > 0;
       });
-      t.ok(delayed.length > 0 && delayed.length <= 8, `delayed: ${delayed}`);
+      t.ok(delayed.length > 0 && delayed.length <= 12, `delayed: ${delayed}`);
     },
   );
 }

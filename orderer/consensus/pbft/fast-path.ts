@@ -17,8 +17,11 @@ import { countVoteRound } from './vote-round.ts';
 const holdTicksMax = 2;
 /** No COMMIT is held at multiples of this sequence. Both paths race, which reveals a slow replica. */
 const raceInterval = 16;
-/** One late tick is forgiven in this many sequences: a hold may last an eighth of a tick on average. */
-const forgivenessInterval = 8;
+/**
+ * One late tick is forgiven in this many sequences: a hold may last half a tick on average. On a busy
+ * machine, holds of correct replicas last a fifth of one, and must not start a pause.
+ */
+const forgivenessInterval = 2;
 /** From this number of late ticks on, each starts a pause of 2^lateTicks sequences without holds. */
 const lateTicksToPause = 4;
 const lateTicksMax = 10;
