@@ -67,9 +67,9 @@ for (const ticksMax of [1, 2]) {
   );
 }
 
-t.test('fast path: a tick that falls into a hold now and then causes no pause', async (t) => {
+t.test('fast path: ticks that fall into a fifth of the holds cause no pause', async (t) => {
   const player = startCluster();
-  for (const sequence of sequences(100)) order(player, sequence, sequence % 16 === 5, 1);
+  for (const sequence of sequences(100)) order(player, sequence, sequence % 5 === 0, 1);
   t.equal(player.coreOf(0).fastPath.pausedTo, 0);
 });
 
