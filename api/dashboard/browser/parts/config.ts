@@ -47,7 +47,7 @@ export function drawConfig(config: ConfigDetails): Child {
         'Settings',
         [
           ['Setting', ([name]) => h('code', name)],
-          ['Value', ([, value]) => value, '.number'],
+          ['Value', ([, value]) => String(value), '.number'],
         ],
         settingRows,
       ),
