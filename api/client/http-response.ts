@@ -17,26 +17,45 @@ export type ResponseHead = {
   readonly status: number;
   /** Status line and headers, in lower case. */
   readonly text: string;
-  /** The offset of the body. */
+  /** The offset of the body in the piece that completed the head. */
   readonly end: number;
   /** Undefined if it states no length. */
   readonly bodyLength: number | undefined;
 };
 
-/** `received`: the first bytes of a response, as Latin-1. Undefined if the head is incomplete. */
-export function parseHead(received: string): ResponseHead | 'malformed' | undefined {
-  const headEnd = received.indexOf('\r\n\r\n');
-  if (headEnd < 0) return received.length > headBytesMax ? 'malformed' : undefined;
-  if (!/^HTTP\/1\.[01] [2-5]\d\d/.test(received)) return 'malformed';
-  const text = received.slice(0, headEnd + 2).toLowerCase();
-  const length = headerIn(text, 'content-length') ?? '';
-  const bodyLength = /^\d+$/.test(length) ? Number(length) : undefined;
-  return { status: Number(text.slice(9, 12)), text, end: headEnd + 4, bodyLength };
+/** Collects the head of a response. Each piece is searched once, so small pieces cost no more work. */
+export class HeadReader {
+  #received = '';
+  /** The end of `#received`, where the empty line may have begun. */
+  #tail = '';
+
+  /** `piece`: the next bytes, as Latin-1. Undefined while the head is incomplete. */
+  read(piece: string): ResponseHead | 'malformed' | undefined {
+    const searched = this.#tail + piece;
+    const found = searched.indexOf('\r\n\r\n');
+    if (found < 0) {
+      this.#received += piece;
+      this.#tail = searched.slice(-3);
+      return this.#received.length > headBytesMax ? 'malformed' : undefined;
+    }
+    const end = found + 4 - this.#tail.length;
+    const received = this.#received + piece.slice(0, end);
+    this.#received = '';
+    this.#tail = '';
+    if (!/^HTTP\/1\.[01] [2-5]\d\d/.test(received)) return 'malformed';
+    const text = received.slice(0, -2).toLowerCase();
+    const length = headerIn(text, 'content-length') ?? '';
+    const bodyLength = /^\d+$/.test(length) ? Number(length) : undefined;
+    return { status: Number(text.slice(9, 12)), text, end, bodyLength };
+  }
 }
 
 export class ResponseReader {
   readonly #bytesMax: number;
-  #received = '';
+  readonly #headReader = new HeadReader();
+  #head: ResponseHead | undefined;
+  /** The bytes that have followed `#head`, as Latin-1. */
+  #body = '';
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -44,17 +63,20 @@ export class ResponseReader {
 
   /** Takes the next bytes, and returns the response when it is complete. */
   read(chunk: Buffer): HttpResponse | 'malformed' | undefined {
-    this.#received += chunk.toString('latin1');
-    const received = this.#received;
-    const head = parseHead(received);
+    const piece = chunk.toString('latin1');
+    const head = this.#head ?? this.#headReader.read(piece);
     if (head === undefined || head === 'malformed') return head;
-    const end = head.end + (head.bodyLength ?? 0);
-    if (Math.max(end, received.length) > this.#bytesMax) return 'malformed';
-    if (received.length < end) return undefined;
-    this.#received = '';
-    const body = decodeUtf8(received.slice(head.end, end));
-    const isExact = head.bodyLength !== undefined && received.length === end;
-    return { status: head.status, head: head.text, body, isExact };
+    this.#body += this.#head === undefined ? piece.slice(head.end) : piece;
+    this.#head = head;
+    const received = this.#body;
+    const { status, text, bodyLength = 0 } = head;
+    const headLength = text.length + '\r\n'.length;
+    if (headLength + Math.max(bodyLength, received.length) > this.#bytesMax) return 'malformed';
+    if (received.length < bodyLength) return undefined;
+    this.#head = undefined;
+    this.#body = '';
+    const body = decodeUtf8(received.slice(0, bodyLength));
+    return { status, head: text, body, isExact: received.length === head.bodyLength };
   }
 }
 

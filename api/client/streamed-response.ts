@@ -2,7 +2,7 @@
  * Reads an HTTP/1 response whose body may have no end. It may come from a Byzantine orderer: only a
  * head of bounded size is kept, and the body is passed on as it arrives.
  */
-import { headerIn, parseHead } from './http-response.ts';
+import { HeadReader, headerIn } from './http-response.ts';
 
 /** `complete` and `malformed` are final. A body without a length is complete with its connection. */
 export type StreamState = 'open' | 'complete' | 'malformed';
@@ -14,8 +14,9 @@ export class StreamedResponse {
   /** 0 until the head is complete. */
   status = 0;
   readonly #onBody: (bytes: Buffer) => void;
-  /** The part of the head, or of the line before a chunk, that has arrived. */
-  #text = '';
+  readonly #headReader = new HeadReader();
+  /** The part of the line before a chunk that has arrived. */
+  #line = '';
   #isChunked = false;
   /** A line end is due before the next size. */
   #isAfterChunk = false;
@@ -32,15 +33,12 @@ export class StreamedResponse {
   }
 
   #readHead(bytes: Buffer): StreamState {
-    const earlierLength = this.#text.length;
-    this.#text += bytes.toString('latin1');
-    const head = parseHead(this.#text);
+    const head = this.#headReader.read(bytes.toString('latin1'));
     if (head === undefined || head === 'malformed') return head ?? 'open';
     this.status = head.status;
-    this.#text = '';
     this.#isChunked = headerIn(head.text, 'transfer-encoding') === 'chunked';
     if (!this.#isChunked) this.#remaining = head.bodyLength ?? Number.POSITIVE_INFINITY;
-    return this.#readBody(bytes, head.end - earlierLength);
+    return this.#readBody(bytes, head.end);
   }
 
   #readBody(bytes: Buffer, start: number): StreamState {
@@ -59,8 +57,8 @@ export class StreamedResponse {
   }
 
   #readLine(character: string): StreamState {
-    const line = this.#text + character;
-    this.#text = character === '\n' ? '' : line;
+    const line = this.#line + character;
+    this.#line = character === '\n' ? '' : line;
     if (character !== '\n') return line.length > lineBytesMax ? 'malformed' : 'open';
     if (this.#isAfterChunk) {
       this.#isAfterChunk = false;

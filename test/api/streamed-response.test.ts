@@ -1,4 +1,5 @@
 import t from 'tap';
+import { ResponseReader } from '../../api/client/http-response.ts';
 import { StreamedResponse, type StreamState } from '../../api/client/streamed-response.ts';
 
 /** All pieces lie in the same memory, as those of a socket do. */
@@ -37,4 +38,38 @@ t.test('streamed response: the body is the same in pieces of any size', async (t
 t.test('streamed response: a head or a line without an end is malformed', async (t) => {
   t.equal(readInPieces(`HTTP/1.1 200 ${'x'.repeat(70_000)}`, 1_000)[2], 'malformed');
   t.equal(readInPieces(`${chunked}1;${'x'.repeat(300)}`, 100)[2], 'malformed');
+});
+
+/** The total length of the texts that `read` searches. */
+function countSearched(read: () => void): number {
+  const { indexOf } = String.prototype;
+  let characters = 0;
+  String.prototype.indexOf = function (this: string, ...args) {
+    characters += this.length;
+    return indexOf.apply(this, args);
+  };
+  try {
+    read();
+  } finally {
+    String.prototype.indexOf = indexOf;
+  }
+  return characters;
+}
+
+t.test('response readers: the work is linear if a response arrives byte by byte', async (t) => {
+  const body = 'b'.repeat(2_000);
+  const text = `HTTP/1.1 200 OK\r\nA: ${'a'.repeat(2_000)}\r\nContent-Length: 2000\r\n\r\n${body}`;
+  const reader = new ResponseReader(text.length);
+  const bodies: unknown[] = [];
+  const counts = [
+    countSearched(() => bodies.push(readInPieces(text, 1)[1])),
+    countSearched(() => {
+      for (const character of text) {
+        const response = reader.read(Buffer.from(character));
+        if (typeof response === 'object') bodies.push(response.body);
+      }
+    }),
+  ];
+  t.strictSame(bodies, [body, body]);
+  for (const count of counts) t.ok(count > 0 && count < 10 * text.length, `${count} characters`);
 });
