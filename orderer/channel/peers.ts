@@ -13,11 +13,13 @@ export class Peers {
   readonly others: readonly ReplicaId[];
   readonly reporter: ConsensusReporter;
   readonly equivocationDetector: EquivocationDetector;
+  readonly #consensus: ConsensusStatus;
   readonly #dependencies: ChannelDependencies;
 
   constructor(consensus: ConsensusStatus, dependencies: ChannelDependencies) {
     const { config, protocol } = dependencies.epoch;
     const keys = config.consenters.map(({ key }) => key);
+    this.#consensus = consensus;
     this.#dependencies = dependencies;
     this.self = consensus.self;
     this.others = [...keys.keys()].filter((peer) => peer !== this.self);
@@ -55,6 +57,16 @@ export class Peers {
       const { protocol } = transport.peerInfo(peer);
       return protocol < fastPathProtocolMin ? `${name} runs an earlier version` : [];
     });
+  }
+
+  /**
+   * The highest sequence that all other orderers have certified. At least the low watermark, since
+   * an orderer below it catches up by state transfer.
+   */
+  findSequenceCertifiedByAll(): number {
+    const { lowWatermark, peers } = this.#consensus;
+    const certified = this.others.map((peer) => peers[peer]?.status?.certified ?? 0);
+    return Math.max(lowWatermark, Math.min(...certified));
   }
 
   #onEquivocation(equivocation: Equivocation): void {

@@ -27,10 +27,6 @@
  *  16. `ChainStore.append`                ledger/store/chain-store.ts    stores the certified block
  *  17. `DeliverService.notifySubscribers` deliver/deliver.ts             notifies readers
  */
-import {
-  checkProposedUpdate,
-  type ProposalRejection,
-} from '../../ledger/config/proposed-update.ts';
 import { validateUpdate } from '../../ledger/config/update.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { Admission } from '../admission/admission.ts';
@@ -41,9 +37,9 @@ import { OwnBatches } from '../admission/own-batches.ts';
 import type { AwaitedStages } from '../admission/pending-batch.ts';
 import { type AssembledSequence, BlocksStage } from '../blocks/blocks.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
-import { CatchUp } from '../catch-up/catch-up.ts';
+import type { CatchUp } from '../catch-up/catch-up.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
-import type { Assembly, CheckpointCertificate, ReplicaId } from '../consensus/types.ts';
+import type { Assembly } from '../consensus/types.ts';
 import { DeliverService } from '../deliver/deliver.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import { codecContext } from '../epoch/epoch.ts';
@@ -55,14 +51,12 @@ import { PayloadStage } from '../payload/payload.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import { JournalCompactor } from '../replica/journal-compactor.ts';
 import { ReplicaRunner } from '../replica/replica-runner.ts';
-import { createLedgerClock } from '../runtime/ledger-clock.ts';
+import { createCatchUp } from './catch-up-wiring.ts';
 import { ChainConflict } from './chain-conflict.ts';
 import type { ChannelDependencies, NodeOptions, TurnPort } from './dependencies.ts';
 import { Peers } from './peers.ts';
+import { ProposedConfigs } from './proposed-configs.ts';
 import { type RestoredReplica, restoreReplica } from './restore-replica.ts';
-
-/** How far the clocks of other orderers may be ahead of the local one, ms. */
-const clockAheadMsMax = 2000;
 
 export class Stages {
   readonly admission: Admission;
@@ -83,7 +77,7 @@ export class Stages {
   readonly #options: NodeOptions;
   readonly #dependencies: ChannelDependencies;
   readonly #port: TurnPort;
-  readonly #ledgerClock: (agreedMs: number) => number;
+  readonly #proposedConfigs: ProposedConfigs;
   readonly #batchTimer: BatchTimer;
   readonly #heightAtStart: number;
 
@@ -102,11 +96,15 @@ export class Stages {
     this.#options = options;
     this.#dependencies = { ...dependencies, trace, onFatal: port.onFatal };
     this.#port = port;
-    this.#ledgerClock = createLedgerClock(dependencies.clock);
     this.#batchTimer = new BatchTimer(options.self, dependencies.metrics);
     this.#heightAtStart = store.height;
     this.consensus = epoch.protocol.status(restored.state);
     this.peers = new Peers(this.consensus, dependencies);
+    this.#proposedConfigs = new ProposedConfigs(
+      dependencies,
+      this.peers,
+      () => this.blocks.state.timeMs,
+    );
     this.epochHandover = new EpochHandover(trace);
     this.journalCompactor = new JournalCompactor(epoch, journal, restored.state, {
       stateAt: (sequence) => this.blocks.stateAt(sequence),
@@ -142,7 +140,7 @@ export class Stages {
     this.deliver.onReader = () => this.blocks.certification.demand.onReader();
     if (this.deliver.hasReaders) this.blocks.certification.demand.onReader();
     this.conflict = new ChainConflict(this, dependencies, port);
-    this.catchUp = this.#makeCatchUp();
+    this.catchUp = createCatchUp(this, this.#dependencies, port);
     this.admission = previous?.admission ?? new Admission(this.admissionDependencies());
   }
 
@@ -169,7 +167,7 @@ export class Stages {
       },
       trace,
       onFatal,
-      validateConfig: (envelope) => this.#checkProposedConfig(envelope, 0, this.peers.others),
+      validateConfig: (envelope) => this.#proposedConfigs.checkFromClient(envelope),
       chain: {
         recentEnvelopeIds: this.blocks.duplicates.table,
         mayHave: (envelopeIds, count, maybe) => store.mayHave(envelopeIds, count, maybe),
@@ -195,7 +193,7 @@ export class Stages {
   }
 
   #makePayload(): PayloadStage {
-    const { epoch, transport } = this.#dependencies;
+    const { epoch } = this.#dependencies;
     const { self, poolBytesMax } = this.#options;
     const { settings, consenters, sequence } = epoch.config;
     return new PayloadStage(
@@ -221,11 +219,8 @@ export class Stages {
             this.replica.input({ kind: 'ready', reference, isConfig });
           },
           scheduleTurn: () => this.#port.scheduleTurn(),
-          // The origin's clock may be ahead of the local one. The origin has checked the versions
-          // of all orderers, unless its own is an earlier one.
           validateConfig: (envelope, origin) => {
-            const peers = transport.isConnected(origin) ? [origin] : [];
-            const rejection = this.#checkProposedConfig(envelope, clockAheadMsMax, peers);
+            const rejection = this.#proposedConfigs.checkFromPeer(envelope, origin);
             return rejection?.isHazard ? 'hazard' : rejection?.code;
           },
           primary: () => this.consensus.primary,
@@ -237,7 +232,7 @@ export class Stages {
           canTakeEffect: (batch) => this.blocks.state.canTakeEffect(batch),
           canTakeEffectNext: (batch) => this.blocks.state.canTakeEffectNext(batch),
           highWatermark: () => this.consensus.lowWatermark + settings.window,
-          lowestPeerSequence: () => this.#sequenceCertifiedByAll(),
+          lowestPeerSequence: () => this.peers.findSequenceCertifiedByAll(),
           isVotedFor: (digest) => this.consensus.isVotedFor(digest),
           onWithdrawn: (reference) => this.replica.input({ kind: 'withdrawn', reference }),
           report: (code) => this.peers.reporter.reportSuspicion({ code }),
@@ -319,45 +314,10 @@ export class Stages {
     );
   }
 
-  #makeCatchUp(): CatchUp {
-    return new CatchUp({
-      ...this.#dependencies,
-      peers: this.peers.others,
-      port: {
-        stateAt: (sequence) => this.blocks.stateAt(sequence),
-        append: (block) => this.append(block),
-        onInvalidBlocks: (peer) => {
-          if (this.conflict.number === undefined) this.peers.ban(peer, 'wrong-blocks');
-        },
-        onConflict: (number) => this.conflict.report(number),
-        onCaughtUp: (certificate, state) => {
-          this.#installState(certificate, state).catch(this.#port.onFatal);
-        },
-      },
-    });
-  }
-
-  // Results of catching up
-
   /** Appends a certified block from another orderer, which the caller has verified. */
   append(block: NewBlock): void {
     this.blocks.certification.append(block);
     this.deliver.notifySubscribers();
-  }
-
-  async #installState(certificate: CheckpointCertificate, state: Uint8Array): Promise<void> {
-    const { epoch, log } = this.#dependencies;
-    log({ level: 'info', message: 'caught up', height: certificate.height });
-    const isValid = await this.blocks.installState(certificate, state);
-    if (!isValid || this.#port.isClosed()) return;
-    const dropped = this.payload.findObsolete();
-    this.ownBatches.onStateTransfer((batch) => this.blocks.state.canTakeEffect(batch));
-    this.payload.settle(dropped, certificate.sequence);
-    const { lastConfigBlock } = this.blocks.state.chain;
-    const isEpochEnd = lastConfigBlock > epoch.config.block;
-    if (isEpochEnd) this.epochHandover.schedule(lastConfigBlock);
-    this.replica.input({ kind: 'caught-up', certificate, obsolete: dropped, isEpochEnd });
-    this.#port.scheduleTurn();
   }
 
   // Results of a decided sequence
@@ -429,30 +389,5 @@ export class Stages {
   advanceStatistics(): void {
     const { metrics, store } = this.#dependencies;
     metrics.statistics.advance(store.height, this.consensus.view, this.pool.envelopes);
-  }
-
-  /**
-   * Why a config envelope must not be ordered `aheadMs` from now; undefined if it may be. If it
-   * switches the fast path on, `peers` must know that setting.
-   */
-  #checkProposedConfig(
-    envelope: Uint8Array,
-    aheadMs: number,
-    peers: readonly ReplicaId[],
-  ): ProposalRejection | undefined {
-    const timeMs = this.#ledgerClock(this.blocks.state.timeMs) + aheadMs;
-    const { crypto, epoch } = this.#dependencies;
-    const obstacles = this.peers.findFastPathObstacles(peers);
-    return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs, obstacles);
-  }
-
-  /**
-   * The highest sequence that all other orderers have certified. At least the low watermark, since
-   * an orderer below it catches up by state transfer.
-   */
-  #sequenceCertifiedByAll(): number {
-    const { lowWatermark, peers } = this.consensus;
-    const certified = this.peers.others.map((peer) => peers[peer]?.status?.certified ?? 0);
-    return Math.max(lowWatermark, Math.min(...certified));
   }
 }

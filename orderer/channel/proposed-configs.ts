@@ -1,0 +1,53 @@
+/** Checks a config envelope before it is ordered, against this orderer's clock and its peers' versions. */
+import {
+  checkProposedUpdate,
+  type ProposalRejection,
+} from '../../ledger/config/proposed-update.ts';
+import type { ReplicaId } from '../consensus/types.ts';
+import { createLedgerClock } from '../runtime/ledger-clock.ts';
+import type { ChannelDependencies } from './dependencies.ts';
+import type { Peers } from './peers.ts';
+
+/** How far the clocks of other orderers may be ahead of the local one, ms. */
+const clockAheadMsMax = 2000;
+
+export class ProposedConfigs {
+  readonly #dependencies: ChannelDependencies;
+  readonly #peers: Peers;
+  readonly #getAgreedMs: () => number;
+  readonly #ledgerClock: (agreedMs: number) => number;
+
+  /** `getAgreedMs` returns the agreed time of the newest assembled sequence. */
+  constructor(dependencies: ChannelDependencies, peers: Peers, getAgreedMs: () => number) {
+    this.#dependencies = dependencies;
+    this.#peers = peers;
+    this.#getAgreedMs = getAgreedMs;
+    this.#ledgerClock = createLedgerClock(dependencies.clock);
+  }
+
+  /** Why the envelope of a client must not be ordered; undefined if it may be. */
+  checkFromClient(envelope: Uint8Array): ProposalRejection | undefined {
+    return this.#check(envelope, 0, this.#peers.others);
+  }
+
+  /**
+   * The same for an envelope in a peer's batch. The origin's clock may be ahead of the local one. The
+   * origin has checked the versions of all orderers, unless its own is an earlier one.
+   */
+  checkFromPeer(envelope: Uint8Array, origin: ReplicaId): ProposalRejection | undefined {
+    const peers = this.#dependencies.transport.isConnected(origin) ? [origin] : [];
+    return this.#check(envelope, clockAheadMsMax, peers);
+  }
+
+  /** Checks for the time `aheadMs` from now. If the fast path is switched on, `peers` must support it. */
+  #check(
+    envelope: Uint8Array,
+    aheadMs: number,
+    peers: readonly ReplicaId[],
+  ): ProposalRejection | undefined {
+    const timeMs = this.#ledgerClock(this.#getAgreedMs()) + aheadMs;
+    const { crypto, epoch } = this.#dependencies;
+    const obstacles = this.#peers.findFastPathObstacles(peers);
+    return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs, obstacles);
+  }
+}
