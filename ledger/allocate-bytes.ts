@@ -4,6 +4,7 @@
  * to an addon. These are parts of a shared buffer instead. Each keeps that whole buffer alive, so
  * copy one before it is kept for long or sent to another thread.
  */
+import { concat } from './protobuf.ts';
 
 const slabBytes = 8 << 10;
 let slab = new ArrayBuffer(slabBytes);
@@ -28,13 +29,5 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
 }
 
 export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
-  let length = 0;
-  for (const part of parts) length += part.length;
-  const bytes = allocateBytes(length);
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
+  return concat(parts, allocateBytes);
 }

@@ -50,16 +50,9 @@ export function readSubmission(
       : { list: body, isSingle: false };
   }
   const item = isData ? (checkRole(client, 'writer') ?? readData(channel, body, hasKey)) : body;
-  return isProblem(item) ? item : { list: listOfOne(item), isSingle: true };
-}
-
-/** As `encodeList`, in Node's pool of small buffers. A new array takes several microseconds. */
-function listOfOne(item: Uint8Array): Uint8Array {
-  const length = varint(item.length);
-  const list = Buffer.allocUnsafe(length.length + item.length);
-  list.set(length);
-  list.set(item, length.length);
-  return list;
+  if (isProblem(item)) return item;
+  // Unlike `encodeList`, this uses Node's pool of small buffers, which saves several microseconds.
+  return { list: Buffer.concat([varint(item.length), item]), isSingle: true };
 }
 
 const keyWithEnvelopeProblem = schemaProblem(
