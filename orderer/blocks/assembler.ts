@@ -9,7 +9,7 @@ import { headerDer } from '../../ledger/block.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
-import type { Decision, Digest, Reference, Sequence } from '../consensus/types.ts';
+import type { Decision, Digest, Reference } from '../consensus/types.ts';
 import { fromHex } from '../encoding/bytes.ts';
 import { readDigest } from '../encoding/hex.ts';
 import type { Batch } from '../payload/batch.ts';
@@ -20,7 +20,6 @@ import type { DuplicateWindow } from './duplicate-window.ts';
 /** A block that is decided and not certified yet. */
 export type DecidedBlock = {
   readonly number: number;
-  readonly sequence: Sequence;
   readonly header: BlockHeader;
   readonly headerDer: Uint8Array;
   readonly headerHash: Uint8Array;
@@ -31,7 +30,6 @@ export type DecidedBlock = {
   /** The block's own number if it contains a config. */
   readonly lastConfigBlock: number;
   readonly envelopeIds: Uint8Array;
-  readonly count: number;
   readonly timeMs: number;
   /** The buffer to release to the `BufferPool` once the block is in the ledger. */
   readonly buffer: Uint8Array | undefined;
@@ -144,7 +142,6 @@ export class Assembler {
     const consenterValue = consenterMetadata({ sequence, timeMs: state.timeMs });
     const block: DecidedBlock = {
       number,
-      sequence,
       header,
       headerDer: der,
       headerHash,
@@ -152,7 +149,6 @@ export class Assembler {
       metadataValue: metadataValue(lastConfigBlock, consenterValue),
       lastConfigBlock,
       envelopeIds: assembled.envelopeIds,
-      count: assembled.count,
       timeMs: state.timeMs,
       buffer,
     };

@@ -10,7 +10,7 @@ import type { ReplicaId } from '../consensus/types.ts';
 /** The position of a value is its byte in a frame. */
 const demands = ['none', 'own-blocks', 'all-blocks'] as const;
 /** `own-blocks`: those with a batch of this orderer, because a client waits for its certificate. */
-export type Demand = (typeof demands)[number];
+type Demand = (typeof demands)[number];
 
 /** A demand outlasts its cause, so that a client or reader that returns at once needs no frame. */
 const demandTicks = 100;

@@ -49,19 +49,16 @@ function listEvents(): Event[] {
 
 type Method = (...args: never[]) => unknown;
 
-/** Calls `onCall` before each call of the method, and `onReturn` after it. */
+/** Calls `onCall` before each call of the method. */
 function observe<Name extends string, Target extends Record<Name, Method>>(
   target: Target,
   name: Name,
   onCall: (this: Target, ...args: Parameters<Target[Name]>) => unknown,
-  onReturn?: () => void,
 ): void {
   const method = target[name];
   Reflect.set(target, name, function (this: Target, ...args: Parameters<Target[Name]>) {
     onCall.apply(this, args);
-    const result = method.apply(this, args);
-    onReturn?.();
-    return result;
+    return method.apply(this, args);
   });
 }
 
