@@ -74,7 +74,7 @@ export class Gathering {
     this.#awaitedCount = 0;
   }
 
-  /** Call at the end of each turn with the highest accepted sequence, if it is still in flight. */
+  /** Notes when a sequence began. Call it with the highest accepted one while that is in flight. */
   onSequence(sequence: number): void {
     if (sequence === this.#sequence) return;
     this.#sequence = sequence;

@@ -1,7 +1,7 @@
 /**
  * Assembles a block, or none, from each decided sequence, its payload and the previous header
  * (protocol.md §3.8). Sequences are assembled in order; missing payload delays a sequence and all
- * that follow. All correct replicas assemble the same blocks. Next step: `block-signer.ts`.
+ * that follow. All correct replicas assemble the same blocks. Next step: `certification.ts`.
  */
 
 import { allocateBytes } from '../../ledger/allocate-bytes.ts';

@@ -6,14 +6,14 @@
  *     1  commit abe81dc, which does not announce its version
  *     2  announces it in the handshake (`transport/handshake.ts`)
  *     3  authenticates the largest frames by a MAC instead of a hash (`transport/late-mac.ts`)
- *     4  knows the channel setting `fastPath`, and asks for the signatures of a block
+ *     4  supports the channel setting `fastPath`, and block signatures on demand
  */
 import { ByteReader, ByteWriter } from './bytes.ts';
 
 export const newestProtocol = 4;
 export const oldestProtocol = 1;
 
-/** The first protocol whose orderers know the fast path and requests for signatures. */
+/** The first protocol with the fast path and block signatures on demand. */
 export const fastPathProtocolMin = 4;
 
 /** The versions that an orderer announces. */
