@@ -162,7 +162,7 @@ export interface ChannelPort {
    * `height`. The ledger has those blocks within milliseconds, and reads wait for them.
    */
   readonly certifiedHeight?: number;
-  /** Number of decided blocks, if their signatures are held back until somebody waits for a height. */
+  /** Number of decided blocks, if their signatures are deferred until a request waits for a height. */
   readonly heldBackHeight?: number | undefined;
   /** True while the pool has no capacity: every submission would be rejected. */
   readonly isPoolFull: boolean;

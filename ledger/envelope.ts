@@ -283,7 +283,7 @@ export function parseSerializedIdentity(
   return reader.isFinished ? { mspId, idBytes } : undefined;
 }
 
-/** `Headers` whose texts and time are not decoded. */
+/** `Headers` with the texts and the time still encoded. */
 export type HeaderViews = Omit<Headers, 'channel' | 'txId' | 'timestampMs'> & {
   readonly channel: Uint8Array;
   readonly txId: Uint8Array;

@@ -1,5 +1,5 @@
 /**
- * Reads an HTTP/1 response whose body may have no end. It may come from a Byzantine orderer: only a
+ * Reads an HTTP/1 response with an unbounded body. It may come from a Byzantine orderer: only a
  * head of bounded size is kept, and the body is passed on as it arrives.
  */
 import { HeadReader, headerIn } from './http-response.ts';

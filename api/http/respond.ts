@@ -44,7 +44,7 @@ export function formatHeaders(headers: ResponseHeaders): string {
   return lines;
 }
 
-/** A complete HTTP response, whose body is text. `moreLines`: a result of `formatHeaders`. */
+/** A complete HTTP response with a text body. `moreLines`: a result of `formatHeaders`. */
 export function formatResponse(
   { status, type, body, headers }: HttpResponse,
   moreLines: string,

@@ -23,7 +23,7 @@ export type Submission = {
 export type ConnectionOptions = {
   readonly limits: Pick<Limits, 'headersTimeoutMs' | 'keepAliveTimeoutMs'>;
   readonly responseBuffers: ResponseBufferLimit;
-  /** Shared by all connections. The timer of a socket is set anew by each read and each write. */
+  /** Shared by all connections. A socket's own timer would be reset by each read and each write. */
   readonly deadlines: Deadlines;
   /** Undefined if Node's server has to serve requests with this head. */
   readonly findSubmission: (head: string) => Submission | undefined;
@@ -179,7 +179,7 @@ export class SubmissionConnection {
       this.#continue();
       return;
     }
-    // Only the timer of the socket knows whether a client is still reading.
+    // The socket's own timer is reset by partial writes, so a slow reader is not closed.
     socket.setTimeout(this.#options.limits.keepAliveTimeoutMs);
     if (this.#isEnding) socket.end();
     else this.#waitUntilRead();

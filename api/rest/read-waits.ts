@@ -58,7 +58,7 @@ export async function waitForCertifiedBlocks(
     await heightWaiters.waitFor(certifiedHeight, denialWaitMs, getSignal());
 }
 
-/** Signatures that are asked for take a round trip. Without them the read has the older blocks. */
+/** Deferred signatures arrive one round trip after the demand. After this time a read does without them. */
 const heldBackWaitMs = 100;
 
 /** Another orderer may have told this client that one of these blocks is certified. */

@@ -58,7 +58,7 @@ export function planRequests(
 export type Requests<Request> = {
   /** Allocates the request that one of the connections sends again and again. */
   create(index: number): Request;
-  /** Does in advance what `renew` would have to do for so many connections in this time. */
+  /** Does the work of `renew` in advance, for the given number of connections and seconds. */
   prepare?(connections: number, seconds: number): void;
   /** Gives a request new transactions. */
   renew?(request: Request): void;

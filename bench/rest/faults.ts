@@ -9,7 +9,7 @@ import { clientOf, ordererPids } from './network.ts';
 export const faults = ['none', 'down', 'slow'] as const;
 export type Fault = (typeof faults)[number];
 
-/** A slow orderer misses most decisions, but is never silent for so long that it counts as down. */
+/** A slow orderer misses most decisions, but its pauses are too short to count as a failure. */
 export const slowCycleMs = { suspended: 20, running: 5 };
 
 type FaultyNetwork = Pick<StartedService, 'pids' | 'runTurn'> & {

@@ -6,12 +6,9 @@
  * A native thread does the write, so that the wait can end before it: a disk that hangs delays the
  * event loop once, by `waitMsMax`. Slow disks and busy event loops write in libuv's pool.
  *
- * These alternatives were measured with four processes that write 4 KiB each on two cores, which
- * takes 0.5 ms. A write on the main thread saves 3 to 15 % of that time, but a disk that hangs would
- * stop `/readyz` and the other channels. io_uring saves 5 %, but containers forbid it by default, so
- * the thread would have to stay beside it. Linux AIO saves no time, and would keep the sockets of a
- * crashed process open 30 ms longer, which delays failover. A bare futex, a wait without a timeout
- * and a thread that stays on its caller's core save no more than the runs differ.
+ * The alternatives save at most 15 % of a write. On the main thread, a disk that hangs would stop
+ * `/readyz` and the other channels. Containers forbid io_uring by default. Linux AIO keeps the sockets
+ * of a crashed process open 30 ms longer, which delays failover.
  */
 import { performance } from 'node:perf_hooks';
 import { getSystemErrorMap } from 'node:util';
@@ -31,8 +28,8 @@ const loopClock: LoopClock = {
 
 const waitMsMax = 2;
 /**
- * The event loop earns the time that it may wait by being idle. So waiting takes no time from a loop
- * that is saturated.
+ * The time that the event loop may wait is proportional to the time that it was idle. So a saturated
+ * loop does not wait.
  */
 const credit = { perIdleMs: 4, msMax: 4 * waitMsMax } as const;
 const offsetMax = 2 ** 32 - 1;

@@ -5,7 +5,7 @@
  *
  * So after a decision an orderer waits until as many of its clients have returned as usually do, and
  * the primary until as many envelopes are ready as were just ordered or waiting. Neither waits longer
- * than those three sequences would take. A single client never waits.
+ * than three times the duration of the last sequence. A single client never waits.
  */
 import type { Reference, ReplicaId } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
@@ -18,7 +18,7 @@ export type GatheringPort = {
 };
 
 /** The state at the moment at which a sequence is assembled, and no other one is in flight. */
-export type Round = {
+type AfterAssembly = {
   /** The batches of that sequence. */
   readonly effective: readonly Reference[];
   /** Envelopes in the open batch. */
@@ -30,7 +30,7 @@ export type Round = {
 
 export type GatheringOptions = { readonly self: ReplicaId; readonly gatheringMsMax?: number };
 
-/** A client returns after one or two: its block is certified meanwhile. */
+/** The longest wait, in durations of the last sequence. A client's next request takes one or two. */
 const waitSequencesMax = 3;
 /** Timers are no finer than this. The primary waits that much longer, for the batches sealed last. */
 const timerStepMs = 1;
@@ -82,7 +82,7 @@ export class Gathering {
     this.close();
   }
 
-  onAssembled({ effective, open, hasWaitingBatches, primary }: Round): void {
+  onAssembled({ effective, open, hasWaitingBatches, primary }: AfterAssembly): void {
     let ordered = 0;
     let ownOrdered = 0;
     for (const { origin, count } of effective) {
@@ -91,7 +91,7 @@ export class Gathering {
     }
     const startMs = this.#sequenceStartMs;
     this.#sequenceStartMs = undefined;
-    // Clients may choose another orderer for each request: count on the lesser of two rounds.
+    // Clients may choose another orderer for each request: expect the smaller of the last two counts.
     const returning = Math.min(ownOrdered, this.#lastOwnOrdered);
     this.#lastOwnOrdered = ownOrdered;
     this.close();

@@ -1,6 +1,6 @@
 /**
  * Signs decided blocks, and sends the signatures: at once to the orderers that wait for them
- * (`signature-demand.ts`), and at the next tick to the others. A block for which nobody waits is not
+ * (`signature-demand.ts`), and at the next tick to the others. A block without demand is not
  * signed before that tick. A replica signs a block only after the decision, so signatures made in
  * different views can be combined. Next step: `certifier.ts` collects a quorum.
  */
@@ -37,7 +37,7 @@ export class BlockSigner {
   #recent: OwnSignature[] = [];
   /** How many of them were compared with the present demand. */
   #comparedCount = 0;
-  /** In this epoch, this replica has signed no block from this number on, and owes no signature. */
+  /** One more than the newest block added for signing; at first, the height of the ledger. */
   signedHeight: number;
 
   /** `height`: that of the ledger. */

@@ -58,7 +58,7 @@ export class Certification {
   readonly #certifier: Certifier;
   /** Sequences that are assembled and not certified, oldest first. */
   readonly #uncertified: Assembly[] = [];
-  /** Those of them for whose certificate a client of this orderer waits. */
+  /** The uncertified sequences that have a request with `wait=certified` at this orderer. */
   readonly #awaited: Assembly[] = [];
   /** Sequences that are certified and not durable, oldest first. */
   readonly #undurable: Assembly[] = [];
@@ -66,7 +66,7 @@ export class Certification {
   #hasNews = false;
   /** True from the decision or certificate for which a client waits until its answer is written. */
   #isAnswering = false;
-  /** Number of blocks up to the newest one whose certificate a client was told of. */
+  /** Number of blocks up to the newest one that a response has reported as certified. */
   #answeredHeight = 0;
   /** Unsubscribes from the ledger, which outlives this stage. */
   readonly close: () => void;
@@ -128,7 +128,7 @@ export class Certification {
     return this.#certifier.onSignature(from, frame);
   }
 
-  /** Signs the blocks for which nobody waits, and sends signatures again that may be lost. */
+  /** Signs the blocks without demand, and sends signatures again that may be lost. */
   tick(): void {
     this.signer.signAll();
     for (const frame of this.#certifier.tick()) this.#dependencies.port.sendSignature('all', frame);
@@ -147,7 +147,7 @@ export class Certification {
     if (!this.#isAnswering) this.#appendCertified();
   }
 
-  /** Signs and appends nothing until the clients whose results are known have their answers. */
+  /** Signs and appends nothing until the responses that are ready have been written. */
   #answerFirst(): void {
     if (this.#isAnswering) return;
     this.#isAnswering = true;

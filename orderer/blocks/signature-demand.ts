@@ -3,7 +3,8 @@
  * wake-up and a verification with cold caches. So each orderer tells the others what its clients and
  * readers wait for, and gets all other signatures at the next tick, those of many blocks together.
  *
- * No safety depends on it. A peer that asks for everything gets what one of an earlier version gets.
+ * Safety does not depend on it. At worst a peer demands all signatures at once, which is how an
+ * orderer of an earlier version is served.
  */
 import type { ReplicaId } from '../consensus/types.ts';
 
@@ -90,7 +91,7 @@ export class SignatureDemand {
     return demand !== undefined;
   }
 
-  /** The peer may have been replaced by one of an earlier version, which tells no demand. */
+  /** The peer may have been replaced by one of an earlier version, which sends no demand. */
   onConnection(peer: ReplicaId): void {
     this.#set(peer, 'all-blocks');
   }

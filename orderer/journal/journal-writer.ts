@@ -127,8 +127,9 @@ export class JournalWriter implements Journal {
   }
 
   /**
-   * The write begins after all promises of this turn: they answer clients, who must not wait for it,
-   * and may append records that share it. A tick that a microtask requests follows all microtasks.
+   * The write begins after all promises of this turn: they write responses, which it must not
+   * delay, and may append records that share it. `process.nextTick`, called from a microtask, runs
+   * after all other microtasks.
    */
   #scheduleIfDue(): void {
     if (this.#isScheduled || this.#writing !== undefined || !this.#isWriteDue) return;

@@ -5,7 +5,7 @@
 import type { ConnectionId } from '../../rdma-binding/interface.ts';
 import type { PeerId } from './transport.ts';
 
-const nobody: readonly PeerId[] = [];
+const noPeers: readonly PeerId[] = [];
 
 export class OtherPeers {
   /** In ascending order, without this orderer. */
@@ -40,6 +40,6 @@ export class OtherPeers {
 
   /** The peers that are not in the mask. */
   missingIn(mask: number): readonly PeerId[] {
-    return mask === this.#allMask ? nobody : this.ids.filter((_, i) => (mask & (1 << i)) === 0);
+    return mask === this.#allMask ? noPeers : this.ids.filter((_, i) => (mask & (1 << i)) === 0);
   }
 }

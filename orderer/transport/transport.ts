@@ -89,7 +89,7 @@ export interface Transport {
   writeRegister(to: Recipient, register: number, bytes: Uint8Array): void;
   /**
    * Control lane: frames arrive in order, except that later ones may overtake a large one. It skips
-   * a peer that is not connected, and closes the connection of one whose queue is full. False if no
+   * a peer that is not connected, and closes the connection of one with a full queue. False if no
    * peer is left.
    */
   send(to: Recipient, kind: number, bytes: Uint8Array): boolean;

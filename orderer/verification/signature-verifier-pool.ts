@@ -43,8 +43,8 @@ type PendingRequest = {
 /** Bytes sent to the worker in advance, so that it does not wait for the thread of the channel. */
 const dispatchedBytesMax = 2 ** 18;
 /**
- * Requests that the calling thread verifies: at most so large, and for so long in each second. The
- * time suffices for a lone client that submits more than a thousand transactions a second.
+ * Limits of verification on the calling thread: the size of a request, and the time in each second.
+ * That time suffices for a lone client that submits more than a thousand transactions a second.
  */
 const local = { bytesMax: 32_768, rowsMax: 32, msPerSecondMax: 250 } as const;
 /**

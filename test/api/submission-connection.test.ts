@@ -104,14 +104,17 @@ t.test('submission connection: serves what `fetch` sends', async (t) => {
   t.equal(servedByNode, 0);
 });
 
-t.test('submission connection: a head that differs from the last one is read anew', async (t) => {
-  const { tcpPort } = await startTestApi(t);
-  const client = new RawHttpConnection(tcpPort);
-  const submission = requestText({ body: latin1(writer.envelope('first')) });
-  const longer = requestText({ body: latin1(writer.envelope('first')) }, 'Accept: text/html\r\n');
-  await client.send(submission + submission + longer).waitFor(/ 202 .* 202 .* 406 /s);
-  client.socket.destroy();
-});
+t.test(
+  'submission connection: a head that differs from the last one is parsed again',
+  async (t) => {
+    const { tcpPort } = await startTestApi(t);
+    const client = new RawHttpConnection(tcpPort);
+    const submission = requestText({ body: latin1(writer.envelope('first')) });
+    const longer = requestText({ body: latin1(writer.envelope('first')) }, 'Accept: text/html\r\n');
+    await client.send(submission + submission + longer).waitFor(/ 202 .* 202 .* 406 /s);
+    client.socket.destroy();
+  },
+);
 
 t.test(
   'submission connection: it is closed when idle, and not while its client waits',

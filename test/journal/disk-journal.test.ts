@@ -222,7 +222,7 @@ t.test('disk journal: nothing is reported durable after a failed write', async (
   await journal.close();
 });
 
-/** Opens a journal whose later writes go to `writeUrgently`. */
+/** Opens a journal that passes its later writes to `writeUrgently`. */
 async function openWithWrites(
   t: Test,
   writeUrgently: NonNullable<DiskFile['writeUrgently']>,

@@ -1,4 +1,4 @@
-/** What a REST client sees right after a certified answer whose block is not in a ledger yet. */
+/** What a REST client sees right after a certified answer, before its block is in a ledger. */
 import t, { type Test } from 'tap';
 import { buildServer } from '../../api/rest/server.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

@@ -15,7 +15,7 @@ const cases = [
 ] as const;
 
 /** `work-counts.ts` explains the rows. The last one counts block signatures before the answer. */
-// biome-ignore format: a table
+// biome-ignore format: the formatter would remove the alignment of the table's columns
 const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   //                    certified  decided  fast path off  one down
   turns:              [      27.5,    24.5,          42.7,     26.1],

@@ -124,7 +124,7 @@ export class SimulatedClients {
         this.#pendingReceipts.delete(receipt);
         for (let index = from; index < to; index++) {
           const id = Buffer.from(response.envelopeId(index)).toString('hex');
-          // A batch whose envelopes were submitted again in the next epoch has no block of its own.
+          // A batch has no block of its own if its envelopes were resubmitted in the next epoch.
           const number = response.item(index).place?.block ?? pending.block?.number;
           if (!pending.rejections.has(id)) checker.onCertifiedReported(orderer.id, id, number);
         }

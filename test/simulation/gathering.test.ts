@@ -1,4 +1,4 @@
-/** Clients that were answered together share the next sequence, and nobody waits long for them. */
+/** Clients that were answered together share the next sequence, and the wait for them is bounded. */
 import t from 'tap';
 import { startWarm } from './lone-transactions.ts';
 import type { Scenario } from './scenario.ts';

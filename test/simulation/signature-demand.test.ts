@@ -1,4 +1,4 @@
-/** When blocks are signed and certified: at once for those who wait, and otherwise after a tick. */
+/** When blocks are signed and certified: at once on demand, and otherwise after a tick. */
 import t from 'tap';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { type Answer, startWarm, submitOneByOne } from './lone-transactions.ts';

@@ -178,7 +178,7 @@ export class SimulatedTransport {
     for (const peer of this.peers) if (this.isConnected(peer)) this.poll(peer);
   }
 
-  /** Passes a peer's complete writes to the receiver, after all payload that woke nobody. */
+  /** Passes a peer's complete writes to the receiver, after all silent payload records. */
   poll(from: PeerId): void {
     if (!this.isConnected(from) || this.receiver === undefined) return;
     const { now, random, isByzantine, countEvent } = this.#network.options;

@@ -23,7 +23,7 @@ import { findTransactions, medianMicros, type Request, roles, summarizeSteps } f
 const pauseMs = 5;
 /** Of fewer, the median of a step says little, so a short measurement goes on until it has these. */
 const requestsMin = 40;
-/** The probe has room for the events of so many. */
+/** The events of this number of requests fit into the probe's ring. */
 const requestsMax = 5_000;
 
 const prepareProbe = (home: string): LaunchOptions => ({

@@ -18,10 +18,11 @@ const holdTicksMax = 2;
 /** No COMMIT is held at multiples of this sequence. Both paths race, which reveals a slow replica. */
 const raceInterval = 16;
 /**
- * One late tick is forgiven in this many sequences: a hold may last half a tick on average. On a busy
- * machine, holds of correct replicas last a fifth of one, and must not start a pause.
+ * The count of late ticks falls by one in each interval of this length, so a hold may last half a tick
+ * on average. On a busy machine, holds of correct replicas last a fifth of a tick, and must not start
+ * a pause.
  */
-const forgivenessInterval = 2;
+const decayInterval = 2;
 /** From this number of late ticks on, each starts a pause of 2^lateTicks sequences without holds. */
 const lateTicksToPause = 4;
 const lateTicksMax = 10;
@@ -36,7 +37,7 @@ export function decideFast(state: Replica, slot: Slot, own: Vote, prepares: numb
   if (slot.committedAt === 0) countVoteRound(state.timers, state.timers.lastVoteRound);
   // A decision that was waited for does not show which path is faster.
   if (slot.heldAt === undefined) fastPath.isFaster = true;
-  if (slot.sequence > fastPath.pausedTo && slot.sequence % forgivenessInterval === 0)
+  if (slot.sequence > fastPath.pausedTo && slot.sequence % decayInterval === 0)
     fastPath.lateTicks = Math.max(0, fastPath.lateTicks - 1);
   return true;
 }
@@ -75,7 +76,7 @@ function expectsAllPrepares({ fastPath, ticks }: Replica, slot: Slot): boolean {
 }
 
 /**
- * Call once per tick. Returns the sequences whose COMMIT is held: advance them.
+ * Call once per tick. Returns the sequences with a held COMMIT: advance them.
  *
  * A Byzantine replica can be prompt in every race and late in every hold. The core has no finer
  * clock than ticks, but the longer holds last, the more ticks fall into them. Such late ticks stop

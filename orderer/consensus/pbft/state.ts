@@ -209,7 +209,7 @@ export type Timers = {
 export type FastPath = {
   /** True if all PREPAREs came before a quorum of COMMITs in the last race of this view. */
   isFaster: boolean;
-  /** Ticks that fell into a hold, less those that were forgiven. */
+  /** Counts the ticks that fell into a hold. Fast decisions lower it (`fast-path.ts`). */
   lateTicks: number;
   /** No COMMIT is held up to this sequence. */
   pausedTo: Sequence;

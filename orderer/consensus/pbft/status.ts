@@ -78,7 +78,7 @@ export function onStatus(state: Replica, from: ReplicaId, status: Status, out: E
 
 /**
  * The other replica has decided nothing since this status, and may lack a COMMIT that the fast path
- * withheld. Its own COMMIT asks for that, but may be lost, and nobody repeats it to a replica that has
+ * withheld. Its own COMMIT asks for that, but may be lost, and is not sent again to a replica that has
  * decided. Only what it had accepted by then counts: an idle replica makes no progress either.
  */
 function sendWithheldCommits(state: Replica, { accepted, decided }: Status, out: Effect[]): void {

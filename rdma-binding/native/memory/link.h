@@ -68,7 +68,7 @@ class Link {
   bool needsWake_ = false;          // since the last flush
   bool hasSilentRecords_ = false;   // since the last flush
   bool awaitsDrain_ = false;        // a record did not fit into the control ring
-  bool expectsLateWakeUp_ = false;  // data was read, whose wake-up may still come
+  bool expectsLateWakeUp_ = false;  // data was read before its wake-up arrived
   int errorBudget_;                 // invalid registers and wake-ups without data still tolerated
   uint64_t heartbeats_ = 0;
   uint64_t peerHeartbeats_ = 0;

@@ -6,7 +6,7 @@ import { ChainStore, type ChainStoreDependencies } from '../../../ledger/store/c
 import type { Entry } from '../../../ledger/store/segment-entry.ts';
 import { makeChain } from '../../support/unsigned-chain.ts';
 
-/** A store whose timers never expire. It notes its writes in `written`. */
+/** A store with timers that never expire. It notes its writes in `written`. */
 function createStore(written: string[]): ChainStore {
   const close = async (): Promise<void> => undefined;
   const none = (): void => undefined;
