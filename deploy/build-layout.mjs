@@ -7,6 +7,7 @@ export const productFolders = [
   'bench',
   'cli',
   'coordination',
+  'counter',
   'deploy',
   'fabric',
   'ledger',

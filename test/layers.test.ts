@@ -22,6 +22,9 @@ const pureLedger = [
   'ledger/verify/',
 ];
 
+/** The counter's rules and formats, without its process and its client. */
+const pureCounter = ['counter'];
+
 /** What the stages of a channel use. They are given these objects, and cannot create them. */
 const services = [
   'ledger/store/',
@@ -41,6 +44,7 @@ const base = [
   'ledger/bulk/',
   'orderer/encoding/',
   'orderer/consensus',
+  ...pureCounter,
   'node:assert',
 ];
 
@@ -51,6 +55,7 @@ const belowCli = [
   'fabric/',
   'orderer/',
   'coordination/',
+  'counter/',
   'api/',
   'ledger/',
   'rdma-binding/',
@@ -58,8 +63,8 @@ const belowCli = [
 ];
 const command: Rule = { imports: ['cli/', ...belowCli, 'commander'] };
 const driver: Rule = { imports: ['bench/', ...command.imports] };
-const forFabric = ['fabric/', 'orderer/', 'api/', 'ledger/', 'node:'];
-const ofHost = ['orderer/', 'api/', 'ledger/', 'rdma-binding/', 'node:'];
+const forFabric = ['fabric/', 'orderer/', 'counter/', 'api/', 'ledger/', 'node:'];
+const ofHost = ['orderer/', 'counter/', 'api/', 'ledger/', 'rdma-binding/', 'node:'];
 const pureCoordination = ['coordination/state/', 'coordination/wire/', ...pureLedger];
 
 /** From top to bottom. Whatever a rule names, a folder may import only folders further down. */
@@ -124,7 +129,7 @@ const layers: Readonly<Record<string, Rule>> = {
     ],
     types: ['orderer/', 'ledger/'],
   },
-  'orderer/reconfiguration/': { imports: ['orderer/', 'ledger/', 'node:assert'] },
+  'orderer/reconfiguration/': { imports: ['orderer/', ...pureCounter, 'ledger/', 'node:assert'] },
   'orderer/channel/': { imports: ['orderer/', ...base], types: services },
   'orderer/admission/': { ...stage, imports: [...stage.imports, 'api'] },
   'orderer/replica/': stage,
@@ -142,7 +147,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/epoch/': { imports: [...base, 'orderer/consensus/'], types: services },
   'orderer/observability/': { imports: [...base, 'api/metrics/', 'node:'], types: ['api'] },
   'orderer/consensus/pbft/': { imports: ['orderer/consensus', 'orderer/encoding/', 'ledger'] },
-  'orderer/consensus': { imports: [...pureLedger, 'orderer/encoding/'] },
+  'orderer/consensus': { imports: [...pureLedger, ...pureCounter, 'orderer/encoding/'] },
   'orderer/encoding/': { imports: ['ledger'] },
   'orderer/settings/': { imports: ['ledger', 'fastest-levenshtein', 'node:'] },
   'orderer/files/': { imports: ['ledger/', 'node:'] },
@@ -157,6 +162,9 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'coordination/state/': { imports: pureCoordination },
   'coordination/wire/': { imports: [] },
+
+  // The counter guards against a subverted orderer, so it shares no code and no package with one.
+  counter: { imports: [] },
 
   'api/client/': { imports: ['api', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'] },
   'api/rest/': {

@@ -24,6 +24,7 @@ export const productFolders = [
   'bench',
   'cli',
   'coordination',
+  'counter',
   'deploy',
   'fabric',
   'ledger',

@@ -1,0 +1,131 @@
+/**
+ * Writes and reads the little-endian fields of the counter's layouts. The orderer has a writer and a
+ * reader of its own, because the counter shares no code with the program that it guards against.
+ */
+
+const digits = '0123456789abcdef';
+const digitCodes = Uint8Array.from(digits, (digit) => digit.charCodeAt(0));
+
+export function toHex(bytes: Uint8Array): string {
+  const codes: number[] = [];
+  for (const byte of bytes) codes.push(digitCodes[byte >> 4]!, digitCodes[byte & 15]!);
+  return String.fromCharCode(...codes);
+}
+
+/** Throws unless the text consists of pairs of lowercase hex digits. */
+export function fromHex(text: string): Uint8Array {
+  return new FieldWriter().hex(text, text.length >> 1).finish();
+}
+
+function digitValue(code: number): number {
+  if (code >= 0x30 && code <= 0x39) return code - 0x30;
+  if (code >= 0x61 && code <= 0x66) return code - 0x61 + 10;
+  throw new RangeError('a counter field is not lowercase hex');
+}
+
+/** Throws if a value does not fit into its field: a shortened value would be signed as another one. */
+export class FieldWriter {
+  readonly #bytes: number[] = [];
+
+  u8(value: number): this {
+    return this.#integer(value, 1);
+  }
+
+  u32(value: number): this {
+    return this.#integer(value, 4);
+  }
+
+  u64(value: number): this {
+    return this.#integer(value, 8);
+  }
+
+  #integer(value: number, count: number): this {
+    if (!Number.isSafeInteger(value) || value < 0 || value >= 256 ** count)
+      throw new RangeError(`${value} does not fit into a counter field of ${count} bytes`);
+    for (let index = 0, rest = value; index < count; index++, rest = Math.floor(rest / 256))
+      this.#bytes.push(rest % 256);
+    return this;
+  }
+
+  hex(text: string, count: number): this {
+    if (text.length !== 2 * count)
+      throw new RangeError(`a counter field has ${text.length} hex digits instead of ${2 * count}`);
+    for (let at = 0; at < text.length; at += 2)
+      this.#bytes.push(16 * digitValue(text.charCodeAt(at)) + digitValue(text.charCodeAt(at + 1)));
+    return this;
+  }
+
+  /** The length as u8, then one byte for each character. */
+  text(text: string): this {
+    this.u8(text.length);
+    for (let at = 0; at < text.length; at++) this.u8(text.charCodeAt(at));
+    return this;
+  }
+
+  finish(): Uint8Array {
+    return new Uint8Array(this.#bytes);
+  }
+}
+
+/** Does not throw. After an error its values are meaningless, and `isValid` is false. */
+export class FieldReader {
+  readonly #bytes: Uint8Array;
+  #offset = 0;
+  #isValid = true;
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
+  }
+
+  u8(): number {
+    return this.#integer(1);
+  }
+
+  u32(): number {
+    return this.#integer(4);
+  }
+
+  /** Valid only below 2^53. */
+  u64(): number {
+    return this.#integer(8);
+  }
+
+  #integer(count: number): number {
+    const value = this.#take(count).reduceRight((sum, byte) => 256 * sum + byte, 0);
+    if (!Number.isSafeInteger(value)) this.#isValid = false;
+    return value;
+  }
+
+  hex(count: number): string {
+    return toHex(this.#take(count));
+  }
+
+  text(): string {
+    return String.fromCharCode(...this.#take(this.u8()));
+  }
+
+  /** A count as u32, from 1 to `countMax`, then the items. */
+  list<Item>(countMax: number, readItem: () => Item): Item[] {
+    const count = this.u32();
+    if (count < 1 || count > countMax) this.#isValid = false;
+    const items: Item[] = [];
+    while (this.#isValid && items.length < count) items.push(readItem());
+    return items;
+  }
+
+  #take(count: number): Uint8Array {
+    const start = this.#offset;
+    this.#offset += count;
+    if (this.#offset > this.#bytes.length) this.#isValid = false;
+    return this.#bytes.subarray(start, this.#offset);
+  }
+
+  get isValid(): boolean {
+    return this.#isValid;
+  }
+
+  /** True if all values were valid and no bytes are left. */
+  get isComplete(): boolean {
+    return this.#isValid && this.#offset === this.#bytes.length;
+  }
+}

@@ -1,0 +1,86 @@
+/** What a counter and the verifiers of its reports must compute alike. `README.md` has the layouts. */
+import { FieldReader, FieldWriter, fromHex, toHex } from './fields.ts';
+import {
+  type CounterEpoch,
+  type CounterVote,
+  digestBytes,
+  instanceBytes,
+  keyBytes,
+  type Position,
+  type Report,
+  type Sha256,
+  signatureBytes,
+} from './interface.ts';
+
+const epochLabel = 'verbatim/counter-epoch/1';
+const reportLabel = 'verbatim/counter-report/1';
+
+/** The length of an encoded report without its signature. */
+export const unsignedReportBytes = 4 + 4 + 4 + 8 + digestBytes;
+export const signedReportBytes = unsignedReportBytes + signatureBytes;
+
+/** Positive if `a` is the higher vote. A later view outweighs a longer chain. */
+export function compareVotes(a: Omit<CounterVote, 'head'>, b: Omit<CounterVote, 'head'>): number {
+  return a.votedView - b.votedView || a.sequence - b.sequence;
+}
+
+/** The head of a chain after one more proposal. The first head of an epoch is its id. */
+export function nextHead(sha256: Sha256, head: string, digest: string): string {
+  return toHex(sha256(fromHex(head), fromHex(digest)));
+}
+
+export function writeEpoch(writer: FieldWriter, epoch: CounterEpoch): FieldWriter {
+  writer.text(epoch.channel).u64(epoch.number).hex(epoch.id, digestBytes).u64(epoch.sequence);
+  writer.u32(epoch.members.length);
+  for (const { key, instance } of epoch.members)
+    writer.hex(key, keyBytes).hex(instance, instanceBytes);
+  return writer;
+}
+
+export function epochDigestOf(sha256: Sha256, epoch: CounterEpoch): string {
+  return toHex(sha256(writeEpoch(new FieldWriter().text(epochLabel), epoch).finish()));
+}
+
+/** What the counter of `report.replica` signs. */
+export function signedBytesOf(epochDigest: string, report: Omit<Report, 'signature'>): Uint8Array {
+  const writer = new FieldWriter().text(reportLabel).hex(epochDigest, digestBytes);
+  return writePosition(writer.u32(report.replica), report).finish();
+}
+
+export function writePosition(writer: FieldWriter, position: Position): FieldWriter {
+  const { view, votedView, sequence, head } = position;
+  return writer.u32(view).u32(votedView).u64(sequence).hex(head, digestBytes);
+}
+
+export function readPosition(reader: FieldReader): Position {
+  return {
+    view: reader.u32(),
+    votedView: reader.u32(),
+    sequence: reader.u64(),
+    head: reader.hex(digestBytes),
+  };
+}
+
+export function writeReport(writer: FieldWriter, report: Report, isSigned = true): FieldWriter {
+  writePosition(writer.u32(report.replica), report);
+  return isSigned ? writer.hex(report.signature, signatureBytes) : writer;
+}
+
+export function readReport(reader: FieldReader, isSigned = true): Report {
+  const replica = reader.u32();
+  const { view, votedView, sequence, head } = readPosition(reader);
+  const signature = isSigned ? reader.hex(signatureBytes) : '';
+  return { replica, view, votedView, sequence, head, signature };
+}
+
+/** An empty signature takes no bytes. */
+export function encodeReport(report: Report): Uint8Array {
+  return writeReport(new FieldWriter(), report, report.signature !== '').finish();
+}
+
+/** Undefined unless the bytes are exactly one report. It does not verify the signature. */
+export function decodeReport(bytes: Uint8Array, isSigned: boolean): Report | undefined {
+  const reader = new FieldReader(bytes);
+  const report = readReport(reader, isSigned);
+  return reader.isComplete ? report : undefined;
+}
