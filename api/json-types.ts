@@ -3,6 +3,7 @@
  * `/openapi.json`. Unbounded numbers are decimal strings, digests lowercase hex, bytes base64, times
  * RFC 3339.
  */
+import { faultModelNames } from '../ledger/fault-model.ts';
 import {
   arrayOf,
   base64,
@@ -219,6 +220,16 @@ export const warning = object({
   detail: described(text, 'Sentences with the cause and the remedy.'),
 });
 
+export type FaultModelJson = ValueOf<typeof faultModel>;
+const faultModel = object({
+  name: enumOf(...faultModelNames),
+  n: described(uint, 'The number of orderers.'),
+  f: described(uint, 'How many of them may be faulty.'),
+  b: described(uint, 'How many of the faulty ones may be Byzantine.'),
+  quorum: described(uint, 'How many of them decide, and certify a block.'),
+  tolerance: described(text, 'Sentences that say which faults the channel tolerates.'),
+});
+
 /** Earlier versions have neither `disk` nor `warnings`. */
 export type ClusterJson = ValueOf<typeof cluster>;
 export const cluster = object(
@@ -227,6 +238,10 @@ export const cluster = object(
     n: uint,
     f: uint,
     quorum: uint,
+    faultModel: described(
+      faultModel,
+      'The fault model in force. Earlier versions, which know only `byzantine`, omit it.',
+    ),
     view: uint64,
     primary: uint,
     role: enumOf('primary', 'backup', 'changing', 'recovering', 'following'),
@@ -252,7 +267,7 @@ export const cluster = object(
     ),
     warnings: arrayOf(warning),
   },
-  ['fastPath', 'disk', 'certificateExpires', 'clientsDigest', 'warnings'],
+  ['faultModel', 'fastPath', 'disk', 'certificateExpires', 'clientsDigest', 'warnings'],
 );
 
 const latency = described(

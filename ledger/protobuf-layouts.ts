@@ -182,4 +182,5 @@ export const layouts = {
 
   // Verbatim's own messages
   Restart: { nonce: bytes(1), timeMs: uint(2) },
+  Counter: { key: bytes(1), instance: bytes(2) },
 } as const;

@@ -312,6 +312,17 @@ export function uintField(number: number, value: number): Uint8Array {
   return new FieldWriter(bytes).uint(number, value).finish();
 }
 
+/** The message with an integer field replaced, or removed by 0. Its other fields keep their bytes. */
+export function withUintField(message: Uint8Array, number: number, value: number): Uint8Array {
+  const others: Uint8Array[] = [];
+  const reader = new FieldReader(message);
+  for (let start = 0; reader.number !== 0; reader.next()) {
+    if (reader.number !== number) others.push(message.subarray(start, reader.at));
+    start = reader.at;
+  }
+  return concat([...others, uintField(number, value)]);
+}
+
 /** Encodes a bytes field; empty if the value is empty. */
 export function bytesField(number: number, value: Uint8Array): Uint8Array {
   return value.length === 0 ? empty : messageField(number, value);

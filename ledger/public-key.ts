@@ -6,7 +6,8 @@
 
 import { attempt } from './attempt.ts';
 import { elementAt } from './der.ts';
-import { toHex } from './text.ts';
+import { concat } from './protobuf.ts';
+import { toBase64, toHex } from './text.ts';
 
 export type RawPublicKey = {
   readonly algorithm: 'ed25519' | 'p256';
@@ -46,6 +47,12 @@ export function parsePublicKey(pem: Uint8Array | string): RawPublicKey | undefin
   );
   if (spki === undefined || format === undefined) return undefined;
   return { algorithm: format.algorithm, bytes: spki.subarray(-format.keyBytes), spki };
+}
+
+/** The PEM of a raw Ed25519 key. `parsePublicKey` rejects it if the key has a wrong length. */
+export function ed25519Pem(key: Uint8Array): string {
+  const spki = concat([keyFormats[0].prefix, key]);
+  return `-----BEGIN PUBLIC KEY-----\n${toBase64(spki)}\n-----END PUBLIC KEY-----\n`;
 }
 
 /**

@@ -19,7 +19,7 @@ import { channelNameError } from '../fabric/config-map.ts';
 import { parseConfigEnvelope } from '../fabric/envelopes.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
 import { isSignedRestart, readRestart } from '../fabric/restart.ts';
-import { byzantineFaultModel, type FaultModel } from '../fault-model.ts';
+import { type FaultModel, faultModelOf } from '../fault-model.ts';
 import {
   empty,
   equalBytes,
@@ -33,6 +33,7 @@ import { proto } from '../protobuf-fields.ts';
 import { layouts } from '../protobuf-layouts.ts';
 import { type Field, readMessage } from '../protobuf-messages.ts';
 import type { BlockNumber, ChannelId } from '../types.ts';
+import { checkCounters } from './counters.ts';
 import {
   type Consenter,
   checkConsenters,
@@ -157,12 +158,11 @@ export function readConfig(crypto: Crypto, payload: Uint8Array, timeMs: number):
   }
   const config = getMessage(headers.data, proto.ConfigEnvelope.config) ?? empty;
   const { sequence, channelGroup = empty } = readMessage('Config', config);
-  const { groups, values, policies } = layouts.ConfigGroup;
+  const { groups, policies } = layouts.ConfigGroup;
   const ordererGroup = mapEntry(channelGroup, groups, 'Orderer');
   const hasOrganisations = getRepeatedBytes(ordererGroup, groups.number).length > 0;
   if (hasOrganisations) return readFabricChannel(crypto, headers, timeMs);
-  const value = (name: string) =>
-    readMessage('ConfigValue', mapEntry(ordererGroup, values, name)).value;
+  const value = (name: string) => groupValue(ordererGroup, name);
   const policy = (name: string) =>
     getMessage(mapEntry(channelGroup, policies, name), layouts.ConfigPolicy.policy.number) ?? empty;
   const { type, metadata } = readMessage('ConsensusType', value('ConsensusType'));
@@ -172,12 +172,13 @@ export function readConfig(crypto: Crypto, payload: Uint8Array, timeMs: number):
   const batchSize = readMessage('BatchSize', value('BatchSize'));
   const settings = readSettings(batchSize, metadata, writers === 'anyone' ? 'anyone' : 'listed');
   checkWindow(settings, consenters);
+  checkCounters(crypto, settings.faultModel, consenters);
   return {
     kind: 'verbatim',
     channel: headers.channel,
     sequence,
     consenters,
-    faultModel: byzantineFaultModel(consenters.length),
+    faultModel: faultModelOf(settings.faultModel, consenters.length),
     settings,
     writers: writers === 'anyone' ? [] : writers,
     administrators: majoritySigners(policy('Admins')),
@@ -215,18 +216,30 @@ function readFabricChannel(crypto: Crypto, headers: Headers, timeMs: number): Ne
   // Earlier versions did not check the window of a config with unsupported keys, and their chains
   // must stay valid.
   if (hasKeys) checkWindow(settings, consenters);
+  checkCounters(crypto, settings.faultModel, consenters);
   const { sequence } = fabric;
   return {
     kind: 'fabric',
     channel,
     sequence,
     consenters,
-    faultModel: byzantineFaultModel(consenters.length),
+    faultModel: faultModelOf(settings.faultModel, consenters.length),
     settings,
     writers: [],
     administrators: [],
     fabricConfig: fabric.bytes,
   };
+}
+
+/** ConsensusType.metadata of a common.Config. */
+export function consensusMetadataOf(config: Uint8Array): Uint8Array {
+  const { channelGroup = empty } = readMessage('Config', config);
+  const ordererGroup = mapEntry(channelGroup, layouts.ConfigGroup.groups, 'Orderer');
+  return readMessage('ConsensusType', groupValue(ordererGroup, 'ConsensusType')).metadata;
+}
+
+function groupValue(group: Uint8Array, name: string): Uint8Array {
+  return readMessage('ConfigValue', mapEntry(group, layouts.ConfigGroup.values, name)).value;
 }
 
 /** Looks up a key in one of the maps of a common.ConfigGroup. */

@@ -11,6 +11,7 @@ import {
   type Policy,
 } from '../fabric/config-tree.ts';
 import { capability, newChannelGroup, newGroup } from '../fabric/new-group.ts';
+import type { FaultModelName } from '../fault-model.ts';
 import { empty } from '../protobuf.ts';
 import { encodeMessage } from '../protobuf-messages.ts';
 import type { ChannelConfig } from './config.ts';
@@ -23,25 +24,39 @@ export type ConfigContent = Pick<
   'sequence' | 'settings' | 'writers' | 'administrators'
 > & { readonly consenters: readonly ConsenterEntry[] };
 
-export function encodeConfig(config: ConfigContent): Uint8Array {
-  return encodeTree({ sequence: config.sequence, channelGroup: channelGroup(config) });
+/** `previousModel`: the fault model of the config before it, if an update may change the model. */
+export function encodeConfig(config: ConfigContent, previousModel?: FaultModelName): Uint8Array {
+  return encodeTree({
+    sequence: config.sequence,
+    channelGroup: channelGroup(config, previousModel),
+  });
 }
 
-function channelGroup(config: ConfigContent): ConfigGroup {
+function channelGroup(
+  config: ConfigContent,
+  previousModel: FaultModelName | undefined,
+): ConfigGroup {
   const policies = {
     Admins: majorityPolicy(config.administrators),
     Readers: anyonePolicy,
     Writers:
       config.settings.writers === 'anyone' ? anyonePolicy : signaturePolicy(1, config.writers),
   };
-  return newChannelGroup('V3_0', { groups: { Orderer: ordererGroup(config, policies) }, policies });
+  const groups = { Orderer: ordererGroup(config, previousModel, policies) };
+  return newChannelGroup('V3_0', { groups, policies });
 }
 
 function ordererGroup(
   { consenters, settings }: ConfigContent,
+  previousModel: FaultModelName | undefined,
   policies: Record<string, Policy>,
 ): ConfigGroup {
-  const metadata = encodeConsensusMetadata(settings);
+  const metadata = encodeConsensusMetadata(settings, previousModel);
+  // Only `hybrid` lists counters: orderers of earlier versions would encode a config without them.
+  const entries =
+    settings.faultModel === 'hybrid'
+      ? consenters
+      : consenters.map((consenter) => ({ ...consenter, counter: undefined }));
   return newGroup({
     values: {
       BatchSize: encodeMessage('BatchSize', {
@@ -53,12 +68,12 @@ function ordererGroup(
       Capabilities: capability('V2_0'),
       ChannelRestrictions: empty,
       ConsensusType: encodeMessage('ConsensusType', { type: 'BFT', metadata }),
-      Orderers: encodeConsenters(consenters),
+      Orderers: encodeConsenters(entries),
     },
     policies: {
       ...policies,
       // Fabric's peers verify block signatures by this policy.
-      BlockValidation: blockValidationPolicy(consenters),
+      BlockValidation: blockValidationPolicy(consenters, settings.faultModel),
     },
   });
 }

@@ -5,6 +5,7 @@ import { concat, empty, getBytes, getRepeatedBytes, messageField } from '../prot
 import { layouts } from '../protobuf-layouts.ts';
 import { encodeMessage, readMessage } from '../protobuf-messages.ts';
 import { publicKeyId } from '../public-key.ts';
+import type { CounterEntry } from './counters.ts';
 
 export type Consenter = {
   /**
@@ -30,6 +31,8 @@ export type Consenter = {
   readonly creator?: Uint8Array | undefined;
   /** The newest restart that it requested. */
   readonly lastRestart?: Restart | undefined;
+  /** Its trusted counter, with the instance in force. Only in the fault model `hybrid`. */
+  readonly counter?: CounterEntry | undefined;
 };
 
 /** A consenter as the config lists it. */
@@ -45,14 +48,16 @@ export type Restart = {
   readonly timeMs: number;
 };
 
-/** An additional field of common.Consenter, which Fabric ignores. */
+/** Additional fields of common.Consenter, which Fabric ignores. */
 const lastRestartField = 1001;
+const counterField = 1002;
 
 export function encodeConsenters(consenters: readonly ConsenterEntry[]): Uint8Array {
   // Only these fields: orderers refuse a config of Verbatim's rules with TLS certificates.
-  const consenterMapping = consenters.map(({ id, host, port, mspId, identity, lastRestart }) => {
+  const consenterMapping = consenters.map((entry) => {
+    const { id, host, port, mspId, identity, lastRestart, counter } = entry;
     const consenter = encodeMessage('Consenter', { id, host, port, mspId, identity });
-    return concat([consenter, encodeRestart(lastRestart)]);
+    return concat([consenter, encodeRestart(lastRestart), encodeCounter(counter)]);
   });
   return encodeMessage('Orderers', { consenterMapping });
 }
@@ -69,6 +74,15 @@ function readRestart(consenter: Uint8Array, blockTimeMs: number): { lastRestart?
   return { lastRestart: { nonce, timeMs: timeMs || blockTimeMs } };
 }
 
+function encodeCounter(counter: CounterEntry | undefined): Uint8Array {
+  return counter ? messageField(counterField, encodeMessage('Counter', counter)) : empty;
+}
+
+function readCounter(consenter: Uint8Array): { counter?: CounterEntry } {
+  const counter = getBytes(consenter, counterField);
+  return counter.length === 0 ? {} : { counter: readMessage('Counter', counter) };
+}
+
 /** An orderer sends a record to at most 32 others. */
 const consentersMax = 33;
 
@@ -81,7 +95,8 @@ export function readConsenters(
   const items = getRepeatedBytes(orderers, layouts.Orderers.consenterMapping.number);
   const entries = items.map((consenter) => {
     const { id, host, port, mspId, identity } = readMessage('Consenter', consenter);
-    return { id, host, port, mspId, identity, ...readRestart(consenter, blockTimeMs) };
+    const additions = { ...readRestart(consenter, blockTimeMs), ...readCounter(consenter) };
+    return { id, host, port, mspId, identity, ...additions };
   });
   return checkConsenters(crypto, entries);
 }

@@ -2,8 +2,9 @@
  * The operator restart: if too many orderers may have lost their votes for a quorum to
  * order a config, the administrators append a block themselves. It contains the current config with
  * the next sequence number, signed by the administrators instead of the consenters. It may replace
- * consenters that are lost, and nothing else. A new epoch begins with this block, and no message from
- * before it counts any more.
+ * consenters that are lost, and nothing else. In the fault model `hybrid` it must list the current
+ * instance of each counter. A new epoch begins with this block, and no message from before it counts
+ * any more.
  */
 
 import { type Block, encodeBlock, hashData, headerDer, headerHash, parseBlock } from '../block.ts';

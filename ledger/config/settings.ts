@@ -2,6 +2,8 @@
 
 import { blockEnvelopesLimit } from '../block.ts';
 import { hasFastPath, withFastPath } from '../fabric/fast-path-field.ts';
+import { type FaultModelName, faultModelNames } from '../fault-model.ts';
+import { statedFaultModel, withFaultModel } from '../fault-model-field.ts';
 import { concat, getUint, uintField } from '../protobuf.ts';
 import type { Fields } from '../protobuf-messages.ts';
 
@@ -34,7 +36,7 @@ export type ChannelSettings = {
    * within this window.
    */
   readonly duplicateWindow: number;
-  /** Which orderers validate the envelopes of a batch: at least f+1 of them, or all. */
+  /** Which orderers validate the envelopes of a batch: at least b+1 of them, or all. */
   readonly verify: 'weak-quorum' | 'all';
   /** Whether anyone may write, or only the identities that the config lists. */
   readonly writers: 'anyone' | 'listed';
@@ -45,9 +47,12 @@ export type ChannelSettings = {
   readonly pruning: 'forbidden' | 'allowed';
   /**
    * True if one round of votes decides when all orderers vote alike. The view change must preserve
-   * such decisions, so only orderers that know this setting may take part.
+   * such decisions, so only orderers that know this setting may take part. It has no effect unless
+   * the fault model is `byzantine`.
    */
   readonly fastPath: boolean;
+  /** The faults that the channel tolerates. They determine its protocol and its quorum. */
+  readonly faultModel: FaultModelName;
 };
 
 const mebibyte = 1024 * 1024;
@@ -72,6 +77,7 @@ export const defaultSettings: ChannelSettings = {
   writers: 'listed',
   pruning: 'forbidden',
   fastPath: false,
+  faultModel: 'byzantine',
 };
 
 /**
@@ -102,15 +108,22 @@ const pruningAllowed = 1;
 
 /**
  * Encodes Verbatim's part of ConsensusType.metadata. It contains every setting, so that changed
- * defaults do not affect existing channels.
+ * defaults do not affect existing channels. `previousModel`: the fault model of the config before it.
  */
-export function encodeConsensusMetadata(settings: ChannelSettings): Uint8Array {
+export function encodeConsensusMetadata(
+  settings: ChannelSettings,
+  previousModel?: FaultModelName,
+): Uint8Array {
   const metadata = concat([
     ...settingFields.map(([name, number]) => uintField(number, settings[name])),
     uintField(verifyField, settings.verify === 'all' ? verifyAll : 0),
     uintField(pruningField, settings.pruning === 'allowed' ? pruningAllowed : 0),
   ]);
-  return withFastPath(metadata, settings.fastPath);
+  return withFaultModel(
+    withFastPath(metadata, settings.fastPath),
+    settings.faultModel,
+    previousModel,
+  );
 }
 
 /** Reads the settings in orderer.BatchSize and ConsensusType.metadata. */
@@ -136,6 +149,7 @@ function readMetadata(metadata: Uint8Array): Partial<ChannelSettings> {
     verify: getUint(metadata, verifyField) === verifyAll ? 'all' : 'weak-quorum',
     pruning: getUint(metadata, pruningField) === pruningAllowed ? 'allowed' : 'forbidden',
     fastPath: hasFastPath(metadata),
+    faultModel: statedFaultModel(metadata) ?? 'byzantine',
   };
 }
 
@@ -199,6 +213,10 @@ function settingConstraints(settings: ChannelSettings): (readonly [boolean, stri
   });
   return [
     ...rangeConstraints,
+    [
+      faultModelNames.includes(settings.faultModel),
+      'faultModel must be byzantine, hybrid or crash',
+    ],
     [Number.isInteger(Math.log2(window)), 'window must be a power of two'],
     [checkpointInterval <= window / 2, 'checkpointInterval must be at most half of window'],
     [depth <= window, 'depth must be at most window'],

@@ -7,6 +7,7 @@
 import { headerHash, parseBlock } from '../block.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
+import { droppedFaultModelError } from '../fault-model-field.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { publicKeyId } from '../public-key.ts';
 import {
@@ -23,11 +24,13 @@ import {
   type ConfigVerdict,
   channelConfig,
   checkSequence,
+  consensusMetadataOf,
   type NextConfig,
   readNextConfig,
   rejection,
   timeOfBlock,
 } from './config.ts';
+import { isSameCounter } from './counters.ts';
 import { type ConfigContent, encodeConfig } from './encode-config.ts';
 import {
   fabricRestartRequest,
@@ -159,8 +162,11 @@ function checkConfig(
   update: UpdateEnvelope,
 ): ConfigRejection | undefined {
   const { consenters, administrators, settings } = config;
+  const previousModel = currentConfig.settings.faultModel;
+  const dropped = droppedFaultModelError(consensusMetadataOf(update.config), previousModel);
+  if (dropped !== undefined) return rejection('config-invalid', dropped);
   const canonical = { ...config, consenters: withPreviousRestarts(currentConfig, consenters) };
-  if (!equalBytes(encodeConfig(canonical), update.config)) {
+  if (!equalBytes(encodeConfig(canonical, previousModel), update.config)) {
     return rejection('config-invalid', 'the config is not canonically encoded');
   }
   const keys = new Set(administrators.map((identity) => publicKeyId(identityPem(identity))));
@@ -178,21 +184,31 @@ function checkConfig(
     return rejection('config-invalid', 'pruning cannot be forbidden again: blocks may be gone');
   if (pruning === 'allowed' && settings.duplicateWindow > duplicateWindow)
     return rejection('config-invalid', 'duplicateWindow cannot grow once pruning is allowed');
-  // New consenters have no blocks yet, and may never start. The present ones must form a quorum
-  // without them.
-  const staying = consenters.filter((consenter) =>
-    includesConsenter(currentConfig.consenters, consenter),
-  ).length;
-  const { quorum } = config.faultModel;
-  if (staying >= quorum) return undefined;
-  const why = `only ${staying} of the new consenters are consenters now, ${quorum} are required`;
-  return rejection('config-invalid', `${why}: change fewer at a time`);
+  return checkStayingConsenters(currentConfig, config);
 }
 
-function includesConsenter(consenters: readonly Consenter[], { id, identity }: Consenter): boolean {
-  return consenters.some(
-    (consenter) => consenter.id === id && publicKeyId(consenter.identity) === publicKeyId(identity),
-  );
+/**
+ * New consenters have no blocks yet, and may never start. The entry of a replaced counter may be
+ * wrong. So the consenters that stay as they are must form the quorum of the new config.
+ */
+function checkStayingConsenters(
+  current: ChannelConfig,
+  { consenters, faultModel: { name, quorum } }: NextConfig,
+): ConfigRejection | undefined {
+  const tooFew = (count: number, what: string) =>
+    rejection(
+      'config-invalid',
+      `only ${count} of the new consenters ${what}, ${quorum} are required: change fewer at a time`,
+    );
+  const previous = ({ id, identity }: Consenter) =>
+    current.consenters.find(
+      (other) => other.id === id && publicKeyId(other.identity) === publicKeyId(identity),
+    );
+  const staying = consenters.filter((consenter) => previous(consenter) !== undefined);
+  if (staying.length < quorum) return tooFew(staying.length, 'are consenters now');
+  if (name !== 'hybrid' || current.faultModel.name !== 'hybrid') return undefined;
+  const keeping = staying.filter((next) => isSameCounter(previous(next)?.counter, next.counter));
+  return keeping.length < quorum ? tooFew(keeping.length, 'keep their counter') : undefined;
 }
 
 const requestingConsenter = ({ consenters }: ChannelConfig, { headers }: UpdateEnvelope) =>
@@ -254,12 +270,14 @@ function withPreviousRestarts(
 
 /**
  * The next config if one consenter restarts. The time is 0, which stands for the time of the block
- * that will contain it.
+ * that will contain it. The nonce is also the new instance of its counter, if it has one.
  */
 function withRestart(currentConfig: ChannelConfig, id: number, nonce: Uint8Array): ConfigContent {
-  const consenters = currentConfig.consenters.map((consenter) =>
-    consenter.id === id ? { ...consenter, lastRestart: { nonce, timeMs: 0 } } : consenter,
-  );
+  const consenters = currentConfig.consenters.map((consenter) => {
+    if (consenter.id !== id) return consenter;
+    const counter = consenter.counter && { key: consenter.counter.key, instance: nonce };
+    return { ...consenter, lastRestart: { nonce, timeMs: 0 }, counter };
+  });
   return { ...currentConfig, sequence: currentConfig.sequence + 1, consenters };
 }
 
@@ -284,13 +302,14 @@ export function configUpdate(
   options: RequestOptions,
 ): Uint8Array {
   const currentConfig = channelConfig(crypto, configBlock);
-  const next = encodeConfig({
+  const content = {
     ...currentConfig,
     ...change,
     sequence: currentConfig.sequence + 1,
     consenters: withPreviousRestarts(currentConfig, change.consenters ?? currentConfig.consenters),
     settings: { ...currentConfig.settings, ...change.settings },
-  });
+  };
+  const next = encodeConfig(content, currentConfig.settings.faultModel);
   const statement = statementFor('config', crypto, configBlock, currentConfig, next);
   const headers = { ...options, channel: currentConfig.channel };
   return encodeUpdate(headers, next, approve(statement, approvers), approvers[0]);
@@ -298,7 +317,7 @@ export function configUpdate(
 
 /**
  * Creates the envelope with which a consenter that may have lost its votes requests a restart.
- * `nonce` must be new for each restart.
+ * `nonce` must be new for each restart. In the fault model `hybrid` it is the new instance of its counter.
  */
 export function restartRequest(
   crypto: Crypto,

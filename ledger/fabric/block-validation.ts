@@ -4,7 +4,7 @@
  */
 
 import { serializedIdentity } from '../envelope.ts';
-import { byzantineFaultModel } from '../fault-model.ts';
+import { type FaultModelName, faultModelOf } from '../fault-model.ts';
 import { principalKinds } from '../msp/principal.ts';
 import { proto } from '../protobuf-fields.ts';
 import { type Policy, policyTypes } from './config-tree.ts';
@@ -12,11 +12,12 @@ import { encodeThreshold } from './encode-policy.ts';
 import { Message } from './message.ts';
 import type { FabricConsenter } from './values.ts';
 
-/** The policy for these consenters, in the only form that Fabric accepts. */
+/** The policy for these consenters, in the only form that Fabric accepts if the model is `byzantine`. */
 export function blockValidationPolicy(
   consenters: readonly Pick<FabricConsenter, 'mspId' | 'identity'>[],
+  model: FaultModelName = 'byzantine',
 ): Policy {
-  const quorum = Math.max(1, byzantineFaultModel(consenters.length).quorum);
+  const quorum = Math.max(1, faultModelOf(model, consenters.length).quorum);
   const identities = consenters.map(({ mspId, identity }) => serializedIdentity(mspId, identity));
   return { type: policyTypes.signature, value: encodeThreshold(quorum, 'identity', identities) };
 }

@@ -9,6 +9,7 @@ import { certificateMetadata, parseCertificate } from '../certificate.ts';
 import type { ChannelConfig } from '../config/config.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { computeEnvelopeId } from '../envelope.ts';
+import type { FaultModel } from '../fault-model.ts';
 import { getBytes, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { fromBase64, fromHex, toBase64, toHex } from '../text.ts';
@@ -105,6 +106,8 @@ export type ReceiptVerdict =
       readonly signatures: number;
       readonly quorum: number;
       readonly n: number;
+      /** The one in force for this block. It says which faults the receipt withstands. */
+      readonly faultModel: FaultModel;
       readonly block: BlockNumber;
       readonly index: number;
       /**
@@ -144,7 +147,8 @@ export function verifyReceipt(
     if (expected === undefined) throw new Error('the block has no envelope at this index');
     const mismatch = findDifference(expected, receipt, 'receipt');
     if (mismatch !== undefined) throw new Error(`${mismatch} does not match the block`);
-    const { n, quorum } = before.config.faultModel;
+    const { faultModel } = before.config;
+    const { n, quorum } = faultModel;
     const signatures = expected.signatures.length;
     const block = Number(expected.header.number);
     const { writers } = before.config.settings;
@@ -153,6 +157,7 @@ export function verifyReceipt(
       signatures,
       quorum,
       n,
+      faultModel,
       block,
       index: expected.index,
       writers,

@@ -1,6 +1,7 @@
 /** The orderers of the channel, as this one sees them. The status of a peer is not verified. */
 import type { ClusterJson, MemberJson } from '../../api/json-types.ts';
 import type { Check } from '../../api/port.ts';
+import { describeTolerance } from '../../ledger/fault-model.ts';
 import { roleOf } from '../consensus/status.ts';
 import { newestProtocol } from '../encoding/protocol-versions.ts';
 import type { ApiDependencies } from './dependencies.ts';
@@ -13,9 +14,12 @@ export function clusterStatus(dependencies: ApiDependencies): ClusterJson {
   const { epochs, durability, metrics } = dependencies;
   const { channel, self } = epochs;
   const { consensus, config, transport } = channel;
+  const { faultModel } = config;
+  const { n, f, quorum } = faultModel;
   return {
     self: config.consenters[self]?.id ?? 0,
-    ...config.faultModel,
+    ...{ n, f, quorum },
+    faultModel: { ...faultModel, tolerance: describeTolerance(faultModel) },
     view: String(consensus.view),
     primary: config.consenters[consensus.primary]?.id ?? 0,
     role: self < 0 ? 'following' : roleOf(consensus, self),

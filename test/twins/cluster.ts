@@ -5,7 +5,7 @@
  * Byzantine replica.
  */
 
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { byzantineFaultModel, type FaultModel } from '../../ledger/fault-model.ts';
 import type { ReplicaConfig } from '../../orderer/consensus/config.ts';
 import type { Effect } from '../../orderer/consensus/effect.ts';
 import type { Input } from '../../orderer/consensus/input.ts';
@@ -61,7 +61,7 @@ export type Cluster = {
 
 const chain = new SimulatedChain();
 
-const common: Omit<ReplicaConfig, 'self' | 'n' | 'f' | 'quorum'> = {
+const common: Omit<ReplicaConfig, 'self' | keyof FaultModel> = {
   window: 4,
   checkpointInterval: 2,
   depth: 2,
