@@ -18,8 +18,11 @@ export type BenchNetwork = {
   close(): Promise<void>;
 };
 
-export type BenchNetworkOptions = Pick<NetworkOptions, 'writers' | 'durability' | 'provider'> & {
-  /** Default: 4. */
+export type BenchNetworkOptions = Pick<
+  NetworkOptions,
+  'writers' | 'durability' | 'provider' | 'faultModel'
+> & {
+  /** Default: the fewest that tolerate a fault, 4 in `byzantine` and otherwise 3. */
   readonly orderers?: number;
   /** Default: as in any new network. That also holds for another build, which may not know it. */
   readonly fastPath?: boolean;
@@ -48,7 +51,8 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
   const {
     keep = false,
     build,
-    orderers = 4,
+    faultModel = 'byzantine',
+    orderers = faultModel === 'byzantine' ? 4 : 3,
     writers,
     durability,
     provider,
@@ -68,6 +72,7 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
       ? initNetwork(home.path, {
           ...settings,
           basePort,
+          faultModel,
           ...(fastPath !== undefined && { fastPath }),
         })
       : initOtherNetwork(build, home.path, basePort, settings));

@@ -128,8 +128,14 @@ export async function checkChange(
     throw new Failure('rejected', `Invalid config update: ${verdict.why}.`);
   }
   const { urls, isRemote = false } = access;
-  const next = change.consenters ?? config.consenters;
-  await requireQuorum(urls, { current: config.consenters, next, stopping, isRemote });
+  await requireQuorum(urls, {
+    current: config.consenters,
+    next: change.consenters ?? config.consenters,
+    currentModel: config.faultModel.name,
+    nextModel: verdict.config.faultModel.name,
+    stopping,
+    isRemote,
+  });
   return envelope;
 }
 

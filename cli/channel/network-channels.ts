@@ -176,6 +176,7 @@ async function createGenesis(
     administrators,
     clientKey: findClientKey(survey.home),
     fastPath: fastPath ?? (isFastPathDefault && isSupported),
+    faultModel: faultModel.name,
   });
 }
 

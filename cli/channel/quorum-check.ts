@@ -2,7 +2,7 @@
 
 import type { MemberJson } from '../../api/json-types.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import {
   describeMissingKey,
   fetchInstallations,
@@ -20,6 +20,8 @@ const connectionTimeoutMs = 5_000;
 export type PlannedChange = {
   readonly current: readonly ConsenterEntry[];
   readonly next: readonly ConsenterEntry[];
+  readonly currentModel: FaultModelName;
+  readonly nextModel: FaultModelName;
   /** An orderer that will be stopped before the change. */
   readonly stopping: number | undefined;
   /** True if a new member runs on another machine: whether the others can connect to it is not certain. */
@@ -36,7 +38,7 @@ export async function requireQuorum(urls: readonly string[], change: PlannedChan
 
 async function findQuorumProblem(
   responders: readonly Responder[],
-  { current, next, stopping, isRemote }: PlannedChange,
+  { current, next, currentModel, nextModel, stopping, isRemote }: PlannedChange,
 ): Promise<string | undefined> {
   const members = bestView(responders).filter(({ id }) => id !== stopping);
   const voters = members.filter(isVoting).map(({ id }) => id);
@@ -49,7 +51,7 @@ async function findQuorumProblem(
       .filter((member) => member.connected && !isVoting(member))
       .map(({ id, notReady = [] }) => [`Orderer ${id} does not vote.`, ...notReady].join(' ')),
   ];
-  const { quorum } = byzantineFaultModel(current.length);
+  const { quorum } = faultModelOf(currentModel, current.length);
   if (voters.length < quorum) {
     const restart =
       current.length - absent.length < quorum
@@ -69,7 +71,7 @@ async function findQuorumProblem(
     remedies.push(`Orderer ${member.id} lacks its key: ${describeMissingKey(installation)}.`);
     return false;
   });
-  const nextQuorum = byzantineFaultModel(next.length).quorum;
+  const nextQuorum = faultModelOf(nextModel, next.length).quorum;
   if (nextVoters.length < nextQuorum) {
     return `After the change ${nextVoters.length} of ${next.length} orderers would be sure to vote, and ${nextQuorum} are needed to order transactions. ${remedies.join(' ')}`;
   }

@@ -173,7 +173,7 @@ function nextSteps({ targets, isLocalNetwork }: RestorePlan): string[] {
       ? `Start the network with \`${command} up\`.`
       : startAdvice({ kind, home }, dataFolder),
     'A restored orderer fetches the later blocks from the others, and votes again after some seconds.',
-    `If too many were restored for that (two of four), nothing is ordered until the administrator runs \`${command} restart\`. It says first what that risks.`,
+    `If too many were restored for that (more than the channel tolerates), nothing is ordered until the administrator runs \`${command} restart\`. It says first what that risks.`,
   ];
   return ['What comes next:', ...steps.map((step, index) => `${index + 1}. ${step}`)];
 }

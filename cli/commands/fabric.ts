@@ -27,7 +27,6 @@ import { requireFreePorts } from '../machine/ports.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { createOwnClients } from '../network/clients.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';
-import { hasQuorum } from '../supervisor/supervisor.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   exampleHelp,
@@ -121,7 +120,7 @@ const up = creatingCommand('up')
     const network = existing ?? (await create(home, options));
     if (!existing && network.hosts) return console.log(hostsMessage(network));
     const { failures } = await superviseFabric(network).start();
-    if (hasQuorum(network.orderers, failures))
+    if (superviseFabric(network).hasQuorum(network.orderers, failures))
       console.log(
         readyMessage(
           network,

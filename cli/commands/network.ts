@@ -4,7 +4,7 @@ import { Command, Option } from 'commander';
 import { fetchMembers } from '../channel/administration.ts';
 import { fetchInstallations, urlsOf } from '../client/installations.ts';
 import { requireHosts, withoutBrackets } from '../machine/addresses.ts';
-import { orderersMax, orderersMin } from '../machine/orderer-ids.ts';
+import { orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
 import { readAccess, setAccess } from '../network/access-and-tls.ts';
@@ -12,6 +12,7 @@ import { initNetwork, type NetworkOptions } from '../network/create-network.ts';
 import { prepareNetwork, runNetwork } from '../network/foreground.ts';
 import {
   apiUrl,
+  findNetwork,
   findOrdererFolders,
   joiningFile,
   type Network,
@@ -27,6 +28,7 @@ import {
   durabilityOption,
   exampleHelp,
   fastPathOption,
+  faultModelOption,
   integerParser,
   providerOption,
   writersOption,
@@ -40,28 +42,49 @@ import { settingsCommand } from './settings.ts';
 import { tlsCommand } from './tls.ts';
 import { allowCommand, writersCommand } from './writers.ts';
 
-const defaults: Omit<NetworkOptions, 'basePort'> = {
-  channel: 'main',
-  writers: 'listed',
-  orderers: 4,
-  durability: 'sync',
-};
+const defaults = { channel: 'main', writers: 'listed', durability: 'sync' } as const;
 
-function networkOptions(flags: Partial<NetworkOptions> = {}): NetworkOptions {
-  return { ...defaults, basePort: networkBasePort(8001), ...flags };
+/** Throws a Failure if the flags do not fit the network that exists, or make no useful new one. */
+function networkOptions(flags: Partial<NetworkOptions>, existing?: Network): NetworkOptions {
+  const { faultModel, orderers = (faultModel ?? 'byzantine') === 'byzantine' ? 4 : 3 } = flags;
+  if (existing === undefined) requireOrdererCount(orderers, faultModel);
+  else requireSameNetwork(existing, flags);
+  return { ...defaults, basePort: networkBasePort(8001), ...flags, orderers };
 }
 
-const init = new Command('init')
+function requireSameNetwork(
+  { home, orderers, faultModel = 'byzantine' }: Network,
+  flags: Partial<NetworkOptions>,
+): void {
+  const remedies = [
+    (flags.orderers ?? orderers.length) !== orderers.length &&
+      '`verbatim network add` and `remove` change its orderers.',
+    (flags.faultModel ?? faultModel) !== faultModel &&
+      `\`verbatim network settings faultModel=${flags.faultModel}\` changes its fault model.`,
+  ].filter(Boolean);
+  if (remedies.length === 0) return;
+  throw new Failure(
+    'usage',
+    `The network in ${home} exists already, with the orderers ${orderers.join(', ')} and the fault model ${faultModel}. Start it without these options. ${remedies.join(' ')} For a second network, set VERBATIM_HOME and VERBATIM_BASE_PORT.`,
+  );
+}
+
+/** A command that creates the network, or does so if there is none. */
+function creatingCommand(name: string) {
+  return new Command(name)
+    .option(
+      '--orderers <n>',
+      'number of orderers of a new network; 1 for development (default: 4, or 3 for hybrid and crash)',
+      integerParser(1, orderersMax),
+    )
+    .addOption(faultModelOption());
+}
+
+const init = creatingCommand('init')
   .description('create a network: keys, block 0 and a folder for each orderer')
   .option('--channel <name>', 'name of the channel', defaults.channel)
   .addOption(writersOption())
   .addOption(providerOption())
-  .option(
-    '--orderers <n>',
-    'number of orderers; 3f+1 tolerate f faulty ones',
-    integerParser(orderersMin, orderersMax),
-    4,
-  )
   .option('--hosts <addresses...>', 'for several machines: the address of each orderer')
   .addOption(
     new Option(
@@ -75,14 +98,14 @@ const init = new Command('init')
     'after',
     exampleHelp(
       'verbatim network init --orderers 7 --writers anyone',
+      'verbatim network init --orderers 5 --fault-model crash',
       'verbatim network init --hosts 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4',
     ),
   )
-  .action(async (flags, command) => {
+  .action(async (flags) => {
     const { hosts } = flags;
     if (hosts) requireValidHosts(hosts, flags);
-    const isCountTyped = command.getOptionValueSource('orderers') === 'cli';
-    if (hosts && isCountTyped && flags.orderers !== hosts.length) {
+    if (hosts && (flags.orderers ?? hosts.length) !== hosts.length) {
       throw new Failure('usage', `--orderers ${flags.orderers} needs as many machines in --hosts.`);
     }
     const count = hosts && { orderers: hosts.length };
@@ -113,21 +136,27 @@ function requireValidHosts(
   requireHosts(hosts.map(withoutBrackets), provider);
 }
 
-const start = new Command('start')
+const start = creatingCommand('start')
   .description(
     'run all orderers in the foreground until Ctrl-C; creates the network if there is none',
   )
   .addOption(providerOption())
   .addHelpText('after', exampleHelp('npm start', 'verbatim network start --provider tcp'))
-  .action((flags) => runNetwork(networkHome(), networkOptions(flags)));
+  .action((flags) => runNetwork(networkHome(), networkOptions(flags, findNetwork(networkHome()))));
 
-const up = new Command('up')
-  .description('start all orderers that are not running, in the background')
+const up = creatingCommand('up')
+  .description(
+    'start all orderers and counters that are not running, in the background; creates the network if there is none',
+  )
   .option('--here', 'start a network on this machine that version 0.1.0 created, as for several')
-  .addHelpText('after', exampleHelp('verbatim network up'))
-  .action(async ({ here }) => {
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim network up', 'verbatim network up --orderers 3 --fault-model hybrid'),
+  )
+  .action(async ({ here, ...flags }) => {
+    const options = networkOptions(flags, findNetwork(networkHome()));
     if (here) await assignToThisMachine(openNetwork(networkHome()));
-    const network = await prepareNetwork(networkHome(), networkOptions());
+    const network = await prepareNetwork(networkHome(), options);
     const { started, failures } = await supervise(network).start();
     if (started.length > 0) console.log(`Ready: ${started.join(', ')}`);
     else if (failures.size === 0) console.log('All orderers are running already.');

@@ -1,7 +1,7 @@
 /** Parses and formats the addresses of machines. */
 import { isIP } from 'node:net';
 import { Failure } from '../terminal/failure.ts';
-import { orderersMax, orderersMin } from './orderer-ids.ts';
+import { orderersMax } from './orderer-ids.ts';
 
 export type Address = { readonly host: string; readonly port: number };
 
@@ -37,16 +37,8 @@ export function requireHosts(hosts: readonly string[], provider?: string): void 
   if (invalid !== undefined) {
     throw new Failure('usage', `"${invalid}" is not the name or IP address of a machine.`);
   }
-  if (
-    hosts.length < orderersMin ||
-    hosts.length > orderersMax ||
-    new Set(hosts).size < hosts.length
-  ) {
-    throw new Failure(
-      'usage',
-      `--hosts needs ${orderersMin} to ${orderersMax} different machines.`,
-    );
-  }
+  if (hosts.length > orderersMax || new Set(hosts).size < hosts.length)
+    throw new Failure('usage', `--hosts needs up to ${orderersMax} different machines.`);
 }
 
 const isHostName = (text: string): boolean =>

@@ -1,6 +1,12 @@
 /** Reads the JSON file that describes a network of either kind. */
 
 import { dirname } from 'node:path';
+import {
+  type FaultModel,
+  type FaultModelName,
+  faultModelNames,
+  faultModelOf,
+} from '../../ledger/fault-model.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { errorCode, Failure, fileFailure } from '../terminal/failure.ts';
 
@@ -15,7 +21,15 @@ export type NetworkBase = {
   readonly orderers: readonly number[];
   /** The machine of each orderer, by id from 1. Undefined if all run on this one. */
   readonly hosts?: readonly string[];
+  /** That of the first channel, for commands that must know its quorum while nothing runs. Default: `byzantine`. */
+  readonly faultModel?: FaultModelName;
 };
+
+/** The fault model of the first channel, or that of `count` of its orderers. */
+export const faultModelIn = (
+  { faultModel = 'byzantine', orderers }: Pick<NetworkBase, 'faultModel' | 'orderers'>,
+  count = orderers.length,
+): FaultModel => faultModelOf(faultModel, count);
 
 /**
  * Undefined if the file does not exist. `readRest` returns the members of this kind, and throws if they
@@ -34,7 +48,7 @@ export function readNetworkFile<Rest>(
     throw fileFailure(error);
   }
   try {
-    const { channel, basePort, orderers, hosts, ...rest } = JSON.parse(text);
+    const { channel, basePort, orderers, hosts, faultModel, ...rest } = JSON.parse(text);
     if (typeof channel === 'string' && [basePort, ...orderers].every(Number.isInteger)) {
       const home = dirname(file);
       return {
@@ -43,6 +57,7 @@ export function readNetworkFile<Rest>(
         basePort,
         orderers,
         ...(Array.isArray(hosts) && { hosts }),
+        ...(faultModelNames.includes(faultModel) && { faultModel }),
         ...readRest(rest),
       };
     }

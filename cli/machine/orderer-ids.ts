@@ -1,4 +1,5 @@
-/** The numbers that the orderers of a network have. */
+/** The numbers that the orderers of a network have, and how many a network needs. */
+import { type FaultModel, type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { Failure } from '../terminal/failure.ts';
 
 /** Maximum number of orderers. It keeps the ports of one kind apart from those 100 higher. */
@@ -8,6 +9,28 @@ export const orderersMin = 4;
 
 export const idsUpTo = (count: number): number[] =>
   Array.from({ length: count }, (_, index) => index + 1);
+
+/**
+ * Throws a Failure if a new network has several orderers that tolerate no fault, unless its fault model
+ * was chosen. `faultModel`: as it was typed.
+ */
+export function requireOrdererCount(count: number, faultModel: FaultModelName | undefined): void {
+  if (faultModel !== undefined || count === 1 || faultModelOf('byzantine', count).f > 0) return;
+  throw new Failure(
+    'usage',
+    `${count} orderers tolerate no fault in the default fault model, byzantine, which needs 4. With --fault-model crash, 3 tolerate one that crashes. With --fault-model hybrid, 3 and their trusted counters tolerate a Byzantine one. docs/fault-models.md helps to choose.`,
+  );
+}
+
+/** Throws a Failure if a channel would no longer tolerate a fault without one of its orderers. */
+export function requireRemovable({ name, n, f }: FaultModel, advice: string): void {
+  if (n === 1) throw new Failure('failed', 'The only orderer of a channel cannot be removed.');
+  if (f === 0 || faultModelOf(name, n - 1).f > 0) return;
+  throw new Failure(
+    'failed',
+    `Fewer than ${n} orderers tolerate no fault in the fault model ${name}. ${advice}`,
+  );
+}
 
 export function requireMember(
   { orderers }: { readonly orderers: readonly number[] },

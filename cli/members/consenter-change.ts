@@ -3,10 +3,11 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { ConfigChange } from '../../ledger/config/update.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { accessTo, type Survey } from '../channel/administration.ts';
 import { type CreateChange, changeConfig, checkChange } from '../channel/config-change.ts';
-import { orderersMin } from '../machine/orderer-ids.ts';
+import { requireRemovable } from '../machine/orderer-ids.ts';
 import { fetchHeight } from '../network/health.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { MemberChannel } from './procedure.ts';
@@ -37,15 +38,31 @@ export function memberChannels(
 /** Changes nothing if the config has this entry already, or lacks an orderer that is to be removed. */
 function createChange(id: number, entry: ConsenterEntry | undefined): CreateChange {
   return (config) => {
-    if (entry !== undefined)
-      return isListed(config, entry) ? undefined : replaceMember(config, id, entry);
+    if (entry !== undefined) {
+      if (isListed(config, entry)) return undefined;
+      requireStayingQuorum(config, id);
+      return replaceMember(config, id, entry);
+    }
     if (!config.consenters.some((consenter) => consenter.id === id)) return undefined;
-    if (config.consenters.length > orderersMin) return replaceMember(config, id, undefined);
-    throw new Failure(
-      'failed',
-      `Fewer than ${orderersMin} orderers tolerate no fault. Run \`verbatim network add\` first, or \`verbatim network replace ${id}\`.`,
-    );
+    const advice = `Run \`verbatim network add\` first, or \`verbatim network replace ${id}\`.`;
+    requireRemovable(config.faultModel, advice);
+    return replaceMember(config, id, undefined);
   };
+}
+
+/** The orderers that stay must be the quorum after a change. One or two are too few for most changes. */
+function requireStayingQuorum({ consenters, faultModel }: ChannelConfig, id: number): void {
+  const staying = consenters.filter((consenter) => consenter.id !== id).length;
+  const { quorum } = faultModelOf(faultModel.name, staying + 1);
+  if (staying >= quorum) return;
+  const advice =
+    consenters.length === 1
+      ? 'A single orderer is for development: create another network for more.'
+      : 'Run `verbatim network add` first.';
+  throw new Failure(
+    'failed',
+    `The channel has too few orderers for this change: those that stay as they are must be a quorum of ${quorum}. ${advice}`,
+  );
 }
 
 export const isListed = (

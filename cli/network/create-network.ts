@@ -8,6 +8,7 @@ import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { createStore } from '../../ledger/store/disk-store.ts';
 import { formatFileName } from '../../orderer/files/stored-format.ts';
@@ -44,7 +45,7 @@ import {
 
 export type Writers = 'listed' | 'anyone';
 
-export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts'> & {
+export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts' | 'faultModel'> & {
   /** Number of orderers. */
   readonly orderers: number;
   readonly writers: Writers;
@@ -71,11 +72,19 @@ export async function initNetwork(home: string, options: NetworkOptions): Promis
 
 async function createFiles(folder: string, home: string, options: NetworkOptions): Promise<void> {
   const { channel, basePort, writers, durability, hosts, fastPath = isFastPathDefault } = options;
-  const { provider = hosts === undefined ? 'shm' : 'tcp' } = options;
+  const { provider = hosts === undefined ? 'shm' : 'tcp', faultModel = 'byzantine' } = options;
   const client = await makeKey(keyFile(folder, 'client'));
   const administrator = await makeKey(keyFile(folder, 'admin'));
   const orderers = idsUpTo(options.orderers);
-  const network = { home, channel, basePort, orderers, ...(hosts && { hosts }), version };
+  const network = {
+    home,
+    channel,
+    basePort,
+    orderers,
+    ...(hosts && { hosts }),
+    faultModel,
+    version,
+  };
   const consenters: ConsenterEntry[] = [];
   for (const id of network.orderers) {
     const identity = await makeKey(ordererKeyFile(ordererHome(folder, id)));
@@ -95,6 +104,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
     administrators,
     clientKey: client,
     fastPath,
+    faultModel,
   });
   await writeFile(genesisFile(folder), block);
   const { access = hosts === undefined ? 'owner' : 'clients' } = options;
@@ -117,14 +127,15 @@ export function createGenesisBlock(options: {
   readonly administrators: readonly Uint8Array[];
   readonly clientKey: string | undefined;
   readonly fastPath: boolean;
+  readonly faultModel: FaultModelName;
 }): Uint8Array {
-  const { channel, writers, consenters, administrators, clientKey, fastPath } = options;
+  const { channel, writers, consenters, administrators, clientKey, fastPath, faultModel } = options;
   return makeGenesis({
     channel,
     consenters,
     writers: writers === 'anyone' ? 'anyone' : listedWriters(clientKey, consenters),
     administrators,
-    settings: { fastPath, ...(writers === 'anyone' && unverifiedSettings) },
+    settings: { fastPath, faultModel, ...(writers === 'anyone' && unverifiedSettings) },
     timestampMs: Date.now(),
     nonce: randomBytes(24),
   });

@@ -6,12 +6,13 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lockedMemoryWarning } from '../machine/locked-memory.ts';
+import { faultModelIn } from '../machine/network-file.ts';
 import { idsUpTo } from '../machine/orderer-ids.ts';
 import { requireFreePorts, restPorts } from '../machine/ports.ts';
 import { acquireLock, interruption } from '../machine/processes.ts';
 import { describeInstalled } from '../machine/unit.ts';
-import { hasQuorum } from '../supervisor/supervisor.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
+import { describeFaultModel } from '../terminal/output.ts';
 import { initNetwork, type NetworkOptions } from './create-network.ts';
 import { apiUrl, caFile, findNetwork, type Network, openNetwork, tokenFile } from './home.ts';
 import {
@@ -52,7 +53,8 @@ export async function runNetwork(
     });
     const failures = (await Promise.race([starting, stopped]))?.failures ?? new Map();
     if (!stop.aborted) {
-      if (!hasQuorum(network.orderers, failures)) throwFailures(failures.values());
+      if (!supervise(network).hasQuorum(network.orderers, failures))
+        throwFailures(failures.values());
       for (const { message } of failures.values()) console.error(message);
       console.log(readyMessage(network, (performance.now() - begin) / 1000));
       await Promise.race([watchUntilStopped(network, stop), stopped]);
@@ -135,7 +137,8 @@ async function watchUntilStopped(network: Network, stop: AbortSignal): Promise<v
 function readyMessage(network: Network, seconds: number): string {
   const addresses = network.orderers.map((id) => `  ${apiUrl(network, id)}`);
   const home = process.env['VERBATIM_HOME'] && `  export VERBATIM_HOME=${network.home}\n`;
-  const [first = '', second = ''] = addresses;
+  const [first = '', second = first] = addresses;
+  const model = faultModelIn(network);
   const curlFlags = [
     ...(existsSync(caFile(network.home)) ? [` --cacert ${caFile(network.home)}`] : []),
     ...(existsSync(tokenFile(network.home))
@@ -143,17 +146,17 @@ function readyMessage(network: Network, seconds: number): string {
       : []),
   ];
   return `
-${network.orderers.length} orderers are ready after ${seconds.toFixed(1)} s, channel "${network.channel}":
+${model.n === 1 ? '1 orderer is' : `${model.n} orderers are`} ready after ${seconds.toFixed(1)} s, channel "${network.channel}":
 ${addresses.join('\n')}
 
+${describeFaultModel(model)}
 Dashboard: ${first.trim()}/
 
 Try in another terminal:
 ${home ?? ''}  echo hello | npx verbatim submit
   curl -s${curlFlags.join('')} ${second.trim()}/v1/blocks/latest
   npx verbatim get receipt <id> | npx verbatim verify receipt
-  npx verbatim network kill 1
-
+${model.f > 0 ? '  npx verbatim network kill 1\n' : ''}
 Ctrl-C stops the orderers. The chain is kept in ${network.home}
 `;
 }

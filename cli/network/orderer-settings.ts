@@ -158,8 +158,12 @@ export async function changeEndpoints(
   return openNetwork(moved.home);
 }
 
-export function writeNetwork(folder: string, { home, ...network }: Network): Promise<void> {
-  return writeJson(networkFile(folder), network);
+export function writeNetwork(
+  folder: string,
+  { home, faultModel, ...network }: Network,
+): Promise<void> {
+  const stated = faultModel !== 'byzantine' && { faultModel };
+  return writeJson(networkFile(folder), { ...network, ...stated });
 }
 
 export function writeJson(file: string, value: object): Promise<void> {

@@ -1,8 +1,8 @@
 /** What the supervisor needs to know about REST orderers: their program, and their state. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
+import { faultModelIn } from '../machine/network-file.ts';
 import { restPorts } from '../machine/ports.ts';
 import type { OrdererState } from '../supervisor/orderer-state.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
@@ -54,8 +54,7 @@ async function findLaunchFailure(network: Network, id: number): Promise<Failure 
   const { home, orderers } = network;
   const lost = orderers.filter((id) => !existsSync(ordererHome(home, id)));
   if (lost.includes(id)) {
-    if (orderers.length - lost.length >= byzantineFaultModel(orderers.length).quorum)
-      return undefined;
+    if (orderers.length - lost.length >= faultModelIn(network).quorum) return undefined;
     return new Failure(
       'configuration',
       `The folders of the orderers ${lost.join(', ')} are missing, and the others are no quorum. If they are lost for good, \`verbatim network restart --replace ${lost.join(' ')}\` continues with new ones after the newest block that is left.`,

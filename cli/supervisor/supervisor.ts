@@ -4,7 +4,6 @@
  */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import {
   exitReasonIn,
   findLedgerProgress,
@@ -15,7 +14,7 @@ import {
   pidFileIn,
   stopTimeoutMs,
 } from '../machine/launch.ts';
-import type { NetworkBase } from '../machine/network-file.ts';
+import { faultModelIn, type NetworkBase } from '../machine/network-file.ts';
 import { findLedgerProcess } from '../machine/orderer-folder.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { findPortConflict } from '../machine/ports.ts';
@@ -63,10 +62,6 @@ export type StartResult = {
   readonly failures: ReadonlyMap<number, Failure>;
 };
 
-/** True if the orderers `ids` are a quorum of themselves without the failed ones. */
-export const hasQuorum = (ids: readonly number[], failures: StartResult['failures']): boolean =>
-  ids.length - failures.size >= byzantineFaultModel(ids.length).quorum;
-
 export class Supervisor {
   readonly network: SupervisedNetwork;
 
@@ -78,6 +73,10 @@ export class Supervisor {
   logFile = (id: number): string => logFileIn(this.folder(id));
   pid = (id: number): number | undefined => findRunningPid(pidFileIn(this.folder(id)));
   isRunning = (id: number): boolean => this.pid(id) !== undefined;
+
+  /** True if the orderers `ids` are a quorum of themselves without the failed ones. */
+  hasQuorum = (ids: readonly number[], failures: StartResult['failures']): boolean =>
+    ids.length - failures.size >= faultModelIn(this.network, ids.length).quorum;
 
   /** True also if another program runs the orderer. */
   isInUse = (id: number): boolean =>
@@ -164,7 +163,7 @@ export class Supervisor {
       }
       const started: number[] = [];
       // Other ports can be chosen only while no orderer is running.
-      const needsOtherPorts = hasPortConflict && !hasQuorum(ids, failures);
+      const needsOtherPorts = hasPortConflict && !this.hasQuorum(ids, failures);
       if (network.hosts !== undefined || needsOtherPorts) return { started, failures };
       for (const id of stopped.filter((id) => !failures.has(id))) {
         const [folder, name] = [this.folder(id), `Orderer ${id}`];
@@ -195,7 +194,7 @@ export class Supervisor {
     failures: Map<number, Failure>,
     goal: Goal,
   ): Promise<Set<number>> {
-    const { orderers, findStandstill, allReadyTimeoutMs = Infinity } = this.network;
+    const { findStandstill, allReadyTimeoutMs = Infinity } = this.network;
     const lateAt = performance.now() + allReadyTimeoutMs;
     const watchers = new Map(ids.map((id) => [id, watchState(id, goal)]));
     const reached = new Set<number>();
@@ -209,7 +208,7 @@ export class Supervisor {
       const open = ids.filter((id) => !reached.has(id) && !failures.has(id));
       await Promise.all(open.map((id) => poll(id).catch((error) => failures.set(id, error))));
       // Without a quorum the others never become ready.
-      if (waiting.size === 0 || !hasQuorum(ids, failures)) return reached;
+      if (waiting.size === 0 || !this.hasQuorum(ids, failures)) return reached;
       // The restart that a standstill calls for needs an answer of each orderer that runs.
       const areListening = [...waiting.values()].every(({ state }) => state !== 'unreachable');
       const standstill = areListening ? findStandstill(waiting) : undefined;
@@ -217,7 +216,7 @@ export class Supervisor {
         for (const id of waiting.keys()) failures.set(id, new Failure('failed', standstill));
         return reached;
       }
-      const isOrdering = reached.size >= byzantineFaultModel(orderers.length).quorum;
+      const isOrdering = reached.size >= faultModelIn(this.network).quorum;
       if (isOrdering && areListening && performance.now() > lateAt) {
         for (const [id, state] of waiting) console.error(describeState(id, state));
         return reached;

@@ -1,5 +1,6 @@
 /** Output formats, and options that several commands share. */
 import { InvalidArgumentError, Option } from 'commander';
+import { describeTolerance, type FaultModel, faultModelNames } from '../../ledger/fault-model.ts';
 
 /**
  * The flags that a command declares, or the command that a function returns. `tsconfig.json` gives
@@ -30,6 +31,10 @@ export function printTable(rows: readonly object[]): void {
   }
 }
 
+/** A line that names a fault model, and says what it tolerates. */
+export const describeFaultModel = (model: Pick<FaultModel, 'name' | 'n' | 'f'>): string =>
+  `Fault model: ${model.name}. ${describeTolerance(model)}`;
+
 /** Returns a parser for an option that is a whole number within a range. */
 export function integerParser(min: number, max: number): (text: string) => number {
   return (text) => {
@@ -53,6 +58,14 @@ export function fastPathOption() {
     '--fast-path <true|false>',
     'decide after one round of votes when all orderers vote alike; earlier versions cannot take part then',
   ).argParser(parseBoolean);
+}
+
+/** The option `--fault-model`. */
+export function faultModelOption(usual = 'byzantine') {
+  return new Option(
+    '--fault-model <name>',
+    `f faulty orderers are tolerated by 3f+1 (byzantine), by 2f+1 with trusted counters (hybrid), or by 2f+1 if they only crash (crash); default: ${usual}`,
+  ).choices(faultModelNames);
 }
 
 /** The option `--provider`. */

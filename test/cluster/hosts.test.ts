@@ -17,7 +17,10 @@ t.test('network init --hosts: the folder left behind starts no second chain', as
   };
   const run = (...args: string[]) => verbatim(args, environment, 'hello');
   const hosts = [11, 12, 13, 14].map((last) => `127.0.0.${last}`);
-  t.match(await run('network', 'init', '--hosts', ...hosts.slice(1)), { code: 2 });
+  t.match(await run('network', 'init', '--hosts', ...hosts.slice(1)), {
+    code: 2,
+    stderr: /--fault-model crash.*--fault-model hybrid/,
+  });
   t.match(await run('network', 'init', '--hosts', ...hosts), { code: 0 });
   for (const id of [1, 2, 3, 4]) {
     const machine = join(folder, `machine${id}`);
