@@ -67,7 +67,7 @@ export class FieldWriter {
   }
 }
 
-/** Does not throw. After an error its values are meaningless, and `isValid` is false. */
+/** Does not throw. After an error its values are meaningless, and `isComplete` is false. */
 export class FieldReader {
   readonly #bytes: Uint8Array;
   #offset = 0;
@@ -88,6 +88,13 @@ export class FieldReader {
   /** Valid only below 2^53. */
   u64(): number {
     return this.#integer(8);
+  }
+
+  /** A u8 that is 0 or 1. */
+  flag(): boolean {
+    const value = this.u8();
+    if (value > 1) this.#isValid = false;
+    return value === 1;
   }
 
   #integer(count: number): number {
@@ -118,10 +125,6 @@ export class FieldReader {
     this.#offset += count;
     if (this.#offset > this.#bytes.length) this.#isValid = false;
     return this.#bytes.subarray(start, this.#offset);
-  }
-
-  get isValid(): boolean {
-    return this.#isValid;
   }
 
   /** True if all values were valid and no bytes are left. */

@@ -54,13 +54,14 @@ export type VotingCall =
   | { readonly kind: 'leave'; readonly view: number }
   | { readonly kind: 'lead'; readonly view: number; readonly reports: readonly Report[] };
 
-/** `identify` and `renew` are answered by an identity, and the others by a report. */
+/** The calls that are answered by an identity. All others are answered by a report. */
+export type IdentityCall = { readonly kind: 'identify' } | { readonly kind: 'renew' };
+
 export type CounterCall =
   | VotingCall
-  | { readonly kind: 'report' }
+  | IdentityCall
   | { readonly kind: 'open'; readonly epoch: CounterEpoch }
-  | { readonly kind: 'renew' }
-  | { readonly kind: 'identify' };
+  | { readonly kind: 'report' };
 
 export type CounterIdentity = CounterMember & {
   /** Of the last epoch that this instance has opened. */
@@ -68,6 +69,11 @@ export type CounterIdentity = CounterMember & {
   /** The user of the counter's process. Undefined for a counter that is no process of this machine. */
   readonly userId: number | undefined;
 };
+
+/** What a client knows of its counter. */
+export type CounterStatus =
+  | { readonly kind: 'reachable'; readonly identity: CounterIdentity }
+  | { readonly kind: 'unreachable'; readonly cause: string };
 
 /** The causes of a refusal. Their order gives their numbers in an answer. */
 export const refusalCauses = {
@@ -104,3 +110,10 @@ export interface CounterPort {
 
 /** SHA-256 of the concatenated parts. */
 export type Sha256 = (...parts: readonly Uint8Array[]) => Uint8Array;
+
+/** Throws unless the answer is an identity. */
+export function identityOf(answer: CounterAnswer): CounterIdentity {
+  if (answer.kind === 'identity') return answer.identity;
+  const cause = answer.kind === 'refusal' ? refusalCauses[answer.code] : 'it returned a report';
+  throw new Error(`the counter did not tell its identity: ${cause}`);
+}

@@ -41,10 +41,12 @@ export function epochDigestOf(sha256: Sha256, epoch: CounterEpoch): string {
   return toHex(sha256(writeEpoch(new FieldWriter().text(epochLabel), epoch).finish()));
 }
 
-/** What the counter of `report.replica` signs. */
+/** What the counter of `report.replica` signs. Evidence needs epoch, view and sequence of a vote together. */
 export function signedBytesOf(epochDigest: string, report: Omit<Report, 'signature'>): Uint8Array {
-  const writer = new FieldWriter().text(reportLabel).hex(epochDigest, digestBytes);
-  return writePosition(writer.u32(report.replica), report).finish();
+  const { replica, view, votedView, sequence, head } = report;
+  const writer = new FieldWriter().text(reportLabel).u32(replica).u32(view);
+  writer.hex(epochDigest, digestBytes).u32(votedView).u64(sequence);
+  return writer.hex(head, digestBytes).finish();
 }
 
 export function writePosition(writer: FieldWriter, position: Position): FieldWriter {

@@ -23,7 +23,9 @@ const pureLedger = [
 ];
 
 /** The counter's rules and formats, without its process and its client. */
-const pureCounter = ['counter'];
+const pureCounter = ['counter', 'fields', 'interface', 'report'].map(
+  (name) => `counter/${name}.ts`,
+);
 
 /** What the stages of a channel use. They are given these objects, and cannot create them. */
 const services = [
@@ -164,6 +166,8 @@ const layers: Readonly<Record<string, Rule>> = {
   'coordination/wire/': { imports: [] },
 
   // The counter guards against a subverted orderer, so it shares no code and no package with one.
+  'counter/client.ts': { imports: ['counter', 'counter/process/socket-path.ts', 'node:net'] },
+  'counter/process/': { imports: ['counter', 'node:'] },
   counter: { imports: [] },
 
   'api/client/': { imports: ['api', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'] },

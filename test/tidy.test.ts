@@ -30,7 +30,6 @@ const entries = [
   'package/index.d.ts',
   'package/node.ts',
   'bench/rdma/busy-polling.ts',
-  'counter/counter.ts',
   'deploy/cli.ts',
   'deploy/orderer.mjs',
   'deploy/setup.mjs',

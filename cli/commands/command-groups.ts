@@ -27,6 +27,7 @@ export const commandGroups: CommandGroups = {
   restore: backup,
   seed: container,
   probe: container,
+  counter: () => import('./counter.ts'),
   coordination: () => import('./coordination.ts'),
   fabric: () => import('./fabric.ts'),
   rdma: () => import('./rdma.ts'),

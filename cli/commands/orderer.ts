@@ -1,9 +1,8 @@
 /** `verbatim start` and `verbatim scrub`: run one orderer, or check the stored blocks. */
-import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
-import { nodeOptions } from '../machine/launch.ts';
+import { runInForeground } from '../machine/launch.ts';
 import { environmentOf, findOtherOwner } from '../machine/orderer-folder.ts';
 import { unitOrdererOf } from '../machine/unit.ts';
 import { findNetwork, networkFile } from '../network/home.ts';
@@ -40,20 +39,8 @@ const start = new Command('start')
     }
     // The unit could not open the files that root would create.
     const owner = unitOrdererOf(folder) === undefined ? undefined : findOtherOwner(folder);
-    const orderer = spawn(
-      process.execPath,
-      [...nodeOptions, ordererProgram, '--home', home, ...settings],
-      {
-        stdio: 'inherit',
-        env: environmentOf(folder),
-        ...owner,
-      },
-    );
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-      process.on(signal, () => orderer.kill(signal));
-    process.exitCode = await new Promise<number>((onExit) =>
-      orderer.on('close', (code) => onExit(code ?? 1)),
-    );
+    const args = [ordererProgram, '--home', home, ...settings];
+    await runInForeground(args, { env: environmentOf(folder), ...owner });
   });
 
 export const commands = [start, scrubCommand];

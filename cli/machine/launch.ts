@@ -1,5 +1,5 @@
 /** Starts programs that outlive the command. Each has a folder with its pid file and its log. */
-import { spawn } from 'node:child_process';
+import { type SpawnOptions, spawn } from 'node:child_process';
 import {
   accessSync,
   closeSync,
@@ -27,6 +27,7 @@ export const nodeOptions: readonly string[] = [
   // does not have this option.
   ...['--disable-sigusr1'].filter((option) => process.allowedNodeEnvironmentFlags.has(option)),
 ];
+export const counterProgram = join(import.meta.dirname, '../../counter/process/main.js');
 /** A larger log file is renamed to `log.old` at the next start. */
 const logBytesMax = 16 << 20;
 /** Holds the last log entry of an orderer, and the error output after it. */
@@ -94,6 +95,22 @@ export function launchProgram({
     throw error;
   }
   child.unref();
+}
+
+/** Runs a JavaScript file with this command's terminal and signals, and takes over its exit code. */
+export async function runInForeground(
+  args: readonly string[],
+  options: Pick<SpawnOptions, 'env' | 'uid' | 'gid'>,
+): Promise<void> {
+  const child = spawn(process.execPath, [...nodeOptions, ...args], {
+    stdio: 'inherit',
+    ...options,
+  });
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+    process.on(signal, () => child.kill(signal));
+  process.exitCode = await new Promise<number>((onExit) =>
+    child.on('close', (code) => onExit(code ?? 1)),
+  );
 }
 
 function appendToLog(log: string, line: string): void {

@@ -1,0 +1,116 @@
+/** `verbatim counter …`: creates, runs and inspects the trusted counter of one orderer. */
+import { statSync } from 'node:fs';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { askCounter } from '../../counter/client.ts';
+import type { CounterMember } from '../../counter/interface.ts';
+import { isChannelName } from '../../counter/messages.ts';
+import {
+  callStoppedCounter,
+  createCounter,
+  hasCounter,
+  readCounter,
+} from '../../counter/process/folder.ts';
+import { counterProgram, runInForeground } from '../machine/launch.ts';
+import { Failure, fileFailure } from '../terminal/failure.ts';
+import { exampleHelp } from '../terminal/output.ts';
+
+const homeOption = () =>
+  new Option('--home <folder>', 'folder of the counter').env('VERBATIM_COUNTER_HOME');
+const socketOption = () =>
+  new Option('--socket <path>', 'ask the running counter at this socket, instead of its folder');
+const channelOption = (description: string) =>
+  new Option('--channel <name>', description).argParser((name) => {
+    if (!isChannelName(name)) throw new InvalidArgumentError('It is not the name of a channel.');
+    return name;
+  });
+
+/** No channel can have this name, so it has the instance that the counter gives to new channels. */
+const newChannel = '*';
+
+/** Standard output has only this line, so that a script can put it into a config. */
+const printMember = ({ key, instance }: CounterMember): void => console.log(`${key}:${instance}`);
+
+/** The errors of `counter/` are clauses without an exit code. */
+async function explaining<T>(kind: Failure['kind'], work: () => T | Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    const failure = fileFailure(error);
+    if (failure instanceof Failure) throw failure;
+    const { message } = error as Error;
+    throw new Failure(kind, `${message.replace(/^[a-z]+ /, (word) => capitalise(word))}.`);
+  }
+}
+
+const capitalise = (word: string): string => word[0]!.toUpperCase() + word.slice(1);
+
+function requireHome(home: string | undefined): string {
+  if (home === undefined) throw new Failure('usage', 'Name the counter by --home or by --socket.');
+  return home;
+}
+
+const create = new Command('create')
+  .description('create key and state of a counter, and print its entry for a config')
+  .addOption(homeOption().makeOptionMandatory())
+  .addHelpText('after', exampleHelp('verbatim counter create --home /var/lib/verbatim-counter/1'))
+  .action(async ({ home }) => {
+    printMember(await explaining('configuration', () => createCounter(home)));
+  });
+
+const run = new Command('run')
+  .description('run a counter in the foreground')
+  .addOption(homeOption().makeOptionMandatory())
+  .option('--socket <path>', 'where it listens (default: `socket` in its folder)')
+  .addHelpText('after', exampleHelp('verbatim counter run --home .verbatim/counter1'))
+  .action(async ({ home, socket }) => {
+    const args = [counterProgram, '--home', home, ...(socket ? ['--socket', socket] : [])];
+    // The counter runs only as its owner.
+    const owner = process.geteuid?.() === 0 && hasCounter(home) ? statSync(home) : undefined;
+    await runInForeground(args, owner ? { uid: owner.uid, gid: owner.gid } : {});
+  });
+
+const show = new Command('show')
+  .description('print the entry that a config must have for this counter: <key>:<instance>')
+  .addOption(homeOption())
+  .addOption(socketOption())
+  .addOption(channelOption('for this channel (default: for a channel that is new to the counter)'))
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim counter show --home .verbatim/counter1 --channel verbatim'),
+  )
+  .action(async ({ home, socket, channel = newChannel }) => {
+    printMember(
+      socket === undefined
+        ? await explaining('configuration', () => readCounter(requireHome(home), channel))
+        : await explaining('unreachable', () => askCounter(socket, channel, { kind: 'identify' })),
+    );
+  });
+
+const renew = new Command('renew')
+  .description('give one channel a new instance; the orderer votes again when a config lists it')
+  .addOption(homeOption())
+  .addOption(socketOption())
+  .addOption(channelOption('the channel').makeOptionMandatory())
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim counter renew --socket .verbatim/counter1/socket --channel verbatim'),
+  )
+  .action(async ({ home, socket, channel }) => {
+    const call = { kind: 'renew' } as const;
+    printMember(
+      socket === undefined
+        ? await explaining('configuration', () =>
+            callStoppedCounter(requireHome(home), channel, call),
+          )
+        : await explaining('unreachable', () => askCounter(socket, channel, call)),
+    );
+  });
+
+export const commands = [
+  new Command('counter')
+    .description('the trusted counter of an orderer, for the fault model hybrid')
+    .addCommand(create)
+    .addCommand(run)
+    .addCommand(show)
+    .addCommand(renew),
+];
