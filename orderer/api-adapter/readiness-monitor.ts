@@ -103,5 +103,5 @@ function certifiedByOthers({ peers, self, faultModel }: ConsensusStatus): number
     .filter((_, peer) => peer !== self)
     .map(({ status }) => status?.certified ?? 0)
     .sort((a, b) => b - a);
-  return certified[faultModel.f] ?? 0;
+  return certified[faultModel.b] ?? 0;
 }

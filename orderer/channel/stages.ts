@@ -28,6 +28,7 @@
  *  17. `DeliverService.notifySubscribers` deliver/deliver.ts             notifies readers
  */
 import { validateUpdate } from '../../ledger/config/update.ts';
+import { empty } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { Admission } from '../admission/admission.ts';
 import type { AdmissionDependencies } from '../admission/dependencies.ts';
@@ -47,7 +48,9 @@ import { EpochHandover } from '../epoch/epoch-handover.ts';
 import { BatchTimer } from '../observability/batch-timer.ts';
 import { createTrace } from '../observability/epoch-trace.ts';
 import { type Batch, sealBatch, type UnsealedBatch } from '../payload/batch.ts';
+import { verifiersOf } from '../payload/batch-validator.ts';
 import { PayloadStage } from '../payload/payload.ts';
+import { isOriginSigned } from '../payload/provenance.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import { JournalCompactor } from '../replica/journal-compactor.ts';
 import { ReplicaRunner } from '../replica/replica-runner.ts';
@@ -188,24 +191,25 @@ export class Stages {
       { origin, incarnation, number, configSequence: epoch.config.sequence },
       unsealed,
       (bytes) => bufferPool.acquire(bytes),
-      (name) => signer.sign(name),
+      (batchId) => (isOriginSigned(epoch.config.faultModel) ? signer.sign(batchId) : empty),
     );
   }
 
   #makePayload(): PayloadStage {
     const { epoch } = this.#dependencies;
     const { self, poolBytesMax } = this.#options;
-    const { settings, consenters, sequence } = epoch.config;
+    const { settings, consenters, sequence, faultModel } = epoch.config;
     return new PayloadStage(
       {
         epoch: epoch.id,
         self,
-        ...epoch.config.faultModel,
+        n: faultModel.n,
+        faultModel,
         window: settings.window,
         configSequence: sequence,
         batchEnvelopesMax: settings.batchEnvelopesMax,
         batchBytesMax: settings.batchBytesMax,
-        verify: settings.writers === 'anyone' ? 'none' : settings.verify,
+        verify: verifiersOf(settings),
         perOriginBytesMax: 2 * poolBytesMax,
         settledBytesMax: poolBytesMax / 2,
       },

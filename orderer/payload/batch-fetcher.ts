@@ -30,8 +30,8 @@ type FetchRequest = {
   /** Ticks for which the batch still counts as needed. */
   neededTicks: number;
   /**
-   * True if f+1 replicas voted for the batch. It is then accepted from any sender: perhaps only one
-   * correct replica has it, and without a valid signature of its origin.
+   * True if b+1 replicas voted for the batch. In the fault model `byzantine` it is then accepted from
+   * any sender: perhaps only one correct replica has it, and without a valid signature of its origin.
    */
   isKnownValid: boolean;
   /** Replicas that sent the batch without a valid signature of its origin. */
@@ -94,7 +94,7 @@ export class BatchFetcher {
     return (this.#requests.get(digest)?.neededTicks ?? 0) > 0;
   }
 
-  /** True if f+1 replicas voted for the batch: it is valid and comes from its origin. */
+  /** True if b+1 replicas voted for the batch: it is valid and comes from its origin. */
   isKnownValid(digest: Digest): boolean {
     return this.#requests.get(digest)?.isKnownValid === true;
   }

@@ -20,7 +20,7 @@ import type { BatchFetcher } from './batch-fetcher.ts';
 import type { BatchStore, StoredBatch } from './batch-store.ts';
 import type { BatchValidator } from './batch-validator.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
-import type { Provenance } from './provenance.ts';
+import { isOriginSigned, type Provenance } from './provenance.ts';
 
 type ReceiverParts = {
   readonly store: BatchStore;
@@ -76,9 +76,9 @@ export class BatchReceiver {
       );
       return true;
     }
+    const isProven = this.#provenance.acceptsByVotes && this.#fetcher.isKnownValid(digest);
     if (!this.#hasRoom(received, bytes)) this.#fetcher.onNoRoom(digest, bytes.length);
-    else if (this.#fetcher.isKnownValid(digest) || this.#isAuthentic(received, bytes, peer))
-      this.#accept(received, bytes);
+    else if (isProven || this.#isAuthentic(received, bytes, peer)) this.#accept(received, bytes);
     return true;
   }
 
@@ -117,6 +117,7 @@ export class BatchReceiver {
     const received = readBatch(bulk, epoch, bytes, this.#options, hash);
     if (received === undefined || (split !== undefined && received.split !== split))
       return undefined;
+    if (!isOriginSigned(this.#options.faultModel)) return received;
     const { reference } = received;
     const signature = copyBytes(signatureOf({ bytes, split: received.split }));
     const encode = () => encodeBatchId(epoch, reference);
@@ -154,6 +155,7 @@ export class BatchReceiver {
     const { reference } = received;
     const wasRequested = this.#fetcher.isFetching(reference.digest);
     const isKnownValid = this.#fetcher.isKnownValid(reference.digest);
+    const isProposed = this.#fetcher.isNeeded(reference.digest);
     this.#fetcher.cancel(reference.digest);
     const batch = this.#scan(received, bytes);
     if (batch === undefined) {
@@ -167,6 +169,7 @@ export class BatchReceiver {
     }
     const stored = this.storeBatch(batch);
     stored.hadVotes = isKnownValid;
+    stored.isProposed = isProposed;
     if (isKnownValid) this.#validator.markValid(stored);
     else this.#validator.onReceived(stored);
     if (wasRequested) this.#dependencies.port.onFetched(reference);

@@ -12,7 +12,7 @@ export type StoredBatch = {
   readonly batch: Batch;
   /** True if the batch consists of one config envelope. */
   readonly isConfig: boolean;
-  /** True if the batch was verified here, or f+1 replicas attest it. */
+  /** True if the batch was verified here, or b+1 replicas attest it. */
   isValid: boolean;
   /** True if the batch took effect in a decided sequence. */
   isOrdered: boolean;
@@ -25,11 +25,13 @@ export type StoredBatch = {
   /** Ticks since the batch arrived, or since an earlier one of its origin was ordered. */
   idleTicks: number;
   /**
-   * True if f+1 replicas voted for the batch before it arrived. Replicas vote for a batch number
+   * True if b+1 replicas voted for the batch before it arrived. Replicas vote for a batch number
    * that is already ordered without reading the payload. Such votes do not prove the origin, so an
    * invalid copy must not ban it.
    */
   hadVotes: boolean;
+  /** True if the core has asked for the batch, because a proposal references it. */
+  isProposed: boolean;
   /** The sequence that settled the batch; 0 while it waits. */
   settledSequence: number;
 };
@@ -107,6 +109,7 @@ export class BatchStore {
       ageTicks: 0,
       idleTicks: 0,
       hadVotes: false,
+      isProposed: false,
       settledSequence: 0,
     };
     const { digest, origin } = batch.reference;

@@ -1,6 +1,6 @@
 /**
  * Decides which stored batches are valid, so that this replica may vote for them: those that it
- * verified itself, and those that f+1 replicas attest. It attests the batches that it verified for
+ * verified itself, and those that b+1 replicas attest. It attests the batches that it verified for
  * others. An attestation is also an offer: peers that lack the batch can request it here.
  *
  * Two kinds of batches are not attested at first. Where the writers are `anyone`, every orderer
@@ -10,6 +10,7 @@
  * correct primaries look unfair. Orderers of earlier versions wait for that attestation, so a single
  * envelope takes 50 ms longer while the quorum needs one of them.
  */
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import { Attestations } from './attestations.ts';
 import type { BatchStore, StoredBatch } from './batch-store.ts';
@@ -30,8 +31,18 @@ const configIntervalTicks = 10;
 /** Hashing a larger envelope at every replica takes longer than an attestation. */
 const loneEnvelopeBytesMax = 32 << 10;
 
+/** The replicas that verify a batch. In the fault model `crash` its origin is a weak quorum. */
+export function verifiersOf({
+  writers,
+  verify,
+  faultModel,
+}: ChannelSettings): PayloadOptions['verify'] {
+  const isOriginEnough = faultModel === 'crash' && verify === 'weak-quorum';
+  return writers === 'anyone' || isOriginEnough ? 'none' : verify;
+}
+
 export class BatchValidator {
-  readonly #options: Pick<PayloadOptions, 'self' | 'f' | 'verify'>;
+  readonly #options: Pick<PayloadOptions, 'self' | 'faultModel' | 'verify'>;
   readonly #dependencies: PayloadDependencies;
   readonly #store: BatchStore;
   readonly #provenance: Provenance;
@@ -52,11 +63,11 @@ export class BatchValidator {
     this.#dependencies = dependencies;
     this.#store = store;
     this.#provenance = provenance;
-    const { self, n, f, verify, window } = options;
+    const { self, n, faultModel, verify, window } = options;
     this.#attestations = new Attestations(n, window);
     this.#configCooldownTicks = Array.from({ length: n }, () => 0);
     this.#schedule = new VerificationSchedule(
-      { self, n, verifierCount: verify === 'all' ? n : f },
+      { self, n, verifierCount: verify === 'all' ? n : faultModel.b },
       (peer) => dependencies.transport.isConnected(peer),
     );
   }
@@ -93,7 +104,7 @@ export class BatchValidator {
   }
 
   /**
-   * Marks a batch as valid once f+1 replicas attest it. Its origin counts by its push or signature.
+   * Marks a batch as valid once b+1 replicas attest it. Its origin counts by its push or signature.
    */
   updateValidity(stored: StoredBatch): void {
     if (stored.isValid) return;
@@ -110,7 +121,7 @@ export class BatchValidator {
   #hasWeakQuorum({ batch }: StoredBatch): boolean {
     const { digest, origin } = batch.reference;
     const others = this.attestersOf(digest).filter((replica) => replica !== origin);
-    return 1 + others.length > this.#options.f;
+    return 1 + others.length > this.#options.faultModel.b;
   }
 
   #explain(message: string, reason: string, { batch }: StoredBatch): void {
@@ -120,7 +131,7 @@ export class BatchValidator {
 
   /**
    * Validates a config batch. All replicas get the same result, except for a restart that comes too
-   * soon by this replica's clock: then it waits for f+1 attestations. So does a config with a
+   * soon by this replica's clock: then it waits for b+1 attestations. So does a config with a
    * hazard, whose origin is not banned: it may be a correct orderer of an earlier version.
    */
   #validateConfig(stored: StoredBatch): void {
@@ -139,8 +150,24 @@ export class BatchValidator {
     const rejection = this.#dependencies.port.validateConfig(envelopes, origin);
     if (rejection !== undefined) this.#explain('config not valid', rejection, stored);
     if (rejection === 'hazard') this.#hazards.add(stored);
+    else if (rejection !== undefined && this.#options.faultModel.name === 'hybrid')
+      this.#onInvalidHybridConfig(stored, rejection === 'restart-too-soon');
     else if (rejection !== 'restart-too-soon')
       this.#onVerified(stored, Uint8Array.of(rejection ? 0 : 1));
+  }
+
+  /**
+   * In the fault model `hybrid`, the vote of a single correct replica can bind all later views, and the
+   * config may have been valid by that replica's clock. So a proposed config is ready nevertheless, and
+   * any other may arrive again. Its validation after the decision uses the agreed time.
+   */
+  #onInvalidHybridConfig(stored: StoredBatch, isTooSoon: boolean): void {
+    const { digest, origin } = stored.batch.reference;
+    if (stored.isProposed) this.markValid(stored);
+    else if (!isTooSoon) {
+      this.#store.drop(digest);
+      this.#dependencies.port.ban(origin, 'inadmissible-batch');
+    }
   }
 
   /** Marks a batch as valid and reports it as ready. */
@@ -211,7 +238,7 @@ export class BatchValidator {
     if (verdicts.some((good) => good === 0)) {
       this.#explain('batch rejected', 'an envelope is not valid', stored);
       this.reject(batch.reference);
-    } else if (this.#provenance.hasValidSignature(batch)) {
+    } else if (this.#provenance.canForward(batch)) {
       if (!this.#isLoneEnvelope(stored)) this.#attest(stored);
       this.markValid(stored);
     } else if (!stored.isValid) {
@@ -242,12 +269,9 @@ export class BatchValidator {
     // One of f+1 attesting replicas is correct and can send the batch, so this replica saves the
     // signature check, which is expensive under load. But they may have lost the batch in a crash:
     // if it still waits after `always` ticks, attest it anyway.
-    const hasFewAttesters = this.attestersOf(reference.digest).length <= this.#options.f;
+    const hasFewAttesters = this.attestersOf(reference.digest).length <= this.#options.faultModel.f;
     if (!hasFewAttesters && stored.idleTicks < lateAttestationTicks.always) return;
-    if (
-      reference.origin === this.#options.self ||
-      this.#provenance.hasValidSignature(stored.batch)
-    ) {
+    if (reference.origin === this.#options.self || this.#provenance.canForward(stored.batch)) {
       this.#attest(stored);
       return;
     }

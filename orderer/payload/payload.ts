@@ -39,6 +39,11 @@ export class PayloadStage {
   readonly #fetcher: BatchFetcher;
   readonly receiver: BatchReceiver;
   readonly #servedBytes: number[];
+  /**
+   * Asked for a needed batch after its known holders. With a majority as the quorum, a single correct
+   * replica may hold a decided batch, and its vote may not have arrived here.
+   */
+  readonly #lastResorts: readonly ReplicaId[];
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
     this.#options = options;
@@ -60,6 +65,7 @@ export class PayloadStage {
     const provenance = new Provenance(options, dependencies.keys);
     this.#validator = new BatchValidator(options, dependencies, this.#store, provenance);
     this.#servedBytes = Array.from({ length: options.n }, () => 0);
+    this.#lastResorts = options.faultModel.name === 'byzantine' ? [] : [...Array(options.n).keys()];
     const { transport, port, trace } = dependencies;
     this.#fetcher = new BatchFetcher({
       sendRequest: (holder, digest) => {
@@ -138,7 +144,7 @@ export class PayloadStage {
   }
 
   /**
-   * Gets batches that the core needs. `from`: replicas that may have them. `areKnownValid`: f+1
+   * Gets batches that the core needs. `from`: replicas that may have them. `areKnownValid`: b+1
    * replicas voted for them.
    */
   fetch(
@@ -165,8 +171,10 @@ export class PayloadStage {
       } else if (stored?.isValid) {
         // The core may have forgotten a batch that was stored here all along.
         this.#validator.reportReady(stored);
-      } else if (stored === undefined) {
-        const holders = [origin, ...from, ...this.#validator.attestersOf(digest)];
+      } else if (stored !== undefined) stored.isProposed = true;
+      else {
+        const attesters = this.#validator.attestersOf(digest);
+        const holders = [origin, ...from, ...attesters, ...this.#lastResorts];
         // With `verify: all`, every voter has a copy with a valid signature: accept no other.
         this.#fetcher.markNeeded(
           reference,

@@ -1,22 +1,23 @@
 /** Options, dependencies and callbacks of the payload stage. */
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { PublicKey } from '../../ledger/crypto-interface.ts';
+import type { FaultModel } from '../../ledger/fault-model.ts';
 import type { Attestation, BatchNumber, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Services } from '../services/services.ts';
 
 export type PayloadOptions = {
+  readonly faultModel: FaultModel;
   readonly epoch: Uint8Array;
   readonly self: ReplicaId;
   readonly n: number;
-  readonly f: number;
   readonly window: number;
   readonly configSequence: number;
   readonly batchEnvelopesMax: number;
   readonly batchBytesMax: number;
   /**
-   * Replicas that verify the signatures of envelopes: none (writers are `anyone`), f+1 on behalf of
-   * all, or all.
+   * Replicas that verify the signatures of envelopes: none besides the origin, b+1 on behalf of all,
+   * or all.
    */
   readonly verify: 'none' | 'weak-quorum' | 'all';
   /** Bytes of one origin's batches that may wait here for their certificate. */

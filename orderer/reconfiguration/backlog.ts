@@ -123,5 +123,5 @@ function highestAccepted({ accepted, peers, faultModel }: ConsensusStatus): Sequ
   const others = peers
     .map(({ connected, status }) => (connected ? (status?.accepted ?? 0) : 0))
     .sort((a, b) => b - a);
-  return Math.max(accepted, others[faultModel.f] ?? 0);
+  return Math.max(accepted, others[faultModel.b] ?? 0);
 }

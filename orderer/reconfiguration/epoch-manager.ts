@@ -179,13 +179,13 @@ export class EpochManager {
     const ownConsenter = consenters[self];
     if (ownConsenter === undefined || !channel.consensus.isCheckingChains) return;
     const { remoteChains, store, log, mayBeSnapshot = true } = this.#environment;
-    const { n, f, quorum } = channel.config.faultModel;
+    const { n, f, b, quorum } = channel.config.faultModel;
     this.#historyCheck = new HistoryCheck({
       ...remoteChains,
       self: ownConsenter,
-      // If this orderer has forgotten votes, at most f − 1 others are faulty. So among
+      // If this orderer has forgotten votes, at most min(b, f − 1) others are Byzantine. So among
       // `responsesMin` orderers, a correct one has co-signed each block that this orderer signed.
-      responsesMin: mayBeSnapshot ? n : n + f - quorum,
+      responsesMin: mayBeSnapshot ? n : n - quorum + Math.min(b, f - 1) + 1,
       others: consenters.filter((consenter) => consenter !== ownConsenter),
       height: store.height,
       lastSequence: channel.consensus.lastJournalled,

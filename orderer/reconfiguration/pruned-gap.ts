@@ -75,7 +75,7 @@ export class PrunedGap {
   }
 
   /**
-   * Selects the sources in turn, up to the (f+1)-th highest claim. Higher claims may be false, and
+   * Selects the sources in turn, up to the (b+1)-th highest claim. Higher claims may be false, and
    * the ledger would then lack blocks of the duplicate window.
    */
   #selectSource(sources: readonly PrunedSource[]): PrunedSource | undefined {
@@ -88,7 +88,7 @@ export class PrunedGap {
     const ordererAt = (address: string) =>
       consenters.find((consenter) => port.addressesOf(consenter).includes(address)) ?? address;
     const claims = new Map(pruned.map(({ name, oldest }) => [ordererAt(name), oldest!]));
-    const limit = [...claims.values()].sort((a, b) => b - a)[faultModel.f];
+    const limit = [...claims.values()].sort((a, b) => b - a)[faultModel.b];
     if (limit === undefined) return undefined;
     const candidates = pruned.filter(({ oldest }) => oldest! <= limit);
     if (mayPrune) return candidates[this.#attempts++ % candidates.length];

@@ -7,7 +7,7 @@ function replica(certified: number, ...others: (number | undefined)[]): Consensu
   const peers = [undefined, ...others].map((sequence) => ({
     status: sequence === undefined ? undefined : { certified: sequence },
   }));
-  return { certified, peers, self: 0, faultModel: { f: 1 } } as unknown as ConsensusStatus;
+  return { certified, peers, self: 0, faultModel: { b: 1 } } as unknown as ConsensusStatus;
 }
 
 t.test('readiness: an orderer that the others leave behind has a lag', async (t) => {

@@ -130,8 +130,8 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M18',
     bug: 'accepts a batch with f attestations instead of f+1',
     file: 'orderer/payload/batch-validator',
-    was: '1 + others.length > this.#options.f',
-    becomes: '1 + others.length >= this.#options.f',
+    was: '1 + others.length > this.#options.faultModel.b',
+    becomes: '1 + others.length >= this.#options.faultModel.b',
   },
   {
     id: 'M19',

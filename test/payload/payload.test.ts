@@ -4,6 +4,7 @@ import t from 'tap';
 import { allocateColumns, type Scanner } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { encodeEnvelope, encodePayload, headerTypes } from '../../ledger/envelope.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import type { EquivocationDetector } from '../../orderer/evidence/equivocation.ts';
 import type { Journal } from '../../orderer/journal/journal.ts';
@@ -22,6 +23,7 @@ function createReplica({
   /** The verdict on each signature of a client. Default: the queue of the verifiers is full. */
   getVerdict = (): number | undefined => undefined,
   isOriginSigned = false,
+  model = 'byzantine' as FaultModelName,
 } = {}) {
   const ready: string[] = [];
   const attested: string[] = [];
@@ -70,7 +72,7 @@ function createReplica({
       epoch,
       self: 1,
       n: 4,
-      f: 1,
+      faultModel: faultModelOf(model, 4),
       window: 8,
       configSequence: 2,
       batchEnvelopesMax: 10,
