@@ -30,24 +30,21 @@ export type ProposalRejection = ConfigRejection & {
 };
 
 /**
- * Takes the arguments of `validateUpdate`, and the reasons for which the fast path cannot be switched
- * on. Undefined if the config may be ordered.
+ * Takes the arguments of `validateUpdate`. `findObstacle` returns why the running orderers could not
+ * work under a valid config. Undefined if the config may be ordered.
  */
 export function checkProposedUpdate(
   crypto: Crypto,
   configBlock: Uint8Array,
   envelope: Uint8Array,
   blockTimeMs: number,
-  fastPathObstacles: readonly string[] = [],
+  findObstacle?: (next: NextConfig) => string | undefined,
 ): ProposalRejection | undefined {
   const verdict = validateUpdate(crypto, configBlock, envelope, blockTimeMs);
   if (verdict.kind === 'rejected') return verdict;
   const current = configOf(crypto, configBlock);
-  const isSwitchedOn = verdict.config.settings.fastPath && !current.settings.fastPath;
   const why =
-    isSwitchedOn && fastPathObstacles.length > 0
-      ? `fastPath can be switched on only while all orderers run a version that knows it: ${fastPathObstacles.join(', ')}`
-      : findHazard(crypto, current, verdict.config, envelope);
+    findObstacle?.(verdict.config) ?? findHazard(crypto, current, verdict.config, envelope);
   return why === undefined
     ? undefined
     : { kind: 'rejected', code: 'config-invalid', why, isHazard: true };

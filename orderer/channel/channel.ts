@@ -85,7 +85,7 @@ export class Channel implements Receiver {
       journalCompactor.append({ kind: 'recovering' });
     }
     // Only after that record, which must be the first of a new journal.
-    journalCompactor.markFastPath();
+    journalCompactor.markVersionGate();
     if (blocks.state.chain.height > store.height) {
       // The ledger lost certified blocks. Fetch them before anything is assembled.
       log({ level: 'warn', message: 'the ledger lost its newest blocks', height: store.height });

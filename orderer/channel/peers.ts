@@ -48,14 +48,14 @@ export class Peers {
     }
   }
 
-  /** Names each of these peers that is not connected, or does not know the fast path. */
-  findFastPathObstacles(peers: readonly PeerId[]): string[] {
+  /** Names each of these peers that is not connected, or speaks an earlier protocol. */
+  findVersionObstacles(peers: readonly PeerId[], protocolMin: number): string[] {
     const { transport, epoch } = this.#dependencies;
     return peers.flatMap((peer) => {
       const name = `orderer ${epoch.config.consenters[peer]?.id}`;
       if (!transport.isConnected(peer)) return `${name} is not connected`;
       const { protocol } = transport.peerInfo(peer);
-      return protocol < fastPathProtocolMin ? `${name} runs an earlier version` : [];
+      return protocol < protocolMin ? `${name} runs an earlier version` : [];
     });
   }
 

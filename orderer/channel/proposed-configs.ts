@@ -1,9 +1,11 @@
 /** Checks a config envelope before it is ordered, against this orderer's clock and its peers' versions. */
+import type { NextConfig } from '../../ledger/config/config.ts';
 import {
   checkProposedUpdate,
   type ProposalRejection,
 } from '../../ledger/config/proposed-update.ts';
 import type { ReplicaId } from '../consensus/types.ts';
+import { versionGateOf } from '../encoding/protocol-versions.ts';
 import { createLedgerClock } from '../runtime/ledger-clock.ts';
 import type { ChannelDependencies } from './dependencies.ts';
 import type { Peers } from './peers.ts';
@@ -39,7 +41,7 @@ export class ProposedConfigs {
     return this.#check(envelope, clockAheadMsMax, peers);
   }
 
-  /** Checks for the time `aheadMs` from now. If the fast path is switched on, `peers` must support it. */
+  /** Checks for the time `aheadMs` from now. `peers` must support the new settings. */
   #check(
     envelope: Uint8Array,
     aheadMs: number,
@@ -47,7 +49,17 @@ export class ProposedConfigs {
   ): ProposalRejection | undefined {
     const timeMs = this.#ledgerClock(this.#getAgreedMs()) + aheadMs;
     const { crypto, epoch } = this.#dependencies;
-    const obstacles = this.#peers.findFastPathObstacles(peers);
-    return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs, obstacles);
+    return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs, (next) =>
+      this.#findVersionObstacle(next, peers),
+    );
+  }
+
+  #findVersionObstacle(next: NextConfig, peers: readonly ReplicaId[]): string | undefined {
+    const gate = versionGateOf(next.settings);
+    const current = versionGateOf(this.#dependencies.epoch.config.settings);
+    if (gate === undefined || gate.protocolMin <= (current?.protocolMin ?? 0)) return undefined;
+    const obstacles = this.#peers.findVersionObstacles(peers, gate.protocolMin);
+    if (obstacles.length === 0) return undefined;
+    return `${gate.setting} can be set to ${next.settings[gate.setting]} only while all orderers run a version that knows it: ${obstacles.join(', ')}`;
   }
 }

@@ -7,14 +7,54 @@
  *     2  announces it in the handshake (`transport/handshake.ts`)
  *     3  authenticates the largest frames by a MAC instead of a hash (`transport/late-mac.ts`)
  *     4  supports the channel setting `fastPath`, and block signatures on demand
+ *     5  supports the fault models `crash` and `hybrid`
  */
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
+import { recordKinds } from './record-kinds.ts';
 
-export const newestProtocol = 4;
+export const newestProtocol = 5;
 export const oldestProtocol = 1;
 
 /** The first protocol with the fast path and block signatures on demand. */
 export const fastPathProtocolMin = 4;
+
+type GatedSettings = { readonly faultModel: FaultModelName; readonly fastPath: boolean };
+
+/**
+ * A channel setting under which an earlier version would break the agreement. While it is in force,
+ * the handshake refuses that version, and so does the journal, by a record that it does not know.
+ */
+export type VersionGate = {
+  readonly setting: keyof GatedSettings;
+  /** The value with which earlier versions can take part. */
+  readonly earlierValue: GatedSettings[keyof GatedSettings];
+  readonly protocolMin: number;
+  readonly recordKind: number;
+};
+
+/** The newest first. */
+export const versionGates: readonly VersionGate[] = [
+  // An earlier version would run PBFT, with other quorums.
+  {
+    setting: 'faultModel',
+    earlierValue: 'byzantine',
+    protocolMin: 5,
+    recordKind: recordKinds.faultModel,
+  },
+  // The view change of an earlier version could undo a fast decision.
+  {
+    setting: 'fastPath',
+    earlierValue: false,
+    protocolMin: fastPathProtocolMin,
+    recordKind: recordKinds.fastPath,
+  },
+];
+
+/** The newest gate that these settings need; undefined if every version can take part. */
+export function versionGateOf(settings: GatedSettings): VersionGate | undefined {
+  return versionGates.find(({ setting, earlierValue }) => settings[setting] !== earlierValue);
+}
 
 /** The versions that an orderer announces. */
 export type PeerVersion = {
@@ -24,13 +64,10 @@ export type PeerVersion = {
   readonly newestProtocol: number;
 };
 
-/**
- * The versions that this build announces. In an epoch with the fast path it speaks no earlier
- * protocol: the view change of an earlier version could undo a fast decision.
- */
-export const versionOf = (release: string, hasFastPath = false): PeerVersion => ({
+/** The versions that this build announces, in an epoch with this gate. */
+export const versionOf = (release: string, gate?: VersionGate): PeerVersion => ({
   release,
-  oldestProtocol: hasFastPath ? fastPathProtocolMin : oldestProtocol,
+  oldestProtocol: gate?.protocolMin ?? oldestProtocol,
   newestProtocol,
 });
 
@@ -69,8 +106,9 @@ export function commonProtocol(a: PeerVersion, b: PeerVersion): number | undefin
 /** Why two orderers have no protocol in common, and the remedy. */
 export function describeMismatch(own: PeerVersion, peer: PeerVersion): string {
   const isPeerOlder = peer.newestProtocol < own.oldestProtocol;
-  if (isPeerOlder && own.oldestProtocol === fastPathProtocolMin)
-    return `the channel setting fastPath needs protocol ${fastPathProtocolMin}, and the peer speaks ${peer.newestProtocol}: upgrade the peer, or switch the setting off`;
+  const gate = versionGates.find(({ protocolMin }) => protocolMin === own.oldestProtocol);
+  if (isPeerOlder && gate !== undefined)
+    return `the channel setting ${gate.setting} needs protocol ${gate.protocolMin}, and the peer speaks ${peer.newestProtocol}: upgrade the peer, or change the setting to ${gate.earlierValue}`;
   const [older, newer] = isPeerOlder ? ['the peer', 'this orderer'] : ['this orderer', 'the peer'];
   return `no common protocol version: upgrade ${older} to a release between its own and that of ${newer}`;
 }

@@ -12,8 +12,9 @@ export const recordKinds = {
   /** The same block again, written before the `epochStart` record is trimmed. */
   epochRepeated: 10,
   /**
-   * Empty, and in the journal throughout an epoch with the fast path. Earlier versions refuse a
-   * record that they do not know, and so cannot continue from votes that may be a decision.
+   * Empty, and in the journal throughout an epoch with this setting (`VersionGate`). Earlier versions
+   * refuse a record that they do not know, and so cannot continue from votes that they would misread.
    */
   fastPath: 12,
+  faultModel: 13,
 } as const;

@@ -6,6 +6,7 @@
  */
 
 import type { CodecContext, RecordCodec, Tagged } from '../consensus/interface.ts';
+import { versionGates } from '../encoding/protocol-versions.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import type { JournalRecord } from '../journal/journal.ts';
 
@@ -41,7 +42,7 @@ export class JournalReplay {
   #batches: JournalRecord[] = [];
 
   visit(replayed: JournalRecord): void {
-    if (replayed.kind === recordKinds.fastPath) return;
+    if (versionGates.some(({ recordKind }) => recordKind === replayed.kind)) return;
     const record = { ...replayed, bytes: Uint8Array.from(replayed.bytes) };
     const { kind, sequence, bytes } = record;
     if (kind === recordKinds.epochStart) this.#clear();

@@ -3,6 +3,7 @@
 import { strict as assert } from 'node:assert';
 import type { CommonRecord } from '../consensus/effect.ts';
 import type { Tagged } from '../consensus/interface.ts';
+import { versionGateOf } from '../encoding/protocol-versions.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Journal } from '../journal/journal.ts';
@@ -53,12 +54,13 @@ export class JournalCompactor {
   }
 
   /**
-   * Keeps earlier versions from opening the journal of an epoch with the fast path. Call before the
-   * first vote.
+   * Keeps earlier versions from opening the journal of an epoch whose settings they do not know. Call
+   * before the first vote.
    */
-  markFastPath(): void {
-    if (!this.#epoch.config.settings.fastPath) return;
-    this.#journal.append(recordKinds.fastPath, this.#horizon(), 0, []);
+  markVersionGate(): void {
+    const gate = versionGateOf(this.#epoch.config.settings);
+    if (gate === undefined) return;
+    this.#journal.append(gate.recordKind, this.#horizon(), 0, []);
     this.#journal.whenDurable(() => {});
   }
 
@@ -79,7 +81,7 @@ export class JournalCompactor {
     for (const record of protocol.retainedRecords(this.#state)) this.#write(record, horizon);
     if (config.block > 0)
       this.#journal.append(recordKinds.epochRepeated, horizon, 0, [configBlock]);
-    this.markFastPath();
+    this.markVersionGate();
     this.#port.afterTrim(sequence);
     this.#journal.whenDurable(() => this.#journal.trim(sequence));
   }

@@ -11,7 +11,7 @@ import type { MessagePort } from 'node:worker_threads';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { toHex } from '../../ledger/text.ts';
-import { versionOf } from '../encoding/protocol-versions.ts';
+import { versionGateOf, versionOf } from '../encoding/protocol-versions.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Log } from '../observability/log.ts';
 import { version } from '../runtime/version.ts';
@@ -185,7 +185,7 @@ function createTransport(
     signer,
     cluster: epoch.id,
     registerCount: epoch.board.registerCount,
-    version: versionOf(version, epoch.config.settings.fastPath),
+    version: versionOf(version, versionGateOf(epoch.config.settings)),
     nic: settings(),
     pollUs: settings().pollUs,
     log: (message, peer, details) => log({ level: 'info', message, ...about(peer), ...details }),

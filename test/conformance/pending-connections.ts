@@ -3,7 +3,11 @@
 import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { legacyVersion, versionOf } from '../../orderer/encoding/protocol-versions.ts';
+import {
+  legacyVersion,
+  versionGateOf,
+  versionOf,
+} from '../../orderer/encoding/protocol-versions.ts';
 import { Handshake, type Identity } from '../../orderer/transport/handshake.ts';
 import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
@@ -126,7 +130,8 @@ export function pendingConnectionSuite(provider: Provider): void {
     const { options, close } = createTransportGroup(provider, 4, 64);
     t.teardown(close);
     const earlier = { ...versionOf(''), newestProtocol: 3 };
-    const versions = [earlier, versionOf('', true), earlier, versionOf('', true)];
+    const gated = versionOf('', versionGateOf({ fastPath: true, faultModel: 'byzantine' }));
+    const versions = [earlier, gated, earlier, gated];
     const members = await Promise.all(
       versions.map((version, self) => start(t, { ...options[self]!, version })),
     );

@@ -1,7 +1,7 @@
 /**
  * Copies of the compiled project that are changed into made-up other versions. The next one has a
  * field more in its status message, and sends a message of a new kind, in the way that
- * `docs/compatibility.md` asks for. The earlier one does not know the fast path.
+ * `docs/compatibility.md` asks for. The earlier one knows neither the fast path nor the fault models.
  */
 import {
   cpSync,
@@ -84,9 +84,9 @@ const earlierChanges: readonly Change[] = [
     `newestProtocol = ${newestProtocol};`,
     `newestProtocol = ${fastPathProtocolMin - 1};`,
   ],
-  ['encoding/protocol-versions', 'hasFastPath ?', 'false ?'],
+  ['encoding/protocol-versions', 'gate?.protocolMin ?? ', ''],
   ['api-adapter/cluster-status', 'fastPath: config.settings.fastPath,', ''],
-  ['recovery/journal-replay', 'replayed.kind === recordKinds.fastPath', 'false'],
+  ['recovery/journal-replay', 'recordKind === replayed.kind', 'false'],
 ];
 
 export const buildNextVersion = () => buildVersion(nextChanges);
