@@ -2,13 +2,15 @@
  * The effects that a protocol's `step` returns. `ReplicaRunner` executes them in the order given, and
  * passes results back as inputs.
  *
- * A `persist` is durable before any later `send`, `multicast` or `decide` is executed. The payload
- * that a vote vouches for is durable too: it is journalled before `ready`. The runner continues to
- * call `step` while a `persist` is being written: later effects queue behind it, and one sync serves
- * them all. The only exception is `multicast` with `early: true`, for a proposal that is not a vote:
- * it may overtake a `persist`, except one that changes the view.
+ * A `persist` is durable before any later `send`, `multicast`, `decide` or `call-counter` is executed.
+ * The payload that a vote vouches for is durable too: it is journalled before `ready`. The runner
+ * continues to call `step` while a `persist` is being written: later effects queue behind it, and one
+ * sync serves them all. The only exception is `multicast` with `early: true`, for a proposal that is not
+ * a vote and for a report that the counter has made durable: it may overtake a `persist`, except one
+ * that changes the view.
  */
 
+import type { VotingCall } from '../../counter/interface.ts';
 import type {
   CheckpointCertificate,
   Decision,
@@ -39,6 +41,11 @@ export type Effect<Message, Record, Signed = Message> =
       readonly message: Signed;
     }
   /**
+   * Call this replica's trusted counter; only in the fault model `hybrid`. Answered by
+   * `counter-answered`, and no other call is emitted before that.
+   */
+  | { readonly kind: 'call-counter'; readonly call: VotingCall }
+  /**
    * Fetch batches that are not ready here from any of these replicas. Answered by `ready` for each
    * batch, even if it was held already. Repeated with a longer list as more replicas show that they
    * hold them.
@@ -48,7 +55,7 @@ export type Effect<Message, Record, Signed = Message> =
       readonly references: readonly Reference[];
       readonly from: readonly ReplicaId[];
       /**
-       * True if f+1 replicas voted for the batches: at least one of them is correct and has
+       * True if b+1 replicas voted for the batches: at least one of them is not Byzantine and has
        * validated them.
        */
       readonly areKnownValid: boolean;

@@ -1,5 +1,6 @@
 /** The inputs of a protocol's `step`. Messages have been checked: they are authentic and well-formed. */
 
+import type { CounterAnswer } from '../../counter/interface.ts';
 import type { Assembly, CheckpointCertificate, Reference, ReplicaId, Sequence } from './types.ts';
 
 export type Input<Message> =
@@ -24,6 +25,8 @@ export type Input<Message> =
       readonly connected: readonly boolean[];
       readonly diskTicks?: number;
     }
+  /** The result of a `call-counter`. */
+  | { readonly kind: 'counter-answered'; readonly answer: CounterAnswer }
   /** The result of a `decide`: a block, or none. One for each, in sequence order. */
   | ({ readonly kind: 'assembled' } & Assembly)
   /**

@@ -4,6 +4,7 @@
  * and stores. `ReplicaRunner` passes its state, messages and records on without looking into them.
  * `README.md` says how to add a protocol.
  */
+import type { CounterEpoch, Report } from '../../counter/interface.ts';
 import type { PublicKey, Signer } from '../../ledger/crypto-interface.ts';
 import type { StatementKind } from '../../ledger/verify/evidence.ts';
 import type { ReplicaConfig } from './config.ts';
@@ -46,6 +47,23 @@ export type Start<Record> = {
   readonly isCheckingChains: boolean;
   /** Wall clock, ms. A batch may be proposed before the first tick. */
   readonly clock: number;
+  /** Required in the fault model `hybrid`, also at a replica that does not vote. */
+  readonly counter?: CounterStart | undefined;
+};
+
+/** What a replica knows of the trusted counters at its start. */
+export type CounterStart = {
+  readonly epoch: CounterEpoch;
+  /**
+   * The answer of its own counter to `open`. Undefined if it has none that counts in this epoch: the
+   * replica is recovering then.
+   */
+  readonly report: Report | undefined;
+  /**
+   * True if this is an Ed25519 signature under the key of this member. The core calls it only for the
+   * reports that it needs, and limits the calls that each peer can cause.
+   */
+  verify(replica: ReplicaId, signed: Uint8Array, signature: Uint8Array): boolean;
 };
 
 /** The epoch of a message, and the limits that its content must keep. */

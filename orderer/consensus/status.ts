@@ -39,6 +39,11 @@ export type ConsensusStatus = PeerStatus & {
   readonly isQuorumConnected: boolean;
   /** True while the replica waits for the input `chains-checked`. */
   readonly isCheckingChains: boolean;
+  /**
+   * Why the trusted counter cannot continue its votes, for the log. The replica is `recovering` then,
+   * and like any recovering one in the fault model `hybrid`, it needs a renewed counter.
+   */
+  readonly counterFault: string | undefined;
   /** The highest sequence whose block this replica can have signed, according to its journal. */
   readonly lastJournalled: Sequence;
   /** The highest stable checkpoint that this replica has reached: its sequence, and its certificate. */

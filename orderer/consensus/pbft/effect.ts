@@ -6,7 +6,10 @@ import type { Sequence } from '../types.ts';
 import type { Entry, Message, PrePrepare, SignedMessage } from './message.ts';
 
 export type Input = AnyInput<Message>;
-export type Effect = AnyEffect<Message, CoreRecord, SignedMessage>;
+export type Effect = Exclude<
+  AnyEffect<Message, CoreRecord, SignedMessage>,
+  { kind: 'call-counter' }
+>;
 
 /**
  * A journal record. After a crash `restore` applies them in the order in which they were written.

@@ -89,6 +89,10 @@ export class StatusView implements ConsensusStatus {
     return this.#state.isCheckingChains;
   }
 
+  get counterFault() {
+    return undefined;
+  }
+
   get isPrimarySlow() {
     return this.#state.timers.slowPrimary >= slowTicksMax;
   }

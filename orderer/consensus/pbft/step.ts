@@ -115,6 +115,8 @@ function applyInput(state: Replica, input: Input, out: Effect[]): void {
     case 'abstain':
       beginRecovering(state, out);
       return;
+    case 'counter-answered':
+      throw new Error('PBFT calls no counter');
     case 'certified':
       onCertified(state, input.sequence, out);
       return;
