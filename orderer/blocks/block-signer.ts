@@ -1,8 +1,8 @@
 /**
  * Signs decided blocks, and sends the signatures: at once to the orderers that wait for them
- * (`signature-demand.ts`), and at the next tick to the others. A block without demand is not
- * signed before that tick. A replica signs a block only after the decision, so signatures made in
- * different views can be combined. Next step: `certifier.ts` collects a quorum.
+ * (`signature-demand.ts`), and at a later tick to the others (`signing-pace.ts`). A block without
+ * demand is not signed before that tick. A replica signs a block only after the decision, so signatures
+ * made in different views can be combined. Next step: `certifier.ts` collects a quorum.
  */
 import { type SignerName, signBlock } from '../../ledger/certificate.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
@@ -33,7 +33,7 @@ export class BlockSigner {
   readonly #self: ReplicaId;
   readonly #others: readonly ReplicaId[];
   readonly #dependencies: SignerDependencies;
-  /** Those of the blocks since the last tick, oldest first. */
+  /** Those of the blocks since the last `signAll`, oldest first. */
   #recent: OwnSignature[] = [];
   /** How many of them were compared with the present demand. */
   #comparedCount = 0;
@@ -48,7 +48,7 @@ export class BlockSigner {
     this.signedHeight = height;
   }
 
-  /** True while the next tick may have signatures to send. */
+  /** True while a later tick may have signatures to send. */
   get isBusy(): boolean {
     return this.#recent.length > 0;
   }

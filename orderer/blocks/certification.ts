@@ -3,10 +3,10 @@
  * (`certifier.ts`) and appended, and then the ledger has it on disk. Blocks from state transfer are
  * appended here, too. Next step: `deliver/deliver.ts` notifies readers.
  *
- * That happens at once if a client or reader waits for the block, and otherwise after the next tick
- * (`signature-demand.ts`). So a client may get its answer while blocks before its own still lack
- * signatures, and its block is not in the ledger yet. The certificate of its block covers those
- * blocks too, by the hash chain.
+ * That happens at once if a client or reader waits for the block (`signature-demand.ts`), and
+ * otherwise within a few ticks (`signing-pace.ts`). So a client may get its answer while blocks before
+ * its own still lack signatures, and its block is not in the ledger yet. The certificate of its block
+ * covers those blocks too, by the hash chain.
  */
 import { encodeBlockPrefix, encodeBlockSuffix } from '../../ledger/block.ts';
 import { certificateMetadata } from '../../ledger/certificate.ts';
@@ -17,8 +17,9 @@ import type { DecidedBlock } from './assembler.ts';
 import { BlockSigner } from './block-signer.ts';
 import { Certifier, type CertifierDependencies, type CertifierOptions } from './certifier.ts';
 import { SignatureDemand } from './signature-demand.ts';
+import { SigningPace, type SigningPaceOptions } from './signing-pace.ts';
 
-export type CertificationOptions = CertifierOptions & { readonly n: number };
+export type CertificationOptions = CertifierOptions & SigningPaceOptions & { readonly n: number };
 
 export type CertificationDependencies = Pick<
   CertifierDependencies,
@@ -55,6 +56,7 @@ export class Certification {
   readonly #dependencies: CertificationDependencies;
   readonly demand: SignatureDemand;
   readonly signer: BlockSigner;
+  readonly #pace: SigningPace;
   readonly #certifier: Certifier;
   /** Sequences that are assembled and not certified, oldest first. */
   readonly #uncertified: Assembly[] = [];
@@ -82,6 +84,7 @@ export class Certification {
     });
     this.demand = demand;
     this.signer = new BlockSigner(options.self, { ...dependencies, demand }, store.height);
+    this.#pace = new SigningPace(options);
     this.#certifier = new Certifier(
       options,
       { ...dependencies, blockSigner: this.signer, onInvalidSignature: port.onInvalidSignature },
@@ -95,7 +98,7 @@ export class Certification {
     return this.signer.isBusy || this.#certifier.uncertifiedCount > 0;
   }
 
-  /** Number of certified blocks. The ledger has them after the next tick, or when a reader waits. */
+  /** Number of certified blocks. The ledger has them within a few ticks, or when a reader waits. */
   get certifiedHeight(): number {
     return Math.max(this.#answeredHeight, this.#dependencies.store.height);
   }
@@ -105,6 +108,9 @@ export class Certification {
     const origins = effective.map(({ origin }) => origin);
     const isRecovering = this.#dependencies.port.isRecovering();
     this.#certifier.addBlock(block, isRecovering ? undefined : this.signer.add(block, origins));
+    this.#pace.onBlock(block.data.length);
+    // All clients wait for the next epoch, which begins when its config block is certified.
+    if (block.lastConfigBlock === block.number) this.#pace.endInterval();
   }
 
   /** Adds the next sequence, after its block if it has one. */
@@ -128,9 +134,15 @@ export class Certification {
     return this.#certifier.onSignature(from, frame);
   }
 
-  /** Signs the blocks without demand, and sends signatures again that may be lost. */
-  tick(): void {
+  /** Signs the blocks without demand, and sends their signatures. */
+  signAll(): void {
     this.signer.signAll();
+    this.#hasNews = true;
+  }
+
+  /** Signs the blocks without demand if that is due, and sends signatures again that may be lost. */
+  tick(ticksPassed: number): void {
+    if (this.#pace.tick(ticksPassed)) this.signAll();
     for (const frame of this.#certifier.tick()) this.#dependencies.port.sendSignature('all', frame);
     this.demand.tick();
     this.#hasNews ||= this.#uncertified.length > 0;

@@ -1,7 +1,7 @@
 /**
  * Which orderers need block signatures at once (protocol.md §3.9). A signature costs its receiver a
  * wake-up and a verification with cold caches. So each orderer tells the others what its clients and
- * readers wait for, and gets all other signatures at the next tick, those of many blocks together.
+ * readers wait for, and gets all other signatures a few ticks later, those of many blocks together.
  *
  * Safety does not depend on it. At worst a peer demands all signatures at once, which is how an
  * orderer of an earlier version is served.

@@ -295,7 +295,7 @@ export class Channel implements Receiver {
     catchUp.tick();
     peers.equivocationDetector.tick();
     if (this.deliver.hasReaders) blocks.certification.demand.onReader();
-    blocks.certification.tick();
+    blocks.certification.tick(1 + missedTicks);
     pool.openBatch.ageTicks++;
     this.admission.tick();
     this.#stages.advanceStatistics();
@@ -327,7 +327,7 @@ export class Channel implements Receiver {
   /** Before a stop: resolves when the ledger has all decided blocks, or after the time-out. */
   async finishBlocks(timeoutMs: number): Promise<void> {
     if (this.#isClosed) return;
-    this.#stages.blocks.certification.tick();
+    this.#stages.blocks.certification.signAll();
     this.turn();
     await this.deliver.waitForHeight(this.state.chain.height, timeoutMs);
   }

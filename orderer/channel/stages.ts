@@ -20,7 +20,7 @@
  *  11. `Assembler.assembleNext`           blocks/assembler.ts            makes a block of it
  *  12. `OwnBatches.onDecided`             admission/own-batches.ts       answers `wait=decided`
  *
- * At once if a client or a reader waits for the block, and otherwise after the next tick:
+ * At once if a client or a reader waits for the block, and otherwise within a few ticks:
  *  13. `BlockSigner.signUrgent`           blocks/block-signer.ts         signs it, sends the signature
  *  14. `Certifier.isCertified`            blocks/certifier.ts            verifies a quorum of signatures
  *  15. `OwnBatches.onCertified`           admission/own-batches.ts       answers `wait=certified`
@@ -284,7 +284,7 @@ export class Stages {
     const { crypto, epoch, transport } = this.#dependencies;
     const { settings, consenters, faultModel } = epoch.config;
     return new BlocksStage(
-      { self: this.#options.self, ...faultModel, ...settings },
+      { ...this.#options, ...faultModel, ...settings },
       {
         ...this.#dependencies,
         signatories: consenters,

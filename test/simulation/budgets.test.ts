@@ -18,14 +18,14 @@ const cases = [
 // biome-ignore format: the formatter would remove the alignment of the table's columns
 const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   //                    certified  decided  fast path off  one down
-  turns:              [      27.5,    24.5,          42.7,     26.1],
+  turns:              [      27.8,    24.8,          42.7,     26.1],
   batches:            [       3.0,     3.0,           3.0,      2.0],
   proposals:          [       3.0,     3.0,           3.0,      2.0],
   registers:          [      12.8,    12.8,          24.0,     12.0],
-  frames:             [      12.4,    12.4,          12.6,      6.3],
+  frames:             [      12.6,    12.6,          12.6,      6.3],
   wakeups:            [      21.2,    18.2,          32.9,     17.8],
-  fileWrites:         [       4.7,     4.7,           8.7,      6.5],
-  ledgerWrites:       [       0.1,     0.1,           0.1,      0.1],
+  fileWrites:         [       4.7,     4.7,           8.7,      6.6],
+  ledgerWrites:       [      0.13,    0.13,          0.13,      0.1],
   blockSignatures:    [       4.0,     4.0,           4.0,      3.0],
   otherSignatures:    [       1.1,     1.1,           1.1,      1.1],
   verifications:      [       8.2,     8.2,           8.2,      6.1],

@@ -1,4 +1,4 @@
-/** When blocks are signed and certified: at once on demand, and otherwise after a tick. */
+/** When blocks are signed and certified: at once on demand, and otherwise within a few ticks. */
 import t from 'tap';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { type Answer, startWarm, submitOneByOne } from './lone-transactions.ts';
@@ -16,7 +16,7 @@ t.test('blocks: a client gets its certificate before the ledger has earlier bloc
   );
   const ahead = answers.filter(({ blocksBehind }, index) => blocksBehind[index % 4]! > 0);
   t.ok(ahead.length > 16, `${ahead.length} of 32 answers were ahead of the ledger`);
-  await scenario.advance(2 * tickMs);
+  await scenario.advance(6 * tickMs);
   t.same(heights(scenario), Array(4).fill(scenario.channelOf(0).state.chain.height));
 });
 
