@@ -11,6 +11,7 @@ import {
   parseCertificate,
   parseConsenterMetadata,
 } from '../certificate.ts';
+import { checkCounters } from '../counters.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { type Headers, headerTypes, parseHeaders, serializedIdentity } from '../envelope.ts';
 import { hasConsenterIds } from '../fabric/capabilities.ts';
@@ -33,7 +34,6 @@ import { proto } from '../protobuf-fields.ts';
 import { layouts } from '../protobuf-layouts.ts';
 import { type Field, readMessage } from '../protobuf-messages.ts';
 import type { BlockNumber, ChannelId } from '../types.ts';
-import { checkCounters } from './counters.ts';
 import {
   type Consenter,
   checkConsenters,

@@ -1,11 +1,11 @@
 /** Encodes and reads the consenters of a channel config (common.Orderers). */
 
+import type { CounterEntry } from '../counters.ts';
 import type { Crypto, PublicKey } from '../crypto-interface.ts';
 import { concat, empty, getBytes, getRepeatedBytes, messageField } from '../protobuf.ts';
 import { layouts } from '../protobuf-layouts.ts';
 import { encodeMessage, readMessage } from '../protobuf-messages.ts';
 import { publicKeyId } from '../public-key.ts';
-import type { CounterEntry } from './counters.ts';
 
 export type Consenter = {
   /**

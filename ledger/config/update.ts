@@ -5,6 +5,7 @@
  */
 
 import { headerHash, parseBlock } from '../block.ts';
+import { isSameCounter } from '../counters.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
 import { droppedFaultModelError } from '../fault-model-field.ts';
@@ -30,7 +31,6 @@ import {
   rejection,
   timeOfBlock,
 } from './config.ts';
-import { isSameCounter } from './counters.ts';
 import { type ConfigContent, encodeConfig } from './encode-config.ts';
 import {
   fabricRestartRequest,
