@@ -27,6 +27,12 @@ export function parseCounter(text: string): CounterEntry | undefined {
   return others.length === 0 ? { key, instance } : undefined;
 }
 
+/** Undefined if one of the texts is malformed. */
+export function parseCounters(texts: readonly string[]): CounterEntry[] | undefined {
+  const counters = texts.map(parseCounter);
+  return counters.every((counter) => counter !== undefined) ? counters : undefined;
+}
+
 /** True if both are absent, or have the same key and the same instance. */
 export function isSameCounter(a: CounterEntry | undefined, b: CounterEntry | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;

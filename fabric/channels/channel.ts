@@ -5,6 +5,7 @@
 
 import type { Metric } from '../../api/metrics/metric.ts';
 import type { ChannelStatus } from '../../api/port.ts';
+import type { CounterEntry } from '../../ledger/counters.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { BlockNumber, ChannelId } from '../../ledger/types.ts';
 import type { ChannelHealth } from '../../orderer/host/channels/channel-health.ts';
@@ -58,6 +59,8 @@ export interface Channel {
   readonly config: FabricConfig;
   /** The envelope of type CONFIG_UPDATE that made it. */
   readonly lastUpdate: Uint8Array | undefined;
+  /** The trusted counters in force under it. Empty unless the fault model is `hybrid`. */
+  readonly counters: readonly CounterEntry[];
   /**
    * Takes over an envelope, which must be canonical. Calls within one turn of the event loop travel
    * to the channel together.

@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { findWrappedHazard } from '../../ledger/config/proposed-update.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import { carryCounters } from '../../ledger/fabric/counters-in-force.ts';
 import { proposeUpdate, wrapConfig } from '../../ledger/fabric/update.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { Log } from '../../orderer/observability/log.ts';
@@ -158,6 +159,7 @@ async function orderUpdate(options: Update): Promise<Attempt> {
     channel: channel.name,
     config: proposal.config,
     lastUpdate,
+    counters: carryCounters(config, channel.counters, proposal.next),
     timestampMs: options.nowMs,
     nonce: randomBytes(nonceBytes),
     creator: serializedIdentity(identity.mspId, identity.certificate),

@@ -6,6 +6,7 @@ import { strict as assert } from 'node:assert';
 import { ChannelStoppedError } from '../../api/port.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import {
+  countersOfBlock,
   type FabricConfig,
   fabricConfigOfBlock,
   lastUpdateOfBlock,
@@ -45,6 +46,7 @@ export class FabricChannel implements Channel {
   readonly hosted: HostedChannel<FabricEvent, FabricCalls>;
   readonly consenters: ClusterWatch;
   lastUpdate: Uint8Array | undefined;
+  counters: Channel['counters'] = [];
   relation: Channel['relation'];
   height = 0;
   #config: FabricConfig | undefined;
@@ -148,6 +150,7 @@ export class FabricChannel implements Channel {
     if (config.sequence < (this.#config?.sequence ?? 0)) return;
     this.#config = config;
     this.lastUpdate = lastUpdateOfBlock(block);
+    this.counters = countersOfBlock(config, block);
     this.relation = isConsenter ? 'consenter' : 'follower';
     this.#options.onChange();
   }

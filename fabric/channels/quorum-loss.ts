@@ -1,5 +1,5 @@
 /**
- * Refuses a change of the consenters after which too few of them run. Only the orderer that receives
+ * Refuses a change of the consenters or of the fault model after which too few of them run. Only the orderer that receives
  * the update checks that, because each one has other connections.
  */
 
@@ -12,7 +12,6 @@ import {
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { hasConsenterIdentities } from '../../ledger/fabric/raft.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import type { LocalIdentity } from '../settings/local-msp.ts';
 import { type Channel, isRaft } from './channel.ts';
@@ -31,13 +30,14 @@ export async function findQuorumLoss(
   const changes = compareConsenters(config, next);
   const activeCount = consenters.active.filter(Boolean).length;
   // Without a quorum now, this orderer has just started, or the update waits for the others.
-  const isKnown = activeCount >= byzantineFaultModel(config.consenters.length).quorum;
+  const isKnown = activeCount >= config.faultModel.quorum;
   const available = new Set<ConsenterChange>(
     changes.filter(
       (change) => change.kind === 'kept' && (!isKnown || consenters.active[change.position]),
     ),
   );
-  const isLost = (): boolean => losesQuorum(changes, (change) => available.has(change));
+  const isLost = (): boolean =>
+    losesQuorum(changes, next.faultModel, (change) => available.has(change));
   if (!isLost()) return undefined;
   // Fabric's BFT orderers accept several new consenters at once. Its Raft orderers do not count one.
   const candidates = changes.filter(
@@ -56,7 +56,7 @@ export async function findQuorumLoss(
   const missing = changes
     .filter((change) => !available.has(change))
     .map(({ consenter: { host, port } }) => `${host}:${port}`);
-  const needed = `${byzantineFaultModel(changes.length).quorum} of the ${changes.length} consenters must vote`;
+  const needed = `${next.faultModel.quorum} of the ${changes.length} consenters must vote`;
   return `${fabricText}: ${needed}, and these are down, new or changed: ${missing.join(', ')}`;
 }
 

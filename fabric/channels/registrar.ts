@@ -161,7 +161,7 @@ async function readFirstConfig(folder: string): Promise<FabricConfig> {
 function checkJoinBlock(config: FabricConfig, configBlock: Uint8Array): void {
   try {
     checkJoinedRaftConfig(fastestCrypto, config);
-    const hazard = findJoinHazard(fastestCrypto, configBlock);
+    const hazard = config.faultModelError ?? findJoinHazard(fastestCrypto, configBlock);
     if (hazard !== undefined) throw new Error(hazard);
   } catch (error) {
     const context = 'failed to determine cluster membership from join-block';

@@ -26,7 +26,8 @@ export async function findStandbyCause(
   const { block: number, consenters } = config;
   if (consenters.length === 0) return 'the config has more than 33 consenters';
   if (number === 0 || isOwnBlock(configBlock)) return undefined;
-  const { consensus } = fabricConfigOfBlock(fastestCrypto, configBlock);
+  const { consensus, faultModelError } = fabricConfigOfBlock(fastestCrypto, configBlock);
+  if (faultModelError !== undefined) return faultModelError;
   const mayBeOwn = number === 1 && consensus.type === 'BFT' && hasTimeZero(configBlock);
   if (consensus.state !== 'maintenance' && !mayBeOwn)
     return `other orderers ordered config block ${number}, and the channel is not in maintenance mode`;

@@ -17,6 +17,7 @@ import { type Headers, headerTypes, parseHeaders, serializedIdentity } from '../
 import { hasConsenterIds } from '../fabric/capabilities.ts';
 import { readFabricConfig } from '../fabric/config.ts';
 import { channelNameError } from '../fabric/config-map.ts';
+import { readCountersInForce } from '../fabric/counters-in-force.ts';
 import { parseConfigEnvelope } from '../fabric/envelopes.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
 import { isSignedRestart, readRestart } from '../fabric/restart.ts';
@@ -193,7 +194,8 @@ function readFabricChannel(crypto: Crypto, headers: Headers, timeMs: number): Ne
   const restart = lastUpdate && readRestart(lastUpdate);
   const isRaft = fabric.consensus.type === 'etcdraft';
   const hasIds = hasConsenterIds(fabric.capabilities.channel) && !isRaft;
-  const entries = fabric.consenters.map(({ id, host, port, mspId, identity }) => {
+  const counters = readCountersInForce(fabric, data);
+  const entries = fabric.consenters.map(({ id, host, port, mspId, identity }, position) => {
     const creator = serializedIdentity(mspId, identity);
     const isRestarted =
       restart?.id === id &&
@@ -203,6 +205,7 @@ function readFabricChannel(crypto: Crypto, headers: Headers, timeMs: number): Ne
     return {
       ...{ id, host, port, mspId, identity },
       ...(!hasIds && { creator }),
+      ...(counters.length > 0 && { counter: counters[position] }),
       ...(isRestarted && { lastRestart: { nonce: restart.nonce, timeMs } }),
     };
   });
@@ -212,7 +215,11 @@ function readFabricChannel(crypto: Crypto, headers: Headers, timeMs: number): Ne
   const consenters = hasKeys
     ? checkConsenters(crypto, entries)
     : readUsableConsenters(crypto, entries);
-  const settings = fabricSettings(fabric.batchSize, fabric.consensus.metadata);
+  const settings = fabricSettings(
+    fabric.batchSize,
+    fabric.consensus.metadata,
+    fabric.faultModel.name,
+  );
   // Earlier versions did not check the window of a config with unsupported keys, and their chains
   // must stay valid.
   if (hasKeys) checkWindow(settings, consenters);

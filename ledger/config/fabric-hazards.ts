@@ -12,7 +12,6 @@ import { accessPolicy, type FabricConfig } from '../fabric/config.ts';
 import { Signers } from '../fabric/policies.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
 import type { FabricConsenter } from '../fabric/values.ts';
-import { byzantineFaultModel } from '../fault-model.ts';
 import type { Identity } from '../msp/msp.ts';
 import { publicKeyId } from '../public-key.ts';
 import { fabricSettings } from './settings.ts';
@@ -129,7 +128,7 @@ function policyHazards(config: FabricConfig, creator: Uint8Array): Hazard[] {
       `the policy ${writers} would not accept ${subject}, so no further config could be signed`,
     ]);
   const validation = '/Channel/Orderer/BlockValidation';
-  if (!accepts(validation, valid.slice(0, byzantineFaultModel(orderers.length).quorum)))
+  if (!accepts(validation, valid.slice(0, config.faultModel.quorum)))
     hazards.push([
       'blocks',
       `the policy ${validation} would not accept ${subject}, so peers would reject all blocks`,
@@ -171,8 +170,9 @@ function findSizeHazard(current: FabricConfig, next: FabricConfig): string | und
 /** Assumes that all orderers run, and that those at new addresses will. */
 function findQuorumHazard(current: FabricConfig, next: FabricConfig): string | undefined {
   const changes = compareConsenters(current, next);
-  if (!losesQuorum(changes, ({ kind }) => kind !== 'blocked')) return undefined;
+  if (!losesQuorum(changes, next.faultModel, ({ kind }) => kind !== 'blocked')) return undefined;
   const blocked = changes.filter(({ kind }) => kind === 'blocked').length;
-  const counts = `${blocked} of ${changes.length} consenters would have another key than the orderer at their address`;
-  return `${counts}, and ${byzantineFaultModel(changes.length).quorum} must vote: change fewer at a time`;
+  const what = next.faultModel.name === 'hybrid' ? 'key or counter' : 'key';
+  const counts = `${blocked} of ${changes.length} consenters would have another ${what} than the orderer at their address`;
+  return `${counts}, and ${next.faultModel.quorum} must vote: change fewer at a time`;
 }

@@ -2,7 +2,8 @@
  * The block with which a channel under Fabric's rules continues after too many consenters have lost
  * their votes. Peers accept only blocks that the consenters have signed, so the administrators cannot
  * sign it as in `operator-restart.ts`. It is an ordinary config block with an update that changes
- * nothing. The consenters sign it one after another, each at the request of its own operator.
+ * nothing. The consenters sign it one after another, each at the request of its own operator. In the
+ * fault model `hybrid` its envelope lists the present counters, which the operators vouch for.
  */
 
 import { type Block, encodeBlock, hashData, headerDer, headerHash, parseBlock } from '../block.ts';
@@ -19,7 +20,7 @@ import type { Crypto, Signer } from '../crypto-interface.ts';
 import { hasSameContent } from '../fabric/config-tree.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { channelConfig, orderOf } from './config.ts';
-import { validateUpdate } from './update.ts';
+import { validateFabricConfig } from './fabric-update.ts';
 
 /** The end of the chain that a restart block continues. */
 export type ChainEnd = {
@@ -62,13 +63,10 @@ export function restartBlockError(
     return `the block does not follow block ${end.newestBlock.header.number} of this orderer`;
   if (timeMs > Math.max(orderOf(end.newestBlock).timeMs, nowMs + clockAheadMsMax))
     return 'the time of the block is ahead of the clock of this orderer';
-  const verdict = validateUpdate(crypto, end.configBlock, envelope, timeMs);
-  // This code means a valid update that changes nothing. The minimum interval between such updates
-  // protects the channel from writers, and does not apply to a restart by its operators.
-  if (verdict.kind === 'rejected' && verdict.code === 'restart-too-soon') return undefined;
+  const current = channelConfig(crypto, end.configBlock);
+  const verdict = validateFabricConfig(crypto, current, envelope, timeMs);
   if (verdict.kind === 'rejected') return `the block has no valid config: ${verdict.why}`;
-  const { fabricConfig } = channelConfig(crypto, end.configBlock);
-  const isUnchanged = hasSameContent(fabricConfig, verdict.config.fabricConfig);
+  const isUnchanged = hasSameContent(current.fabricConfig, verdict.config.fabricConfig);
   return isUnchanged ? undefined : 'the block changes the config';
 }
 

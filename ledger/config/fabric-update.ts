@@ -1,9 +1,11 @@
 /** Decides whether an ordered config takes effect in a channel under Fabric's rules. */
 
+import { type CounterEntry, isSameCounter } from '../counters.ts';
 import type { Crypto, Signer } from '../crypto-interface.ts';
 import { parseEnvelope, parseHeaders, serializedIdentity } from '../envelope.ts';
 import { type FabricConfig, fabricConfigInUse } from '../fabric/config.ts';
 import { hasSameContent } from '../fabric/config-tree.ts';
+import { carryCounters, countersOf } from '../fabric/counters-in-force.ts';
 import { restartUpdate } from '../fabric/restart.ts';
 import { proposeUpdate, validateWrappedConfig, wrapConfig } from '../fabric/update.ts';
 import { empty, getMessage } from '../protobuf.ts';
@@ -12,13 +14,14 @@ import {
   type ChannelConfig,
   type ConfigVerdict,
   checkSequence,
+  type NextConfig,
   readNextConfig,
   rejection,
 } from './config.ts';
 import type { Consenter } from './membership.ts';
 import type { EnvelopeOptions } from './update-envelope.ts';
 
-function rulesOf(crypto: Crypto, { channel, fabricConfig = empty }: ChannelConfig): FabricConfig {
+function rulesOf(crypto: Crypto, { channel, fabricConfig = empty }: NextConfig): FabricConfig {
   return fabricConfigInUse(crypto, channel, fabricConfig);
 }
 
@@ -40,6 +43,27 @@ export function validateFabricUpdate(
   envelope: Uint8Array,
   blockTimeMs: number,
 ): ConfigVerdict {
+  const verdict = validateFabricConfig(crypto, current, envelope, blockTimeMs);
+  if (verdict.kind === 'rejected') return verdict;
+  const { config } = verdict;
+  if (!hasNextCounters(crypto, current, config))
+    return rejection('config-invalid', 'the envelope does not list the counters in force');
+  const isTooSoon =
+    blockTimeMs < currentTimeMs + emptyUpdateIntervalMs &&
+    hasSameContent(current.fabricConfig, config.fabricConfig);
+  if (!isTooSoon) return verdict;
+  const seconds = emptyUpdateIntervalMs / 1000;
+  const why = `the last config block is less than ${seconds} s old, and this one would change nothing`;
+  return rejection('restart-too-soon', why);
+}
+
+/** The part of `validateFabricUpdate` that also applies to a restart by the operators. */
+export function validateFabricConfig(
+  crypto: Crypto,
+  current: ChannelConfig,
+  envelope: Uint8Array,
+  blockTimeMs: number,
+): ConfigVerdict {
   const { payload = empty } = parseEnvelope(envelope) ?? {};
   const headers = parseHeaders(payload);
   if (headers?.channel !== current.channel)
@@ -58,13 +82,21 @@ export function validateFabricUpdate(
   // The channel would leave Fabric's rules, which its peers continue to follow.
   if (config.kind !== 'fabric')
     return rejection('config-invalid', 'the Orderer group would have no organisation');
-  const isTooSoon =
-    blockTimeMs < currentTimeMs + emptyUpdateIntervalMs &&
-    hasSameContent(current.fabricConfig, config.fabricConfig);
-  if (!isTooSoon) return { kind: 'update', config };
-  const seconds = emptyUpdateIntervalMs / 1000;
-  const why = `the last config block is less than ${seconds} s old, and this one would change nothing`;
-  return rejection('restart-too-soon', why);
+  return { kind: 'update', config };
+}
+
+/** True if `next` keeps the counters in force, except for the instance of a restarted consenter. */
+function hasNextCounters(crypto: Crypto, current: ChannelConfig, next: NextConfig): boolean {
+  if (next.faultModel.name !== 'hybrid') return true;
+  const carried = carryCounters(
+    rulesOf(crypto, current),
+    countersOf(current),
+    rulesOf(crypto, next),
+  );
+  return next.consenters.every(({ counter, lastRestart }, position) => {
+    const { key, instance } = carried[position]!;
+    return isSameCounter(counter, { key, instance: lastRestart?.nonce ?? instance });
+  });
 }
 
 export type RestartOptions = {
@@ -72,6 +104,8 @@ export type RestartOptions = {
   readonly nonce: Uint8Array;
   readonly signer: Signer;
   readonly writer?: ConfigWriter | undefined;
+  /** For a restart by the operators of a Fabric channel: the present counter of each consenter. */
+  readonly counters?: readonly CounterEntry[] | undefined;
 };
 
 /** Signs configs on behalf of a consenter that the channel lists by its TLS certificate only. */
@@ -86,7 +120,7 @@ export function fabricRestartRequest(
   crypto: Crypto,
   current: ChannelConfig,
   { mspId, identity }: Pick<Consenter, 'mspId' | 'identity'>,
-  { id, nonce, signer, writer }: RestartOptions,
+  { id, nonce, signer, writer, counters: present }: RestartOptions,
   options: Omit<EnvelopeOptions, 'channel'>,
 ): Uint8Array {
   const fabric = rulesOf(crypto, current);
@@ -97,9 +131,14 @@ export function fabricRestartRequest(
   const own = { creator: serializedIdentity(mspId, identity), signer };
   const { channel } = fabric;
   const { config } = update;
+  const counters =
+    present ??
+    current.consenters.flatMap(({ id: other, counter }) =>
+      counter && other === id ? { key: counter.key, instance: nonce } : (counter ?? []),
+    );
   return wrapConfig({
     ...options,
     ...((!hasIdentity && writer) || own),
-    ...{ channel, config, lastUpdate },
+    ...{ channel, config, lastUpdate, counters },
   });
 }

@@ -137,6 +137,7 @@ export function readSettings(
     blockBytesMax: absoluteMaxBytes,
     blockBytesPreferred: preferredMaxBytes,
     ...readMetadata(metadata),
+    faultModel: statedFaultModel(metadata) ?? 'byzantine',
     writers,
   });
 }
@@ -149,7 +150,6 @@ function readMetadata(metadata: Uint8Array): Partial<ChannelSettings> {
     verify: getUint(metadata, verifyField) === verifyAll ? 'all' : 'weak-quorum',
     pruning: getUint(metadata, pruningField) === pruningAllowed ? 'allowed' : 'forbidden',
     fastPath: hasFastPath(metadata),
-    faultModel: statedFaultModel(metadata) ?? 'byzantine',
   };
 }
 
@@ -160,11 +160,12 @@ const blockBytesLimit = 16 * mebibyte;
 
 /**
  * The settings of a channel under Fabric's rules. Its limits are lowered to what orderers can
- * forward, but never raised.
+ * forward, but never raised. A policy states its fault model (`../fabric/fault-model-policy.ts`).
  */
 export function fabricSettings(
   { maxMessageCount, absoluteMaxBytes, preferredMaxBytes }: Fields<'BatchSize'>,
   metadata: Uint8Array,
+  faultModel = defaultSettings.faultModel,
 ): ChannelSettings {
   const largestBatch = absoluteMaxBytes + envelopeFramingBytes + batchHeaderBytes;
   const batchBytesMax = Math.min(largestBatch, frameContentBytesMax);
@@ -175,6 +176,7 @@ export function fabricSettings(
     blockBytesMax,
     blockBytesPreferred: Math.min(preferredMaxBytes, frameContentBytesMax, blockBytesMax),
     ...readMetadata(metadata),
+    faultModel,
   });
 }
 

@@ -3,7 +3,8 @@
  * the channel orders nothing more, not even the update that undoes the change.
  */
 
-import { byzantineFaultModel } from '../fault-model.ts';
+import { isSameCounter } from '../counters.ts';
+import type { FaultModel } from '../fault-model.ts';
 import { publicKeyId } from '../public-key.ts';
 import type { FabricConfig } from './config.ts';
 import { hasConsenterIdentities } from './raft.ts';
@@ -18,7 +19,7 @@ export type ConsenterChange = { readonly consenter: FabricConsenter } & (
   | { readonly kind: 'moved' }
   /** Its key and its address are new. */
   | { readonly kind: 'added' }
-  /** The orderer at its address has another key now, or its key is of an unsupported kind. */
+  /** The orderer at its address has another key or counter now, or its key is of an unsupported kind. */
   | { readonly kind: 'blocked' }
 );
 
@@ -37,6 +38,8 @@ export function compareConsenters(current: Membership, next: Membership): Consen
   return next.consenters.map((consenter) => {
     if (publicKeyId(consenter.identity) === undefined) return { kind: 'blocked', consenter };
     const [position, address] = [positions.get(nameOf(consenter)), addressOf(consenter)];
+    if (position !== undefined && hasOtherCounter(current.consenters[position]!, consenter))
+      return { kind: 'blocked', consenter };
     if (position !== undefined && addresses[position] === address)
       return { kind: 'kept', position, consenter };
     if (usedAddresses.has(address)) return { kind: 'blocked', consenter };
@@ -44,13 +47,18 @@ export function compareConsenters(current: Membership, next: Membership): Consen
   });
 }
 
+/** The entry of a replaced counter may be wrong, so the quorum must not depend on it. */
+const hasOtherCounter = ({ counter: a }: FabricConsenter, { counter: b }: FabricConsenter) =>
+  a !== undefined && b !== undefined && !isSameCounter(a, b);
+
 /** True if the available consenters are no quorum, although a smaller change would keep one. */
 export function losesQuorum(
   changes: readonly ConsenterChange[],
+  { quorum }: FaultModel,
   isAvailable: (change: ConsenterChange) => boolean,
 ): boolean {
   // A channel with one or two consenters needs all of them, so no smaller change would help.
   const changedCount = changes.filter(({ kind }) => kind !== 'kept').length;
   if (changes.length <= 2 && changedCount === 1) return false;
-  return changes.filter(isAvailable).length < byzantineFaultModel(changes.length).quorum;
+  return changes.filter(isAvailable).length < quorum;
 }

@@ -6,8 +6,9 @@
 import { serializedIdentity } from '../envelope.ts';
 import { type FaultModelName, faultModelOf } from '../fault-model.ts';
 import { principalKinds } from '../msp/principal.ts';
+import { empty, equalBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { type Policy, policyTypes } from './config-tree.ts';
+import { type ConfigGroup, type Policy, policyTypes } from './config-tree.ts';
 import { encodeThreshold } from './encode-policy.ts';
 import { Message } from './message.ts';
 import type { FabricConsenter } from './values.ts';
@@ -20,6 +21,19 @@ export function blockValidationPolicy(
   const quorum = Math.max(1, faultModelOf(model, consenters.length).quorum);
   const identities = consenters.map(({ mspId, identity }) => serializedIdentity(mspId, identity));
   return { type: policyTypes.signature, value: encodeThreshold(quorum, 'identity', identities) };
+}
+
+export const findBlockValidation = (channelGroup: ConfigGroup): Policy | undefined =>
+  channelGroup.groups.get('Orderer')?.policies.get('BlockValidation')?.policy;
+
+/** True if the channel's policy requires the quorum of this model among exactly these consenters. */
+export function isQuorumPolicy(
+  channelGroup: ConfigGroup,
+  consenters: readonly Pick<FabricConsenter, 'mspId' | 'identity'>[],
+  model: FaultModelName,
+): boolean {
+  const actual = findBlockValidation(channelGroup)?.value ?? empty;
+  return equalBytes(blockValidationPolicy(consenters, model).value, actual);
 }
 
 /** The identities in a BlockValidation policy. Meaningless for other policies. */

@@ -3,17 +3,20 @@
  * must reach the same verdict about it.
  */
 import { parseBlock } from '../block.ts';
+import type { CounterEntry } from '../counters.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { headerTypes } from '../envelope.ts';
+import type { FaultModel } from '../fault-model.ts';
 import { type Identity, MspManager, type SignedData } from '../msp/msp.ts';
 import { type Capabilities, capabilityError } from './capabilities.ts';
 import { type ChannelGroup, type OrdererConfig, readChannelGroup } from './channel-config.ts';
 import { type ConfigMap, channelNameError, mapConfig } from './config-map.ts';
 import { type ConfigGroup, parseConfig } from './config-tree.ts';
+import { readCountersInForce } from './counters-in-force.ts';
 import { openEnvelope, parseConfigEnvelope } from './envelopes.ts';
+import { readMembership } from './fault-model-policy.ts';
 import { ConfigError, inContext } from './message.ts';
 import { GroupPolicies, Signers, validSigners } from './policies.ts';
-import { readRaftConsenters } from './raft.ts';
 import type { FabricConsenter } from './values.ts';
 
 /** A channel config under Fabric's rules, checked and ready for evaluation. */
@@ -38,6 +41,9 @@ export class FabricConfig {
    * is the TLS certificate, and `mspId` is empty.
    */
   readonly consenters: readonly FabricConsenter[];
+  readonly faultModel: FaultModel;
+  /** Why the policy that states the model cannot take effect; the model is `byzantine` then. */
+  readonly faultModelError: string | undefined;
   readonly #crypto: Crypto;
   readonly #noSigners = new Signers([]);
   /** Verdicts about single signers. The identities are in the bounded cache of `msps`. */
@@ -78,9 +84,10 @@ export class FabricConfig {
     this.consensus = orderer.consensus;
     this.batchSize = orderer.batchSize;
     this.batchTimeoutMs = orderer.batchTimeoutMs;
-    const { type, metadata } = orderer.consensus;
-    this.consenters =
-      type === 'etcdraft' ? readRaftConsenters(channelGroup, metadata) : orderer.consenters;
+    const membership = readMembership(crypto, channelGroup, orderer.consensus, orderer.consenters);
+    this.consenters = membership.consenters;
+    this.faultModel = membership.faultModel;
+    this.faultModelError = membership.faultModelError;
   }
 
   get ordererEndpoints() {
@@ -174,6 +181,11 @@ export function lastUpdateOfBlock(configBlock: Uint8Array): Uint8Array | undefin
   return openConfigBlock(configBlock).lastUpdate;
 }
 
+/** The counters in force under `config`, which is that of this block. */
+export function countersOfBlock(config: FabricConfig, configBlock: Uint8Array): CounterEntry[] {
+  return readCountersInForce(config, openConfigBlock(configBlock).data);
+}
+
 function openConfigBlock(configBlock: Uint8Array) {
   const block = parseBlock(configBlock);
   const [envelope, another] = block?.data ?? [];
@@ -181,5 +193,5 @@ function openConfigBlock(configBlock: Uint8Array) {
     throw new ConfigError('block is not a config block');
   }
   const { channel, data } = openEnvelope(envelope, headerTypes.config);
-  return { channel, ...parseConfigEnvelope(data) };
+  return { channel, data, ...parseConfigEnvelope(data) };
 }

@@ -53,8 +53,10 @@ export function checkJoinedRaftConfig(crypto: Crypto, config: FabricConfig): voi
  */
 export function checkRaftIdentities(current: FabricConfig, next: FabricConfig): void {
   if (!hasConsenterIdentities(current) || hasConsenterIdentities(next)) return;
+  const { name, n, quorum } = next.faultModel;
   const rule = 'BlockValidation must require a quorum of the consenters';
-  throw new ConfigError(`${rule}, and list their certificates in the order of the metadata`);
+  const order = 'and list their certificates in the order of the metadata';
+  throw new ConfigError(`${rule}, ${order}: ${quorum} of ${n} in the fault model ${name}`);
 }
 
 function checkMetadata(

@@ -4,9 +4,9 @@
  */
 
 import { attempt } from '../attempt.ts';
-import { equalBytes } from '../protobuf.ts';
+import type { FaultModelName } from '../fault-model.ts';
 import type { Fields } from '../protobuf-messages.ts';
-import { blockValidationPolicy, listedIdentities } from './block-validation.ts';
+import { findBlockValidation, isQuorumPolicy, listedIdentities } from './block-validation.ts';
 import type { ConfigGroup } from './config-tree.ts';
 import { parseMessage } from './message.ts';
 import type { FabricConsenter } from './values.ts';
@@ -26,14 +26,16 @@ export const parseRaftMetadata = (metadata: Uint8Array) => parseMessage('RaftMet
 export function readRaftConsenters(
   channelGroup: ConfigGroup,
   metadata: Uint8Array,
+  model: FaultModelName,
 ): readonly FabricConsenter[] {
   const consenters = attempt(() => parseRaftMetadata(metadata).consenters);
   if (consenters === undefined) return [];
-  const policy = channelGroup.groups.get('Orderer')?.policies.get('BlockValidation')?.policy;
+  const policy = findBlockValidation(channelGroup);
   const listed = policy ? listedIdentities(policy) : [];
+  // The Byzantine quorum counts in every model, so that a mismatch with the model can be reported.
   const isQuorum =
     listed.length === consenters.length &&
-    equalBytes(blockValidationPolicy(listed).value, policy?.value ?? new Uint8Array());
+    [model, 'byzantine' as const].some((each) => isQuorumPolicy(channelGroup, listed, each));
   return consenters.map((consenter, index) => {
     const { mspId, identity } = (isQuorum ? listed[index] : undefined) ?? {
       mspId: '',

@@ -4,6 +4,7 @@
  * and peers repeat the computation.
  */
 
+import type { CounterEntry } from '../counters.ts';
 import type { Crypto, Signer } from '../crypto-interface.ts';
 import {
   encodeEnvelope,
@@ -18,7 +19,9 @@ import { applyUpdate } from './authorise.ts';
 import { checkBftConfig, checkBftOperation } from './bft.ts';
 import { accessPolicy, FabricConfig } from './config.ts';
 import { encodeConfig, equalConfigs, parseConfig } from './config-tree.ts';
+import { encodeCountersInForce } from './counters-in-force.ts';
 import { openConfigUpdate, openEnvelope, parseConfigEnvelope } from './envelopes.ts';
+import { faultModelPolicyName, findFaultModelPolicy } from './fault-model-policy.ts';
 import { checkMaintenance } from './maintenance.ts';
 import { ConfigError, inContext, Message } from './message.ts';
 import { checkRaftConfig, checkRaftIdentities } from './raft-rules.ts';
@@ -59,6 +62,7 @@ export function proposeUpdate(
       'config update for existing channel did not pass maintenance checks: config transaction inspection failed',
       () => checkMaintenance(current, next, updateEnvelope),
     );
+    inContext(context, () => checkFaultModel(current, next));
     inContext(context, () => checkRaftIdentities(current, next));
     if (current.consensus.type === 'BFT') {
       status = 503;
@@ -85,6 +89,15 @@ function computeNext(crypto: Crypto, current: FabricConfig, updateEnvelope: Uint
   return next;
 }
 
+/** A script that rewrites the policies of the group Orderer must not change the model by accident. */
+function checkFaultModel(current: FabricConfig, next: FabricConfig): void {
+  if (next.faultModelError !== undefined) throw new ConfigError(next.faultModelError);
+  const { name } = current.faultModel;
+  if (name === 'byzantine' || findFaultModelPolicy(next.channelGroup) !== undefined) return;
+  const drop = `the update removes the policy ${faultModelPolicyName}, which states the fault model ${name}`;
+  throw new ConfigError(`${drop}: keep it, or change its rule to "ANY byzantine"`);
+}
+
 function checkChannel(current: FabricConfig, channel: string): void {
   if (channel === current.channel) return;
   const channels = `channel ${channel} but our channel is ${current.channel}`;
@@ -102,6 +115,8 @@ export type WrapOptions = {
   readonly config: Uint8Array;
   /** The envelope of type CONFIG_UPDATE that leads to it. */
   readonly lastUpdate: Uint8Array;
+  /** The counters in force under it, in the fault model `hybrid`. */
+  readonly counters?: readonly CounterEntry[];
   readonly timestampMs: number;
   /** 24 random bytes. */
   readonly nonce: Uint8Array;
@@ -125,6 +140,7 @@ export function wrapConfig(options: WrapOptions): Uint8Array {
     data: concat([
       messageField(proto.ConfigEnvelope.config, config),
       messageField(proto.ConfigEnvelope.lastUpdate, envelope),
+      encodeCountersInForce(options.counters ?? []),
     ]),
   });
 }

@@ -3,6 +3,7 @@
  * whether they use it or not, so all known values are read completely.
  */
 
+import type { CounterEntry } from '../counters.ts';
 import type { Fields } from '../protobuf-messages.ts';
 import { readCapabilities } from './capabilities.ts';
 import type { ConfigGroup } from './config-tree.ts';
@@ -31,7 +32,10 @@ export function readValues<Known extends Readers>(
 const readAddresses = (value: Uint8Array) => parseMessage('OrdererAddresses', value).addresses;
 const readConsenters = (value: Uint8Array) => parseMessage('Orderers', value).consenterMapping;
 
-export type FabricConsenter = Fields<'Consenter'>;
+export type FabricConsenter = Fields<'Consenter'> & {
+  /** Only in the fault model `hybrid`. Another instance may be in force (`counters-in-force.ts`). */
+  readonly counter?: CounterEntry | undefined;
+};
 
 export const channelValues = {
   HashingAlgorithm: (value) => parseMessage('HashingAlgorithm', value).name,

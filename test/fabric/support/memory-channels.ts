@@ -36,6 +36,7 @@ export type MemoryChannelOptions = {
 export class MemoryChannel implements Channel {
   config: FabricConfig;
   lastUpdate: Uint8Array | undefined;
+  readonly counters = [];
   /** Use `MemoryRegistrar.change` to change them while a server runs. */
   relation: Channel['relation'];
   status: Channel['status'];
