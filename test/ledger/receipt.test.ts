@@ -81,6 +81,7 @@ const expectedVerdict = {
   signatures: 3,
   quorum: 3,
   n: 4,
+  faultModel: { name: 'byzantine', n: 4, f: 1, b: 1, quorum: 3 },
   block: 1,
   index: 1,
   writers: 'anyone',
