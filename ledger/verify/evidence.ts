@@ -7,18 +7,24 @@
  * block in force, or by the parent of its block), so that statements about two chains do not
  * contradict each other. And a correct orderer stores what it signed; if it may have lost that, it
  * stops signing.
+ *
+ * In the fault model `hybrid`, votes are reports that a trusted counter signs. A sound counter has one
+ * head for each vote of an epoch, whatever its orderer asks of it. Two heads prove that the counter was
+ * copied, rolled back or subverted.
  */
 
 import { headerDer } from '../block.ts';
 import { metadataValue, signedBytes, signerHeader } from '../certificate.ts';
-import type { Crypto } from '../crypto-interface.ts';
+import type { Consenter } from '../config/membership.ts';
+import type { Crypto, PublicKey } from '../crypto-interface.ts';
 import { empty, equalBytes, FieldReader, hasBytesAt, toUtf8, wireTypes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import { ed25519Pem } from '../public-key.ts';
 import { fromBase64, toBase64, toHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 import { auditBlocks, readGenesis } from './audit.ts';
 
-/** Signed bytes, and an orderer's signature of them. */
+/** Signed bytes, and the signature of an orderer or its counter. */
 export type SignedStatement = { readonly signed: Uint8Array; readonly signature: Uint8Array };
 
 /**
@@ -38,11 +44,14 @@ const contentBytesMax: Partial<Record<keyof typeof subjectBytes, number>> = {
 };
 /** Some signers are named by a whole certificate. */
 const blockStatementBytesMax = 16_384;
-export type StatementKind = keyof typeof subjectBytes | 'block';
+export type StatementKind = keyof typeof subjectBytes | 'block' | 'report';
 
 export type ParsedStatement = {
   readonly kind: StatementKind;
-  /** Header hash of the config block in force; for a block, its previous hash. */
+  /**
+   * Header hash of the config block in force. For a block it is the previous hash, and for a report the
+   * digest of the counter's epoch.
+   */
   readonly chain: string;
   /** Kind, chain and subject. A correct orderer never signs two contents for the same subject. */
   readonly subject: string;
@@ -50,7 +59,7 @@ export type ParsedStatement = {
 };
 
 const hashBytes = 32;
-/** First byte of every statement except blocks, which are by far the most frequent kind. */
+/** First byte of the kinds in `subjectBytes`. Blocks, the most frequent kind, begin with another. */
 const [prefixByte] = toUtf8('verbatim');
 const prefixes = (Object.keys(subjectBytes) as (keyof typeof subjectBytes)[]).map((kind) => ({
   kind,
@@ -67,11 +76,26 @@ export type StatementLayout = {
 };
 
 /**
+ * A report is this label, replica (4 bytes), view (4), epoch digest (32), voted view (4), sequence (8)
+ * and head (32): see `counter/README.md`. The view is no part of subject or content, because a counter
+ * keeps its vote when it leaves a view.
+ */
+const reportLabel = toUtf8('\x19verbatim/counter-report/1');
+const reportLayout: StatementLayout = {
+  kind: 'report',
+  subjectAt: reportLabel.length + 8,
+  subjectEnd: reportLabel.length + 52,
+  contentAt: reportLabel.length + 52,
+};
+
+/**
  * The layout that the bytes have if they are a statement. Much faster than `parseStatement`, which
  * also checks that they are one.
  */
 export function locateStatement(signed: Uint8Array): StatementLayout | undefined {
   const { length } = signed;
+  if (hasBytesAt(signed, 0, reportLabel))
+    return length === reportLayout.contentAt + hashBytes ? reportLayout : undefined;
   if (signed[0] !== prefixByte) {
     // The header is last, and ends with two hashes. Two bytes precede each.
     const subjectAt = length - 2 * hashBytes - 2;
@@ -88,7 +112,7 @@ export function locateStatement(signed: Uint8Array): StatementLayout | undefined
   return undefined;
 }
 
-/** Parses signed bytes; undefined if they are not a statement of an orderer. */
+/** Parses signed bytes; undefined if they are not a statement of an orderer or a counter. */
 export function parseStatement(signed: Uint8Array): ParsedStatement | undefined {
   const layout = locateStatement(signed);
   if (layout === undefined) return undefined;
@@ -130,10 +154,15 @@ function isBlockStatement(signed: Uint8Array): boolean {
   return equalBytes(signedBytes(value, identifier, header), signed);
 }
 
+/** The key that verifies the reports of a consenter's counter; undefined if it has none. */
+export function counterKeyOf(crypto: Crypto, { counter }: Consenter): PublicKey | undefined {
+  return counter && crypto.publicKey(ed25519Pem(counter.key));
+}
+
 /** Evidence as JSON. Bytes are in base64. */
 export type Evidence = {
   readonly version: 1;
-  /** ID of the consenter that signed both statements. */
+  /** ID of the consenter that signed both statements, or whose counter did. */
   readonly consenter: number;
   readonly kind: StatementKind;
   readonly statements: readonly { readonly signed: string; readonly signature: string }[];
@@ -182,17 +211,22 @@ export function verifyEvidence(
     const configBlocks = [...(members?.blocks ?? [])].map(decodeBytes);
     const head = auditBlocks(crypto, readGenesis(crypto, genesisBlockBytes).head, configBlocks);
     if (typeof head === 'string') throw new Error(head);
-    const key = head.config.consenters.find(({ id }) => id === consenter)?.key;
-    if (key === undefined) throw new Error(`consenter ${consenter} is not in the channel config`);
+    const signer = head.config.consenters.find(({ id }) => id === consenter);
+    if (signer === undefined)
+      throw new Error(`consenter ${consenter} is not in the channel config`);
     const [first, second, ...others] = (statements ?? []).map(({ signed, signature }) => {
       const bytes = decodeBytes(signed);
-      if (!key.verify(bytes, decodeBytes(signature))) throw new Error('invalid signature');
-      return parseStatement(bytes);
+      const statement = parseStatement(bytes);
+      const key = statement?.kind === 'report' ? counterKeyOf(crypto, signer) : signer.key;
+      if (!key?.verify(bytes, decodeBytes(signature))) throw new Error('invalid signature');
+      return statement;
     });
     if (!first || !second || others.length > 0) throw new Error('expected two valid statements');
     const isContradiction = first.subject === second.subject && first.content !== second.content;
     if (!isContradiction) throw new Error('the two statements do not contradict each other');
-    if (first.kind !== 'block' && first.chain !== toHex(head.tip)) {
+    // Two blocks with one parent, or two heads for one vote, are a fault under any config.
+    const namesConfig = first.kind !== 'block' && first.kind !== 'report';
+    if (namesConfig && first.chain !== toHex(head.tip)) {
       throw new Error('the statements were signed under another config');
     }
     return { ok: true, consenter: consenter as number, kind: first.kind };

@@ -1,4 +1,6 @@
 /** The other orderers of an epoch: sends frames to all, and reports and disconnects faulty ones. */
+
+import { counterKeyOf } from '../../ledger/verify/evidence.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
@@ -24,10 +26,15 @@ export class Peers {
     this.self = consensus.self;
     this.others = [...keys.keys()].filter((peer) => peer !== this.self);
     this.reporter = new ConsensusReporter(config.consenters, consensus, dependencies);
-    this.equivocationDetector = new EquivocationDetector(keys, protocol.statementsMax, {
-      onEquivocation: (equivocation) => this.#onEquivocation(equivocation),
-      broadcast: (frame) => this.broadcast(frameKinds.statement, frame),
-    });
+    this.equivocationDetector = new EquivocationDetector(
+      keys,
+      protocol.statementsMax,
+      {
+        onEquivocation: (equivocation) => this.#onEquivocation(equivocation),
+        broadcast: (frame) => this.broadcast(frameKinds.statement, frame),
+      },
+      config.consenters.map((consenter) => counterKeyOf(dependencies.crypto, consenter)),
+    );
   }
 
   broadcast(kind: number, bytes: Uint8Array): void {

@@ -54,6 +54,7 @@ export interface EquivocationPort {
 
 export class EquivocationDetector {
   readonly #keys: readonly PublicKey[];
+  readonly #counterKeys: readonly (PublicKey | undefined)[];
   readonly #port: EquivocationPort;
   /** By orderer and kind. */
   readonly #known: { [Kind in StatementKind]?: RecentStatements }[];
@@ -66,12 +67,14 @@ export class EquivocationDetector {
   #signatureChecks = 0;
   readonly #postponed: PostponedStatement[] = [];
 
-  /** `statementsMax`: the kinds of statements that the protocol signs. */
+  /** `statementsMax`: the kinds of statements that the protocol signs. `counterKeys` verify reports. */
   constructor(
     keys: readonly PublicKey[],
     statementsMax: Protocol['statementsMax'],
     port: EquivocationPort,
+    counterKeys: readonly (PublicKey | undefined)[] = [],
   ) {
+    this.#counterKeys = counterKeys;
     this.#keys = keys;
     this.#port = port;
     const kinds = Object.entries({ ...statementsMax, ...stageStatementsMax });
@@ -116,7 +119,8 @@ export class EquivocationDetector {
     const index = known.indexOf(statement);
     if (index < 0) {
       known.add(statement);
-      if (kind === 'block' || kind === 'checkpoint') this.#compare(signer, statement);
+      if (kind === 'block' || kind === 'checkpoint' || kind === 'report')
+        this.#compare(signer, statement);
       return;
     }
     if (known.hasSameContent(index, statement) || !this.#isAuthentic(signer, statement)) return;
@@ -132,9 +136,9 @@ export class EquivocationDetector {
   }
 
   /**
-   * Compares a block or checkpoint with those of other signers. All correct orderers sign the same
-   * one, so conflicting statements are broadcast: another orderer may have a statement that
-   * contradicts one of them.
+   * Compares a block, checkpoint or report with those of other signers. All correct signers have the
+   * same content for a subject, so conflicting statements are broadcast: another orderer may have a
+   * statement that contradicts one of them.
    */
   #compare(signer: ReplicaId, statement: Statement): void {
     for (let other = 0; other < this.#keys.length; other++) {
@@ -160,8 +164,10 @@ export class EquivocationDetector {
   #isAuthentic(signer: ReplicaId, { signed, signature }: SignedStatement): boolean {
     if (this.#signatureChecks >= signatureChecksPerTickMax) return false;
     this.#signatureChecks++;
-    if (parseStatement(signed) === undefined) return false;
-    return this.#keys[signer]?.verify(signed, signature) === true;
+    const kind = parseStatement(signed)?.kind;
+    if (kind === undefined) return false;
+    const keys = kind === 'report' ? this.#counterKeys : this.#keys;
+    return keys[signer]?.verify(signed, signature) === true;
   }
 
   #broadcast(signer: ReplicaId, { signed, signature }: SignedStatement): void {

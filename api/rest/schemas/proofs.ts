@@ -54,7 +54,10 @@ export const evidence: Typed<Evidence> = described(
   object({
     version,
     consenter: described(uint, 'The id of the orderer that signed both statements.'),
-    kind: enumOf('block', 'checkpoint', 'view-change', 'new-view', 'batch'),
+    kind: described(
+      enumOf('block', 'checkpoint', 'view-change', 'new-view', 'batch', 'report'),
+      "A `report` is signed by the orderer's trusted counter, which was copied, rolled back or subverted.",
+    ),
     statements: described(
       arrayOf(object({ signed: base64, signature: base64 })),
       'Two statements that contradict each other.',
