@@ -1,9 +1,9 @@
 /**
  * Hedged requests: the same request goes to one orderer after another until one returns a valid
- * response. Up to f orderers may be Byzantine: not respond, reject without a reason or return an
- * invalid response.
+ * response. Some orderers may be Byzantine: not respond, reject without a reason or return an invalid
+ * response.
  */
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { isRejection, isTemporary, type ProblemError, totalFailure } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
@@ -27,9 +27,10 @@ type Failure = { readonly error: unknown; readonly count: number; readonly retry
  * orderer, while the earlier ones may still respond. Where it fails for a temporary reason, it is
  * repeated for `retryMs`.
  *
- * Throws the ProblemError when more than f orderers reject the request (status 4xx but 429), because then
- * at least one of them is correct. A 404 or 410 is final only when all orderers were tried: others
- * may be further ahead, or keep older blocks. Throws an AggregateError when all orderers fail in another way.
+ * Throws the ProblemError when at least half of the orderers reject the request (status 4xx but 429),
+ * because then one of them is correct. A 404 or 410 is final only when all orderers were tried:
+ * others may be further ahead, or keep older blocks. Throws an AggregateError when all orderers fail in
+ * another way.
  */
 export async function hedgedRequest<T>(
   ranking: OrdererRanking,
@@ -46,6 +47,8 @@ export async function hedgedRequest<T>(
   const failures = new Map<string, Failure>();
   /** End of the time that the pending orderers have before the next one is asked. */
   let silentAt = 0;
+  // A client does not know the fault model in force. `hybrid` allows the most Byzantine orderers.
+  const byzantineMax = faultModelOf('hybrid', ranking.orderers.length).b;
   let rejectionCount = 0;
   let rejection: ProblemError | undefined;
 
@@ -88,7 +91,7 @@ export async function hedgedRequest<T>(
       if (untried.length > 0) silentAt = 0;
       const count = 1 + (failures.get(orderer)?.count ?? 0);
       if (isRejection(error)) {
-        if (++rejectionCount > byzantineFaultModel(ranking.orderers.length).f) rejection = error;
+        if (++rejectionCount > byzantineMax) rejection = error;
         if (rejection !== undefined && ![404, 410].includes(error.problem.status)) throw rejection;
       } else ranking.onFailure(orderer);
       const failedAt = performance.now();

@@ -74,19 +74,29 @@ t.test('client: one correct orderer is enough', async (t) => {
   t.equal(port.main.height, 2);
 });
 
-t.test('client: throws the rejection when more than f orderers reject a request', async (t) => {
-  const orderers = await Promise.all(
-    [rejecting, rejecting, silent, silent].map((a) => startFakeOrderer(t, a)),
-  );
-  const client = new Client({ orderers: orderers.map(({ url }) => url) });
-  const rejection = await client.submit(writer.envelope('hello')).catch((error) => error);
-  t.ok(rejection instanceof ProblemError);
-  t.equal(rejection.code, 'not-a-writer');
-  t.same(
-    orderers.map(({ requestCount }) => requestCount),
-    [1, 1, 0, 0],
-  );
-});
+t.test(
+  'client: throws the rejection when more orderers reject than may be Byzantine',
+  async (t) => {
+    for (const counts of [
+      [1, 0],
+      [1, 1, 0],
+      [1, 1, 0, 0],
+      [1, 1, 1, 0, 0],
+    ]) {
+      const orderers = await Promise.all(
+        counts.map((count) => startFakeOrderer(t, count > 0 ? rejecting : silent)),
+      );
+      const client = new Client({ orderers: orderers.map(({ url }) => url) });
+      const rejection = await client.submit(writer.envelope('hello')).catch((error) => error);
+      t.ok(rejection instanceof ProblemError);
+      t.equal(rejection.code, 'not-a-writer');
+      t.same(
+        orderers.map(({ requestCount }) => requestCount),
+        counts,
+      );
+    }
+  },
+);
 
 t.test('client: tries all orderers before it reports not found', async (t) => {
   const [behind, ahead] = [await startTestApi(t), await startTestApi(t)];
