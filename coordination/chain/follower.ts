@@ -68,7 +68,9 @@ export class Follower {
     const height = (): number => appliedChain.head.height;
     const append = (block: Uint8Array): string | undefined => this.#append(block);
     const onLeft = (): void => this.#logObstacle();
-    this.selector = new OrdererSelector(options.orderers, { height, append, onLeft }, options.log);
+    const faultModel = () => appliedChain.head.config.faultModel.name;
+    const port = { height, faultModel, append, onLeft };
+    this.selector = new OrdererSelector(options.orderers, port, options.log);
     this.sequencer = new Sequencer({
       height,
       bytesMax: () => this.#operationBytesMax(),

@@ -4,7 +4,7 @@
  */
 
 import type { NodeConnection } from '../../api/client/node-connection.ts';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { describeError, escapeControls, type Log } from './log.ts';
 
 export type OrdererConnection = Pick<
@@ -15,6 +15,8 @@ export type OrdererConnection = Pick<
 export type ChainPort = {
   /** Number of the next block. */
   height(): number;
+  /** The one in force for the next block. */
+  faultModel(): FaultModelName;
   /** Returns why the block is invalid, if it is. */
   append(block: Uint8Array): string | undefined;
   /** An orderer was left for the next one. */
@@ -70,7 +72,7 @@ export class OrdererSelector {
   }
 
   /**
-   * True if no orderer has sent the next block, and more than the f that may lie have said that they
+   * True if no orderer has sent the next block, and more than may be Byzantine have said that they
    * have pruned it.
    */
   get isNextBlockPruned(): boolean {
@@ -78,7 +80,7 @@ export class OrdererSelector {
     const { height, causes } = this.#left;
     if (height !== this.#port.height() || causes.size < length) return false;
     const prunedCount = [...causes.values()].filter((cause) => cause === 'pruned').length;
-    return prunedCount > byzantineFaultModel(length).f;
+    return prunedCount > faultModelOf(this.#port.faultModel(), length).b;
   }
 
   start(): void {

@@ -1,8 +1,8 @@
 /**
  * Decides whether the gateway serves, for probes, metrics and four-letter words. The proof is a bundle
  * that is confirmed in time. An idle gateway sends no bundles, so it asks the orderers for their state,
- * and sends a heartbeat only if their answers give reason for doubt. Up to f orderers that lie can
- * neither cause that doubt nor hide an outage.
+ * and sends a heartbeat only if their answers give reason for doubt. The Byzantine orderers that the
+ * fault model allows can neither cause that doubt nor hide an outage.
  */
 import type { Follower } from '../chain/follower.ts';
 import type { Log } from '../chain/log.ts';
@@ -94,10 +94,10 @@ export class Readiness {
   #judge(states: readonly OrdererState[]): void {
     const { appliedChain, sequencer } = this.#follower;
     const { config, height } = appliedChain.head;
-    const { n, f } = config.faultModel;
-    // One more than may lie. A gateway that was given only some orderers cannot ask for as many.
+    const { n, b } = config.faultModel;
+    // One more than may be Byzantine. A gateway that was given only some orderers asks for fewer.
     const unlisted = Math.max(0, n - this.ordererCount);
-    const witnesses = Math.max(1, f + 1 - unlisted);
+    const witnesses = Math.max(1, b + 1 - unlisted);
     const witnessed = (numbers: number[]) => numbers.sort((a, b) => b - a)[witnesses - 1];
     this.readyOrderers = states.filter(({ isReady }) => isReady).length;
     this.oldestBlock = witnessed(states.map(({ oldest }) => oldest)) ?? this.oldestBlock;

@@ -58,6 +58,17 @@ t.test('readiness: an outage shows without sessions, although one orderer denies
   t.equal(await sendWord(port, 'isro'), 'rw');
 });
 
+t.test('readiness: in the fault model crash, one orderer proves a height', async (t) => {
+  const chain = new MemoryChain({ faultModel: 'crash' });
+  const ahead = { height: 1e9, oldest: 7 };
+  const { gateway, awaitRounds } = await startProbed(t, (id) => (id === 0 ? ahead : {}), chain);
+  await awaitRounds(2);
+  const height = chain.blocks.length;
+  // The gateway doubts that it has all blocks, and sends heartbeats.
+  await until(() => chain.blocks.length > height);
+  t.equal(gateway.view.readiness.oldestBlock, 7);
+});
+
 t.test('readiness: a gateway leaves an orderer that withholds blocks', async (t) => {
   const chain = new MemoryChain();
   let isSilent = false;

@@ -5,7 +5,55 @@ import {
   type OrdererConnection,
   OrdererSelector,
 } from '../../coordination/chain/orderer-selector.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { until } from '../support/test-api.ts';
+
+const portOf = (model: FaultModelName, onLeft = () => {}) => ({
+  height: () => 1,
+  faultModel: () => model,
+  append: () => undefined,
+  onLeft,
+});
+
+t.test(
+  'orderer selector: believes that a block is pruned when b + 1 orderers say so',
+  async (t) => {
+    async function isBelieved(model: FaultModelName, n: number, prunedCount: number) {
+      const orderers = Array.from({ length: n }, (_, index): OrdererConnection => {
+        const error = Object.assign(new Error('failed'), index < prunedCount && { code: 'pruned' });
+        return {
+          url: `${index}`,
+          submit: async () => {},
+          follow(_, { onEnd }) {
+            const timer = setImmediate(() => onEnd(error));
+            return () => clearImmediate(timer);
+          },
+          blocks: async () => [],
+          close: () => {},
+        };
+      });
+      let leftCount = 0;
+      const selector = new OrdererSelector(
+        orderers,
+        portOf(model, () => void leftCount++),
+        () => {},
+      );
+      selector.start();
+      await until(() => leftCount >= n);
+      selector.close();
+      return selector.isNextBlockPruned;
+    }
+    for (const [model, n, b] of [
+      ['byzantine', 4, 1],
+      ['hybrid', 3, 1],
+      ['hybrid', 5, 2],
+      ['crash', 5, 0],
+    ] as const) {
+      t.notOk(await isBelieved(model, n, b), `${model}: ${b} of ${n}`);
+      t.ok(await isBelieved(model, n, b + 1), `${model}: ${b + 1} of ${n}`);
+    }
+  },
+);
 
 t.test(
   'orderer selector: only an envelope that waits makes it leave, also after a pause',
@@ -18,7 +66,7 @@ t.test(
       blocks: async () => [],
       close: () => {},
     });
-    const port = { height: () => 1, append: () => undefined, onLeft: () => {} };
+    const port = portOf('byzantine');
     const selector = new OrdererSelector(['a', 'b'].map(silentOrderer), port, () => {});
     t.teardown(() => selector.close());
     selector.start();
