@@ -1,6 +1,7 @@
 /** Tests that no page is green while nothing can be ordered, and the warnings about the machine. */
 import t from 'tap';
 import type { MemberJson } from '../../api/json-types.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { createTabOpener, findBarriers, see, skipReason } from './browser.ts';
 
@@ -101,6 +102,32 @@ t.test(
       'less than 1 GB free',
       'in 5 days',
     ]);
+    t.strictSame(errors, []);
+  },
+);
+
+t.test(
+  'dashboard: shows the fault model, and what it tolerates',
+  { skip: skipReason() },
+  async (t) => {
+    const { page, errors } = await openTab(t, { viewport: { width: 360, height: 740 } });
+    setState(working);
+    await page.goto(url);
+    await see(page, 'It tolerates 1 of 4 orderers that crashes or is Byzantine.');
+    for (const [name, text] of [
+      ['crash', 'no Byzantine one: every orderer is trusted'],
+      ['hybrid', 'not against root or the operator of its machine'],
+    ] as const) {
+      const faultModel = { ...faultModelOf(name, 4), tolerance: '' };
+      port.main.clusterOverrides = { faultModel, fastPath: true };
+      await page.goto(`${url}/#/orderers`);
+      await see(page, text);
+      t.match(
+        await page.locator('.summary').textContent(),
+        new RegExp(`Fault model${name}.*Fast pathoff`),
+      );
+    }
+    t.strictSame(await findBarriers(page), []);
     t.strictSame(errors, []);
   },
 );

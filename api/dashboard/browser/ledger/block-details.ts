@@ -9,7 +9,7 @@ import { isOperatorRestart, restartSignerSet } from '../../../../ledger/config/o
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
 import { fabricConfigInUse } from '../../../../ledger/fabric/config.ts';
 import { empty } from '../../../../ledger/protobuf.ts';
-import { fromBase64 } from '../../../../ledger/text.ts';
+import { fromBase64, toHex } from '../../../../ledger/text.ts';
 import type { CreatorJson, HeaderJson } from '../../../json-types.ts';
 import { getBytes, getJson } from '../api.ts';
 import { describeIdentity } from './decode-transaction.ts';
@@ -24,6 +24,8 @@ export type ConfigDetails = Pick<ChannelConfig, 'channel' | 'sequence' | 'settin
     readonly address: string;
     readonly mspId: string;
     readonly algorithm: string;
+    /** The key of its trusted counter, in hex. */
+    readonly counterKey: string | undefined;
   }[];
   readonly writers: readonly CreatorJson[];
   readonly administrators: readonly CreatorJson[];
@@ -115,11 +117,12 @@ function describeConfig(config: ChannelConfig): ConfigDetails {
       mspIds: [...new Set(fabric.msps.msps.map(({ id }) => id))],
       consensus: `${fabric.consensus.type}, ${fabric.consensus.state}`,
     },
-    consenters: config.consenters.map(({ id, host, port, mspId, key }) => ({
+    consenters: config.consenters.map(({ id, host, port, mspId, key, counter }) => ({
       id,
       address: `${host}:${port}`,
       mspId,
       algorithm: key.algorithm,
+      counterKey: counter && toHex(counter.key),
     })),
     writers: config.writers.map(describeIdentity),
     administrators: config.administrators.map(describeIdentity),

@@ -18,6 +18,7 @@ import {
 import type { ChannelConfig } from '../../../../ledger/config/config.ts';
 import { portableCrypto as crypto } from '../../../../ledger/crypto/portable.ts';
 import { isConfigEnvelope } from '../../../../ledger/envelope.ts';
+import { describeTolerance } from '../../../../ledger/fault-model.ts';
 import { empty, equalBytes } from '../../../../ledger/protobuf.ts';
 import { fromBase64, fromHex, toHex } from '../../../../ledger/text.ts';
 import { auditBlock, readGenesis } from '../../../../ledger/verify/audit.ts';
@@ -201,9 +202,9 @@ function checkCertificate(
   if (derived.quorum === 0)
     return passed('A Raft orderer of Fabric signed it, as the policy of the channel requires.');
   const names = derived.signers.filter(({ hasSigned }) => hasSigned).map(({ name }) => name);
-  return passed(
-    `Valid signatures: ${names.join(', ')}. Required: ${derived.quorum} of ${derived.signers.length}.`,
-  );
+  const required = `Required: ${derived.quorum} of ${derived.signers.length}.`;
+  const model = `The fault model is ${config.faultModel.name}. ${describeTolerance(config.faultModel)}`;
+  return passed(`Valid signatures: ${names.join(', ')}. ${required} ${model}`);
 }
 
 function metadataOf({ certificate }: HeaderJson): Uint8Array[] {

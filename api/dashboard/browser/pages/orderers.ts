@@ -8,6 +8,7 @@ import { saveFile } from '../dom.ts';
 import { formatClock } from '../format.ts';
 import type { Change, Status } from '../monitor.ts';
 import { Loaded, type Page, type PageContext } from '../page.ts';
+import { drawFaultModel, faultModelName } from '../parts/fault-model.ts';
 import { drawHost } from '../parts/host.ts';
 import { drawMember, drawTolerance } from '../parts/member.ts';
 
@@ -51,6 +52,7 @@ export function createOrderersPage({ monitor, signal }: PageContext): Page {
         ),
         h(
           'div.stack',
+          drawFaultModel(status.cluster),
           drawHost(status.cluster),
           drawChanges(monitor.changes),
           card('Evidence', undefined, evidence.draw(status, drawEvidence)),
@@ -63,13 +65,15 @@ export function createOrderersPage({ monitor, signal }: PageContext): Page {
 
 function drawSummary({ cluster }: Status): Child {
   const { view, primary, role, quorum, n, f, durability, fastPath } = cluster;
+  const model = faultModelName(cluster);
   const figures = [
     ['View', view],
     ['Primary', role === 'changing' ? 'changing …' : `Orderer ${primary}`],
+    ['Fault model', model],
     ['Quorum', `${quorum} of ${n}`],
     ['Faults tolerated', f],
     ['Durability', durability],
-    ['Fast path', fastPath ? 'on' : 'off'],
+    ['Fast path', fastPath && model === 'byzantine' ? 'on' : 'off'],
   ] as const;
   return h(
     'dl.card.summary',
@@ -110,7 +114,9 @@ function drawEvidence(items: readonly Evidence[]): Child {
     items.map(({ consenter, kind }) =>
       h(
         'p.notice.bad',
-        `Orderer ${consenter} signed two contradictory statements of the kind ${kind}.`,
+        kind === 'report'
+          ? `The counter of orderer ${consenter} signed two contradictory reports. It was copied, rolled back or subverted.`
+          : `Orderer ${consenter} signed two contradictory statements of the kind ${kind}.`,
       ),
     ),
     h('p.note', prose('`verbatim verify evidence evidence.json` checks the proof offline.')),

@@ -6,6 +6,7 @@ import { formatCount } from '../format.ts';
 import type { Status } from '../monitor.ts';
 import type { Page, PageContext } from '../page.ts';
 import { createBlockList } from '../parts/block-list.ts';
+import { drawFaultModel } from '../parts/fault-model.ts';
 import { drawHost } from '../parts/host.ts';
 import { drawRole, drawTolerance } from '../parts/member.ts';
 import { createStatistics, statisticsPath } from '../parts/statistics.ts';
@@ -36,7 +37,13 @@ export function createOverviewPage(context: PageContext): Page {
         h(
           'div.columns',
           blocks.draw(status),
-          h('div.stack', drawOrderers(status), drawHost(status.cluster), drawChain(status)),
+          h(
+            'div.stack',
+            drawOrderers(status),
+            drawFaultModel(status.cluster),
+            drawHost(status.cluster),
+            drawChain(status),
+          ),
         ),
       ),
     getCommands: () => [

@@ -1,11 +1,17 @@
 /** Shows the config in a config block. */
 
 import type { CreatorJson } from '../../../json-types.ts';
-import { card, facts, list, table } from '../../layout.ts';
+import { type Column, card, facts, list, table } from '../../layout.ts';
 import { type Child, h } from '../../markup.ts';
-import { formatCount } from '../format.ts';
+import { formatCount, shorten } from '../format.ts';
 import type { ConfigDetails } from '../ledger/block-details.ts';
 import { drawIdentity } from './values.ts';
+
+const counterColumn: Column<ConfigDetails['consenters'][number]> = [
+  'Counter',
+  ({ counterKey = '' }) => h('code', shorten(counterKey)),
+  '.wide',
+];
 
 export function drawConfig(config: ConfigDetails): Child {
   const { channel, sequence, settings, fabric, consenters } = config;
@@ -25,6 +31,7 @@ export function drawConfig(config: ConfigDetails): Child {
       ['Channel', channel],
       ['Sequence', sequence],
       ['Rules', fabric ? 'Hyperledger Fabric' : 'Verbatim'],
+      ['Fault model', settings.faultModel],
       fabric !== undefined && ['Consensus', fabric.consensus],
       fabric !== undefined && ['Organisations', fabric.mspIds.join(', ')],
       ['Writers', drawAll(config.writers, settings.writers === 'anyone' ? 'anyone' : 'none')],
@@ -37,6 +44,7 @@ export function drawConfig(config: ConfigDetails): Child {
         ['Address', ({ address }) => address],
         ['MSP', ({ mspId }) => mspId],
         ['Key', ({ algorithm }) => algorithm, '.wide'],
+        ...(settings.faultModel === 'hybrid' ? [counterColumn] : []),
       ],
       consenters,
     ),
