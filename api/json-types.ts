@@ -253,7 +253,7 @@ export const cluster = object(
     durability: enumOf('sync', 'memory'),
     fastPath: described(
       bool,
-      'The channel setting: one round of votes decides when all orderers vote alike. Earlier versions, which do not know it, omit it.',
+      'The channel setting: one round of votes decides when all orderers vote alike. It has an effect only in the fault model `byzantine`. Earlier versions, which do not know it, omit it.',
     ),
     members: arrayOf(member),
     disk: described(

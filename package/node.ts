@@ -21,6 +21,7 @@ export type {
   BlockJson,
   ChainJson,
   ClusterJson,
+  FaultModelJson,
   HeaderEventJson,
   HeaderJson,
   ItemJson,
@@ -45,5 +46,6 @@ export {
   signerFromPem,
 } from '../ledger/crypto/node.ts';
 export type { Crypto, PublicKey, Signer } from '../ledger/crypto-interface.ts';
+export type { FaultModel } from '../ledger/fault-model.ts';
 export type { Receipt, ReceiptVerdict } from '../ledger/verify/receipt.ts';
 export { verifyReceipt } from '../ledger/verify/receipt.ts';

@@ -33,7 +33,7 @@ export function addOpenApi(app: App): void {
         title: 'Verbatim',
         version: app.api.port.version,
         description:
-          'A Byzantine fault-tolerant ordering service: submit transactions, read certified blocks.',
+          'A Byzantine fault-tolerant ordering service: submit transactions, read certified blocks. `/v1/cluster` names the fault model of a channel: `byzantine`, `hybrid` or `crash`.',
       },
       ...(prefix && { servers: [{ url: prefix }] }),
       paths: await paths,

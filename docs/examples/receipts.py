@@ -11,11 +11,14 @@ from protobuf import field, get, get_integer, repeated
 
 P256_ORDER = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551
 ECDSA = ec.ECDSA(hashes.SHA256())
+# The field of the setting `faultModel`, and its values.
+FAULT_MODEL_FIELD = 1013
+ABSENT, BYZANTINE, HYBRID, CRASH = range(4)
 
 # `signatures`: pairs of identifier header and signature.
 Block = namedtuple("Block", "number previous_hash data_hash envelopes value signatures")
-# `consenters` and `administrators`: the PEM of each by its id.
-Config = namedtuple("Config", "block channel sequence consenters administrators")
+# `consenters` and `administrators`: the PEM of each by its id. `quorum`: of the consenters.
+Config = namedtuple("Config", "block channel sequence consenters quorum administrators")
 
 
 def require(condition, reason):
@@ -53,6 +56,13 @@ def entry(group, number, name):
     return next((get(item, 2) for item in repeated(group, number) if get(item, 1) == name), b"")
 
 
+def quorum_of(fault_model, n):
+    if fault_model in (HYBRID, CRASH):
+        return n // 2 + 1
+    require(fault_model in (ABSENT, BYZANTINE), "step 5: the fault model is unknown")
+    return (n + (n - 1) // 3 + 2) // 2
+
+
 def read_config(block):
     """None unless the block is a config block."""
     channel_header = get(block.envelopes[0], 1, 1, 1)
@@ -60,13 +70,16 @@ def read_config(block):
         return None
     config = get(block.envelopes[0], 1, 2, 1)
     group = get(config, 2)
-    orderers = repeated(get(entry(entry(group, 2, b"Orderer"), 3, b"Orderers"), 2), 1)
+    orderer_group = entry(group, 2, b"Orderer")
+    orderers = repeated(get(entry(orderer_group, 3, b"Orderers"), 2), 1)
+    metadata = get(entry(orderer_group, 3, b"ConsensusType"), 2, 2)
     admins = repeated(get(entry(group, 4, b"Admins"), 2, 2), 3)
     return Config(
         block=block.number,
         channel=get(channel_header, 4),
         sequence=get_integer(config, 1),
         consenters={get_integer(item, 1): get(item, 5) for item in orderers},
+        quorum=quorum_of(get_integer(metadata, FAULT_MODEL_FIELD), len(orderers)),
         administrators={index + 1: get(item, 2, 2) for index, item in enumerate(admins)},
     )
 
@@ -114,8 +127,7 @@ def verify_block(config, block):
         needed = len(signers) // 2 + 1
         require(new_config.administrators == signers, "step 3: a restart changes administrators")
     else:
-        signers = config.consenters
-        needed = (len(signers) + (len(signers) - 1) // 3 + 2) // 2
+        signers, needed = config.consenters, config.quorum
 
     keys = set()
     for header, signature in block.signatures:

@@ -17,6 +17,7 @@ import {
   encodePayload,
   serializedIdentity,
 } from '../../ledger/envelope.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { bytesField, concat, getBytes } from '../../ledger/protobuf.ts';
 import { fromBase64, toBase64, toHex } from '../../ledger/text.ts';
 import { makeReceipt, type Receipt } from '../../ledger/verify/receipt.ts';
@@ -73,6 +74,7 @@ function headerVector(number: number) {
 }
 
 // The chain. Orderer 2 has a P-256 key. Block 2 adds orderer 5, and block 4 replaces 4 and 5.
+// Block 6 changes the fault model to `crash`, and block 8 changes it back.
 const client = fixedSigner(1);
 const orderer = (id: number): BlockSigner => ({
   id,
@@ -119,6 +121,15 @@ const restart = (signers: BlockSigner[], change: RestartChange = {}) =>
   });
 const block4 = restart(admins);
 const block5 = after(block4, [transaction('restarted', 6)], orderers(1, 3, 6, 7), 4);
+const changeModel = (configBlock: Uint8Array, faultModel: FaultModelName) =>
+  configUpdate(nodeCrypto, configBlock, { settings: { faultModel } }, [admins[0]!, admins[1]!], {
+    timestampMs: timeMs,
+    nonce: filled(24, faultModel.length),
+  });
+const block6 = after(block5, [changeModel(block4, 'crash')], orderers(1, 2, 3, 6), 6);
+const block7 = after(block6, [transaction('crash', 7)], orderers(1, 3, 6), 6);
+const block8 = after(block7, [changeModel(block6, 'byzantine')], orderers(2, 3, 7), 8);
+const block9 = after(block8, [transaction('byzantine', 8)], orderers(1, 2, 3, 7), 8);
 
 function receiptOf(blockBytes: Uint8Array, configBlocks: Uint8Array[] = [], index = 0): Receipt {
   const genesisHash = toHex(headerHash(sha256, parseBlock(genesis)!.header));
@@ -131,6 +142,8 @@ const receipts = {
   changed: receiptOf(block3, [block2]),
   restart: receiptOf(block4, [block2]),
   restarted: receiptOf(block5, [block2, block4]),
+  crash: receiptOf(block7, [block2, block4, block6]),
+  returned: receiptOf(block9, [block2, block4, block6, block8]),
 };
 
 function forgery(
@@ -177,7 +190,7 @@ function withHighS(item: Receipt['signatures'][number]): Receipt['signatures'][n
 }
 
 function createForgeries() {
-  const { first, changed, restarted } = receipts;
+  const { first, changed, restarted, crash, returned } = receipts;
   const [one, two, three] = [first.signatures[0]!, first.signatures[1]!, first.signatures[2]!];
   const other = transaction('forged', 2);
   const otherAdmins = { administrators: [admins[0]!.identity] } as RestartChange;
@@ -236,6 +249,22 @@ function createForgeries() {
     forgery(4, 'replaced orderers sign', 'restarted', {
       signatures: receiptOf(after(block4, [transaction('restarted', 6)], orderers(1, 3, 4, 5), 4))
         .signatures,
+    }),
+    forgery(4, 'two of five orderers are no quorum in crash', 'crash', {
+      signatures: crash.signatures.slice(1),
+    }),
+    forgery(4, 'three of five orderers sign the change to crash', 'crash', {
+      members: {
+        configBlock: '6',
+        blocks: [
+          block2,
+          block4,
+          after(block5, [changeModel(block4, 'crash')], orderers(1, 3, 6), 6),
+        ].map(toBase64),
+      },
+    }),
+    forgery(4, 'three of five orderers sign after the return to byzantine', 'returned', {
+      signatures: returned.signatures.slice(1),
     }),
     forgery(5, 'the only config block is left out', 'changed', {
       signatures: changed.signatures.slice(0, 3),
