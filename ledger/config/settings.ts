@@ -3,9 +3,9 @@
 import { blockEnvelopesLimit } from '../block.ts';
 import { hasFastPath, withFastPath } from '../fabric/fast-path-field.ts';
 import { type FaultModelName, faultModelNames } from '../fault-model.ts';
-import { statedFaultModel, withFaultModel } from '../fault-model-field.ts';
 import { concat, getUint, uintField } from '../protobuf.ts';
 import type { Fields } from '../protobuf-messages.ts';
+import { statedFaultModel, withFaultModel } from './fault-model-field.ts';
 
 export type ChannelSettings = {
   /**

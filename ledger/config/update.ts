@@ -8,7 +8,6 @@ import { headerHash, parseBlock } from '../block.ts';
 import { isSameCounter } from '../counters.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
-import { droppedFaultModelError } from '../fault-model-field.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { publicKeyId } from '../public-key.ts';
 import {
@@ -37,6 +36,7 @@ import {
   type RestartOptions,
   validateFabricUpdate,
 } from './fabric-update.ts';
+import { droppedFaultModelError } from './fault-model-field.ts';
 import type { Consenter, ConsenterEntry } from './membership.ts';
 import type { ChannelSettings } from './settings.ts';
 import {

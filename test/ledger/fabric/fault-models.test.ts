@@ -7,6 +7,7 @@ import {
   restartBlockError,
   unsignedRestartBlock,
 } from '../../../ledger/config/fabric-restart-block.ts';
+import { withFaultModel } from '../../../ledger/config/fault-model-field.ts';
 import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
 import { findWrappedHazard } from '../../../ledger/config/proposed-update.ts';
 import { restartRequest, validateUpdate } from '../../../ledger/config/update.ts';
@@ -19,7 +20,6 @@ import { carryCounters, countersOf } from '../../../ledger/fabric/counters-in-fo
 import { metaPolicy, rolePolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { proposeUpdate, wrapConfig } from '../../../ledger/fabric/update.ts';
 import type { FaultModelName } from '../../../ledger/fault-model.ts';
-import { withFaultModel } from '../../../ledger/fault-model-field.ts';
 import { changed, channelName, consenter, ordererOrg, policy, read } from './test-channel.ts';
 import { bft, propose, raft, raftMetadata, withConsenters, withType } from './test-consensus.ts';
 import { computeUpdate, updateEnvelope } from './test-update.ts';

@@ -1,10 +1,10 @@
 /**
- * The channel setting `faultModel` as a field of ConsensusType.metadata. It follows Fabric's own
- * options there, and Fabric's programs ignore it.
+ * The channel setting `faultModel` as a field of ConsensusType.metadata, in a channel under
+ * Verbatim's rules. Under Fabric's rules a policy states the model (`../fabric/fault-model-policy.ts`).
  */
 
-import { type FaultModelName, faultModelNames } from './fault-model.ts';
-import { getUint, withUintField } from './protobuf.ts';
+import { type FaultModelName, faultModelNames } from '../fault-model.ts';
+import { getUint, withUintField } from '../protobuf.ts';
 
 const faultModelField = 1013;
 const values = { byzantine: 1, hybrid: 2, crash: 3 } as const;
