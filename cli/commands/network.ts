@@ -4,6 +4,7 @@ import { Command, Option } from 'commander';
 import { fetchMembers } from '../channel/administration.ts';
 import { fetchInstallations, urlsOf } from '../client/installations.ts';
 import { requireHosts, withoutBrackets } from '../machine/addresses.ts';
+import { faultModelIn } from '../machine/network-file.ts';
 import { orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
@@ -25,6 +26,7 @@ import { fetchNetworkState, supervise } from '../network/orderers.ts';
 import { assignToThisMachine, describeInstallation } from '../network/other-machines.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
+  describeFaultModel,
   durabilityOption,
   exampleHelp,
   fastPathOption,
@@ -157,9 +159,11 @@ const up = creatingCommand('up')
     const options = networkOptions(flags, findNetwork(networkHome()));
     if (here) await assignToThisMachine(openNetwork(networkHome()));
     const network = await prepareNetwork(networkHome(), options);
-    const { started, failures } = await supervise(network).start();
+    const { started, startedCounters, failures } = await supervise(network).start();
+    if (startedCounters.length > 0) console.log(`Counters started: ${startedCounters.join(', ')}`);
     if (started.length > 0) console.log(`Ready: ${started.join(', ')}`);
     else if (failures.size === 0) console.log('All orderers are running already.');
+    console.log(describeFaultModel(faultModelIn(network)));
     console.log(`The chain is kept in ${network.home}`);
     const isUnfinished = (id: number): boolean =>
       !network.orderers.includes(id) && existsSync(joiningFile(ordererHome(network.home, id)));

@@ -1,8 +1,11 @@
 /** `down | status | kill | logs` of `verbatim network` and of `verbatim fabric network`. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { Command } from 'commander';
+import { logFileIn, pidFileIn } from '../machine/launch.ts';
 import { idsUpTo, orderersMax, requireMember } from '../machine/orderer-ids.ts';
+import { signalProcess } from '../machine/processes.ts';
 import { describeProviders, isReady, type OrdererState } from '../supervisor/orderer-state.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
@@ -18,6 +21,15 @@ export type NetworkKind = {
   /** What does the work of a command on the machine of an orderer. */
   adviseElsewhere?(name: 'down' | 'kill' | 'logs', id: number | '<i>'): string;
 };
+
+function counterFolder({ network }: Supervisor, id: number): string {
+  const folder = network.counters?.folder(id);
+  if (folder !== undefined && existsSync(folder)) return folder;
+  throw new Failure(
+    'failed',
+    `Orderer ${id} has no counter. Only the fault model hybrid uses one.`,
+  );
+}
 
 export function processCommands(kind: NetworkKind) {
   const { command } = kind;
@@ -45,7 +57,7 @@ export function processCommands(kind: NetworkKind) {
   }
 
   const down = new Command('down')
-    .description('stop all orderers; the chain is kept')
+    .description('stop all orderers and counters; the chain is kept')
     .addHelpText('after', exampleHelp(`${command} down`))
     .action(async () => {
       const supervisor = openLocal('down');
@@ -77,9 +89,15 @@ export function processCommands(kind: NetworkKind) {
   const kill = new Command('kill')
     .description('end one orderer with SIGKILL, like a power failure')
     .argument('<orderer>', 'number of the orderer', parseId)
+    .option('--counter', 'end its trusted counter instead')
     .addHelpText('after', exampleHelp(`${command} kill 1`))
-    .action((id) => {
+    .action((id, { counter }) => {
       const supervisor = openLocal('kill', id);
+      if (counter) {
+        if (!signalProcess(pidFileIn(counterFolder(supervisor, id)), 'SIGKILL'))
+          throw new Failure('failed', `Counter ${id} is not running.`);
+        return console.log(`Counter ${id} was killed. Start it again with \`${command} up\`.`);
+      }
       if (!supervisor.signal(id, 'SIGKILL')) {
         requireNoOtherProcess(supervisor, [id]);
         throw new Failure('failed', `Orderer ${id} is not running.`);
@@ -90,14 +108,18 @@ export function processCommands(kind: NetworkKind) {
   const logs = new Command('logs')
     .description('show the last lines of the logs')
     .argument('[orderer]', 'number of the orderer (default: all)', parseId)
+    .option('--counter', 'those of the trusted counters')
     .option('-f, --follow', 'continue with new lines')
     .addHelpText('after', exampleHelp(`${command} logs 2 --follow`))
-    .action(async (id, { follow }) => {
+    .action(async (id, { follow, counter }) => {
       const supervisor = openLocal('logs', id);
       const ids = id === undefined ? supervisor.network.orderers : [id];
       for (const id of ids.filter((id) => supervisor.findOtherProcess(id)))
         console.error(`Another program runs orderer ${id}, and has its current log.`);
-      const args = ['-n', '20', ...(follow ? ['-F'] : []), ...ids.map(supervisor.logFile)];
+      const files = ids.map((id) =>
+        counter ? logFileIn(counterFolder(supervisor, id)) : supervisor.logFile(id),
+      );
+      const args = ['-n', '20', ...(follow ? ['-F'] : []), ...files];
       await once(spawn('tail', args, { stdio: 'inherit' }), 'close');
     });
 

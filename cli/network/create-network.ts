@@ -1,8 +1,9 @@
-/** Creates the files of a local network: keys, block 0, and a folder for each orderer. */
+/** Creates the files of a local network: keys, block 0, and a folder for each orderer and counter. */
 import { randomBytes } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { roles } from '../../api/access/roles.ts';
+import { createCounter } from '../../counter/process/folder.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
@@ -21,11 +22,13 @@ import { createHome } from '../machine/create-home.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { idsUpTo } from '../machine/orderer-ids.ts';
 import { createOwnClients } from './clients.ts';
+import { toCounterEntry } from './counters.ts';
 import { isFastPathDefault } from './fast-path.ts';
 import {
   apiHost,
   apiPort,
   clientMsp,
+  counterHome,
   findNetwork,
   genesisFile,
   keyFile,
@@ -88,12 +91,17 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
   const consenters: ConsenterEntry[] = [];
   for (const id of network.orderers) {
     const identity = await makeKey(ordererKeyFile(ordererHome(folder, id)));
+    const counter =
+      faultModel === 'hybrid'
+        ? await createCounter(counterHome(folder, id), { isMovable: hosts !== undefined })
+        : undefined;
     consenters.push({
       id,
       host: withoutBrackets(apiHost(network, id)),
       port: apiPort(network, id),
       mspId: ordererMsp,
       identity,
+      counter: counter && toCounterEntry(counter),
     });
   }
   const administrators = [serializedIdentity(clientMsp, administrator)];

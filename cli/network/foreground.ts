@@ -11,10 +11,19 @@ import { idsUpTo } from '../machine/orderer-ids.ts';
 import { requireFreePorts, restPorts } from '../machine/ports.ts';
 import { acquireLock, interruption } from '../machine/processes.ts';
 import { describeInstalled } from '../machine/unit.ts';
+import { isCounterRunning } from '../supervisor/counters.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import { describeFaultModel } from '../terminal/output.ts';
 import { initNetwork, type NetworkOptions } from './create-network.ts';
-import { apiUrl, caFile, findNetwork, type Network, openNetwork, tokenFile } from './home.ts';
+import {
+  apiUrl,
+  caFile,
+  counterHome,
+  findNetwork,
+  type Network,
+  openNetwork,
+  tokenFile,
+} from './home.ts';
 import {
   changeEndpoints,
   findSettings,
@@ -112,10 +121,12 @@ function requireSameTls(network: Network): void {
   );
 }
 
-/** Reports orderers that exit or start, until none is running or `stop` aborts. */
+/** Reports orderers and counters that exit, and orderers that start, until none is running or `stop` aborts. */
 async function watchUntilStopped(network: Network, stop: AbortSignal): Promise<void> {
   const { home } = network;
+  const hasCounter = (id: number): boolean => isCounterRunning(counterHome(home, id));
   let previous = network.orderers;
+  let counters = previous.filter(hasCounter);
   while (previous.length > 0) {
     await sleep(pollIntervalMs);
     if (stop.aborted) return;
@@ -130,7 +141,10 @@ async function watchUntilStopped(network: Network, stop: AbortSignal): Promise<v
     for (const id of running.filter((id) => !previous.includes(id))) {
       console.log(`Orderer ${id} is running.`);
     }
+    for (const id of counters.filter((id) => running.includes(id) && !hasCounter(id)))
+      console.log(`Counter ${id} has exited. Start it again with \`npx verbatim network up\`.`);
     previous = running;
+    counters = running.filter(hasCounter);
   }
 }
 

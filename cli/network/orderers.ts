@@ -12,6 +12,7 @@ import { fetchHealth, fetchHeight, notReadyReasons } from './health.ts';
 import {
   apiUrl,
   channelFile,
+  counterHome,
   findAddedChannels,
   joiningFile,
   type Network,
@@ -29,6 +30,11 @@ export function supervise(network: Network): Supervisor {
     replaceCommand: 'verbatim network replace',
     hasMovablePorts: true,
     folder: (id) => ordererHome(home, id),
+    counters: {
+      folder: (id) => counterHome(home, id),
+      lostAdvice:
+        '`verbatim network settings faultModel=hybrid` lists a new counter in its place. If too few orderers are left to vote on that, `verbatim network restart` does.',
+    },
     ports: restPorts,
     program: (id, environment) => ({
       args: [ordererProgram, '--home', ordererHome(home, id)],
@@ -79,13 +85,13 @@ export async function fetchChannelState(
   const why = notReadyReasons(health);
   if (health === undefined) return { state: 'unreachable', why };
   if (health.status === 'pass') return { state: 'ready', why, height };
-  const { history, consenter } = health.checks;
+  const { history, consenter, counter } = health.checks;
   let deadEnd: string | undefined;
   if (isJoining && consenter?.status === 'fail')
     deadEnd = `Orderer ${id} is not in the channel config yet, because \`verbatim network replace ${id}\` was interrupted. Run it again.`;
   if (history?.status === 'fail')
     deadEnd = `Orderer ${id} takes no part in the order: ${history.hint}.`;
-  return { state: 'not ready', why, height, deadEnd };
+  return { state: 'not ready', why, height, deadEnd, lacksCounter: counter?.status === 'fail' };
 }
 
 /** Limits the channels whose causes one line names. */

@@ -4,6 +4,7 @@
  */
 
 import { lookup } from 'node:dns/promises';
+import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { readIncarnation } from '../../orderer/recovery/incarnation.ts';
@@ -13,6 +14,7 @@ import { unitName } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
   apiHost,
+  counterHome,
   findOrdererFolders,
   isOwnAddress,
   type Network,
@@ -24,7 +26,10 @@ import { findSettings, type OrdererSettings, writeNetwork } from './orderer-sett
 /** How the orderers of a network with `hosts` get to their machines. */
 export function describeInstallation(home: string): string {
   const files = sharedFiles(home).map((file) => basename(file));
-  return `Machine i needs ${files.join(', ')} and orderer<i>/. Start the orderer there with \`systemctl start ${unitName('<i>')}\` if it is installed as in docs/operations.md, or else with \`verbatim start --home <folder>/orderer<i>\`.`;
+  const counter = existsSync(counterHome(home, 1))
+    ? ' It also needs counter<i>/, which runs under another user than the orderer, as docs/fault-models.md shows.'
+    : '';
+  return `Machine i needs ${files.join(', ')} and orderer<i>/.${counter} Start the orderer there with \`systemctl start ${unitName('<i>')}\` if it is installed as in docs/operations.md, or else with \`verbatim start --home <folder>/orderer<i>\`.`;
 }
 
 /** Throws if the whole network runs on other machines, or may do so. */

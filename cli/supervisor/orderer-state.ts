@@ -17,6 +17,8 @@ export type OrdererState = {
   readonly ledgerProgress?: string | undefined;
   /** True if it has joined the channel, and has not opened it yet. */
   readonly isOpening?: boolean;
+  /** True if it needs its trusted counter, and cannot use it. */
+  readonly lacksCounter?: boolean;
   /** Defined if it cannot become ready until an operator acts: a message that says how. */
   readonly deadEnd?: string | undefined;
 };

@@ -1,6 +1,6 @@
 /**
- * Starts, watches and stops the orderer processes of a network on this machine. What differs between
- * REST orderers and those for Fabric is in the `SupervisedNetwork` that each of them provides.
+ * Starts, watches and stops the orderers of a network on this machine, with their counters. What differs
+ * between REST orderers and those for Fabric is in the `SupervisedNetwork` that each of them provides.
  */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -20,6 +20,12 @@ import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { findPortConflict } from '../machine/ports.ts';
 import { findRunningPid, signalProcess, stopProcess, withLock } from '../machine/processes.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
+import {
+  describeStoppedCounter,
+  launchCounter,
+  type SupervisedCounters,
+  stopCounter,
+} from './counters.ts';
 import { describeState, type Goal, type OrdererState, watchState } from './orderer-state.ts';
 
 /** Orderers on other machines, with `hosts`, are watched and not launched. */
@@ -30,6 +36,7 @@ export type SupervisedNetwork = Omit<NetworkBase, 'channel'> & {
   readonly hasMovablePorts: boolean;
   /** If defined, a quorum of ready orderers is enough after this time. */
   readonly allReadyTimeoutMs?: number;
+  readonly counters?: SupervisedCounters;
   /** Has the pid file and the log. */
   folder(id: number): string;
   ports(basePort: number, id: number): readonly number[];
@@ -58,6 +65,8 @@ export type LaunchOptions = Partial<
 export type StartResult = {
   /** Orderers that did not run before. */
   readonly started: readonly number[];
+  /** The same for counters. */
+  readonly startedCounters: readonly number[];
   /** Why others did not start, by id. */
   readonly failures: ReadonlyMap<number, Failure>;
 };
@@ -112,9 +121,9 @@ export class Supervisor {
     ids = this.network.orderers,
     options: LaunchOptions & Goal = {},
   ): Promise<StartResult> {
-    const { started, failures } = await this.#launch(ids, options);
+    const { started, startedCounters, failures } = await this.#launch(ids, options);
     const reached = await this.#watch(ids, failures, options);
-    return { started: started.filter((id) => reached.has(id)), failures };
+    return { started: started.filter((id) => reached.has(id)), startedCounters, failures };
   }
 
   /** Launches orderers, and waits until they respond. Throws if one does not. */
@@ -138,6 +147,8 @@ export class Supervisor {
     // After SIGTERM, an orderer would serve on for `drainSeconds`.
     const stop = (id: number) => stopProcess(pidFileIn(this.folder(id)), stopTimeoutMs, 'SIGINT');
     const wereKilled = await Promise.all(ids.map(stop));
+    const { counters } = this.network;
+    if (counters) await Promise.all(ids.map((id) => stopCounter(counters.folder(id))));
     return ids.filter((_, index) => wereKilled[index]);
   }
 
@@ -161,10 +172,20 @@ export class Supervisor {
         }
         if (failure !== undefined) failures.set(id, failure);
       }
-      const started: number[] = [];
+      const [started, startedCounters]: [number[], number[]] = [[], []];
       // Other ports can be chosen only while no orderer is running.
       const needsOtherPorts = hasPortConflict && !this.hasQuorum(ids, failures);
-      if (network.hosts !== undefined || needsOtherPorts) return { started, failures };
+      if (network.hosts !== undefined || needsOtherPorts)
+        return { started, startedCounters, failures };
+      for (const id of ids.filter((id) => !failures.has(id))) {
+        const folder = network.counters?.folder(id);
+        try {
+          if (folder && launchCounter(folder, id, options.detached ?? true))
+            startedCounters.push(id);
+        } catch (error) {
+          failures.set(id, error as Failure);
+        }
+      }
       for (const id of stopped.filter((id) => !failures.has(id))) {
         const [folder, name] = [this.folder(id), `Orderer ${id}`];
         const { args, environment } = network.program(id, options.environment ?? process.env);
@@ -176,7 +197,7 @@ export class Supervisor {
           failures.set(id, launchFailure(folder, name, error));
         }
       }
-      return { started, failures };
+      return { started, startedCounters, failures };
     });
   }
 
@@ -227,9 +248,13 @@ export class Supervisor {
   async #fetchAndJoin(id: number): Promise<OrdererState> {
     const state = await this.state(id, this.isRunning(id));
     if (state.state === 'not joined') await this.network.join(id);
+    const { hosts, counters } = this.network;
     // An orderer on this machine listens soon after its launch.
-    if (this.network.hosts === undefined)
-      return { ...state, ledgerProgress: findLedgerProgress(this.folder(id)) };
+    if (hosts === undefined) {
+      const stopped = state.lacksCounter && counters && describeStoppedCounter(counters, id);
+      const ledgerProgress = findLedgerProgress(this.folder(id));
+      return { ...state, ledgerProgress, deadEnd: stopped || state.deadEnd };
+    }
     if (state.state !== 'unreachable') return state;
     throw new Failure('unreachable', state.why);
   }
