@@ -335,7 +335,7 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M50',
     bug: 'publishes evidence without verifying its signatures',
     file: 'orderer/evidence/equivocation',
-    was: 'this.#keys[signer]?.verify(signed, signature) === true',
+    was: 'keys[signer]?.verify(signed, signature) === true',
     becomes: 'true',
   },
 ];
