@@ -9,7 +9,7 @@ import { certificateMetadata, parseCertificate } from '../certificate.ts';
 import type { ChannelConfig } from '../config/config.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { computeEnvelopeId } from '../envelope.ts';
-import type { FaultModel } from '../fault-model.ts';
+import { type FaultModel, faultModelOf } from '../fault-model.ts';
 import { getBytes, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { fromBase64, fromHex, toBase64, toHex } from '../text.ts';
@@ -106,7 +106,7 @@ export type ReceiptVerdict =
       readonly signatures: number;
       readonly quorum: number;
       readonly n: number;
-      /** The one in force for this block. It says which faults the receipt withstands. */
+      /** The one under which the block was ordered. It says which faults the receipt withstands. */
       readonly faultModel: FaultModel;
       readonly block: BlockNumber;
       readonly index: number;
@@ -147,8 +147,10 @@ export function verifyReceipt(
     if (expected === undefined) throw new Error('the block has no envelope at this index');
     const mismatch = findDifference(expected, receipt, 'receipt');
     if (mismatch !== undefined) throw new Error(`${mismatch} does not match the block`);
-    const { faultModel } = before.config;
-    const { n, quorum } = faultModel;
+    const { n, quorum } = before.config.faultModel;
+    // Fabric's Raft orderers tolerate only crashes, whatever the model of later blocks is.
+    const isRaftBlock = after.config.acceptsRaftBlocks === true;
+    const faultModel = isRaftBlock ? faultModelOf('crash', n) : before.config.faultModel;
     const signatures = expected.signatures.length;
     const block = Number(expected.header.number);
     const { writers } = before.config.settings;

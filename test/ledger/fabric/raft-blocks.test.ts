@@ -3,6 +3,8 @@ import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { certificateMetadata, parseCertificate } from '../../../ledger/certificate.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { toHex } from '../../../ledger/text.ts';
+import { makeReceipt, verifyReceipt } from '../../../ledger/verify/receipt.ts';
 import { verifyBlocks } from '../../../ledger/verify/verify-blocks.ts';
 import { Auditor } from '../../support/auditor.ts';
 import { raftChain } from '../../support/raft-chain.ts';
@@ -41,3 +43,14 @@ t.test(
     t.equal(error, 'block 1 has 1 of the 3 signatures required');
   },
 );
+
+t.test('raft blocks: a receipt claims no tolerance of Byzantine orderers', async (t) => {
+  const { config, genesisHash } = new Auditor(nodeCrypto, genesis);
+  const source = { channel: config.channel, genesisHash: toHex(genesisHash), index: 0 };
+  const receipt = makeReceipt(nodeCrypto, { ...source, blockBytes: blocks[0]! });
+  t.match(verifyReceipt(nodeCrypto, receipt, genesis), {
+    ok: true,
+    signatures: 1,
+    faultModel: { name: 'crash', b: 0 },
+  });
+});
