@@ -2,8 +2,8 @@ import t from 'tap';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { readinessChecks } from '../../orderer/api-adapter/readiness-checks.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
-import { StatusView } from '../../orderer/consensus/pbft/status-view.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
+import { StatusView } from '../../orderer/consensus/shared/status-view.ts';
 import { config, genesis, initialStatus } from '../consensus/fixtures.ts';
 
 t.test('readiness: after a start, an orderer is not ready until it votes', async (t) => {

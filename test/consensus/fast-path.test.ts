@@ -1,7 +1,7 @@
 /** When replicas hold their COMMITs, over many sequences. The transcripts show single ones. */
 import t from 'tap';
 import { isIdle } from '../../orderer/consensus/pbft/step.ts';
-import { timeoutTicks } from '../../orderer/consensus/pbft/suspicion.ts';
+import { timeoutTicks } from '../../orderer/consensus/shared/suspicion.ts';
 import { TranscriptPlayer } from './transcript-player.ts';
 
 /** Replica 3 is the one that may be late. */

@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import { agreedValue } from '../../orderer/consensus/pbft/quorum.ts';
+import { agreedValue } from '../../orderer/consensus/shared/quorum.ts';
 
 const sizes = Array.from({ length: 31 }, (_, i) => i + 1);
 

@@ -5,9 +5,9 @@ import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { LastReceived, Status } from '../../orderer/consensus/pbft/message.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
-import { isNonVoting } from '../../orderer/consensus/pbft/rollback-check.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
+import { isNonVoting } from '../../orderer/consensus/shared/rollback-check.ts';
 import { config, genesis, initialStatus } from './fixtures.ts';
 
 const nothing = { view: 0, sequence: 0 };

@@ -5,8 +5,8 @@ import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Message } from '../../orderer/consensus/pbft/message.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { isIdle, step } from '../../orderer/consensus/pbft/step.ts';
-import { slowTicksMax, timeoutTicks } from '../../orderer/consensus/pbft/suspicion.ts';
 import { startViewChange } from '../../orderer/consensus/pbft/view-change.ts';
+import { slowTicksMax, timeoutTicks } from '../../orderer/consensus/shared/suspicion.ts';
 import { batch, config, genesis } from './fixtures.ts';
 
 /** A backup that has measured no duration of votes. */

@@ -2,6 +2,7 @@
 import type { Mutant } from './mutant.ts';
 
 const core = 'orderer/consensus/pbft';
+const shared = 'orderer/consensus/shared';
 
 export const fastPathBugs: readonly Mutant[] = [
   {
@@ -103,7 +104,7 @@ export const fastPathBugs: readonly Mutant[] = [
   {
     id: 'M170',
     bug: 'is not asked to commit by a status without progress',
-    file: `${core}/status`,
+    file: `${shared}/status`,
     was: 'slot.isCommitWanted = true;',
     becomes: '',
   },

@@ -2,6 +2,7 @@
 import type { Mutant, OmittedMutant } from './mutant.ts';
 
 const core = 'orderer/consensus/pbft';
+const shared = 'orderer/consensus/shared';
 
 export const knownBugs: readonly Mutant[] = [
   // Quorum and view
@@ -100,7 +101,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M14',
     bug: 'accepts a checkpoint as stable with one signature',
-    file: `${core}/checkpoint`,
+    file: `${shared}/checkpoint`,
     was: 'const key = agreedValue(n, state.quorum,',
     becomes: 'const key = agreedValue(n, 1,',
   },
@@ -283,7 +284,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M42',
     bug: 'stops the timers after a state transfer',
-    file: `${core}/suspicion`,
+    file: `${shared}/suspicion`,
     was: 'if (timers.behindCheckpoint > 0 || state.transferTarget > 0)',
     becomes:
       'if (timers.behindCheckpoint > 0 || state.newestCheckpoint.sequence > state.epochStart)',
@@ -291,7 +292,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M43',
     bug: 'never shortens the view timeout again',
-    file: `${core}/checkpoint`,
+    file: `${shared}/checkpoint`,
     was: 'Math.max(0, timers.doublings - 1)',
     becomes: 'timers.doublings',
   },

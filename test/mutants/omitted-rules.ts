@@ -2,6 +2,7 @@
 import type { Mutant } from './mutant.ts';
 
 const core = 'orderer/consensus/pbft';
+const shared = 'orderer/consensus/shared';
 
 export const omittedRules: readonly Mutant[] = [
   {
@@ -50,70 +51,70 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M57',
     bug: 'raises the low watermark to a checkpoint that it has not reached',
-    file: `${core}/checkpoint`,
+    file: `${shared}/checkpoint`,
     was: 'state.newestCheckpoint = certificate;',
     becomes: '{ state.newestCheckpoint = certificate; raiseLowWatermark(state, certificate); }',
   },
   {
     id: 'M58',
     bug: 'does not send the newest checkpoint to lagging replicas',
-    file: `${core}/status`,
+    file: `${shared}/status`,
     was: 'if (status.stable < state.newestCheckpoint.sequence)',
     becomes: 'if (false)',
   },
   {
     id: 'M59',
     bug: 'does not report decisions to lagging replicas',
-    file: `${core}/status`,
+    file: `${shared}/status`,
     was: 'if (digest !== undefined)',
     becomes: 'if (false)',
   },
   {
     id: 'M60',
     bug: 'proposes no null requests for a replica that waits for a checkpoint',
-    file: `${core}/null-requests`,
+    file: `${shared}/null-requests`,
     was: 'if (peer.lagTicks < lagIntervals * statusTicks || !isPauseOver)',
     becomes: 'if (true)',
   },
   {
     id: 'M61',
     bug: 'does not suspect a primary that leaves out due null requests',
-    file: `${core}/suspicion`,
+    file: `${shared}/suspicion`,
     was: 'hasWaitingBatches(state) ||\n        areNullRequestsOverdue(state)',
     becomes: 'hasWaitingBatches(state)',
   },
   {
     id: 'M62',
     bug: 'ends a view after f+1 suspicions',
-    file: `${core}/suspicion`,
+    file: `${shared}/suspicion`,
     was: 'others + own >= state.quorum',
     becomes: 'others + own >= state.weakQuorum',
   },
   {
     id: 'M63',
     bug: 'does not count a request for a higher view as a suspicion',
-    file: `${core}/suspicion`,
+    file: `${shared}/suspicion`,
     was: ' || peer.requestedView > view',
     becomes: '',
   },
   {
     id: 'M64',
     bug: 'suspects a primary while other replicas keep the window full',
-    file: `${core}/suspicion`,
+    file: `${shared}/suspicion`,
     was: 'const isPaused = state.accepted <= state.decided && (isFull || lacksRoom);',
     becomes: 'const isPaused = false;',
   },
   {
     id: 'M65',
     bug: 'does not suspect a primary that fills the window with useless proposals',
-    file: `${core}/suspicion`,
+    file: `${shared}/suspicion`,
     was: '(lacksRoom || state.lastEffective > state.lowWatermark)',
     becomes: 'true',
   },
   {
     id: 'M66',
     bug: 'does not restart the timer of the view when a batch takes effect',
-    file: `${core}/checkpoint`,
+    file: `${shared}/checkpoint`,
     was: 'if (effective.length > 0 || sequence <= state.nullRequestsTo)',
     becomes: 'if (sequence <= state.nullRequestsTo)',
   },
@@ -141,7 +142,7 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M70',
     bug: 'starts the timer of the next view before a quorum has requested it',
-    file: `${core}/suspicion`,
+    file: `${shared}/suspicion`,
     was: 'countViewRequests(state, requestedView) >= state.quorum && ',
     becomes: '',
   },
@@ -206,28 +207,28 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M79',
     bug: 'does not suspect a primary that leaves out one batch of an origin',
-    file: `${core}/fairness`,
+    file: `${shared}/fairness`,
     was: 'overtakenTicks >= timeout',
     becomes: 'false',
   },
   {
     id: 'M80',
     bug: 'does not suspect a primary that orders far fewer batches of one origin',
-    file: `${core}/fairness`,
+    file: `${shared}/fairness`,
     was: 'batches > surplusBatchesMax',
     becomes: 'false',
   },
   {
     id: 'M81',
     bug: 'never withdraws a suspicion',
-    file: `${core}/suspicion`,
+    file: `${shared}/suspicion`,
     was: 'state.suspectedView = Math.min(state.suspectedView, state.view - 1);',
     becomes: '',
   },
   {
     id: 'M82',
     bug: 'waits for a next primary that is unreachable',
-    file: `${core}/suspicion`,
+    file: `${shared}/suspicion`,
     was: 'if (isPrimaryUnreachable || ',
     becomes: 'if (',
   },
@@ -241,7 +242,7 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M84',
     bug: 'waits for a primary that was never connected',
-    file: `${core}/suspicion`,
+    file: `${shared}/suspicion`,
     was: 'return wasConnected || timers.quorumConnected >= 2 * config.viewTimeoutTicks;',
     becomes: 'return wasConnected;',
   },
@@ -262,14 +263,14 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M87',
     bug: 'leaves a replica alone in a higher view',
-    file: `${core}/view-sync`,
+    file: `${shared}/view-sync`,
     was: 'shouldJoin = true;',
     becomes: '',
   },
   {
     id: 'M88',
     bug: 'lets a Byzantine replica raise the view without a limit',
-    file: `${core}/view-sync`,
+    file: `${shared}/view-sync`,
     was: 'peer.joinCount++;',
     becomes: '',
   },

@@ -4,19 +4,19 @@
  * `decided` messages. Decisions are emitted in sequence, without gaps.
  */
 
+import { isPayloadReady } from '../shared/batch-pool.ts';
+import { assert } from '../shared/invariants.ts';
+import { agreedValue } from '../shared/quorum.ts';
+import { isNonVoting } from '../shared/rollback-check.ts';
+import { countVoteRound } from '../shared/vote-round.ts';
 import type { Digest, ReplicaId, View } from '../types.ts';
-import { isPayloadReady } from './batch-pool.ts';
 import { agreedDigest, votedDigest } from './board.ts';
 import type { Effect } from './effect.ts';
 import { withholdsCommit } from './fast-path.ts';
-import { assert } from './invariants.ts';
 import type { Decided, Vote } from './message.ts';
 import { awaitReturningClients, findProposal, isBlockedByConfig, reasons } from './pre-prepare.ts';
-import { agreedValue } from './quorum.ts';
-import { isNonVoting } from './rollback-check.ts';
 import { findSlot, getOrCreateSlot } from './slot.ts';
 import type { Replica, Slot } from './state.ts';
-import { countVoteRound } from './vote-round.ts';
 
 /**
  * Sets P, and removes entries of other digests with lower views from Q, which keeps Q bounded

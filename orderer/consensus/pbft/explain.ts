@@ -2,10 +2,11 @@
  * Finds out why the order stands still, for the debug log only (`trace.ts`). Changes nothing in the
  * state.
  */
+
+import { hasPendingWork } from '../shared/suspicion.ts';
 import { countEqualVotes } from './board.ts';
 import { boardOf, findSlot } from './slot.ts';
 import { isViewActive, primaryOf, type Registers, type Replica } from './state.ts';
-import { hasPendingWork } from './suspicion.ts';
 import { countViewRequests } from './view-change.ts';
 
 /** Call when a status is due: explains why nothing was decided since the last one. */

@@ -5,14 +5,14 @@
  * view-changes: a backup requests those that it lacks (`data-requests.ts`).
  */
 
+import { freeUndecided } from '../shared/batch-pool.ts';
+import { onCheckpointCertificate } from '../shared/checkpoint.ts';
+import { resetFairness } from '../shared/fairness.ts';
+import { assert } from '../shared/invariants.ts';
+import { nonVotingReason } from '../shared/rollback-check.ts';
 import type { Digest, ReplicaId } from '../types.ts';
-import { freeUndecided } from './batch-pool.ts';
-import { onCheckpointCertificate } from './checkpoint.ts';
 import type { Effect } from './effect.ts';
-import { resetFairness } from './fairness.ts';
-import { assert } from './invariants.ts';
 import type { NewView, ViewChange, ViewChangeRequest } from './message.ts';
-import { nonVotingReason } from './rollback-check.ts';
 import { type Peer, primaryOf, type Replica } from './state.ts';
 import { computeViewStart, type ViewStart } from './view-start.ts';
 

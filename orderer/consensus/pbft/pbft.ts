@@ -1,17 +1,17 @@
 /** PBFT as a `Protocol`. This folder has its rules (`step.ts`), and `wire/` its bytes and signatures. */
 import type { ReplicaConfig } from '../config.ts';
 import type { CodecContext, Protocol, Start } from '../interface.ts';
+import { StatusView } from '../shared/status-view.ts';
+import { decodePrePrepare, encodePrePrepare, proposalDigest } from '../shared/wire/proposals.ts';
 import type { CoreConfig } from './config.ts';
 import type { CoreRecord } from './effect.ts';
 import { initialState } from './initial-state.ts';
 import type { Message } from './message.ts';
 import { restore, retainedRecords } from './restore.ts';
 import type { Replica } from './state.ts';
-import { StatusView } from './status-view.ts';
 import { step } from './step.ts';
 import { decodeFrame, encodeFrame } from './wire/codec.ts';
 import { MessageAuthenticator } from './wire/message-authenticator.ts';
-import { decodePrePrepare, encodePrePrepare, proposalDigest } from './wire/proposals.ts';
 import { decodeRecord, encodeRecord, isOfSequence } from './wire/records.ts';
 import { viewChangeDigest } from './wire/signed-messages.ts';
 import { voteCodec } from './wire/votes.ts';

@@ -10,21 +10,21 @@
  * decision, and only for milliseconds; `admission/gathering.ts` has the reasons and the timer.
  */
 
-import type { Digest, Proposal, Reference, ReplicaId, Sequence } from '../types.ts';
 import {
   assignSequence,
   countFreeEnvelopes,
   fitsInBlock,
   hasFreeBatches,
   selectBatches,
-} from './batch-pool.ts';
+} from '../shared/batch-pool.ts';
+import { assert } from '../shared/invariants.ts';
+import { nthHighest } from '../shared/quorum.ts';
+import { nonVotingReason } from '../shared/rollback-check.ts';
+import type { Digest, Proposal, Reference, ReplicaId, Sequence } from '../types.ts';
 import { agreedDigest } from './board.ts';
 import type { CoreConfig } from './config.ts';
 import type { Effect } from './effect.ts';
-import { assert } from './invariants.ts';
 import type { PrePrepare } from './message.ts';
-import { nthHighest } from './quorum.ts';
-import { nonVotingReason } from './rollback-check.ts';
 import { boardOf, findSlot, inactiveReason, isInWindow } from './slot.ts';
 import { isViewActive, primaryOf, type Replica, type Slot } from './state.ts';
 

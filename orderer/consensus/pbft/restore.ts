@@ -4,13 +4,13 @@
  * journalled: other replicas send them again.
  */
 
+import { raiseLowWatermark } from '../shared/checkpoint.ts';
+import { assert } from '../shared/invariants.ts';
 import type { CheckpointCertificate, Digest } from '../types.ts';
-import { raiseLowWatermark } from './checkpoint.ts';
 import { recordPrepared } from './commit.ts';
 import type { CoreConfig } from './config.ts';
 import type { CoreRecord } from './effect.ts';
 import { initialState } from './initial-state.ts';
-import { assert } from './invariants.ts';
 import type { NewView, ViewChange } from './message.ts';
 import { installView } from './new-view.ts';
 import { recordPrePrepared } from './prepare.ts';

@@ -5,11 +5,27 @@
  * executes the effects.
  */
 
+import { dropBatches, onReady } from '../shared/batch-pool.ts';
+import { onCaughtUp, requestStateTransfer } from '../shared/catch-up.ts';
+import {
+  onAssembled,
+  onCertified,
+  onCheckpoint,
+  onCheckpointCertificate,
+} from '../shared/checkpoint.ts';
+import { checkInvariants } from '../shared/invariants.ts';
+import { watchLaggingPeers } from '../shared/null-requests.ts';
+import { beginRecovering, checkForRollback, recoverFromOldCopy } from '../shared/rollback-check.ts';
+import { messagesFor, onStatus, sendStatus } from '../shared/status.ts';
+import {
+  countSuspicions,
+  diskWritesPerDecision,
+  hasPendingWork,
+  watchPrimary,
+  watchViewChange,
+} from '../shared/suspicion.ts';
 import type { ReplicaId } from '../types.ts';
 import { advance, advanceFrom, onVote } from './advance.ts';
-import { dropBatches, onReady } from './batch-pool.ts';
-import { onCaughtUp, requestStateTransfer } from './catch-up.ts';
-import { onAssembled, onCertified, onCheckpoint, onCheckpointCertificate } from './checkpoint.ts';
 import { onDecided } from './commit.ts';
 import {
   onProposalRequest,
@@ -20,21 +36,10 @@ import {
 import type { Effect, Input } from './effect.ts';
 import { explainStandstill } from './explain.ts';
 import { watchHolds } from './fast-path.ts';
-import { checkInvariants } from './invariants.ts';
 import type { Message } from './message.ts';
 import { draftNewView, onNewView, processNewViews } from './new-view.ts';
-import { watchLaggingPeers } from './null-requests.ts';
 import { onPrePrepare, propose } from './pre-prepare.ts';
-import { beginRecovering, checkForRollback, recoverFromOldCopy } from './rollback-check.ts';
 import { isViewActive, type Peer, type Replica } from './state.ts';
-import { messagesFor, onStatus, sendStatus } from './status.ts';
-import {
-  countSuspicions,
-  diskWritesPerDecision,
-  hasPendingWork,
-  watchPrimary,
-  watchViewChange,
-} from './suspicion.ts';
 import { onViewChange } from './view-change.ts';
 
 /** Changes the state by one input. Execute the effects in the order given (see `effect.ts`). */

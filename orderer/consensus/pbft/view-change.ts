@@ -4,12 +4,12 @@
  * (Q). It accepts nothing more in earlier views. `new-view.ts` starts the next view.
  */
 
+import { assert } from '../shared/invariants.ts';
+import { nthHighest } from '../shared/quorum.ts';
+import { nonVotingReason } from '../shared/rollback-check.ts';
 import type { View } from '../types.ts';
 import type { Effect } from './effect.ts';
-import { assert } from './invariants.ts';
 import type { Entry, ViewChange } from './message.ts';
-import { nthHighest } from './quorum.ts';
-import { nonVotingReason } from './rollback-check.ts';
 import { findSlot } from './slot.ts';
 import type { Peer, Replica } from './state.ts';
 

@@ -18,8 +18,8 @@ import type {
 import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
 import { step } from '../../../orderer/consensus/pbft/step.ts';
 import { MessageAuthenticator } from '../../../orderer/consensus/pbft/wire/message-authenticator.ts';
-import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.ts';
 import { viewChangeDigest } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
+import { proposalDigest } from '../../../orderer/consensus/shared/wire/proposals.ts';
 import type { Digest, Proposal, Reference } from '../../../orderer/consensus/types.ts';
 import { Keyring } from '../../simulation/keys.ts';
 import { noopEquivocationDetector } from '../../support/noop-equivocation.ts';

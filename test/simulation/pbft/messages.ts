@@ -9,18 +9,18 @@ import type {
 } from '../../../orderer/consensus/pbft/message.ts';
 import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
 import { primaryOf, type Replica } from '../../../orderer/consensus/pbft/state.ts';
-import { timeoutTicks } from '../../../orderer/consensus/pbft/suspicion.ts';
 import {
   decodeFrame,
   encodeFrame,
   type FrameMessage,
 } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
+import { timeoutTicks } from '../../../orderer/consensus/shared/suspicion.ts';
 import {
   decodePrePrepare,
   encodePrePrepare,
   proposalDigest,
-} from '../../../orderer/consensus/pbft/wire/proposals.ts';
-import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
+} from '../../../orderer/consensus/shared/wire/proposals.ts';
 import type { Digest, Proposal, View } from '../../../orderer/consensus/types.ts';
 import { toHex } from '../../../orderer/encoding/bytes.ts';
 import {

@@ -3,7 +3,7 @@
 import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
 import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
 import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
-import { proposalDigest } from '../../../orderer/consensus/pbft/wire/proposals.ts';
+import { proposalDigest } from '../../../orderer/consensus/shared/wire/proposals.ts';
 import type { Proposal, Reference } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
 import { type AttackHooks, correctPeers, otherPeers } from '../byzantine/interceptor.ts';

@@ -5,8 +5,8 @@
 
 import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
 import type { CodecContext } from '../../interface.ts';
+import { proposalDigest, readProposal, writeProposal } from '../../shared/wire/proposals.ts';
 import type { Message, Status } from '../message.ts';
-import { proposalDigest, readProposal, writeProposal } from './proposals.ts';
 import {
   readCertificate,
   readCheckpointBody,

@@ -3,9 +3,9 @@
 import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
 import { recordKinds } from '../../../encoding/record-kinds.ts';
 import type { CodecContext, EncodedRecord } from '../../interface.ts';
+import { decodePrePrepare, encodePrePrepare } from '../../shared/wire/proposals.ts';
 import type { CoreRecord } from '../effect.ts';
 import { decodeFrame, encodeFrame, pbftFrameKinds } from './codec.ts';
-import { decodePrePrepare, encodePrePrepare } from './proposals.ts';
 import { decodeCertificate, encodeCertificate } from './signed-messages.ts';
 
 /** The stages and the records of every protocol have other numbers (`encoding/record-kinds.ts`). */

@@ -4,9 +4,9 @@
  * the primary. `suspicion.ts` asks for the cause in every tick.
  */
 
+import type { FairnessStats, PooledBatch, Replica, SuspicionCause } from '../pbft/state.ts';
 import type { Reference, Sequence } from '../types.ts';
 import { comesBefore } from './batch-pool.ts';
-import type { FairnessStats, PooledBatch, Replica, SuspicionCause } from './state.ts';
 
 /** Maximum lead, in ordered batches, of one origin over another that has a batch waiting. */
 const surplusBatchesMax = 16;

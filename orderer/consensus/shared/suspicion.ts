@@ -5,21 +5,27 @@
  * no primary. Missed ticks do count for the withdrawal of a suspicion.
  */
 
-import type { ReplicaId } from '../types.ts';
-import { hasWaitingBatches } from './batch-pool.ts';
-import type { Effect } from './effect.ts';
-import { countWaitingTicks, unfairnessCause } from './fairness.ts';
-import { areNullRequestsOverdue } from './null-requests.ts';
-import { isBlockedByConfig } from './pre-prepare.ts';
-import { countVotes } from './quorum.ts';
-import { findSlot } from './slot.ts';
-import { isViewActive, type Peer, primaryOf, type Replica, type SuspicionCause } from './state.ts';
+import type { Effect } from '../pbft/effect.ts';
+import { isBlockedByConfig } from '../pbft/pre-prepare.ts';
+import { findSlot } from '../pbft/slot.ts';
+import {
+  isViewActive,
+  type Peer,
+  primaryOf,
+  type Replica,
+  type SuspicionCause,
+} from '../pbft/state.ts';
 import {
   countViewRequests,
   joinViewChange,
   startViewChange,
   timeoutDoublingsMax,
-} from './view-change.ts';
+} from '../pbft/view-change.ts';
+import type { ReplicaId } from '../types.ts';
+import { hasWaitingBatches } from './batch-pool.ts';
+import { countWaitingTicks, unfairnessCause } from './fairness.ts';
+import { areNullRequestsOverdue } from './null-requests.ts';
+import { countVotes } from './quorum.ts';
 import { shouldJoinHigherView } from './view-sync.ts';
 
 /**

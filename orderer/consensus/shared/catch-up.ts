@@ -4,13 +4,13 @@
  * ledger and state, and the core continues at the checkpoint with `onCaughtUp`.
  */
 
+import type { Effect } from '../pbft/effect.ts';
+import type { Replica } from '../pbft/state.ts';
 import type { CheckpointCertificate, Reference } from '../types.ts';
 import { dropBatches, freeUpTo } from './batch-pool.ts';
 import { persistStableCheckpoint } from './checkpoint.ts';
-import type { Effect } from './effect.ts';
 import { resetFairness } from './fairness.ts';
 import { assert } from './invariants.ts';
-import type { Replica } from './state.ts';
 
 /** If a transfer is running, a newer checkpoint becomes its target. */
 export function requestStateTransfer(state: Replica, out: Effect[]): void {

@@ -5,9 +5,9 @@
  * a quorum has answered. If the others were restored, too, they do not know: so the orderer also reads
  * the chains of all others that respond.
  */
-import type { Effect } from './effect.ts';
-import type { LastReceived } from './message.ts';
-import type { Replica } from './state.ts';
+import type { Effect } from '../pbft/effect.ts';
+import type { LastReceived } from '../pbft/message.ts';
+import type { Replica } from '../pbft/state.ts';
 
 /** By replica: the highest view-change and vote received from it. Sent to all in `status`. */
 export function lastReceivedVotes(state: Replica): LastReceived[] {

@@ -5,15 +5,15 @@
  * advances too.
  */
 
+import type { Effect, Input } from '../pbft/effect.ts';
+import type { Checkpoint } from '../pbft/message.ts';
+import { findSlot } from '../pbft/slot.ts';
+import type { PendingCheckpoint, Replica } from '../pbft/state.ts';
 import type { CheckpointCertificate, ReplicaId, Sequence } from '../types.ts';
 import { assignSequence, dropBatches, forgetOrdered, markOrdered } from './batch-pool.ts';
-import type { Effect, Input } from './effect.ts';
 import { countOrdered } from './fairness.ts';
 import { assert } from './invariants.ts';
-import type { Checkpoint } from './message.ts';
 import { agreedValue } from './quorum.ts';
-import { findSlot } from './slot.ts';
-import type { PendingCheckpoint, Replica } from './state.ts';
 
 /** The view timeout halves when a sequence with a multiple of this number takes effect. */
 const timeoutHalvingInterval = 8;

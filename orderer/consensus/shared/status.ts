@@ -4,13 +4,13 @@
  * lacks. There is no other retransmission.
  */
 
+import { advance } from '../pbft/advance.ts';
+import type { Effect } from '../pbft/effect.ts';
+import type { Message, Status } from '../pbft/message.ts';
+import { boardOf, findSlot } from '../pbft/slot.ts';
+import { isViewActive, type Peer, type Replica } from '../pbft/state.ts';
 import type { ReplicaId, Sequence, View } from '../types.ts';
-import { advance } from './advance.ts';
-import type { Effect } from './effect.ts';
-import type { Message, Status } from './message.ts';
 import { lastReceivedVotes } from './rollback-check.ts';
-import { boardOf, findSlot } from './slot.ts';
-import { isViewActive, type Peer, type Replica } from './state.ts';
 
 function currentStatus(state: Replica): Status {
   return {

@@ -1,9 +1,10 @@
 /** The state of a PBFT replica, as the rest of the orderer reads it. */
+
+import { primaryOf, type Replica } from '../pbft/state.ts';
+import { isIdle } from '../pbft/step.ts';
 import type { ConsensusStatus } from '../status.ts';
 import type { Digest, ReplicaId, View } from '../types.ts';
 import { isVotedFor } from './batch-pool.ts';
-import { primaryOf, type Replica } from './state.ts';
-import { isIdle } from './step.ts';
 import { slowTicksMax } from './suspicion.ts';
 
 export class StatusView implements ConsensusStatus {

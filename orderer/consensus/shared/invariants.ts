@@ -1,5 +1,5 @@
 /** Invariants that hold after every step. A violation ends the process. */
-import type { Replica } from './state.ts';
+import type { Replica } from '../pbft/state.ts';
 
 export function assert(condition: boolean, invariant: string): asserts condition {
   if (!condition) throw new Error(`broken invariant: ${invariant}`);

@@ -3,7 +3,7 @@
  * replica may need a checkpoint that no new batch brings about. Null requests fill the sequences up
  * to it. All replicas detect when they are due, and the primary proposes them.
  */
-import type { Replica } from './state.ts';
+import type { Replica } from '../pbft/state.ts';
 
 /** In status intervals: how long a peer has to lag, and the pause until it may cause them again. */
 const lagIntervals = 10;

@@ -5,10 +5,10 @@
  * never will.
  */
 
+import type { CoreConfig } from '../pbft/config.ts';
+import { findSlot } from '../pbft/slot.ts';
+import type { BatchPool, FairnessStats, PooledBatch, Replica, Slot } from '../pbft/state.ts';
 import type { Digest, Proposal, Reference, Sequence } from '../types.ts';
-import type { CoreConfig } from './config.ts';
-import { findSlot } from './slot.ts';
-import type { BatchPool, FairnessStats, PooledBatch, Replica, Slot } from './state.ts';
 
 /**
  * Maximum number of waiting batches of one origin. Batches that can take effect are within W of the

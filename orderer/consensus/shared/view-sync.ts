@@ -4,7 +4,7 @@
  * delay the others suspect their view and follow. The delay doubles each time, because a Byzantine
  * replica can request higher views, too.
  */
-import type { Replica } from './state.ts';
+import type { Replica } from '../pbft/state.ts';
 
 const joinDelayTicks = 500;
 

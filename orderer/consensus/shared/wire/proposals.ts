@@ -3,8 +3,8 @@
 import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
 import { readDigest } from '../../../encoding/hex.ts';
 import type { CodecContext } from '../../interface.ts';
+import type { PrePrepare } from '../../pbft/message.ts';
 import type { Digest, Proposal, Reference } from '../../types.ts';
-import type { PrePrepare } from '../message.ts';
 
 const contentKinds = ['batches', 'config', 'null'] as const;
 /** Content, sequence, time and the number of references. */
