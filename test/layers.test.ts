@@ -50,6 +50,16 @@ const base = [
   'node:assert',
 ];
 
+const protocol: Rule = {
+  imports: [
+    'orderer/consensus/shared/',
+    'orderer/consensus',
+    'orderer/encoding/',
+    'ledger',
+    ...pureCounter,
+  ],
+};
+
 /** A stage does no I/O, and calls no other stage. Batches have the types of `payload/`. */
 const stage: Rule = { imports: base, types: [...services, 'orderer/payload/'] };
 
@@ -148,7 +158,8 @@ const layers: Readonly<Record<string, Rule>> = {
   // It chooses the protocol of an epoch.
   'orderer/epoch/': { imports: [...base, 'orderer/consensus/'], types: services },
   'orderer/observability/': { imports: [...base, 'api/metrics/', 'node:'], types: ['api'] },
-  'orderer/consensus/pbft/': { imports: ['orderer/consensus', 'orderer/encoding/', 'ledger'] },
+  'orderer/consensus/pbft/': protocol,
+  'orderer/consensus/shared/': protocol,
   'orderer/consensus': { imports: [...pureLedger, ...pureCounter, 'orderer/encoding/'] },
   'orderer/encoding/': { imports: ['ledger'] },
   'orderer/settings/': { imports: ['ledger', 'fastest-levenshtein', 'node:'] },

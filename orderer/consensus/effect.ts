@@ -10,7 +10,7 @@
  * that changes the view.
  */
 
-import type { VotingCall } from '../../counter/interface.ts';
+import type { CounterCall } from '../../counter/interface.ts';
 import type {
   CheckpointCertificate,
   Decision,
@@ -44,7 +44,7 @@ export type Effect<Message, Record, Signed = Message> =
    * Call this replica's trusted counter; only in the fault model `hybrid`. Answered by
    * `counter-answered`, and no other call is emitted before that.
    */
-  | { readonly kind: 'call-counter'; readonly call: VotingCall }
+  | { readonly kind: 'call-counter'; readonly call: CounterCall }
   /**
    * Fetch batches that are not ready here from any of these replicas. Answered by `ready` for each
    * batch, even if it was held already. Repeated with a longer list as more replicas show that they

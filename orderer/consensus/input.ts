@@ -16,7 +16,7 @@ export type Input<Message> =
   /**
    * Time passes. `clock`: wall clock in ms. `missedTicks`: ticks that were due before this one,
    * while the process was busy. `connected`: by replica, true if there is a live connection.
-   * `diskTicks`: how long this replica's records wait for its disk.
+   * `diskTicks`: how long this replica's records wait for its disk. `lacksCounter`: see `PeerStatus`.
    */
   | {
       readonly kind: 'tick';
@@ -24,6 +24,7 @@ export type Input<Message> =
       readonly missedTicks: number;
       readonly connected: readonly boolean[];
       readonly diskTicks?: number;
+      readonly lacksCounter?: boolean;
     }
   /** The result of a `call-counter`. */
   | { readonly kind: 'counter-answered'; readonly answer: CounterAnswer }

@@ -4,7 +4,7 @@
  * and stores. `ReplicaRunner` passes its state, messages and records on without looking into them.
  * `README.md` says how to add a protocol.
  */
-import type { CounterEpoch, Report } from '../../counter/interface.ts';
+import type { CounterEpoch } from '../../counter/interface.ts';
 import type { PublicKey, Signer } from '../../ledger/crypto-interface.ts';
 import type { StatementKind } from '../../ledger/verify/evidence.ts';
 import type { ReplicaConfig } from './config.ts';
@@ -51,14 +51,9 @@ export type Start<Record> = {
   readonly counter?: CounterStart | undefined;
 };
 
-/** What a replica knows of the trusted counters at its start. */
+/** The trusted counters of an epoch. The orderer opens it at the own one before it passes a call on. */
 export type CounterStart = {
   readonly epoch: CounterEpoch;
-  /**
-   * The answer of its own counter to `open`. Undefined if it has none that counts in this epoch: the
-   * replica is recovering then.
-   */
-  readonly report: Report | undefined;
   /**
    * True if this is an Ed25519 signature under the key of this member. The core calls it only for the
    * reports that it needs, and limits the calls that each peer can cause.

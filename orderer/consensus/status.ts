@@ -22,6 +22,8 @@ export type PeerStatus = {
   readonly recovering: boolean;
   /** True from a start until a quorum has confirmed that its journal is not an old copy. */
   readonly isAwaitingPeerHistory: boolean;
+  /** True while it cannot vote because its trusted counter is unreachable or is the wrong one. */
+  readonly lacksCounter?: boolean;
 };
 
 /** A live view of one replica: reading it allocates nothing, and gives the present values. */

@@ -1,15 +1,15 @@
 import t from 'tap';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { readinessChecks } from '../../orderer/api-adapter/readiness-checks.ts';
+import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
-import { StatusView } from '../../orderer/consensus/shared/status-view.ts';
 import { config, genesis, initialStatus } from '../consensus/fixtures.ts';
 
 t.test('readiness: after a start, an orderer is not ready until it votes', async (t) => {
   const replica = restore(config, [], { certificate: genesis, isCheckingChains: true });
   const consenters = [1, 2, 3, 4].map((id) => ({ id }));
-  const consensus = new StatusView(replica);
+  const consensus = pbft.status(replica);
   const currentStatusOf = (peer: number) => consensus.peers[peer]?.status;
   const transport = { isConnected: () => true };
   const dependencies = {

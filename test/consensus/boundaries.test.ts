@@ -22,7 +22,7 @@ const files = folders
 
 const filesWith = (pattern: RegExp): string[] =>
   files.filter(({ code }) => pattern.test(code)).map(({ path }) => path);
-const isOutsidePbft = (path: string): boolean => !path.startsWith('orderer/consensus/pbft/');
+const isOutsideProtocols = (path: string): boolean => !/^orderer\/consensus\/[^/]+\//.test(path);
 
 t.test('boundaries: only the fault model computes f and the quorum', async (t) => {
   const formula = /- 1\) \/ 3|\b[23] \* f\b|\+ f \+ 1\) \/ 2/;
@@ -38,7 +38,7 @@ t.test('boundaries: an orderer takes the fault model from the config', async (t)
 });
 
 t.test('boundaries: only the protocol knows which replica is the primary of a view', async (t) => {
-  t.strictSame(filesWith(/view %/i).filter(isOutsidePbft), []);
+  t.strictSame(filesWith(/view %/i).filter(isOutsideProtocols), []);
 });
 
 t.test('boundaries: only the selection of the protocol imports PBFT', async (t) => {

@@ -1,6 +1,6 @@
 /** When replicas hold their COMMITs, over many sequences. The transcripts show single ones. */
 import t from 'tap';
-import { isIdle } from '../../orderer/consensus/pbft/step.ts';
+import { isIdle } from '../../orderer/consensus/shared/progress.ts';
 import { timeoutTicks } from '../../orderer/consensus/shared/suspicion.ts';
 import { TranscriptPlayer } from './transcript-player.ts';
 

@@ -2,7 +2,7 @@
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
 import type { Effect } from '../../orderer/consensus/pbft/effect.ts';
-import type { Status } from '../../orderer/consensus/pbft/message.ts';
+import type { Status } from '../../orderer/consensus/shared/message.ts';
 import type {
   CheckpointCertificate,
   FaultReport,

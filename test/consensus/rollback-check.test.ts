@@ -3,10 +3,10 @@
 import t from 'tap';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
-import type { LastReceived, Status } from '../../orderer/consensus/pbft/message.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
+import type { LastReceived, Status } from '../../orderer/consensus/shared/message.ts';
 import { isNonVoting } from '../../orderer/consensus/shared/rollback-check.ts';
 import { config, genesis, initialStatus } from './fixtures.ts';
 

@@ -4,8 +4,9 @@ import type { Input } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Message } from '../../orderer/consensus/pbft/message.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
-import { isIdle, step } from '../../orderer/consensus/pbft/step.ts';
+import { step } from '../../orderer/consensus/pbft/step.ts';
 import { startViewChange } from '../../orderer/consensus/pbft/view-change.ts';
+import { isIdle } from '../../orderer/consensus/shared/progress.ts';
 import { slowTicksMax, timeoutTicks } from '../../orderer/consensus/shared/suspicion.ts';
 import { batch, config, genesis } from './fixtures.ts';
 

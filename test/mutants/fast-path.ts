@@ -104,7 +104,7 @@ export const fastPathBugs: readonly Mutant[] = [
   {
     id: 'M170',
     bug: 'is not asked to commit by a status without progress',
-    file: `${shared}/status`,
+    file: `${core}/retransmission`,
     was: 'slot.isCommitWanted = true;',
     becomes: '',
   },
@@ -162,7 +162,7 @@ export const fastPathBugs: readonly Mutant[] = [
   {
     id: 'M178',
     bug: 'switches rule B off for a config that would do so, before its epoch begins',
-    file: `${core}/view-change`,
+    file: `${shared}/views`,
     was: 'timers.viewChange = 0;',
     becomes:
       "timers.viewChange = 0; if (state.slots.some((slot) => slot?.proposals.get(slot.accepted)?.content === 'config')) config.fastPath = false;",

@@ -195,7 +195,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M28',
     bug: 'reuses a slot of the window at the decision instead of at the stable checkpoint',
-    file: `${core}/slot`,
+    file: `${shared}/state`,
     was: 'sequence <= state.lowWatermark + state.config.window',
     becomes: 'sequence <= state.decided + state.config.window',
   },
@@ -255,7 +255,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M37',
     bug: 'votes although earlier votes may be lost',
-    file: `${core}/restore`,
+    file: `${shared}/initial-state`,
     was: 'state.recovering = true;',
     becomes: '',
   },

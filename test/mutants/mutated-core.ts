@@ -8,7 +8,7 @@ import { root } from '../support/sources.ts';
 import { allMutants } from './all-mutants.ts';
 import { injectMutant, type Mutant } from './mutant.ts';
 
-const coreFolder = 'out/orderer/consensus/pbft';
+const coreFolder = 'out/orderer/consensus';
 
 export const fastPathMutants = {
   noRuleB: 'M157',
@@ -31,7 +31,7 @@ export async function loadMutatedPbft(id: Mutant['id']): Promise<typeof pbft> {
     }
     cpSync(join(root, coreFolder), join(home, coreFolder), { recursive: true });
     injectMutant(home, mutant);
-    return (await import(pathToFileURL(join(home, coreFolder, 'pbft.js')).href)).pbft;
+    return (await import(pathToFileURL(join(home, coreFolder, 'pbft/pbft.js')).href)).pbft;
   } finally {
     rmSync(home, { recursive: true });
   }

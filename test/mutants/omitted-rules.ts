@@ -23,7 +23,7 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M53',
     bug: 'proposes in the view of the restored journal after a restart',
-    file: `${core}/pre-prepare`,
+    file: `${shared}/proposing`,
     was: 'view === state.restoredView',
     becomes: 'false',
   },
@@ -65,7 +65,7 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M59',
     bug: 'does not report decisions to lagging replicas',
-    file: `${shared}/status`,
+    file: `${core}/retransmission`,
     was: 'if (digest !== undefined)',
     becomes: 'if (false)',
   },
@@ -199,7 +199,7 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M78',
     bug: 'signs messages without the epoch',
-    file: 'orderer/consensus/pbft/wire/signed-messages',
+    file: `${shared}/wire/checkpoints`,
     was: '/1`).raw(context.epoch);',
     becomes: '/1`);',
     tests: ['consensus/wire/codec'],
@@ -277,7 +277,7 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M89',
     bug: 'lets the slowest clock determine the agreed time',
-    file: `${core}/pre-prepare`,
+    file: `${shared}/proposing`,
     was: 'clocks.length - weakQuorum + 1',
     becomes: 'clocks.length',
   },

@@ -4,6 +4,7 @@
  * messages arrive does not matter.
  */
 
+import { findSlot, isViewActive } from '../shared/state.ts';
 import type { ReplicaId, Sequence } from '../types.ts';
 import { countEqualVotes, recordVote } from './board.ts';
 import { commit, decide, emitDecisions } from './commit.ts';
@@ -12,8 +13,8 @@ import { decideFast } from './fast-path.ts';
 import type { Vote } from './message.ts';
 import { accept } from './pre-prepare.ts';
 import { prepare } from './prepare.ts';
-import { boardOf, findSlot, getOrCreateSlot, isKnownSequence } from './slot.ts';
-import { isViewActive, type Replica, type Slot } from './state.ts';
+import { boardOf, getOrCreateSlot, isKnownSequence } from './slot.ts';
+import type { Replica, Slot } from './state.ts';
 
 export function onVote(state: Replica, from: ReplicaId, vote: Vote, out: Effect[]): void {
   const board = boardOf(state, vote.sequence);

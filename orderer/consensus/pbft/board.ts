@@ -1,10 +1,11 @@
 /** Records and counts the votes on the board of a sequence (protocol.md §5). */
 
+import type { Peer } from '../shared/state.ts';
 import type { Digest, ReplicaId, Sequence, View } from '../types.ts';
 import type { Effect } from './effect.ts';
 import type { Entry, Vote } from './message.ts';
 import { inactiveReason } from './slot.ts';
-import type { Board, Peer, Registers, Replica } from './state.ts';
+import type { Board, Registers, Replica } from './state.ts';
 
 /**
  * The first vote of a replica for (view, sequence) counts. A conflicting one is reported, and one for

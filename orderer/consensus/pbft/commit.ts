@@ -4,18 +4,21 @@
  * `decided` messages. Decisions are emitted in sequence, without gaps.
  */
 
-import { isPayloadReady } from '../shared/batch-pool.ts';
 import { assert } from '../shared/invariants.ts';
+import { recordDecision } from '../shared/progress.ts';
+import { reasons } from '../shared/proposing.ts';
 import { agreedValue } from '../shared/quorum.ts';
 import { isNonVoting } from '../shared/rollback-check.ts';
+import { findSlot } from '../shared/state.ts';
 import { countVoteRound } from '../shared/vote-round.ts';
 import type { Digest, ReplicaId, View } from '../types.ts';
 import { agreedDigest, votedDigest } from './board.ts';
 import type { Effect } from './effect.ts';
 import { withholdsCommit } from './fast-path.ts';
 import type { Decided, Vote } from './message.ts';
-import { awaitReturningClients, findProposal, isBlockedByConfig, reasons } from './pre-prepare.ts';
-import { findSlot, getOrCreateSlot } from './slot.ts';
+import { isPayloadReady } from './payload.ts';
+import { findProposal, isBlockedByConfig } from './pre-prepare.ts';
+import { getOrCreateSlot } from './slot.ts';
 import type { Replica, Slot } from './state.ts';
 
 /**
@@ -105,16 +108,7 @@ function emitDecision(state: Replica, slot: Slot, digest: Digest, out: Effect[])
     });
     return false;
   }
-  assert(proposal.sequence === sequence, 'a decided proposal is for its own sequence');
-  assert(state.transferTarget === 0, 'no decision is emitted during a state transfer');
-  state.decided = sequence;
-  state.accepted = Math.max(state.accepted, sequence);
-  state.agreedTime = Math.max(state.agreedTime, proposal.time);
-  for (const { bytes } of proposal.references) slot.payloadBytes += bytes;
-  state.uncertifiedBytes += slot.payloadBytes;
-  awaitReturningClients(state, proposal);
-  state.timers.missingPayload = 0;
-  state.timers.behindCheckpoint = 0;
+  recordDecision(state, slot, proposal);
   const isRecorded = sequence <= Math.max(state.lastVoted, state.lastLearned);
   // While it is unknown whether this replica is an old copy, the record would hide that.
   if (!isRecorded && !isNonVoting(state)) {

@@ -4,6 +4,8 @@
  * once per status interval.
  */
 
+import type { Peer } from '../shared/state.ts';
+import { findSlot } from '../shared/state.ts';
 import type { Digest, ReplicaId } from '../types.ts';
 import { advance } from './advance.ts';
 import { votedDigest } from './board.ts';
@@ -11,8 +13,8 @@ import type { Effect } from './effect.ts';
 import type { ProposalRequest, ProposalResponse, ViewChangeRequest } from './message.ts';
 import { findViewChange, missingViewChanges } from './new-view.ts';
 import { findProposal, settledDigest } from './pre-prepare.ts';
-import { findSlot, getOrCreateSlot } from './slot.ts';
-import type { Peer, Replica, Slot } from './state.ts';
+import { getOrCreateSlot } from './slot.ts';
+import type { Replica, Slot } from './state.ts';
 
 const tooManyRequests = 'too many requests in this status interval';
 

@@ -3,11 +3,12 @@
  * state.
  */
 
+import { findSlot, isViewActive, primaryOf } from '../shared/state.ts';
 import { hasPendingWork } from '../shared/suspicion.ts';
+import { countViewRequests } from '../shared/views.ts';
 import { countEqualVotes } from './board.ts';
-import { boardOf, findSlot } from './slot.ts';
-import { isViewActive, primaryOf, type Registers, type Replica } from './state.ts';
-import { countViewRequests } from './view-change.ts';
+import { boardOf } from './slot.ts';
+import type { Registers, Replica } from './state.ts';
 
 /** Call when a status is due: explains why nothing was decided since the last one. */
 export function explainStandstill(state: Replica): void {

@@ -7,11 +7,11 @@
  * is sent at once costs the second write. One that is held costs time if the last PREPARE is late.
  */
 
+import { findSlot, isViewActive } from '../shared/state.ts';
 import { countVoteRound } from '../shared/vote-round.ts';
 import type { Sequence } from '../types.ts';
 import type { Vote } from './message.ts';
-import { findSlot } from './slot.ts';
-import { isViewActive, type Replica, type Slot } from './state.ts';
+import type { Replica, Slot } from './state.ts';
 
 /** A hold runs out in its second tick: the first may follow at once. */
 const holdTicksMax = 2;

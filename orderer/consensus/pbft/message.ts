@@ -4,9 +4,8 @@
  * third parties carry a signature in `proof`, which `wire/message-authenticator.ts` adds and verifies.
  */
 
-import type { PeerStatus } from '../status.ts';
+import type { Checkpoint, SharedMessage } from '../shared/message.ts';
 import type {
-  ChainPoint,
   CheckpointCertificate,
   Digest,
   Proof,
@@ -40,9 +39,6 @@ export type Vote = Prepare | Commit;
 /** The sender decided this digest. f+1 equal messages decide the sequence, in any view. */
 export type Decided = ProposalId & { readonly kind: 'decided' };
 
-/** The signed state of the chain after a sequence. */
-export type Checkpoint = ChainPoint & { readonly kind: 'checkpoint'; readonly proof: Proof };
-
 export type ViewChange = {
   readonly kind: 'view-change';
   /** The requested view. */
@@ -68,24 +64,6 @@ export type NewView = {
   readonly proof: Proof;
 };
 
-/** The state of the sender. Sent every 100 ms, and at once after a change of view or suspicion. */
-export type Status = PeerStatus & {
-  readonly kind: 'status';
-  readonly stable: Sequence;
-  /** Wall clock of the sender, ms. */
-  readonly clock: number;
-  /**
-   * By replica. A replica whose journal was rolled back detects it from these. It asks for them by
-   * `isAwaitingPeerHistory`.
-   */
-  readonly lastReceived: readonly LastReceived[];
-};
-
-/**
- * The highest view and the highest sequence in the view-changes and votes received from a replica.
- */
-export type LastReceived = { readonly view: View; readonly sequence: Sequence };
-
 /** Asks for the proposal with this digest. */
 export type ProposalRequest = ProposalId & { readonly kind: 'proposal-request' };
 export type ProposalResponse = {
@@ -101,12 +79,6 @@ export type ViewChangeRequest = {
   readonly digest: Digest;
 };
 
-/** Sent to a replica whose low watermark is below this checkpoint. */
-export type StableCheckpoint = {
-  readonly kind: 'stable-checkpoint';
-  readonly certificate: CheckpointCertificate;
-};
-
 /** The messages that must convince third parties. */
 export type SignedMessage = Checkpoint | ViewChange | NewView;
 
@@ -115,11 +87,9 @@ export type Message =
   | Prepare
   | Commit
   | Decided
-  | Checkpoint
   | ViewChange
   | NewView
-  | Status
   | ProposalRequest
   | ProposalResponse
   | ViewChangeRequest
-  | StableCheckpoint;
+  | SharedMessage;

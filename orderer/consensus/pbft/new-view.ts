@@ -5,15 +5,15 @@
  * view-changes: a backup requests those that it lacks (`data-requests.ts`).
  */
 
-import { freeUndecided } from '../shared/batch-pool.ts';
 import { onCheckpointCertificate } from '../shared/checkpoint.ts';
-import { resetFairness } from '../shared/fairness.ts';
 import { assert } from '../shared/invariants.ts';
 import { nonVotingReason } from '../shared/rollback-check.ts';
+import { primaryOf } from '../shared/state.ts';
+import { beginView } from '../shared/views.ts';
 import type { Digest, ReplicaId } from '../types.ts';
 import type { Effect } from './effect.ts';
 import type { NewView, ViewChange, ViewChangeRequest } from './message.ts';
-import { type Peer, primaryOf, type Replica } from './state.ts';
+import type { Replica } from './state.ts';
 import { computeViewStart, type ViewStart } from './view-start.ts';
 
 /** As the primary of the requested view, drafts a new-view once the view-changes suffice. */
@@ -177,26 +177,15 @@ export function installView(
   evidence: readonly ViewChange[],
   { checkpoint, choices }: ViewStart,
 ): void {
-  const { timers } = state;
-  assert(message.view > state.view, 'the view only rises');
   assert(message.view >= state.requestedView, 'a replica enters no view below its requested one');
-  state.view = message.view;
-  state.requestedView = message.view;
-  (state.peers[state.config.self] as Peer).requestedView = message.view;
+  beginView(state, message.view, checkpoint.sequence + choices.length);
   state.newView = message;
   state.evidence = evidence;
   state.chosenAbove = checkpoint.sequence;
   state.chosenTo = checkpoint.sequence + choices.length;
-  state.proposed = 0;
   state.fastPath.isFaster = false;
-  state.accepted = Math.max(state.decided, state.chosenTo);
   state.newViews.forEach((newView, signer) => {
     if ((newView?.view ?? 0) <= state.view) state.newViews[signer] = undefined;
   });
   pruneReferenced(state);
-  freeUndecided(state);
-  timers.noProgress = 0;
-  timers.missingPayload = 0;
-  timers.slowPrimary = 0;
-  resetFairness(state);
 }

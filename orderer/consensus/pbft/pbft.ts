@@ -1,17 +1,20 @@
 /** PBFT as a `Protocol`. This folder has its rules (`step.ts`), and `wire/` its bytes and signatures. */
+
 import type { ReplicaConfig } from '../config.ts';
 import type { CodecContext, Protocol, Start } from '../interface.ts';
 import { StatusView } from '../shared/status-view.ts';
-import { decodePrePrepare, encodePrePrepare, proposalDigest } from '../shared/wire/proposals.ts';
+import { proposalDigest } from '../shared/wire/proposals.ts';
 import type { CoreConfig } from './config.ts';
 import type { CoreRecord } from './effect.ts';
 import { initialState } from './initial-state.ts';
 import type { Message } from './message.ts';
+import { isVotedFor } from './payload.ts';
 import { restore, retainedRecords } from './restore.ts';
 import type { Replica } from './state.ts';
 import { step } from './step.ts';
 import { decodeFrame, encodeFrame } from './wire/codec.ts';
 import { MessageAuthenticator } from './wire/message-authenticator.ts';
+import { decodePrePrepare, encodePrePrepare } from './wire/pre-prepares.ts';
 import { decodeRecord, encodeRecord, isOfSequence } from './wire/records.ts';
 import { viewChangeDigest } from './wire/signed-messages.ts';
 import { voteCodec } from './wire/votes.ts';
@@ -19,7 +22,13 @@ import { voteCodec } from './wire/votes.ts';
 export const pbft: Protocol<Replica, Message, CoreRecord> = {
   restore: restoreReplica,
   step,
-  status: (state) => new StatusView(state),
+  status: (state) =>
+    new StatusView(state, {
+      isVotedFor: (batch) => isVotedFor(state, batch),
+      lastJournalled: () => Math.max(state.lastVoted, state.lastLearned),
+      fastDecisions: () => state.fastPath.decisions,
+      counterFault: () => undefined,
+    }),
   retainedRecords,
   messages: {
     laneOf,

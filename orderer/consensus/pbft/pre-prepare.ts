@@ -2,60 +2,25 @@
  * The pre-prepare phase (protocol.md §3.5–6). The primary proposes references for the next free
  * sequence. A replica accepts one proposal per view and sequence, and votes for it in `prepare.ts`.
  * A pre-prepare is not a vote.
- *
- * A primary waits up to the pace interval for more batches, unless nothing is in flight and few
- * envelopes wait. One sequence costs as much as hundreds of envelopes: proposing at every
- * opportunity made three times as many sequences, and cost an eighth of the throughput. The wait
- * adds up to 30 ms of latency under load. Small proposals wait only for the clients of the last
- * decision, and only for milliseconds; `admission/gathering.ts` has the reasons and the timer.
  */
 
-import {
-  assignSequence,
-  countFreeEnvelopes,
-  fitsInBlock,
-  hasFreeBatches,
-  selectBatches,
-} from '../shared/batch-pool.ts';
+import { assignSequence } from '../shared/batch-pool.ts';
 import { assert } from '../shared/invariants.ts';
-import { nthHighest } from '../shared/quorum.ts';
-import { nonVotingReason } from '../shared/rollback-check.ts';
-import type { Digest, Proposal, Reference, ReplicaId, Sequence } from '../types.ts';
+import {
+  hasRoom,
+  hasValidTime,
+  isWellFormed,
+  nullProposal,
+  reasons,
+  takeDueProposal,
+} from '../shared/proposing.ts';
+import { findSlot, primaryOf } from '../shared/state.ts';
+import type { Digest, Proposal, ReplicaId, Sequence } from '../types.ts';
 import { agreedDigest } from './board.ts';
-import type { CoreConfig } from './config.ts';
 import type { Effect } from './effect.ts';
 import type { PrePrepare } from './message.ts';
-import { boardOf, findSlot, inactiveReason, isInWindow } from './slot.ts';
-import { isViewActive, primaryOf, type Replica, type Slot } from './state.ts';
-
-/** Texts for the debug log. */
-export const reasons = {
-  noRoom: 'too much decided payload is not certified',
-  noProposal: 'only its digest is known',
-  config: 'the config may change before it',
-} as const;
-
-/** Maximum lead of a proposal's time over the local clock, ms. */
-const clockAheadMsMax = 2000;
-
-export function nullProposal(sequence: Sequence): Proposal {
-  return { content: 'null', sequence, time: 0, references: [] };
-}
-
-function isWellFormed(config: CoreConfig, { content, time, references }: Proposal): boolean {
-  if (content === 'null') return references.length === 0 && time === 0;
-  let envelopes = 0;
-  let bytes = 0;
-  for (const reference of references) {
-    envelopes += reference.count;
-    bytes += reference.bytes;
-  }
-  return (
-    (content === 'batches' || references.length === 1) &&
-    references.length > 0 &&
-    fitsInBlock(config, references.length, envelopes, bytes)
-  );
-}
+import { boardOf, inactiveReason } from './slot.ts';
+import type { Replica, Slot } from './state.ts';
 
 export function onPrePrepare(
   state: Replica,
@@ -92,14 +57,6 @@ export function onPrePrepare(
 }
 
 /**
- * False if too many payload bytes are decided and not certified. Then only the lowest undecided
- * sequence proceeds.
- */
-function hasRoom(state: Replica): boolean {
-  return state.uncertifiedBytes < state.config.uncertifiedBytesMax;
-}
-
-/**
  * The digest that is settled for a sequence in this view, whatever the primary proposes: chosen by
  * the new-view, or prepared by f+1 replicas, of which at least one is correct.
  */
@@ -122,8 +79,7 @@ function proposedDigest(state: Replica, slot: Slot): Digest | undefined {
   if (sequence <= state.chosenTo) return undefined;
   // Another digest that we journalled may be prepared elsewhere: only f+1 PREPAREs override it.
   const isFresh = slot.prePrepared.every(({ digest }) => digest === prePrepare.digest);
-  const isTimely =
-    prePrepare.proposal.time <= Math.max(state.clock + clockAheadMsMax, state.agreedTime);
+  const isTimely = hasValidTime(state, prePrepare.proposal);
   const canAccept = hasRoom(state) || sequence === state.decided + 1;
   if (isFresh && isTimely && canAccept) return prePrepare.digest;
   state.blockedSequences.add(sequence);
@@ -203,89 +159,13 @@ export function accept(state: Replica, slot: Slot): void {
   if (slot.sequence > state.assembled) assignSequence(state, proposal.references, slot.sequence);
 }
 
-/**
- * The maximum of the agreed time and the (f+1)-th lowest clock. It is within the range of the
- * clocks of correct replicas, even if our own clock is wrong and f others are Byzantine
- * (protocol.md §10).
- */
-function proposalTime({ agreedTime, clock, peers, weakQuorum }: Replica): number {
-  const clocks = peers.map(({ clockOffset }) => clock + clockOffset);
-  return Math.max(agreedTime, nthHighest(clocks, clocks.length - weakQuorum + 1));
-}
-
-/**
- * Maximum size of a proposal that does not wait for more batches. A sequence costs as much as
- * hundreds of envelopes, so larger ones wait until they are full or the pace interval is over. An
- * orderer serves fewer single requests than this in a pace interval, so it does not slow them.
- */
-const smallProposalEnvelopesMax = 999;
-
-function countEnvelopes(references: readonly Reference[]): number {
-  let envelopes = 0;
-  for (const { count } of references) envelopes += count;
-  return envelopes;
-}
-
-/** Call at each decision: its clients are about to be answered, and may submit again. */
-export function awaitReturningClients(state: Replica, { references }: Proposal): void {
-  const { config, view } = state;
-  if (config.isGathering === true && primaryOf(state, view) === config.self)
-    state.awaitedEnvelopes = countEnvelopes(references) + countFreeEnvelopes(state);
-}
-
-function nextProposal(state: Replica, sequence: Sequence): Proposal | undefined {
-  const { config, pool } = state;
-  const { content, references, isFull } = selectBatches(state);
-  if (references.length === 0) {
-    return sequence <= state.nullRequestsTo ? nullProposal(sequence) : undefined;
-  }
-  const isDue = isFull || state.elapsedTicks - state.proposedAt >= config.paceTicks;
-  const isIdle = sequence === state.decided + 1;
-  const envelopes = countEnvelopes(references);
-  const isComplete = envelopes >= state.awaitedEnvelopes && envelopes <= smallProposalEnvelopesMax;
-  if (!isDue && !(isIdle && isComplete)) {
-    const reason = 'more batches may follow';
-    config.trace?.('batches not proposed', { reason, view: state.view, sequence });
-    return undefined;
-  }
-  pool.nextOrigin = (pool.nextOrigin + 1) % config.n;
-  return { content, sequence, time: proposalTime(state), references };
-}
-
-/** Why this primary may not propose the sequence now; undefined if it may. */
-function findObstacle(state: Replica, sequence: Sequence): string | undefined {
-  const { view, decided, config } = state;
-  const nonVoting = nonVotingReason(state);
-  if (nonVoting !== undefined) return nonVoting;
-  if (view === state.restoredView) return 'proposals before the restart may be forgotten';
-  if (state.transferTarget > 0) return 'a state transfer is running';
-  if (!isInWindow(state, sequence)) return 'the window is full';
-  if (sequence - decided > config.depth) return 'enough sequences are in flight';
-  if (!hasRoom(state)) return reasons.noRoom;
-  return isBlockedByConfig(state, sequence) ? reasons.config : undefined;
-}
-
-/**
- * Proposes the next sequence if this replica is the primary and a proposal is due: when it is full,
- * when the pace interval is over, or when nothing is in flight and a small proposal is complete.
- * After a restart it proposes nothing in the view that the journal names: proposals that it sent
- * there may be missing in the journal.
- */
+/** Proposes the next sequence if this replica is the primary and a proposal is due. */
 export function propose(state: Replica): PrePrepare | undefined {
   const { config, view } = state;
-  if (primaryOf(state, view) !== config.self || !isViewActive(state)) return undefined;
   const sequence = Math.max(state.proposed, state.chosenTo, state.decided) + 1;
-  if (sequence > state.nullRequestsTo && !hasFreeBatches(state)) return undefined;
-  const obstacle = findObstacle(state, sequence);
-  if (obstacle !== undefined) {
-    config.trace?.('batches not proposed', { reason: obstacle, view, sequence });
-    return undefined;
-  }
-  const proposal = nextProposal(state, sequence);
+  const proposal = takeDueProposal(state, sequence, isBlockedByConfig);
   if (proposal === undefined) return undefined;
   assert(sequence > state.chosenTo, 'a primary proposes only above the choices of the new-view');
-  state.proposed = sequence;
-  state.proposedAt = state.elapsedTicks;
   const digest = config.digests.proposal(proposal);
   const message = { kind: 'pre-prepare', view, proposal, digest } as const;
   boardOf(state, sequence).prePrepares[config.self] = message;

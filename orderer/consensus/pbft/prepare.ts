@@ -3,12 +3,12 @@
  * all its batches are ready here and the vote is journalled. The primary votes like the others.
  */
 
-import { isPayloadReady } from '../shared/batch-pool.ts';
 import { assert } from '../shared/invariants.ts';
 import { isNonVoting, nonVotingReason } from '../shared/rollback-check.ts';
 import type { Digest, Proposal, View } from '../types.ts';
 import type { Effect } from './effect.ts';
 import type { Vote } from './message.ts';
+import { isPayloadReady } from './payload.ts';
 import type { Replica, Slot } from './state.ts';
 
 /** Adds a digest to Q, or raises its view. A restart applies its journal record with this, too. */

@@ -4,8 +4,9 @@
  * journalled: other replicas send them again.
  */
 
-import { raiseLowWatermark } from '../shared/checkpoint.ts';
+import { applyCommonRecord } from '../shared/initial-state.ts';
 import { assert } from '../shared/invariants.ts';
+import type { Peer } from '../shared/state.ts';
 import type { CheckpointCertificate, Digest } from '../types.ts';
 import { recordPrepared } from './commit.ts';
 import type { CoreConfig } from './config.ts';
@@ -15,7 +16,7 @@ import type { NewView, ViewChange } from './message.ts';
 import { installView } from './new-view.ts';
 import { recordPrePrepared } from './prepare.ts';
 import { getOrCreateSlot } from './slot.ts';
-import type { Peer, Replica } from './state.ts';
+import type { Replica } from './state.ts';
 import { computeViewStart } from './view-start.ts';
 
 /**
@@ -76,25 +77,11 @@ function applyRecord(
       else applyViewChange(state, message);
       return;
     }
-    case 'stable': {
-      const { certificate } = record;
-      const { sequence } = certificate;
-      if (sequence <= state.lowWatermark) return;
-      state.decided = sequence;
-      state.assembled = sequence;
-      state.certified = sequence;
-      state.accepted = Math.max(state.accepted, sequence);
-      state.lastVoted = Math.max(state.lastVoted, sequence);
-      state.newestCheckpoint = certificate;
-      raiseLowWatermark(state, certificate);
-      return;
-    }
     case 'learned':
       state.lastLearned = Math.max(state.lastLearned, record.sequence);
       return;
-    case 'recovering':
-      state.recovering = true;
-      state.isAwaitingPeerHistory = false;
+    default:
+      applyCommonRecord(state, record);
   }
 }
 
@@ -120,7 +107,9 @@ function applyViewChange(state: Replica, message: ViewChange): void {
   const digest = state.config.digests.viewChange(message);
   state.requestedView = message.view;
   state.viewChanges[message.from] = { message, digest };
-  (state.peers[message.from] as Peer).requestedView = message.view;
+  const own = state.peers[message.from] as Peer;
+  own.requestedView = message.view;
+  own.lastViewChange = message.view;
 }
 
 function applyNewView(

@@ -1,12 +1,8 @@
 /** Access to the window: the messages (`Board`) and the state (`Slot`) of each sequence. */
 
+import { findSlot, isInWindow } from '../shared/state.ts';
 import type { Sequence, View } from '../types.ts';
 import type { Board, Replica, Slot } from './state.ts';
-
-/** True if the sequence is above the low watermark and at most W above it. */
-export function isInWindow(state: Replica, sequence: Sequence): boolean {
-  return sequence > state.lowWatermark && sequence <= state.lowWatermark + state.config.window;
-}
 
 /** For logs: why a message for this view and sequence has no effect now. */
 export function inactiveReason(state: Replica, view: View, sequence: Sequence): string | undefined {
@@ -18,12 +14,6 @@ export function inactiveReason(state: Replica, view: View, sequence: Sequence): 
 
 export function boardOf(state: Replica, sequence: Sequence): Board {
   return state.boards[sequence % state.config.window] as Board;
-}
-
-/** The slot of a sequence in the window, or below it while the slot is not reused. */
-export function findSlot(state: Replica, sequence: Sequence): Slot | undefined {
-  const slot = state.slots[sequence % state.config.window];
-  return slot?.sequence === sequence ? slot : undefined;
 }
 
 /**
@@ -61,6 +51,7 @@ export function getOrCreateSlot(state: Replica, sequence: Sequence): Slot | unde
     missingFor: undefined,
     missing: [],
     requestedAt: 0,
+    decision: undefined,
     payloadBytes: 0,
   };
   state.slots[sequence % state.config.window] = slot;

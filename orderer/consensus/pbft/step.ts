@@ -5,21 +5,17 @@
  * executes the effects.
  */
 
-import { dropBatches, onReady } from '../shared/batch-pool.ts';
-import { onCaughtUp, requestStateTransfer } from '../shared/catch-up.ts';
-import {
-  onAssembled,
-  onCertified,
-  onCheckpoint,
-  onCheckpointCertificate,
-} from '../shared/checkpoint.ts';
-import { checkInvariants } from '../shared/invariants.ts';
+import { requestStateTransfer } from '../shared/catch-up.ts';
+import { onCheckpoint, onCheckpointCertificate } from '../shared/checkpoint.ts';
+import { assert, checkInvariants, unreachable } from '../shared/invariants.ts';
 import { watchLaggingPeers } from '../shared/null-requests.ts';
-import { beginRecovering, checkForRollback, recoverFromOldCopy } from '../shared/rollback-check.ts';
-import { messagesFor, onStatus, sendStatus } from '../shared/status.ts';
+import { applySharedInput, passTime, type Tick } from '../shared/progress.ts';
+import { mayProposeEarly } from '../shared/proposing.ts';
+import { checkForRollback, onChainsChecked } from '../shared/rollback-check.ts';
+import { findSlot } from '../shared/state.ts';
+import { onStatus, sendStatus } from '../shared/status.ts';
 import {
   countSuspicions,
-  diskWritesPerDecision,
   hasPendingWork,
   watchPrimary,
   watchViewChange,
@@ -38,9 +34,11 @@ import { explainStandstill } from './explain.ts';
 import { watchHolds } from './fast-path.ts';
 import type { Message } from './message.ts';
 import { draftNewView, onNewView, processNewViews } from './new-view.ts';
-import { onPrePrepare, propose } from './pre-prepare.ts';
-import { isViewActive, type Peer, type Replica } from './state.ts';
-import { onViewChange } from './view-change.ts';
+import { onReady } from './payload.ts';
+import { isBlockedByConfig, onPrePrepare, propose } from './pre-prepare.ts';
+import { messagesFor, retransmit } from './retransmission.ts';
+import type { Replica } from './state.ts';
+import { onViewChange, startViewChange } from './view-change.ts';
 
 /** Changes the state by one input. Execute the effects in the order given (see `effect.ts`). */
 export function step(state: Replica, input: Input): readonly Effect[] {
@@ -64,31 +62,8 @@ export function step(state: Replica, input: Input): readonly Effect[] {
   }
   sendStatus(state, out);
   checkInvariants(state);
+  if (state.chosenAbove > state.chosenTo) assert(false, 'the choices of a new-view are contiguous');
   return out;
-}
-
-/** True if no timer is relevant at the moment, so that ticks may come less often. */
-export function isIdle(state: Replica): boolean {
-  const { decided, certified, suspectedView, view, newestCheckpoint, lowWatermark } = state;
-  return (
-    certified === decided &&
-    suspectedView < view &&
-    state.timers.primaryLost === 0 &&
-    newestCheckpoint.sequence === lowWatermark &&
-    !state.shouldResend &&
-    !state.isAwaitingPeerHistory &&
-    isViewActive(state) &&
-    !hasPendingWork(state) &&
-    !isAnyPeerBehind(state)
-  );
-}
-
-function isAnyPeerBehind({ peers, decided, view }: Replica): boolean {
-  for (const { connected, status } of peers) {
-    if (!connected || status === undefined) continue;
-    if (status.decided < decided || status.view !== view) return true;
-  }
-  return false;
 }
 
 function applyInput(state: Replica, input: Input, out: Effect[]): void {
@@ -100,36 +75,17 @@ function applyInput(state: Replica, input: Input, out: Effect[]): void {
       for (const sequence of onReady(state, input.reference, input.isConfig ? 'config' : 'batches'))
         advance(state, sequence, out);
       return;
-    case 'withdrawn':
-      dropBatches(state, [input.reference]);
-      return;
     case 'tick':
       onTick(state, input, out);
       return;
-    case 'assembled':
-      onAssembled(state, input, out);
-      return;
     case 'chains-checked':
-      state.isCheckingChains = false;
-      if (input.isOldCopy) recoverFromOldCopy(state, out);
+      onChainsChecked(state, input.isOldCopy, out);
       beginVoting(state, out);
-      return;
-    case 'proposal-due':
-      state.awaitedEnvelopes = 0;
-      return;
-    case 'abstain':
-      beginRecovering(state, out);
       return;
     case 'counter-answered':
       throw new Error('PBFT calls no counter');
-    case 'certified':
-      onCertified(state, input.sequence, out);
-      return;
-    case 'caught-up':
-      onCaughtUp(state, input.certificate, input.obsolete, input.isEpochEnd === true, out);
-      return;
     default:
-      unreachable(input);
+      applySharedInput(state, input, out);
   }
 }
 
@@ -161,13 +117,13 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
       onCheckpointCertificate(state, message.certificate, out);
       return;
     case 'status':
-      onStatus(state, from, message, out);
+      retransmit(state, from, onStatus(state, from, message, out), message, out);
       beginVoting(state, out);
-      countSuspicions(state, out);
+      startViewChange(state, countSuspicions(state), out);
       return;
     case 'view-change':
       if (!onViewChange(state, message, out)) return;
-      countSuspicions(state, out);
+      startViewChange(state, countSuspicions(state), out);
       draftNewView(state, out);
       processNewViews(state, out);
       return;
@@ -190,29 +146,16 @@ function beginVoting(state: Replica, out: Effect[]): void {
   draftNewView(state, out);
 }
 
-function onTick(
-  state: Replica,
-  { clock, missedTicks, connected, diskTicks = 0 }: Extract<Input, { kind: 'tick' }>,
-  out: Effect[],
-): void {
-  state.ticks++;
-  // Cap the missed ticks. A longer gap means that the process was suspended; it says nothing about
-  // how long work takes.
-  const ticksPassed = 1 + Math.min(missedTicks, state.config.viewTimeoutTicks);
-  state.elapsedTicks += ticksPassed;
-  state.clock = clock;
-  for (let replica = 0; replica < state.config.n; replica++) {
-    const peer = state.peers[replica] as Peer;
-    peer.connected = connected[replica] === true;
-    peer.wasConnected ||= peer.connected;
-  }
-  const { timers } = state;
-  timers.diskTimeout = Math.max(diskWritesPerDecision * diskTicks, timers.diskTimeout - 1);
+function onTick(state: Replica, tick: Tick, out: Effect[]): void {
+  const ticksPassed = passTime(state, tick);
   if (state.shouldResend) resendVotes(state, out);
-  watchPrimary(state, ticksPassed);
+  watchPrimary(state, ticksPassed, {
+    lacksPayload: (findSlot(state, state.decided + 1)?.missing.length ?? 0) > 0,
+    isBlockedByConfig: isBlockedByConfig(state, state.accepted + 1),
+  });
   watchLaggingPeers(state, hasPendingWork(state));
-  countSuspicions(state, out);
-  watchViewChange(state, out);
+  startViewChange(state, countSuspicions(state), out);
+  startViewChange(state, watchViewChange(state), out);
   for (const sequence of watchHolds(state)) advance(state, sequence, out);
   requestMissing(state, out);
   requestStateTransfer(state, out);
@@ -230,20 +173,12 @@ function resendVotes(state: Replica, out: Effect[]): void {
   }
 }
 
-/**
- * Proposes all sequences that are due. A pre-prepare is not a vote, so it need not wait for its
- * record (`early`), provided that the journal names its view already: a restart then knows not to
- * propose there again. In view 0 the record of the first proposal names it.
- */
+/** Proposes all sequences that are due. */
 function proposeAll(state: Replica, hasViewChanged: boolean, out: Effect[]): void {
-  const early = !hasViewChanged && (state.view > 0 || state.assembled > state.epochStart);
+  const early = !hasViewChanged && mayProposeEarly(state);
   for (let message = propose(state); message !== undefined; message = propose(state)) {
     if (early) out.push({ kind: 'multicast', message, early });
     advance(state, message.proposal.sequence, out);
     if (!early) out.push({ kind: 'multicast', message });
   }
-}
-
-function unreachable(value: never): never {
-  throw new Error(`unknown kind of input or message: ${JSON.stringify(value)}`);
 }

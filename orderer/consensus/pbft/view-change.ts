@@ -4,32 +4,17 @@
  * (Q). It accepts nothing more in earlier views. `new-view.ts` starts the next view.
  */
 
-import { assert } from '../shared/invariants.ts';
-import { nthHighest } from '../shared/quorum.ts';
-import { nonVotingReason } from '../shared/rollback-check.ts';
+import { findSlot } from '../shared/state.ts';
+import { requestView } from '../shared/views.ts';
 import type { View } from '../types.ts';
 import type { Effect } from './effect.ts';
 import type { Entry, ViewChange } from './message.ts';
-import { findSlot } from './slot.ts';
-import type { Peer, Replica } from './state.ts';
+import type { Replica } from './state.ts';
 
-/** Maximum number of times that the view timeout is doubled. */
-export const timeoutDoublingsMax = 6;
-
-/** Stops voting in the current view and requests a later one. */
-export function startViewChange(state: Replica, view: View, out: Effect[]): void {
-  const { timers, config } = state;
-  // Such a replica requests no views. It enters those that the others begin.
-  const nonVoting = nonVotingReason(state);
-  if (nonVoting !== undefined) {
-    config.trace?.('view change not requested', { reason: nonVoting, view });
-    return;
-  }
-  assert(view > state.requestedView, 'the requested view only rises');
-  state.requestedView = view;
-  timers.doublings = Math.min(timers.doublings + 1, timeoutDoublingsMax);
-  timers.viewChange = 0;
-  (state.peers[config.self] as Peer).requestedView = view;
+/** Stops voting in the current view and requests a later one, if one is given. */
+export function startViewChange(state: Replica, view: View | undefined, out: Effect[]): void {
+  if (view === undefined || !requestView(state, view)) return;
+  const { config } = state;
   const prepared: Entry[] = [];
   const prePrepared: Entry[] = [];
   for (let next = state.lowWatermark + 1; next <= state.lowWatermark + config.window; next++) {
@@ -90,20 +75,7 @@ export function onViewChange(state: Replica, message: ViewChange, out: Effect[])
     out.push({ kind: 'multicast', message });
   }
   state.viewChanges[from] = { message, digest };
+  peer.lastViewChange = view;
   peer.requestedView = Math.max(peer.requestedView, view);
   return true;
-}
-
-/** Joins the (f+1)-th highest requested view: a correct replica requested it or a higher one. */
-export function joinViewChange(state: Replica, out: Effect[]): void {
-  if (countViewRequests(state, state.requestedView + 1) < state.weakQuorum) return;
-  const views = state.peers.map(({ requestedView }) => requestedView);
-  startViewChange(state, nthHighest(views, state.weakQuorum), out);
-}
-
-/** The number of replicas that request this view or a higher one. */
-export function countViewRequests({ peers }: Replica, view: View): number {
-  let requests = 0;
-  for (const { requestedView } of peers) if (requestedView >= view) requests++;
-  return requests;
 }

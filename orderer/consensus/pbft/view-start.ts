@@ -4,10 +4,10 @@
  * COMMITs, and rule B those of the fast path.
  */
 
+import { nullProposal } from '../shared/proposing.ts';
 import type { CheckpointCertificate, Digest, Sequence } from '../types.ts';
 import type { CoreConfig } from './config.ts';
 import type { Entry, NewView, ViewChange } from './message.ts';
-import { nullProposal } from './pre-prepare.ts';
 
 export type ViewStart = {
   /** The highest checkpoint in the view-changes: the view begins above it. */

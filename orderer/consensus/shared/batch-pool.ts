@@ -1,26 +1,25 @@
 /**
- * The pool of ready batches: held here and valid. A replica prepares only proposals of ready
+ * The pool of ready batches: held here and valid. A replica votes only for proposals of ready
  * batches. A primary proposes them in rotation over the origins, the lowest number of each first
- * (protocol.md §3.5). The input `ready` adds batches; `assembled` reports those that took effect or
+ * (pbft/protocol.md §3.5). The input `ready` adds batches; `assembled` reports those that took effect or
  * never will.
  */
 
-import type { CoreConfig } from '../pbft/config.ts';
-import { findSlot } from '../pbft/slot.ts';
-import type { BatchPool, FairnessStats, PooledBatch, Replica, Slot } from '../pbft/state.ts';
-import type { Digest, Proposal, Reference, Sequence } from '../types.ts';
+import type { ReplicaConfig } from '../config.ts';
+import type { Proposal, Reference, Sequence } from '../types.ts';
+import type { BatchPool, FairnessStats, PooledBatch, SharedState } from './state.ts';
 
 /**
  * Maximum number of waiting batches of one origin. Batches that can take effect are within W of the
- * highest number ordered, in two incarnations (protocol.md §4). More of them wait only if a
+ * highest number ordered, in two incarnations (pbft/protocol.md §4). More of them wait only if a
  * Byzantine origin gives several batches the same number.
  */
-function waitingBatchesMax(config: CoreConfig): number {
+function waitingBatchesMax(config: ReplicaConfig): number {
   return 4 * config.window;
 }
 
 export function fitsInBlock(
-  config: CoreConfig,
+  config: ReplicaConfig,
   references: number,
   envelopes: number,
   bytes: number,
@@ -31,7 +30,7 @@ export function fitsInBlock(
   return references <= referencesMax && envelopes <= blockEnvelopesMax && isSmall;
 }
 
-function isSameReference(a: Reference, b: Reference): boolean {
+export function isSameReference(a: Reference, b: Reference): boolean {
   return (
     a.digest === b.digest &&
     a.origin === b.origin &&
@@ -49,28 +48,20 @@ export function comesBefore(a: Reference, b: Reference): boolean {
   return a.digest < b.digest;
 }
 
-/** Adds a batch. Returns the sequences whose payload is complete with it. */
-export function onReady(
-  state: Replica,
+/** `sequence`: that of an accepted proposal that references the batch, or 0. */
+export function addBatch(
+  state: SharedState,
   reference: Reference,
   content: PooledBatch['content'],
-): Sequence[] {
+  sequence: Sequence,
+): void {
   const { config, pool } = state;
-  const complete: Sequence[] = [];
-  let sequence = 0;
-  for (const blocked of state.blockedSequences) {
-    const slot = findSlot(state, blocked);
-    if (slot?.proposals.get(slot.missingFor ?? '')?.content !== content) continue;
-    if (!removeMissing(slot, reference)) continue;
-    if (slot.accepted === slot.missingFor) sequence = blocked;
-    if (slot.missing.length === 0) complete.push(blocked);
-  }
   const queue = pool.waitingByOrigin[reference.origin];
-  if (queue === undefined || pool.batches.has(reference.digest)) return complete;
+  if (queue === undefined || pool.batches.has(reference.digest)) return;
   const { origin, number } = reference;
   if (!fitsInBlock(config, 1, reference.count, reference.bytes)) {
     config.trace?.('batch ignored', { reason: 'too large for a block', origin, number });
-    return complete;
+    return;
   }
   let index = queue.length;
   while (index > 0 && comesBefore(reference, (queue[index - 1] as PooledBatch).reference)) index--;
@@ -85,56 +76,26 @@ export function onReady(
     const reason = 'too many batches of its origin wait';
     config.trace?.('batch dropped', { reason, origin, number: last.number });
   }
-  return complete;
 }
 
-/** True if the slot lacked this batch. Another reference with the same digest remains missing. */
-function removeMissing(slot: Slot, reference: Reference): boolean {
-  const { missing } = slot;
-  slot.missing = missing.filter((other) => !isSameReference(other, reference));
-  return slot.missing.length < missing.length;
-}
-
-/** True if all batches of the proposal are ready here. Records the missing ones in the slot. */
-export function isPayloadReady(
-  { pool }: Replica,
-  slot: Slot,
-  digest: Digest,
-  proposal: Proposal,
-): boolean {
-  // The payload of a journalled pre-prepare is kept until the sequence is certified.
-  for (const entry of slot.prePrepared) if (entry.digest === digest) return true;
-  if (slot.missingFor !== digest) {
-    const missing: Reference[] = [];
-    for (const reference of proposal.references) {
-      const batch = pool.batches.get(reference.digest);
-      const isReady =
-        batch?.content === proposal.content && isSameReference(batch.reference, reference);
-      if (!isReady) missing.push(reference);
-    }
-    slot.missingFor = digest;
-    slot.missing = missing;
+/** Those of the references whose batches are not ready here for a proposal with this content. */
+export function findMissing(
+  { pool }: SharedState,
+  content: Proposal['content'],
+  references: readonly Reference[],
+): Reference[] {
+  const missing: Reference[] = [];
+  for (const reference of references) {
+    const batch = pool.batches.get(reference.digest);
+    const isReady = batch?.content === content && isSameReference(batch.reference, reference);
+    if (!isReady) missing.push(reference);
   }
-  return slot.missing.length === 0;
-}
-
-/**
- * True if this replica voted for the batch in a sequence that is not certified: it must keep it.
- */
-export function isVotedFor(state: Replica, digest: Digest): boolean {
-  for (let sequence = state.certified + 1; sequence <= state.lastVoted; sequence++) {
-    const slot = findSlot(state, sequence);
-    const isNamed = slot?.prePrepared.some((entry) =>
-      slot.proposals.get(entry.digest)?.references.some((named) => named.digest === digest),
-    );
-    if (isNamed) return true;
-  }
-  return false;
+  return missing;
 }
 
 /** Marks these batches as accepted in a sequence, or, with 0, as free to be proposed. */
 export function assignSequence(
-  { pool, fairness }: Replica,
+  { pool, fairness }: SharedState,
   references: readonly Reference[],
   sequence: Sequence,
 ): void {
@@ -148,12 +109,12 @@ export function assignSequence(
 }
 
 /** At the start of a view: frees the batches of undecided sequences, to be proposed again. */
-export function freeUndecided({ pool, decided }: Replica): void {
+export function freeUndecided({ pool, decided }: SharedState): void {
   for (const batch of pool.batches.values()) if (batch.sequence > decided) batch.sequence = 0;
 }
 
 /** After a state transfer: frees batches of skipped sequences that did not take effect. */
-export function freeUpTo({ pool }: Replica, sequence: Sequence): void {
+export function freeUpTo({ pool }: SharedState, sequence: Sequence): void {
   for (const batch of pool.batches.values()) if (batch.sequence <= sequence) batch.sequence = 0;
 }
 
@@ -164,7 +125,7 @@ function removeFromQueue(pool: BatchPool, batch: PooledBatch): void {
 }
 
 /** Call when these batches took effect. */
-export function markOrdered({ pool }: Replica, references: readonly Reference[]): void {
+export function markOrdered({ pool }: SharedState, references: readonly Reference[]): void {
   for (const { digest } of references) {
     const batch = pool.batches.get(digest);
     if (batch === undefined || batch.ordered) continue;
@@ -174,14 +135,14 @@ export function markOrdered({ pool }: Replica, references: readonly Reference[])
 }
 
 /** Removes batches that took effect below a stable checkpoint: no `ready` repeats them. */
-export function forgetOrdered({ pool }: Replica, references: readonly Reference[]): void {
+export function forgetOrdered({ pool }: SharedState, references: readonly Reference[]): void {
   for (const { digest } of references) {
     if (pool.batches.get(digest)?.ordered) pool.batches.delete(digest);
   }
 }
 
 /** Removes batches that can no longer take effect. */
-export function dropBatches({ pool }: Replica, references: readonly Reference[]): void {
+export function dropBatches({ pool }: SharedState, references: readonly Reference[]): void {
   for (const { digest } of references) {
     const batch = pool.batches.get(digest);
     if (batch === undefined) continue;
@@ -190,20 +151,20 @@ export function dropBatches({ pool }: Replica, references: readonly Reference[])
   }
 }
 
-export function hasWaitingBatches({ pool }: Replica): boolean {
+export function hasWaitingBatches({ pool }: SharedState): boolean {
   for (const waiting of pool.waitingByOrigin) if (waiting.length > 0) return true;
   return false;
 }
 
 /** True if a batch waits that is in no proposal. */
-export function hasFreeBatches({ pool }: Replica): boolean {
+export function hasFreeBatches({ pool }: SharedState): boolean {
   for (const waiting of pool.waitingByOrigin)
     for (const { sequence } of waiting) if (sequence === 0) return true;
   return false;
 }
 
 /** Number of envelopes in the batches that are in no proposal. */
-export function countFreeEnvelopes({ pool }: Replica): number {
+export function countFreeEnvelopes({ pool }: SharedState): number {
   let count = 0;
   for (const waiting of pool.waitingByOrigin)
     for (const { sequence, reference } of waiting) if (sequence === 0) count += reference.count;
@@ -218,7 +179,7 @@ export type Selection = {
 };
 
 /** Selects the batches of the next proposal. A config batch is proposed alone. */
-export function selectBatches({ config, pool }: Replica): Selection {
+export function selectBatches({ config, pool }: SharedState): Selection {
   const n = pool.waitingByOrigin.length;
   const free = pool.waitingByOrigin.map((list) => list.filter(({ sequence }) => sequence === 0));
   const references: Reference[] = [];

@@ -1,19 +1,19 @@
 /**
- * State transfer of a lagging replica (protocol.md §9). It is requested when a stable checkpoint is
+ * State transfer of a lagging replica (pbft/protocol.md §9). It is requested when a stable checkpoint is
  * W above the last decision, or above it at all and nothing was decided for T₀. The orderer fetches
  * ledger and state, and the core continues at the checkpoint with `onCaughtUp`.
  */
 
-import type { Effect } from '../pbft/effect.ts';
-import type { Replica } from '../pbft/state.ts';
 import type { CheckpointCertificate, Reference } from '../types.ts';
 import { dropBatches, freeUpTo } from './batch-pool.ts';
 import { persistStableCheckpoint } from './checkpoint.ts';
 import { resetFairness } from './fairness.ts';
 import { assert } from './invariants.ts';
+import type { Outbox } from './message.ts';
+import type { SharedState } from './state.ts';
 
 /** If a transfer is running, a newer checkpoint becomes its target. */
-export function requestStateTransfer(state: Replica, out: Effect[]): void {
+export function requestStateTransfer(state: SharedState, out: Outbox): void {
   const { newestCheckpoint, decided, transferTarget, timers, config } = state;
   if (newestCheckpoint.sequence <= decided || newestCheckpoint.sequence <= transferTarget) return;
   const isWindowBehind = newestCheckpoint.sequence >= decided + config.window;
@@ -36,11 +36,11 @@ export function requestStateTransfer(state: Replica, out: Effect[]): void {
 
 /** Call when ledger and channel state stand at this certificate. Decisions continue above it. */
 export function onCaughtUp(
-  state: Replica,
+  state: SharedState,
   certificate: CheckpointCertificate,
   obsolete: readonly Reference[],
   isEpochOver: boolean,
-  out: Effect[],
+  out: Outbox,
 ): void {
   const { sequence } = certificate;
   const { timers } = state;

@@ -1,27 +1,26 @@
 /**
- * Checkpoints (protocol.md §6). Every K sequences each replica signs the state of the chain. A
+ * Checkpoints (pbft/protocol.md §6). Every K sequences each replica signs the state of the chain. A
  * quorum of equal signatures makes a stable checkpoint, which becomes the low watermark of each
  * replica that has reached it. Checkpoints count sequences, not blocks, so a window without blocks
  * advances too.
  */
 
-import type { Effect, Input } from '../pbft/effect.ts';
-import type { Checkpoint } from '../pbft/message.ts';
-import { findSlot } from '../pbft/slot.ts';
-import type { PendingCheckpoint, Replica } from '../pbft/state.ts';
+import type { Input } from '../input.ts';
 import type { CheckpointCertificate, ReplicaId, Sequence } from '../types.ts';
 import { assignSequence, dropBatches, forgetOrdered, markOrdered } from './batch-pool.ts';
 import { countOrdered } from './fairness.ts';
 import { assert } from './invariants.ts';
+import type { Checkpoint, Outbox } from './message.ts';
 import { agreedValue } from './quorum.ts';
+import { findSlot, type PendingCheckpoint, type SharedState } from './state.ts';
 
 /** The view timeout halves when a sequence with a multiple of this number takes effect. */
 const timeoutHalvingInterval = 8;
 
-type Assembled = Extract<Input, { kind: 'assembled' }>;
+type Assembled = Extract<Input<never>, { kind: 'assembled' }>;
 
 /** Call when a decided sequence has been made into a block, or into none. */
-export function onAssembled(state: Replica, input: Assembled, out: Effect[]): void {
+export function onAssembled(state: SharedState, input: Assembled, out: Outbox): void {
   const { sequence, height, tip, state: digest, effective } = input;
   if (sequence !== state.assembled + 1) {
     const reason = 'a state transfer has skipped it';
@@ -31,8 +30,7 @@ export function onAssembled(state: Replica, input: Assembled, out: Effect[]): vo
   assert(sequence <= state.decided, 'an assembled sequence is decided');
   state.assembled = sequence;
   state.isEpochOver = input.isEpochEnd === true;
-  const slot = findSlot(state, sequence);
-  const proposal = slot?.proposals.get(slot.decided ?? '');
+  const proposal = findSlot(state, sequence)?.decision;
   if (proposal !== undefined) assignSequence(state, proposal.references, 0);
   markOrdered(state, effective);
   dropBatches(state, input.obsolete);
@@ -47,14 +45,14 @@ export function onAssembled(state: Replica, input: Assembled, out: Effect[]): vo
 }
 
 /** The view makes progress: reduce the view timeout. */
-function onEffective(state: Replica, sequence: Sequence): void {
+function onEffective(state: SharedState, sequence: Sequence): void {
   const { timers } = state;
   state.lastEffective = sequence;
   if (sequence % timeoutHalvingInterval === 0) timers.doublings = Math.max(0, timers.doublings - 1);
 }
 
 /** Call when all blocks up to this sequence are certified and durable here. */
-export function onCertified(state: Replica, sequence: Sequence, out: Effect[]): void {
+export function onCertified(state: SharedState, sequence: Sequence, out: Outbox): void {
   const to = Math.min(sequence, state.decided);
   if (to <= state.certified) return;
   for (let next = state.certified + 1; next <= to; next++) {
@@ -68,7 +66,7 @@ export function onCertified(state: Replica, sequence: Sequence, out: Effect[]): 
 }
 
 /** Requests signatures of our checkpoints whose blocks are all certified and durable here. */
-function signPendingCheckpoints(state: Replica, out: Effect[]): void {
+function signPendingCheckpoints(state: SharedState, out: Outbox): void {
   for (const checkpoint of state.pendingCheckpoints) {
     if (checkpoint.signed || checkpoint.sequence > state.certified || state.recovering) continue;
     checkpoint.signed = true;
@@ -87,10 +85,10 @@ function signPendingCheckpoints(state: Replica, out: Effect[]): void {
 
 /** Handles the checkpoint of another replica, or our own after signing. */
 export function onCheckpoint(
-  state: Replica,
+  state: SharedState,
   from: ReplicaId,
   message: Checkpoint,
-  out: Effect[],
+  out: Outbox,
 ): void {
   const { checkpointInterval, self } = state.config;
   const { sequence } = message;
@@ -112,7 +110,10 @@ function checkpointKey({ height, tip, state }: Omit<PendingCheckpoint, 'signed'>
 }
 
 /** The certificate of a checkpoint, if a quorum sent equal messages. */
-function buildCertificate(state: Replica, sequence: Sequence): CheckpointCertificate | undefined {
+function buildCertificate(
+  state: SharedState,
+  sequence: Sequence,
+): CheckpointCertificate | undefined {
   const { n, checkpointInterval } = state.config;
   const messages = state.checkpoints.map((received) => {
     const message = received[(sequence / checkpointInterval) % received.length];
@@ -134,9 +135,9 @@ function buildCertificate(state: Replica, sequence: Sequence): CheckpointCertifi
  * reached the checkpoint itself; otherwise it shows that the replica is behind.
  */
 export function onCheckpointCertificate(
-  state: Replica,
+  state: SharedState,
   certificate: CheckpointCertificate,
-  out: Effect[],
+  out: Outbox,
 ): void {
   if (certificate.sequence > state.newestCheckpoint.sequence) state.newestCheckpoint = certificate;
   updateLowWatermark(state, out);
@@ -148,7 +149,7 @@ export function onCheckpointCertificate(
 }
 
 /** Raises the low watermark to the highest stable checkpoint that this replica has reached. */
-function updateLowWatermark(state: Replica, out: Effect[]): void {
+function updateLowWatermark(state: SharedState, out: Outbox): void {
   for (const checkpoint of state.pendingCheckpoints.filter(
     ({ sequence }) => sequence <= state.certified,
   )) {
@@ -169,9 +170,9 @@ function updateLowWatermark(state: Replica, out: Effect[]): void {
 
 /** Takes a stable checkpoint that this replica reached by decisions or by a state transfer. */
 export function persistStableCheckpoint(
-  state: Replica,
+  state: SharedState,
   certificate: CheckpointCertificate,
-  out: Effect[],
+  out: Outbox,
 ): void {
   raiseLowWatermark(state, certificate);
   state.timers.uncertified = 0;
@@ -179,15 +180,14 @@ export function persistStableCheckpoint(
 }
 
 /** Slots below the new watermark are kept until they are reused, to serve lagging replicas. */
-export function raiseLowWatermark(state: Replica, certificate: CheckpointCertificate): void {
+export function raiseLowWatermark(state: SharedState, certificate: CheckpointCertificate): void {
   const { sequence } = certificate;
   assert(sequence > state.lowWatermark, 'the low watermark only rises');
   assert(sequence <= state.certified, 'the low watermark is at most `certified`');
   // A state transfer can skip more than the window.
   const last = Math.min(sequence, state.lowWatermark + state.config.window);
   for (let passed = state.lowWatermark + 1; passed <= last; passed++) {
-    const slot = findSlot(state, passed);
-    const proposal = slot?.proposals.get(slot.decided ?? '');
+    const proposal = findSlot(state, passed)?.decision;
     if (proposal !== undefined) forgetOrdered(state, proposal.references);
     state.blockedSequences.delete(passed);
   }

@@ -1,18 +1,18 @@
 /**
  * Detects a primary that orders the batches of some origins and neglects those of others
- * (protocol.md §8). Only batches that are in no proposal count: the others wait for votes, not for
+ * (pbft/protocol.md §8). Only batches that are in no proposal count: the others wait for votes, not for
  * the primary. `suspicion.ts` asks for the cause in every tick.
  */
 
-import type { FairnessStats, PooledBatch, Replica, SuspicionCause } from '../pbft/state.ts';
 import type { Reference, Sequence } from '../types.ts';
 import { comesBefore } from './batch-pool.ts';
+import type { FairnessStats, PooledBatch, SharedState, SuspicionCause } from './state.ts';
 
 /** Maximum lead, in ordered batches, of one origin over another that has a batch waiting. */
 const surplusBatchesMax = 16;
 
 /** Call once per tick. `isPaused`: nothing could be proposed in it. `timeout`: T. */
-export function countWaitingTicks(state: Replica, isPaused: boolean, timeout: number): void {
+export function countWaitingTicks(state: SharedState, isPaused: boolean, timeout: number): void {
   const { fairness, pool, ticks } = state;
   for (let origin = 0; origin < fairness.length; origin++) {
     const stats = fairness[origin] as FairnessStats;
@@ -41,7 +41,7 @@ export function countWaitingTicks(state: Replica, isPaused: boolean, timeout: nu
 
 /** Call when these batches took effect in a sequence. */
 export function countOrdered(
-  { fairness, pool }: Replica,
+  { fairness, pool }: SharedState,
   sequence: Sequence,
   effective: readonly Reference[],
 ): void {
@@ -73,7 +73,7 @@ function decrementAll(surplus: number[]): void {
 
 /** The reason to suspect the primary of unfairness, if there is one. */
 export function unfairnessCause(
-  { fairness }: Replica,
+  { fairness }: SharedState,
   timeout: number,
 ): SuspicionCause | undefined {
   for (const { waitingTicks, overtakenTicks, surplus } of fairness) {
@@ -86,7 +86,7 @@ export function unfairnessCause(
 }
 
 /** Call after a view change or a state transfer: both invalidate the measurements. */
-export function resetFairness({ fairness, pool, ticks }: Replica): void {
+export function resetFairness({ fairness, pool, ticks }: SharedState): void {
   for (const stats of fairness) {
     stats.waitingTicks = 0;
     stats.comparedAbove = 0;

@@ -1,17 +1,17 @@
 /** Invariants that hold after every step. A violation ends the process. */
-import type { Replica } from '../pbft/state.ts';
+import type { SharedState } from './state.ts';
 
 export function assert(condition: boolean, invariant: string): asserts condition {
   if (!condition) throw new Error(`broken invariant: ${invariant}`);
 }
 
-export function checkInvariants(state: Replica): void {
+export function checkInvariants(state: SharedState): void {
   const broken = findBrokenInvariant(state);
   if (broken !== undefined) assert(false, broken);
 }
 
 /** Plain comparisons: a call of `assert` for each made an eighth of all calls in the core. */
-function findBrokenInvariant(state: Replica): string | undefined {
+function findBrokenInvariant(state: SharedState): string | undefined {
   const { lowWatermark, certified, assembled, decided, requestedView, timers } = state;
   if (lowWatermark > certified) return 'the low watermark is at most `certified`';
   if (certified > assembled) return 'only assembled sequences are certified';
@@ -24,8 +24,11 @@ function findBrokenInvariant(state: Replica): string | undefined {
     return 'the newest checkpoint is not below the watermark';
   if (state.view > requestedView) return 'the requested view is not below the current one';
   if (state.suspectedView > requestedView) return 'no view above the requested one is suspected';
-  if (state.chosenAbove > state.chosenTo) return 'the choices of a new-view are contiguous';
   if (state.uncertifiedBytes < 0) return 'payload bytes are subtracted once';
   if (timers.voteRound < 0 || timers.doublings < 0) return 'timers are not negative';
   return undefined;
+}
+
+export function unreachable(value: never): never {
+  throw new Error(`unknown kind of input or message: ${JSON.stringify(value)}`);
 }

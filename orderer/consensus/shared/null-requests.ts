@@ -1,16 +1,16 @@
 /**
- * Null requests: sequences that order nothing (protocol.md §7). On an idle channel a lagging
+ * Null requests: sequences that order nothing (pbft/protocol.md §7). On an idle channel a lagging
  * replica may need a checkpoint that no new batch brings about. Null requests fill the sequences up
  * to it. All replicas detect when they are due, and the primary proposes them.
  */
-import type { Replica } from '../pbft/state.ts';
+import type { SharedState } from './state.ts';
 
 /** In status intervals: how long a peer has to lag, and the pause until it may cause them again. */
 const lagIntervals = 10;
 const pauseIntervals = 600;
 
 /** Call once per tick. `isBusy`: other work is pending, which brings the next checkpoint. */
-export function watchLaggingPeers(state: Replica, isBusy: boolean): void {
+export function watchLaggingPeers(state: SharedState, isBusy: boolean): void {
   const { config, decided, lowWatermark, ticks } = state;
   const { checkpointInterval, statusTicks } = config;
   const isBetweenCheckpoints = lowWatermark < decided && decided % checkpointInterval !== 0;
@@ -27,7 +27,7 @@ export function watchLaggingPeers(state: Replica, isBusy: boolean): void {
 }
 
 /** True if a correct primary would have proposed null requests by now, pauses included. */
-export function areNullRequestsOverdue({ peers, config }: Replica): boolean {
+export function areNullRequestsOverdue({ peers, config }: SharedState): boolean {
   const lagTicksMax = (pauseIntervals + 2 * lagIntervals) * config.statusTicks;
   for (const { lagTicks } of peers) if (lagTicks > lagTicksMax) return true;
   return false;

@@ -1,4 +1,4 @@
-/** Counts votes. The thresholds come from the fault model of the channel (protocol.md §1). */
+/** Counts votes. The thresholds come from the fault model of the channel (pbft/protocol.md §1). */
 
 /** The number of replicas that vote for this value. */
 export function countVotes<T>(

@@ -1,17 +1,26 @@
-/** The state of a PBFT replica, as the rest of the orderer reads it. */
+/** The state of a replica, as the rest of the orderer reads it. */
 
-import { primaryOf, type Replica } from '../pbft/state.ts';
-import { isIdle } from '../pbft/step.ts';
 import type { ConsensusStatus } from '../status.ts';
-import type { Digest, ReplicaId, View } from '../types.ts';
-import { isVotedFor } from './batch-pool.ts';
+import type { Digest, ReplicaId, Sequence, View } from '../types.ts';
+import { isIdle } from './progress.ts';
+import { primaryOf, type SharedState } from './state.ts';
 import { slowTicksMax } from './suspicion.ts';
 
-export class StatusView implements ConsensusStatus {
-  readonly #state: Replica;
+/** The parts of `ConsensusStatus` that each protocol derives from its own state. */
+export type ProtocolStatus = {
+  isVotedFor(batch: Digest): boolean;
+  lastJournalled(): Sequence;
+  fastDecisions(): number;
+  counterFault(): string | undefined;
+};
 
-  constructor(state: Replica) {
+export class StatusView implements ConsensusStatus {
+  readonly #state: SharedState;
+  readonly #protocol: ProtocolStatus;
+
+  constructor(state: SharedState, protocol: ProtocolStatus) {
     this.#state = state;
+    this.#protocol = protocol;
   }
 
   primaryOf(view: View): ReplicaId {
@@ -19,7 +28,7 @@ export class StatusView implements ConsensusStatus {
   }
 
   isVotedFor(batch: Digest): boolean {
-    return isVotedFor(this.#state, batch);
+    return this.#protocol.isVotedFor(batch);
   }
 
   get self() {
@@ -75,7 +84,7 @@ export class StatusView implements ConsensusStatus {
   }
 
   get lastJournalled() {
-    return Math.max(this.#state.lastVoted, this.#state.lastLearned);
+    return this.#protocol.lastJournalled();
   }
 
   get recovering() {
@@ -91,7 +100,11 @@ export class StatusView implements ConsensusStatus {
   }
 
   get counterFault() {
-    return undefined;
+    return this.#protocol.counterFault();
+  }
+
+  get lacksCounter() {
+    return this.#state.lacksCounter;
   }
 
   get isPrimarySlow() {
@@ -103,7 +116,7 @@ export class StatusView implements ConsensusStatus {
   }
 
   get fastDecisions() {
-    return this.#state.fastPath.decisions;
+    return this.#protocol.fastDecisions();
   }
 
   get isIdle() {

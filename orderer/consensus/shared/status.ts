@@ -1,19 +1,16 @@
 /**
- * Status messages, and retransmission (protocol.md §7). Each replica sends its status periodically.
+ * Status messages, and retransmission (pbft/protocol.md §7). Each replica sends its status periodically.
  * A receiver that sees no progress since the last status sends the messages that the other replica
  * lacks. There is no other retransmission.
  */
 
-import { advance } from '../pbft/advance.ts';
-import type { Effect } from '../pbft/effect.ts';
-import type { Message, Status } from '../pbft/message.ts';
-import { boardOf, findSlot } from '../pbft/slot.ts';
-import { isViewActive, type Peer, type Replica } from '../pbft/state.ts';
-import type { ReplicaId, Sequence, View } from '../types.ts';
+import type { ReplicaId } from '../types.ts';
+import type { Outbox, SharedMessage, Status } from './message.ts';
 import { lastReceivedVotes } from './rollback-check.ts';
+import type { Peer, SharedState } from './state.ts';
 
-function currentStatus(state: Replica): Status {
-  return {
+function currentStatus(state: SharedState): Status {
+  const status: Status = {
     kind: 'status',
     view: state.view,
     requestedView: state.requestedView,
@@ -27,13 +24,14 @@ function currentStatus(state: Replica): Status {
     clock: state.clock,
     lastReceived: lastReceivedVotes(state),
   };
+  return state.lacksCounter ? { ...status, lacksCounter: true } : status;
 }
 
 /**
  * Sends our status: at once when a view is suspected, left or entered, or the epoch is over; else
  * once per interval.
  */
-export function sendStatus(state: Replica, out: Effect[]): void {
+export function sendStatus(state: SharedState, out: Outbox): void {
   const { lastStatus, view, requestedView, suspectedView } = state;
   const hasChanged =
     lastStatus === undefined ||
@@ -49,7 +47,16 @@ export function sendStatus(state: Replica, out: Effect[]): void {
   out.push({ kind: 'multicast', message });
 }
 
-export function onStatus(state: Replica, from: ReplicaId, status: Status, out: Effect[]): void {
+/**
+ * Once per status interval, returns the sender's status of one interval ago. The protocol then sends
+ * what the sender lacks, if it has made no progress since.
+ */
+export function onStatus(
+  state: SharedState,
+  from: ReplicaId,
+  status: Status,
+  out: Outbox,
+): Status | undefined {
   const peer = state.peers[from] as Peer;
   if (status.isAwaitingPeerHistory) {
     // The answer must not ask in turn: two starting replicas would answer each other forever.
@@ -65,78 +72,28 @@ export function onStatus(state: Replica, from: ReplicaId, status: Status, out: E
   peer.clockOffset = status.clock === 0 ? 0 : status.clock - state.clock;
   peer.requestedView = Math.max(peer.requestedView, status.requestedView);
   peer.suspectedView = status.suspectedView;
-  if (state.ticks - peer.checkedAt < state.config.statusTicks) return;
+  if (state.ticks - peer.checkedAt < state.config.statusTicks) return undefined;
   const { checkedStatus } = peer;
   peer.checkedStatus = status;
   peer.checkedAt = state.ticks;
-  if (checkedStatus === undefined) return;
-  for (const message of missingMessages(state, checkedStatus, status)) {
-    out.push({ kind: 'send', to: from, message });
-  }
-  if (status.decided === checkedStatus.decided) sendWithheldCommits(state, checkedStatus, out);
+  return checkedStatus;
 }
 
-/**
- * The other replica has decided nothing since this status, and may lack a COMMIT that the fast path
- * withheld. Its own COMMIT asks for that, but may be lost, and is not sent again to a replica that has
- * decided. Only what it had accepted by then counts: an idle replica makes no progress either.
- */
-function sendWithheldCommits(state: Replica, { accepted, decided }: Status, out: Effect[]): void {
-  if (state.config.fastPath !== true) return;
-  const to = Math.min(state.accepted, accepted, decided + state.config.checkpointInterval);
-  for (let sequence = Math.max(decided, state.lowWatermark) + 1; sequence <= to; sequence++) {
-    const slot = findSlot(state, sequence);
-    if (slot === undefined) continue;
-    slot.isCommitWanted = true;
-    advance(state, sequence, out);
+/** The checkpoints that the other replica lacks, if none became stable there since `previous`. */
+export function* missingCheckpoints(
+  state: SharedState,
+  previous: Status,
+  status: Status,
+): Generator<SharedMessage> {
+  if (status.stable !== previous.stable) return;
+  if (status.stable < state.newestCheckpoint.sequence) {
+    yield { kind: 'stable-checkpoint', certificate: state.newestCheckpoint };
   }
-}
-
-/** Messages that the other replica lacks, if it made no progress since `previous`. */
-function* missingMessages(state: Replica, previous: Status, status: Status): Generator<Message> {
-  const { self, checkpointInterval } = state.config;
-  if (!isViewActive(state)) {
-    const own = state.viewChanges[self]?.message;
-    // Only until it is received: it may be long, and reaching a quorum may take long.
-    if (own !== undefined && own.view > (status.lastReceived[self]?.view ?? 0)) yield own;
+  for (const own of state.checkpoints[state.config.self] ?? []) {
+    if (
+      own !== undefined &&
+      own.sequence > Math.max(status.stable, state.newestCheckpoint.sequence)
+    )
+      yield own;
   }
-  const isBehind = status.view === previous.view && status.view < state.view;
-  // A replica that requested a later view does not enter ours.
-  if (isBehind && status.requestedView <= state.view && state.newView !== undefined) {
-    yield state.newView;
-  }
-  if (status.stable === previous.stable) {
-    if (status.stable < state.newestCheckpoint.sequence) {
-      yield { kind: 'stable-checkpoint', certificate: state.newestCheckpoint };
-    }
-    for (const own of state.checkpoints[self] ?? []) {
-      if (
-        own !== undefined &&
-        own.sequence > Math.max(status.stable, state.newestCheckpoint.sequence)
-      )
-        yield own;
-    }
-  }
-  if (status.decided !== previous.decided) return;
-  const to = Math.min(state.accepted, status.decided + checkpointInterval);
-  for (let sequence = status.decided + 1; sequence <= to; sequence++) {
-    yield* messagesFor(state, sequence, status.requestedView);
-  }
-}
-
-/**
- * This replica's proposal, votes and decision for one sequence, without those in views below `view`
- * or below its own requested view: its view-change contains the votes of views that it has left.
- */
-export function* messagesFor(state: Replica, sequence: Sequence, view: View): Generator<Message> {
-  const { self } = state.config;
-  const viewMin = Math.max(view, state.requestedView);
-  const { prePrepares, prepares, commits } = boardOf(state, sequence);
-  const prePrepare = prePrepares[self];
-  if (prePrepare?.proposal.sequence === sequence && prePrepare.view >= viewMin) yield prePrepare;
-  for (const { [self]: vote } of [prepares, commits]) {
-    if (vote?.sequence === sequence && vote.view >= viewMin) yield vote;
-  }
-  const digest = findSlot(state, sequence)?.decided;
-  if (digest !== undefined) yield { kind: 'decided', sequence, digest };
 }

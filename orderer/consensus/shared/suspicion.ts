@@ -1,32 +1,33 @@
 /**
- * Suspicion of the primary, and the timers of view changes (protocol.md §8). A replica that
+ * Suspicion of the primary, and the timers of view changes (pbft/protocol.md §8). A replica that
  * suspects the primary says so in its status and continues to vote; the view ends when a quorum
  * suspects. Timeouts count only the ticks that this replica received, so a starved machine suspects
  * no primary. Missed ticks do count for the withdrawal of a suspicion.
  */
 
-import type { Effect } from '../pbft/effect.ts';
-import { isBlockedByConfig } from '../pbft/pre-prepare.ts';
-import { findSlot } from '../pbft/slot.ts';
-import {
-  isViewActive,
-  type Peer,
-  primaryOf,
-  type Replica,
-  type SuspicionCause,
-} from '../pbft/state.ts';
-import {
-  countViewRequests,
-  joinViewChange,
-  startViewChange,
-  timeoutDoublingsMax,
-} from '../pbft/view-change.ts';
-import type { ReplicaId } from '../types.ts';
+import type { ReplicaId, View } from '../types.ts';
 import { hasWaitingBatches } from './batch-pool.ts';
 import { countWaitingTicks, unfairnessCause } from './fairness.ts';
 import { areNullRequestsOverdue } from './null-requests.ts';
 import { countVotes } from './quorum.ts';
+import { isNonVoting } from './rollback-check.ts';
+import {
+  isViewActive,
+  type Peer,
+  primaryOf,
+  type SharedState,
+  type SuspicionCause,
+} from './state.ts';
 import { shouldJoinHigherView } from './view-sync.ts';
+import { countViewRequests, findViewToJoin, timeoutDoublingsMax } from './views.ts';
+
+/** What holds up the order at this replica, as its protocol sees it. */
+export type Obstacles = {
+  /** True if the lowest undecided sequence lacks batches here. */
+  readonly lacksPayload: boolean;
+  /** True if nothing more may be proposed, because a config has ended the epoch or may do so. */
+  readonly isBlockedByConfig: boolean;
+};
 
 /**
  * A suspicion without new cause is withdrawn after this many view timeouts. Otherwise replicas that
@@ -48,14 +49,14 @@ export const slowTicksMax = 64;
  * takes if the disks of all replicas are as slow as the own one: another primary would change
  * nothing.
  */
-export function timeoutTicks({ config, timers }: Replica): number {
+export function timeoutTicks({ config, timers }: SharedState): number {
   const limit = config.viewTimeoutTicks * 2 ** timeoutDoublingsMax;
   const doubled = config.viewTimeoutTicks * 2 ** timers.doublings;
   return Math.max(Math.min(limit, Math.max(doubled, 3 * 2 * timers.voteRound)), timers.diskTimeout);
 }
 
 /** True if there is something that the primary should order. */
-export function hasPendingWork(state: Replica): boolean {
+export function hasPendingWork(state: SharedState): boolean {
   const { accepted, decided, blockedSequences } = state;
   if (state.isEpochOver) return false;
   return (
@@ -70,14 +71,14 @@ export function hasPendingWork(state: Replica): boolean {
  * True if the connection to this replica is lost. A replica that was never connected since our own
  * start may still be starting: it counts as lost 2T₀ after a quorum is connected.
  */
-function isUnreachable({ config, peers, timers }: Replica, replica: ReplicaId): boolean {
+function isUnreachable({ config, peers, timers }: SharedState, replica: ReplicaId): boolean {
   const { connected, wasConnected } = peers[replica] as Peer;
   if (connected || replica === config.self) return false;
   return wasConnected || timers.quorumConnected >= 2 * config.viewTimeoutTicks;
 }
 
 /** True while `timers.primaryLost` runs. Without a quorum, no other primary could take over. */
-function isPrimaryLost(state: Replica): boolean {
+function isPrimaryLost(state: SharedState): boolean {
   return (
     state.config.idleTimeoutTicks !== undefined &&
     state.timers.quorumConnected > 0 &&
@@ -87,11 +88,11 @@ function isPrimaryLost(state: Replica): boolean {
 }
 
 /** The reason to suspect the primary of the active view, from this replica's own observations. */
-function findSuspicionCause(state: Replica): SuspicionCause | undefined {
+function findSuspicionCause(state: SharedState): SuspicionCause | undefined {
   const { timers, config } = state;
   const primary = primaryOf(state, state.view);
   if (primary === config.self) {
-    // A primary that suspects itself ends the view for all, so it does that only after a restart.
+    // A primary that suspects itself ends the view for all, so the timers below are no cause for it.
     return state.recovering || state.view === state.restoredView ? 'restarted' : undefined;
   }
   const timeout = timeoutTicks(state);
@@ -106,7 +107,7 @@ function findSuspicionCause(state: Replica): SuspicionCause | undefined {
  * True if the primary has proposed all that it can, so that only votes are missing. It can delay
  * these only briefly, while a high load on any machine can delay them for longer.
  */
-function hasProposedAll({ accepted, decided, fairness, config }: Replica): boolean {
+function hasProposedAll({ accepted, decided, fairness, config }: SharedState): boolean {
   const inFlight = accepted - decided;
   return (
     inFlight >= config.depth ||
@@ -115,7 +116,7 @@ function hasProposedAll({ accepted, decided, fairness, config }: Replica): boole
 }
 
 /** Updates the timers from which causes are derived. Call once per tick. */
-function updateTimers(state: Replica): void {
+function updateTimers(state: SharedState, { lacksPayload, isBlockedByConfig }: Obstacles): void {
   const { timers, config } = state;
   // A lagging replica cannot assess the primary.
   if (timers.behindCheckpoint > 0 || state.transferTarget > 0) return;
@@ -127,12 +128,11 @@ function updateTimers(state: Replica): void {
   // A primary that filled the window with sequences without effect is not excused.
   const isExcused = isPaused && (lacksRoom || state.lastEffective > state.lowWatermark);
   if (!hasPendingWork(state)) timers.noProgress = 0;
-  else if (!isExcused && !isFetchingPayload(state)) timers.noProgress++;
+  else if (!isExcused && !isFetchingPayload(state, lacksPayload)) timers.noProgress++;
   // The primary can supply the batches it proposed: while payload is missing, the delay is not due
   // to votes.
-  const lacksPayload = (findSlot(state, state.decided + 1)?.missing.length ?? 0) > 0;
   const isPipelineFull = state.accepted - state.decided >= config.depth && !lacksPayload;
-  const isBlocked = isPaused || isPipelineFull || isBlockedByConfig(state, state.accepted + 1);
+  const isBlocked = isPaused || isPipelineFull || isBlockedByConfig;
   countWaitingTicks(state, isBlocked, timeoutTicks(state));
   const isSlow = !isBlocked && isNeglectingBatches(state);
   timers.slowPrimary = Math.max(0, Math.min(slowTicksMax, timers.slowPrimary + (isSlow ? 1 : -1)));
@@ -146,7 +146,7 @@ function updateTimers(state: Replica): void {
  * sequences in flight. This is reported as a slow primary, and not a cause for suspicion: a primary
  * under high load looks the same, and the next one may be no faster.
  */
-function isNeglectingBatches({ pool, accepted, decided, ticks, config }: Replica): boolean {
+function isNeglectingBatches({ pool, accepted, decided, ticks, config }: SharedState): boolean {
   if (accepted - decided >= config.depth / 4) return false;
   for (const waiting of pool.waitingByOrigin) {
     for (const { sequence, readyAt } of waiting)
@@ -159,9 +159,8 @@ function isNeglectingBatches({ pool, accepted, decided, ticks, config }: Replica
  * True while the next sequence lacks payload here. The primary is not blamed for that for up to 2T
  * per sequence.
  */
-function isFetchingPayload(state: Replica): boolean {
-  const slot = findSlot(state, state.decided + 1);
-  if (slot === undefined || slot.missing.length === 0) {
+function isFetchingPayload(state: SharedState, lacksPayload: boolean): boolean {
+  if (!lacksPayload) {
     state.timers.missingPayload = 0;
     return false;
   }
@@ -169,7 +168,7 @@ function isFetchingPayload(state: Replica): boolean {
 }
 
 /** Call once per tick. `ticksPassed`: 1 plus the missed ticks. */
-export function watchPrimary(state: Replica, ticksPassed: number): void {
+export function watchPrimary(state: SharedState, ticksPassed: number, obstacles: Obstacles): void {
   const { timers, peers } = state;
   let connections = 0;
   for (const { connected } of peers) if (connected) connections++;
@@ -178,7 +177,7 @@ export function watchPrimary(state: Replica, ticksPassed: number): void {
     state.newestCheckpoint.sequence > state.decided ? timers.behindCheckpoint + 1 : 0;
   timers.primaryLost = isPrimaryLost(state) ? timers.primaryLost + 1 : 0;
   if (!isViewActive(state)) return;
-  updateTimers(state);
+  updateTimers(state, obstacles);
   const shouldJoin = shouldJoinHigherView(state, ticksPassed);
   const cause =
     findSuspicionCause(state) ?? (shouldJoin ? 'an orderer requests a higher view' : undefined);
@@ -197,7 +196,7 @@ export function watchPrimary(state: Replica, ticksPassed: number): void {
 /**
  * A suspicion lasts until the view ends, or until it is withdrawn. The replica continues to vote.
  */
-function suspect(state: Replica, cause: SuspicionCause): void {
+export function suspect(state: SharedState, cause: SuspicionCause): void {
   if (state.suspectedView < state.view) state.suspicionCause = cause;
   state.suspectedView = state.view;
   state.timers.unsuspected = 0;
@@ -205,11 +204,11 @@ function suspect(state: Replica, cause: SuspicionCause): void {
 
 /**
  * Counts the suspicions of the active view: f+1 make this replica suspect too, and a quorum ends
- * the view.
+ * the view. Returns the view to request, if any.
  */
-export function countSuspicions(state: Replica, out: Effect[]): void {
-  joinViewChange(state, out);
-  if (!isViewActive(state)) return;
+export function countSuspicions(state: SharedState): View | undefined {
+  const joined = findViewToJoin(state);
+  if (!isViewActive(state) || (joined !== undefined && !isNonVoting(state))) return joined;
   const { config, view } = state;
   const primary = primaryOf(state, view);
   let others = 0;
@@ -224,18 +223,18 @@ export function countSuspicions(state: Replica, out: Effect[]): void {
   // If the primary itself suspects, all others do.
   if (hasPrimaryGivenUp || others >= state.weakQuorum) suspect(state, 'others suspect the primary');
   const own = state.suspectedView >= view ? 1 : 0;
-  if (others + own >= state.quorum) startViewChange(state, view + 1, out);
+  return others + own >= state.quorum ? view + 1 : joined;
 }
 
 /**
- * Requests the next view when the requested one does not begin within T. The timer runs while a
+ * Returns the next view, to be requested, when the requested one does not begin within T. The timer runs while a
  * quorum requests this view or a higher one, and stops when f+1 replicas have entered it: they will
  * send the new-view, and a replica that went on would be alone. If the next primary is unreachable
  * and a quorum is connected, the timeout is T/3, and not 0: others may still be connected to that
  * primary and enter its view.
  */
-export function watchViewChange(state: Replica, out: Effect[]): void {
-  if (isViewActive(state)) return;
+export function watchViewChange(state: SharedState): View | undefined {
+  if (isViewActive(state)) return undefined;
   const { timers, requestedView, peers, config } = state;
   const isInView = (replica: number): boolean =>
     (peers[replica]?.status?.view ?? 0) >= requestedView;
@@ -246,6 +245,6 @@ export function watchViewChange(state: Replica, out: Effect[]): void {
     3 * timers.viewChange >= timeoutTicks(state) &&
     timers.quorumConnected > 0 &&
     isUnreachable(state, primaryOf(state, requestedView));
-  if (isPrimaryUnreachable || timers.viewChange >= timeoutTicks(state))
-    startViewChange(state, requestedView + 1, out);
+  if (isPrimaryUnreachable || timers.viewChange >= timeoutTicks(state)) return requestedView + 1;
+  return undefined;
 }

@@ -3,12 +3,8 @@
  * signer. Real cryptography would take most of the time of a run.
  */
 import type { Digests } from '../../../orderer/consensus/pbft/config.ts';
-import type {
-  Checkpoint,
-  Message,
-  NewView,
-  ViewChange,
-} from '../../../orderer/consensus/pbft/message.ts';
+import type { Message, NewView, ViewChange } from '../../../orderer/consensus/pbft/message.ts';
+import type { Checkpoint } from '../../../orderer/consensus/shared/message.ts';
 import type {
   CheckpointCertificate,
   Digest,

@@ -9,7 +9,8 @@ import type { CoreRecord, Effect, Input } from '../../../orderer/consensus/pbft/
 import type { Message } from '../../../orderer/consensus/pbft/message.ts';
 import { restore, retainedRecords } from '../../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
-import { isIdle, step } from '../../../orderer/consensus/pbft/step.ts';
+import { step } from '../../../orderer/consensus/pbft/step.ts';
+import { isIdle } from '../../../orderer/consensus/shared/progress.ts';
 import type {
   CheckpointCertificate,
   Digest,

@@ -6,13 +6,13 @@ import {
   encodeFrame,
   type FrameMessage,
 } from '../../../orderer/consensus/pbft/wire/codec.ts';
-import { decodeRecord, encodeRecord } from '../../../orderer/consensus/pbft/wire/records.ts';
-import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
 import {
   decodePrePrepare,
   encodePrePrepare,
-  proposalDigest,
-} from '../../../orderer/consensus/shared/wire/proposals.ts';
+} from '../../../orderer/consensus/pbft/wire/pre-prepares.ts';
+import { decodeRecord, encodeRecord } from '../../../orderer/consensus/pbft/wire/records.ts';
+import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
+import { proposalDigest } from '../../../orderer/consensus/shared/wire/proposals.ts';
 import type { Proposal } from '../../../orderer/consensus/types.ts';
 
 const context: CodecContext = {

@@ -1,26 +1,28 @@
 /** What strategies against PBFT share: its state, and its messages in the form of the wire. */
+
 import type {
-  Checkpoint,
   Commit,
   NewView,
   PrePrepare,
   Prepare,
   ViewChange,
 } from '../../../orderer/consensus/pbft/message.ts';
-import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
-import { primaryOf, type Replica } from '../../../orderer/consensus/pbft/state.ts';
+import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
 import {
   decodeFrame,
   encodeFrame,
   type FrameMessage,
 } from '../../../orderer/consensus/pbft/wire/codec.ts';
-import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
-import { timeoutTicks } from '../../../orderer/consensus/shared/suspicion.ts';
 import {
   decodePrePrepare,
   encodePrePrepare,
-  proposalDigest,
-} from '../../../orderer/consensus/shared/wire/proposals.ts';
+} from '../../../orderer/consensus/pbft/wire/pre-prepares.ts';
+import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
+import type { Checkpoint } from '../../../orderer/consensus/shared/message.ts';
+import { nullProposal } from '../../../orderer/consensus/shared/proposing.ts';
+import { primaryOf } from '../../../orderer/consensus/shared/state.ts';
+import { timeoutTicks } from '../../../orderer/consensus/shared/suspicion.ts';
+import { proposalDigest } from '../../../orderer/consensus/shared/wire/proposals.ts';
 import type { Digest, Proposal, View } from '../../../orderer/consensus/types.ts';
 import { toHex } from '../../../orderer/encoding/bytes.ts';
 import {

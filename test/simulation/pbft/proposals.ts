@@ -1,8 +1,8 @@
 /** Attacks of a primary: what it proposes, when, and to whom. */
 
 import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
-import { nullProposal } from '../../../orderer/consensus/pbft/pre-prepare.ts';
 import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
+import { nullProposal } from '../../../orderer/consensus/shared/proposing.ts';
 import { proposalDigest } from '../../../orderer/consensus/shared/wire/proposals.ts';
 import type { Proposal, Reference } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';

@@ -4,7 +4,7 @@ import {
   decodeBlocksResponse,
   encodeBlocksResponse,
 } from '../../../orderer/catch-up/peer-source.ts';
-import type { Checkpoint } from '../../../orderer/consensus/pbft/message.ts';
+import type { Checkpoint } from '../../../orderer/consensus/shared/message.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import type { AttackHooks, WireMessage } from '../byzantine/interceptor.ts';
 import {

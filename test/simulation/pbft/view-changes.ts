@@ -3,13 +3,9 @@
  * starts.
  */
 
-import type {
-  Entry,
-  NewView,
-  Status,
-  ViewChange,
-} from '../../../orderer/consensus/pbft/message.ts';
+import type { Entry, NewView, ViewChange } from '../../../orderer/consensus/pbft/message.ts';
 import { viewChangeDigest } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
+import type { Status } from '../../../orderer/consensus/shared/message.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
 import { type AttackHooks, otherPeers, type WireMessage } from '../byzantine/interceptor.ts';
 import {

@@ -5,18 +5,17 @@
 
 import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
 import type { CodecContext } from '../../interface.ts';
-import { proposalDigest, readProposal, writeProposal } from '../../shared/wire/proposals.ts';
-import type { Message, Status } from '../message.ts';
 import {
   readCertificate,
   readCheckpointBody,
-  readNewView,
   readProof,
-  readViewChange,
-  writeBody,
   writeCertificate,
   writeProof,
-} from './signed-messages.ts';
+} from '../../shared/wire/checkpoints.ts';
+import { proposalDigest, readProposal, writeProposal } from '../../shared/wire/proposals.ts';
+import { readStatus, writeStatus } from '../../shared/wire/status.ts';
+import type { Message } from '../message.ts';
+import { readNewView, readViewChange, writeBody } from './signed-messages.ts';
 
 /** The stages have other numbers (`encoding/frame-kinds.ts`). */
 export const pbftFrameKinds = {
@@ -38,16 +37,7 @@ export function encodeFrame(message: FrameMessage): { kind: number; bytes: Uint8
   const writer = new ByteWriter();
   switch (message.kind) {
     case 'status':
-      writer
-        .u32(message.view)
-        .u32(message.requestedView)
-        .u32(message.suspectedView + 1);
-      writer.u64(message.accepted).u64(message.decided).u64(message.certified).u64(message.stable);
-      writer
-        .u8(message.recovering ? 1 : 0)
-        .u8(message.isAwaitingPeerHistory ? 1 : 0)
-        .u64(message.clock);
-      for (const { view, sequence } of message.lastReceived) writer.u32(view).u64(sequence);
+      writeStatus(writer, message);
       return { kind: pbftFrameKinds.status, bytes: writer.finish() };
     case 'checkpoint':
     case 'view-change':
@@ -78,34 +68,6 @@ const signedFrameKinds = {
   'view-change': pbftFrameKinds.viewChange,
   'new-view': pbftFrameKinds.newView,
 } as const;
-
-function readStatus(reader: ByteReader, { n }: CodecContext): Status {
-  const view = reader.u32();
-  const requestedView = reader.u32();
-  const suspectedView = reader.u32() - 1;
-  const [accepted, decided, certified, stable] = [
-    reader.u64(),
-    reader.u64(),
-    reader.u64(),
-    reader.u64(),
-  ];
-  const [recovering, awaiting] = [reader.u8(), reader.u8()];
-  if (recovering > 1 || awaiting > 1 || requestedView < view) reader.invalidate();
-  return {
-    kind: 'status',
-    view,
-    requestedView,
-    suspectedView,
-    accepted,
-    decided,
-    certified,
-    stable,
-    recovering: recovering === 1,
-    isAwaitingPeerHistory: awaiting === 1,
-    clock: reader.u64(),
-    lastReceived: Array.from({ length: n }, () => ({ view: reader.u32(), sequence: reader.u64() })),
-  };
-}
 
 /** Decodes a frame; undefined if it is invalid, or of a kind that does not belong to the core. */
 export function decodeFrame(

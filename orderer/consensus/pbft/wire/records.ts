@@ -1,12 +1,11 @@
 /** The encoding of the records that PBFT persists (`CoreRecord`). */
 
 import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
-import { recordKinds } from '../../../encoding/record-kinds.ts';
 import type { CodecContext, EncodedRecord } from '../../interface.ts';
-import { decodePrePrepare, encodePrePrepare } from '../../shared/wire/proposals.ts';
+import { decodeCommonRecord, encodeCommonRecord } from '../../shared/wire/records.ts';
 import type { CoreRecord } from '../effect.ts';
 import { decodeFrame, encodeFrame, pbftFrameKinds } from './codec.ts';
-import { decodeCertificate, encodeCertificate } from './signed-messages.ts';
+import { decodePrePrepare, encodePrePrepare } from './pre-prepares.ts';
 
 /** The stages and the records of every protocol have other numbers (`encoding/record-kinds.ts`). */
 export const pbftRecordKinds = {
@@ -52,11 +51,6 @@ export function encodeRecord(record: CoreRecord): EncodedRecord {
       const { bytes } = encodeFrame(record.message);
       return { kind, sequence: 0, view: record.message.view, bytes };
     }
-    case 'stable': {
-      const { certificate } = record;
-      const bytes = encodeCertificate(certificate);
-      return { kind: recordKinds.stable, sequence: certificate.sequence, view: 0, bytes };
-    }
     case 'learned':
       return {
         kind: pbftRecordKinds.learned,
@@ -64,8 +58,8 @@ export function encodeRecord(record: CoreRecord): EncodedRecord {
         view: 0,
         bytes: emptyBytes,
       };
-    case 'recovering':
-      return { kind: recordKinds.recovering, sequence: 0, view: 0, bytes: emptyBytes };
+    default:
+      return encodeCommonRecord(record);
   }
 }
 
@@ -91,15 +85,9 @@ export function decodeRecord(context: CodecContext, record: EncodedRecord): Core
       if (message?.kind !== 'view-change' && message?.kind !== 'new-view') return undefined;
       return { kind: 'view', message };
     }
-    case recordKinds.stable: {
-      const certificate = decodeCertificate(context.n, bytes);
-      return certificate === undefined ? undefined : { kind: 'stable', certificate };
-    }
     case pbftRecordKinds.learned:
       return { kind: 'learned', sequence };
-    case recordKinds.recovering:
-      return { kind: 'recovering' };
     default:
-      return undefined;
+      return decodeCommonRecord(context, record);
   }
 }

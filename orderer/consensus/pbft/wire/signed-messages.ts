@@ -1,68 +1,21 @@
 /**
- * The encoding of checkpoints, their certificates, view-changes and new-views (protocol.md §16). A
+ * The encoding of view-changes and new-views (protocol.md §16). A
  * signed message consists of a *body*, which is signed and hashed, and a proof.
  */
 
-import { ByteReader, ByteWriter, fromHex, toHex } from '../../../encoding/bytes.ts';
+import { type ByteReader, type ByteWriter, toHex } from '../../../encoding/bytes.ts';
 import type { CodecContext } from '../../interface.ts';
-import type { CheckpointCertificate, Digest } from '../../types.ts';
+import {
+  beginSignedBody,
+  readCertificate,
+  readProof,
+  writeCertificate,
+  writeCheckpointBody,
+} from '../../shared/wire/checkpoints.ts';
+import type { Digest } from '../../types.ts';
 import type { Entry, NewView, SignedMessage, ViewChange } from '../message.ts';
 
 const entryBytes = 44;
-const proofBytesMax = 128;
-
-type CheckpointBody = Omit<CheckpointCertificate, 'signatures'>;
-
-function writeCheckpointBody(writer: ByteWriter, checkpoint: CheckpointBody): void {
-  writer
-    .u64(checkpoint.sequence)
-    .u64(checkpoint.height)
-    .digest(checkpoint.tip)
-    .digest(checkpoint.state);
-}
-
-export function readCheckpointBody(reader: ByteReader): CheckpointBody {
-  return {
-    sequence: reader.u64(),
-    height: reader.u64(),
-    tip: reader.digest(),
-    state: reader.digest(),
-  };
-}
-
-export function writeProof(writer: ByteWriter, proof: string): void {
-  const bytes = fromHex(proof);
-  writer.u16(bytes.length).raw(bytes);
-}
-
-export function readProof(reader: ByteReader): string {
-  const length = reader.u16();
-  if (length > proofBytesMax) reader.invalidate();
-  return toHex(reader.raw(Math.min(length, proofBytesMax)));
-}
-
-export function writeCertificate(writer: ByteWriter, certificate: CheckpointCertificate): void {
-  writeCheckpointBody(writer, certificate);
-  writer.u32(certificate.signatures.length);
-  for (const { replica, proof } of certificate.signatures) {
-    writer.u32(replica);
-    writeProof(writer, proof);
-  }
-}
-
-export function readCertificate(reader: ByteReader, n: number): CheckpointCertificate {
-  const checkpoint = readCheckpointBody(reader);
-  const count = reader.count(6, n);
-  const signatures: { replica: number; proof: string }[] = [];
-  let lastReplica = -1;
-  for (let i = 0; i < count; i++) {
-    const replica = reader.u32();
-    if (replica <= lastReplica || replica >= n) reader.invalidate();
-    lastReplica = replica;
-    signatures.push({ replica, proof: readProof(reader) });
-  }
-  return { ...checkpoint, signatures };
-}
 
 function writeEntries(writer: ByteWriter, entries: readonly Entry[]): void {
   writer.u32(entries.length);
@@ -97,8 +50,7 @@ const prePreparedPerSequenceMax = 16;
 
 /** The signed bytes of a message: its kind, the epoch, and the body. */
 export function signedBody(context: CodecContext, message: SignedMessage): Uint8Array {
-  const writer = new ByteWriter(1024);
-  writer.text(`verbatim/${message.kind}/1`).raw(context.epoch);
+  const writer = beginSignedBody(context, message.kind);
   writeBody(writer, message);
   return writer.finish();
 }
@@ -172,16 +124,4 @@ export function readNewView(reader: ByteReader, context: CodecContext): NewView 
     choices.push({ sequence, digest: reader.digest() });
   }
   return { kind: 'new-view', view, viewChanges, choices, proof: readProof(reader) };
-}
-
-export function encodeCertificate(certificate: CheckpointCertificate): Uint8Array {
-  const writer = new ByteWriter();
-  writeCertificate(writer, certificate);
-  return writer.finish();
-}
-
-export function decodeCertificate(n: number, bytes: Uint8Array): CheckpointCertificate | undefined {
-  const reader = new ByteReader(bytes);
-  const certificate = readCertificate(reader, n);
-  return reader.isComplete() ? certificate : undefined;
 }

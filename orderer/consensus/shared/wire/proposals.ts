@@ -1,17 +1,14 @@
-/** The encoding of proposals and pre-prepares, and the digest of a proposal (protocol.md §16). */
+/** The encoding of a proposal, and its digest (pbft/protocol.md §16). */
 
-import { ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
+import { type ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
 import { readDigest } from '../../../encoding/hex.ts';
 import type { CodecContext } from '../../interface.ts';
-import type { PrePrepare } from '../../pbft/message.ts';
 import type { Digest, Proposal, Reference } from '../../types.ts';
 
 const contentKinds = ['batches', 'config', 'null'] as const;
 /** Content, sequence, time and the number of references. */
 const headBytes = 21;
 const referenceBytes = 56;
-/** In a pre-prepare, the view precedes the proposal. */
-const viewBytes = 4;
 const digestDomain = new ByteWriter().text('verbatim/proposal/1').finish();
 
 function writeReference(writer: ByteWriter, reference: Reference): void {
@@ -59,7 +56,7 @@ export function readProposal(reader: ByteReader, context: CodecContext): Proposa
   return { content: content ?? 'null', sequence, time, references };
 }
 
-const lengthOf = ({ references }: Proposal): number =>
+export const lengthOf = ({ references }: Proposal): number =>
   headBytes + referenceBytes * references.length;
 
 /** The digest of a proposal. It does not cover the view, so that it survives a view change. */
@@ -69,23 +66,6 @@ export function proposalDigest(context: CodecContext, proposal: Proposal): Diges
   return digestOf(context, writer.finish());
 }
 
-function digestOf(context: CodecContext, encodedProposal: Uint8Array): Digest {
+export function digestOf(context: CodecContext, encodedProposal: Uint8Array): Digest {
   return readDigest(context.sha256(digestDomain, context.epoch, encodedProposal), 0);
-}
-
-export function encodePrePrepare(message: PrePrepare): Uint8Array {
-  const writer = new ByteWriter(viewBytes + lengthOf(message.proposal));
-  writer.u32(message.view);
-  writeProposal(writer, message.proposal);
-  return writer.finish();
-}
-
-export function decodePrePrepare(context: CodecContext, bytes: Uint8Array): PrePrepare | undefined {
-  const reader = new ByteReader(bytes);
-  const view = reader.u32();
-  const proposal = readProposal(reader, context);
-  if (!reader.isComplete()) return undefined;
-  // A proposal has one encoding, so the bytes need not be written again.
-  const digest = digestOf(context, bytes.subarray(viewBytes));
-  return { kind: 'pre-prepare', view, proposal, digest };
 }

@@ -1,0 +1,105 @@
+/** What every protocol does with time, with a decision, and with the results that follow one. */
+
+import type { Input } from '../input.ts';
+import type { Proposal } from '../types.ts';
+import { dropBatches } from './batch-pool.ts';
+import { onCaughtUp } from './catch-up.ts';
+import { onAssembled, onCertified } from './checkpoint.ts';
+import { assert, unreachable } from './invariants.ts';
+import type { Outbox } from './message.ts';
+import { awaitReturningClients } from './proposing.ts';
+import { beginRecovering } from './rollback-check.ts';
+import { isViewActive, type Peer, type SharedSlot, type SharedState } from './state.ts';
+import { diskWritesPerDecision, hasPendingWork } from './suspicion.ts';
+
+export type Tick = Extract<Input<never>, { kind: 'tick' }>;
+
+type SharedInput = Exclude<
+  Input<never>,
+  { kind: 'message' | 'ready' | 'tick' | 'chains-checked' | 'counter-answered' }
+>;
+
+export function applySharedInput(state: SharedState, input: SharedInput, out: Outbox): void {
+  switch (input.kind) {
+    case 'withdrawn':
+      dropBatches(state, [input.reference]);
+      return;
+    case 'assembled':
+      onAssembled(state, input, out);
+      return;
+    case 'proposal-due':
+      state.awaitedEnvelopes = 0;
+      return;
+    case 'abstain':
+      beginRecovering(state, out);
+      return;
+    case 'certified':
+      onCertified(state, input.sequence, out);
+      return;
+    case 'caught-up':
+      onCaughtUp(state, input.certificate, input.obsolete, input.isEpochEnd === true, out);
+      return;
+    default:
+      unreachable(input);
+  }
+}
+
+/** Returns the ticks that have passed: 1 plus the missed ones. */
+export function passTime(state: SharedState, tick: Tick): number {
+  const { clock, missedTicks, connected, diskTicks = 0 } = tick;
+  state.ticks++;
+  // Cap the missed ticks. A longer gap means that the process was suspended; it says nothing about
+  // how long work takes.
+  const ticksPassed = 1 + Math.min(missedTicks, state.config.viewTimeoutTicks);
+  state.elapsedTicks += ticksPassed;
+  state.clock = clock;
+  for (let replica = 0; replica < state.config.n; replica++) {
+    const peer = state.peers[replica] as Peer;
+    peer.connected = connected[replica] === true;
+    peer.wasConnected ||= peer.connected;
+  }
+  const { timers } = state;
+  timers.diskTimeout = Math.max(diskWritesPerDecision * diskTicks, timers.diskTimeout - 1);
+  state.lacksCounter = tick.lacksCounter === true;
+  return ticksPassed;
+}
+
+/** Call before the effect `decide` of the next sequence. */
+export function recordDecision(state: SharedState, slot: SharedSlot, proposal: Proposal): void {
+  const { sequence } = slot;
+  assert(proposal.sequence === sequence, 'a decided proposal is for its own sequence');
+  assert(state.transferTarget === 0, 'no decision is emitted during a state transfer');
+  slot.decision = proposal;
+  state.decided = sequence;
+  state.accepted = Math.max(state.accepted, sequence);
+  state.agreedTime = Math.max(state.agreedTime, proposal.time);
+  for (const { bytes } of proposal.references) slot.payloadBytes += bytes;
+  state.uncertifiedBytes += slot.payloadBytes;
+  awaitReturningClients(state, proposal);
+  state.timers.missingPayload = 0;
+  state.timers.behindCheckpoint = 0;
+}
+
+/** True if no timer is relevant at the moment, so that ticks may come less often. */
+export function isIdle(state: SharedState): boolean {
+  const { decided, certified, suspectedView, view, newestCheckpoint, lowWatermark } = state;
+  return (
+    certified === decided &&
+    suspectedView < view &&
+    state.timers.primaryLost === 0 &&
+    newestCheckpoint.sequence === lowWatermark &&
+    !state.shouldResend &&
+    !state.isAwaitingPeerHistory &&
+    isViewActive(state) &&
+    !hasPendingWork(state) &&
+    !isAnyPeerBehind(state)
+  );
+}
+
+function isAnyPeerBehind({ peers, decided, view }: SharedState): boolean {
+  for (const { connected, status } of peers) {
+    if (!connected || status === undefined) continue;
+    if (status.decided < decided || status.view !== view) return true;
+  }
+  return false;
+}

@@ -1,0 +1,160 @@
+/**
+ * When a primary proposes, what it proposes, and what backups require of a proposal (pbft/protocol.md §3.5).
+ *
+ * A primary waits up to the pace interval for more batches, unless nothing is in flight and few
+ * envelopes wait. One sequence costs as much as hundreds of envelopes: proposing at every
+ * opportunity made three times as many sequences, and cost an eighth of the throughput. The wait
+ * adds up to 30 ms of latency under load. Small proposals wait only for the clients of the last
+ * decision, and only for milliseconds; `admission/gathering.ts` has the reasons and the timer.
+ */
+
+import type { ReplicaConfig } from '../config.ts';
+import type { Proposal, Reference, Sequence } from '../types.ts';
+import { countFreeEnvelopes, fitsInBlock, hasFreeBatches, selectBatches } from './batch-pool.ts';
+import { nthHighest } from './quorum.ts';
+import { nonVotingReason } from './rollback-check.ts';
+import { isInWindow, isViewActive, primaryOf, type SharedState } from './state.ts';
+
+/** Texts for the debug log. */
+export const reasons = {
+  noRoom: 'too much decided payload is not certified',
+  noProposal: 'only its digest is known',
+  config: 'the config may change before it',
+} as const;
+
+/** Maximum lead of a proposal's time over the local clock, ms. */
+const clockAheadMsMax = 2000;
+
+export function nullProposal(sequence: Sequence): Proposal {
+  return { content: 'null', sequence, time: 0, references: [] };
+}
+
+export function isWellFormed(
+  config: ReplicaConfig,
+  { content, time, references }: Proposal,
+): boolean {
+  if (content === 'null') return references.length === 0 && time === 0;
+  let envelopes = 0;
+  let bytes = 0;
+  for (const reference of references) {
+    envelopes += reference.count;
+    bytes += reference.bytes;
+  }
+  return (
+    (content === 'batches' || references.length === 1) &&
+    references.length > 0 &&
+    fitsInBlock(config, references.length, envelopes, bytes)
+  );
+}
+
+/**
+ * False if too many payload bytes are decided and not certified. Then only the lowest undecided
+ * sequence proceeds.
+ */
+export function hasRoom(state: SharedState): boolean {
+  return state.uncertifiedBytes < state.config.uncertifiedBytesMax;
+}
+
+/** False if the time of the proposal is too far ahead of this replica's clock. */
+export function hasValidTime(state: SharedState, { time }: Proposal): boolean {
+  return time <= Math.max(state.clock + clockAheadMsMax, state.agreedTime);
+}
+
+/**
+ * The maximum of the agreed time and the (f+1)-th lowest clock. It is within the range of the
+ * clocks of correct replicas, even if our own clock is wrong and f others are Byzantine
+ * (pbft/protocol.md §10).
+ */
+function proposalTime({ agreedTime, clock, peers, weakQuorum }: SharedState): number {
+  const clocks = peers.map(({ clockOffset }) => clock + clockOffset);
+  return Math.max(agreedTime, nthHighest(clocks, clocks.length - weakQuorum + 1));
+}
+
+/**
+ * Maximum size of a proposal that does not wait for more batches. A sequence costs as much as
+ * hundreds of envelopes, so larger ones wait until they are full or the pace interval is over. An
+ * orderer serves fewer single requests than this in a pace interval, so it does not slow them.
+ */
+const smallProposalEnvelopesMax = 999;
+
+function countEnvelopes(references: readonly Reference[]): number {
+  let envelopes = 0;
+  for (const { count } of references) envelopes += count;
+  return envelopes;
+}
+
+/** Call at each decision: its clients are about to be answered, and may submit again. */
+export function awaitReturningClients(state: SharedState, { references }: Proposal): void {
+  const { config, view } = state;
+  if (config.isGathering === true && primaryOf(state, view) === config.self)
+    state.awaitedEnvelopes = countEnvelopes(references) + countFreeEnvelopes(state);
+}
+
+function nextProposal(state: SharedState, sequence: Sequence): Proposal | undefined {
+  const { config, pool } = state;
+  const { content, references, isFull } = selectBatches(state);
+  if (references.length === 0) {
+    return sequence <= state.nullRequestsTo ? nullProposal(sequence) : undefined;
+  }
+  const isDue = isFull || state.elapsedTicks - state.proposedAt >= config.paceTicks;
+  const isIdle = sequence === state.decided + 1;
+  const envelopes = countEnvelopes(references);
+  const isComplete = envelopes >= state.awaitedEnvelopes && envelopes <= smallProposalEnvelopesMax;
+  if (!isDue && !(isIdle && isComplete)) {
+    const reason = 'more batches may follow';
+    config.trace?.('batches not proposed', { reason, view: state.view, sequence });
+    return undefined;
+  }
+  pool.nextOrigin = (pool.nextOrigin + 1) % config.n;
+  return { content, sequence, time: proposalTime(state), references };
+}
+
+/** Why this primary may not propose the sequence now; undefined if it may. */
+function findObstacle(state: SharedState, sequence: Sequence): string | undefined {
+  const { view, decided, config } = state;
+  const nonVoting = nonVotingReason(state);
+  if (nonVoting !== undefined) return nonVoting;
+  if (view === state.restoredView) return 'proposals before the restart may be forgotten';
+  if (state.transferTarget > 0) return 'a state transfer is running';
+  if (!isInWindow(state, sequence)) return 'the window is full';
+  if (sequence - decided > config.depth) return 'enough sequences are in flight';
+  if (!hasRoom(state)) return reasons.noRoom;
+  return undefined;
+}
+
+/**
+ * The proposal for this sequence, if this replica is the primary and one is due: when it is full,
+ * when the pace interval is over, or when nothing is in flight and a small proposal is complete.
+ * After a restart it proposes nothing in the view that the journal names: proposals that it sent
+ * there may be missing in the journal.
+ */
+export function takeDueProposal<State extends SharedState>(
+  state: State,
+  sequence: Sequence,
+  isBlockedByConfig: (state: State, sequence: Sequence) => boolean,
+): Proposal | undefined {
+  const { config, view } = state;
+  if (primaryOf(state, view) !== config.self || !isViewActive(state)) return undefined;
+  if (sequence > state.nullRequestsTo && !hasFreeBatches(state)) return undefined;
+  const obstacle =
+    findObstacle(state, sequence) ??
+    (isBlockedByConfig(state, sequence) ? reasons.config : undefined);
+  if (obstacle !== undefined) {
+    config.trace?.('batches not proposed', { reason: obstacle, view, sequence });
+    return undefined;
+  }
+  const proposal = nextProposal(state, sequence);
+  if (proposal === undefined) return undefined;
+  state.proposed = sequence;
+  state.proposedAt = state.elapsedTicks;
+  return proposal;
+}
+
+/**
+ * True if a proposal may leave before its record is durable (`early`). It is not a vote, but the
+ * journal must name its view already: a restart then knows not to propose there again. In view 0 the
+ * record of the first proposal names it.
+ */
+export function mayProposeEarly(state: SharedState): boolean {
+  return state.view > 0 || state.assembled > state.epochStart;
+}

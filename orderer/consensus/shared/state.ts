@@ -1,0 +1,250 @@
+/**
+ * The part of a replica's state that all protocols have. Each protocol adds its own fields to the same
+ * mutable record. Everything that grows is bounded by the window W and the number of replicas n.
+ */
+
+import type { ReplicaConfig } from '../config.ts';
+import type {
+  CheckpointCertificate,
+  Digest,
+  Proposal,
+  Reference,
+  ReplicaId,
+  Sequence,
+  View,
+} from '../types.ts';
+import type { Checkpoint, Status } from './message.ts';
+
+export type SharedState<Slot extends SharedSlot = SharedSlot> = {
+  readonly config: ReplicaConfig;
+  readonly quorum: number;
+  /** f+1. */
+  readonly weakQuorum: number;
+  /** The epoch begins above this sequence. */
+  readonly epochStart: Sequence;
+  /** True if the newest decision was the last of this epoch. Lagging replicas are still helped. */
+  isEpochOver: boolean;
+  /** True if this replica may have forgotten votes: it follows the others and does not vote. */
+  recovering: boolean;
+  /**
+   * True from a start until a quorum has reported the last votes it received; no votes until then.
+   */
+  isAwaitingPeerHistory: boolean;
+  /** True while the orderer reads from the chains of others whether this replica forgot blocks. */
+  isCheckingChains: boolean;
+  /** As the last tick said; see `PeerStatus`. */
+  lacksCounter: boolean;
+  /** The highest sequence this replica voted on. */
+  lastVoted: Sequence;
+
+  /** The view that this replica entered last. */
+  view: View;
+  /** The view that it asked for last: equal to `view` unless a view change is under way. */
+  requestedView: View;
+  /** The highest view whose primary it suspects, or −1; and the reason, for logs. */
+  suspectedView: View;
+  suspicionCause: SuspicionCause | undefined;
+  /** The view that the journal named at a restart, or −1: this replica proposes nothing in it. */
+  restoredView: View;
+  /** By sequence mod W. */
+  readonly slots: (Slot | undefined)[];
+  readonly pool: BatchPool;
+  /** By origin. */
+  readonly fairness: readonly FairnessStats[];
+  /** Sequences that lack a proposal, payload, room or a valid time: every tick tries them again. */
+  readonly blockedSequences: Set<Sequence>;
+  /** The highest stable checkpoint that this replica has reached, and its certificate. */
+  lowWatermark: Sequence;
+  stableCheckpoint: CheckpointCertificate;
+  /** The highest stable checkpoint it has seen a certificate of, reached or not. */
+  newestCheckpoint: CheckpointCertificate;
+  /** The highest sequence accepted. */
+  accepted: Sequence;
+  /** The highest sequence this replica proposed in this view. */
+  proposed: Sequence;
+  /** All sequences up to these are decided and emitted; made into blocks; certified and durable. */
+  decided: Sequence;
+  assembled: Sequence;
+  certified: Sequence;
+  /** The highest sequence with a batch that took effect. */
+  lastEffective: Sequence;
+  /** The highest time of an accepted proposal, in ms since 1970. */
+  agreedTime: number;
+  /** Payload bytes of decided sequences that are not certified. */
+  uncertifiedBytes: number;
+  /** This replica's own checkpoints above the low watermark, ascending. */
+  pendingCheckpoints: PendingCheckpoint[];
+  /** Checkpoint messages by sender; of each the latest W/K, by checkpoint number mod W/K. */
+  readonly checkpoints: readonly (Checkpoint | undefined)[][];
+  /** The target of the running state transfer, or 0. No decision is emitted during a transfer. */
+  transferTarget: Sequence;
+
+  readonly peers: readonly Peer[];
+  /** Ticks received. Timeouts are counted in these. */
+  ticks: number;
+  /** Ticks that passed, missed ones included. Vote rounds and the pace are measured in these. */
+  elapsedTicks: number;
+  /** Wall clock at the last tick, ms. */
+  clock: number;
+  readonly timers: Timers;
+  /** The primary proposes null requests up to this sequence. */
+  nullRequestsTo: Sequence;
+  /** `elapsedTicks` at the last proposal. */
+  proposedAt: number;
+  /** The primary's next proposal waits for this many envelopes, unless the pace interval is over. */
+  awaitedEnvelopes: number;
+  /** The last status sent, and the tick. */
+  lastStatus: Status | undefined;
+  lastStatusAt: number;
+  /** True after a restart until the restored votes have been sent again. */
+  shouldResend: boolean;
+};
+
+/** What a replica holds of one sequence. Stays below the low watermark until the slot is reused. */
+export type SharedSlot = {
+  readonly sequence: Sequence;
+  /** Both are set when the decision is emitted. */
+  decision: Proposal | undefined;
+  payloadBytes: number;
+};
+
+/** What a replica knows of another one. */
+export type Peer = {
+  status: Status | undefined;
+  /** The highest sequence it voted on. */
+  lastVoted: Sequence;
+  /** The highest view in a view-change or report of it. */
+  lastViewChange: View;
+  /** The highest view it entered or asked for. */
+  requestedView: View;
+  /** The view whose primary it suspects, or −1. */
+  suspectedView: View;
+  /**
+   * Ticks for which it has asked for a higher view than ours, and how often that made us suspect.
+   */
+  higherViewTicks: number;
+  joinCount: number;
+  /** Its wall clock minus ours, ms. */
+  clockOffset: number;
+  connected: boolean;
+  /** True if it was ever connected since our own start. */
+  wasConnected: boolean;
+  /** Its status when we last checked whether it needs messages again, and the tick. */
+  checkedStatus: Status | undefined;
+  checkedAt: number;
+  /** Ticks for which it has lagged while no checkpoint was near. */
+  lagTicks: number;
+  /** The tick in which null requests were last due because of it. */
+  nullRequestsAt: number;
+  /** View-changes and proposals sent at its request in this status interval. */
+  viewChangesSent: number;
+  proposalsSent: number;
+};
+
+/** Why a primary is suspected. */
+export type SuspicionCause =
+  | 'restarted'
+  | 'disconnected'
+  | 'no progress'
+  | 'no certificates'
+  | 'batches of an orderer are not proposed'
+  | 'a later batch was ordered first'
+  | 'an orderer is served less than the others'
+  | 'an orderer requests a higher view'
+  | 'others suspect the primary';
+
+/** All in ticks, except `doublings`. */
+export type Timers = {
+  /** k: the view timeout is T₀·2^k. */
+  doublings: number;
+  /** From our own vote to a quorum of them: one round of votes, as measured lately. */
+  voteRound: number;
+  /** The round that was measured last. */
+  lastVoteRound: number;
+  /** Lower limit of the view timeout because of slow disks. Falls by one per tick. */
+  diskTimeout: number;
+  /** Work was pending and no batch took effect. */
+  noProgress: number;
+  /** The primary was disconnected, and a quorum connected. Runs only with `idleTimeoutTicks`. */
+  primaryLost: number;
+  /** The lowest undecided sequence lacked payload here. */
+  missingPayload: number;
+  /** A decided sequence was not certified, or a signed checkpoint not stable. */
+  uncertified: number;
+  /** Since the last suspicion; missed ticks included. */
+  unsuspected: number;
+  /** A quorum asked for our requested view or a higher one, and no new-view came. */
+  viewChange: number;
+  /** A stable checkpoint was above our last decision. */
+  behindCheckpoint: number;
+  /** A quorum, this replica included, was connected. */
+  quorumConnected: number;
+  /**
+   * Ticks in which the primary neglected batches, less those in which it did not; never below 0.
+   */
+  slowPrimary: number;
+};
+
+/** A checkpoint of our own; `signed` once its signature was asked for. */
+export type PendingCheckpoint = Omit<Checkpoint, 'kind' | 'proof'> & { signed: boolean };
+
+export type BatchPool = {
+  readonly batches: Map<Digest, PooledBatch>;
+  /** By origin: batches that are not ordered yet, ascending by incarnation and number. */
+  readonly waitingByOrigin: readonly PooledBatch[][];
+  /** The origin that comes first in the next proposal. */
+  nextOrigin: ReplicaId;
+};
+
+export type PooledBatch = {
+  readonly reference: Reference;
+  /** The content of a proposal that references it. */
+  readonly content: 'batches' | 'config';
+  /** The sequence in which it was accepted and is not assembled; 0 while it may be proposed. */
+  sequence: Sequence;
+  /** Took effect. Kept up to the next stable checkpoint, so that a repeated `ready` is harmless. */
+  ordered: boolean;
+  /** The tick since which it waits. */
+  readyAt: number;
+  /** Ticks it waited after a later batch of its origin took effect. */
+  overtakenTicks: number;
+};
+
+/** How the primary serves one origin. */
+export type FairnessStats = {
+  /** Ticks for which batches of it waited and none entered a proposal. */
+  waitingTicks: number;
+  /** Its highest batch that took effect. */
+  highestOrdered: Reference | undefined;
+  /** The most ticks that one of its batches below `highestOrdered` has waited since. */
+  overtakenTicks: number;
+  /**
+   * Set when a batch has waited for T: effects above this sequence count in `surplus`. 0: not set.
+   */
+  comparedAbove: Sequence;
+  /** By other origin: how many more batches of it took effect since. */
+  readonly surplus: number[];
+};
+
+export function primaryOf(state: SharedState, view: View): ReplicaId {
+  return view % state.config.n;
+}
+
+/** False during a view change. Nothing is accepted in a view that this replica has left. */
+export function isViewActive(state: SharedState): boolean {
+  return state.view === state.requestedView;
+}
+
+/** True if the sequence is above the low watermark and at most W above it. */
+export function isInWindow(state: SharedState, sequence: Sequence): boolean {
+  return sequence > state.lowWatermark && sequence <= state.lowWatermark + state.config.window;
+}
+
+/** The slot of a sequence in the window, or below it while the slot is not reused. */
+export function findSlot<Slot extends SharedSlot>(
+  state: SharedState<Slot>,
+  sequence: Sequence,
+): Slot | undefined {
+  const slot = state.slots[sequence % state.config.window];
+  return slot?.sequence === sequence ? slot : undefined;
+}

@@ -1,0 +1,59 @@
+/** Requesting and entering a view (pbft/protocol.md §8). Each protocol sends its own messages for both. */
+
+import type { Sequence, View } from '../types.ts';
+import { freeUndecided } from './batch-pool.ts';
+import { resetFairness } from './fairness.ts';
+import { assert } from './invariants.ts';
+import { nthHighest } from './quorum.ts';
+import { nonVotingReason } from './rollback-check.ts';
+import type { Peer, SharedState } from './state.ts';
+
+/** Maximum number of times that the view timeout is doubled. */
+export const timeoutDoublingsMax = 6;
+
+/** Stops voting in the views below this one. False if this replica does not vote at all. */
+export function requestView(state: SharedState, view: View): boolean {
+  const { timers, config } = state;
+  // Such a replica requests no views. It enters those that the others begin.
+  const nonVoting = nonVotingReason(state);
+  if (nonVoting !== undefined) {
+    config.trace?.('view change not requested', { reason: nonVoting, view });
+    return false;
+  }
+  assert(view > state.requestedView, 'the requested view only rises');
+  state.requestedView = view;
+  timers.doublings = Math.min(timers.doublings + 1, timeoutDoublingsMax);
+  timers.viewChange = 0;
+  (state.peers[config.self] as Peer).requestedView = view;
+  return true;
+}
+
+/** The (f+1)-th highest requested view, if it is above ours: a correct replica requested it or a higher one. */
+export function findViewToJoin(state: SharedState): View | undefined {
+  if (countViewRequests(state, state.requestedView + 1) < state.weakQuorum) return undefined;
+  const views = state.peers.map(({ requestedView }) => requestedView);
+  return nthHighest(views, state.weakQuorum);
+}
+
+/** The number of replicas that request this view or a higher one. */
+export function countViewRequests({ peers }: SharedState, view: View): number {
+  let requests = 0;
+  for (const { requestedView } of peers) if (requestedView >= view) requests++;
+  return requests;
+}
+
+/** `inherited`: the highest sequence that the view takes over from earlier ones. */
+export function beginView(state: SharedState, view: View, inherited: Sequence): void {
+  const { timers } = state;
+  assert(view > state.view, 'the view only rises');
+  state.view = view;
+  state.requestedView = Math.max(state.requestedView, view);
+  (state.peers[state.config.self] as Peer).requestedView = state.requestedView;
+  state.proposed = 0;
+  state.accepted = Math.max(state.decided, inherited);
+  freeUndecided(state);
+  timers.noProgress = 0;
+  timers.missingPayload = 0;
+  timers.slowPrimary = 0;
+  resetFairness(state);
+}
