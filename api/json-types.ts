@@ -230,6 +230,21 @@ const faultModel = object({
   tolerance: described(text, 'Sentences that say which faults the channel tolerates.'),
 });
 
+export type CounterJson = ValueOf<typeof counter>;
+const counter = object(
+  {
+    isReachable: bool,
+    key: described(text, 'Its Ed25519 key, in hex.'),
+    instance: described(text, 'Its present instance for this channel, in hex.'),
+    isSameUser: described(
+      bool,
+      'True if it runs as the user of the orderer, and so is no protection against a subverted one.',
+    ),
+    problem: described(text, 'Why the orderer cannot reach it, or cannot vote with it.'),
+  },
+  ['key', 'instance', 'isSameUser', 'problem'],
+);
+
 /** Earlier versions have neither `disk` nor `warnings`. */
 export type ClusterJson = ValueOf<typeof cluster>;
 export const cluster = object(
@@ -265,9 +280,13 @@ export const cluster = object(
       digest,
       'Equal at orderers that have the same clients. Present if `api.access` is `clients`.',
     ),
+    counter: described(
+      counter,
+      'The trusted counter of this orderer, if the fault model is `hybrid` or it is reachable.',
+    ),
     warnings: arrayOf(warning),
   },
-  ['faultModel', 'fastPath', 'disk', 'certificateExpires', 'clientsDigest', 'warnings'],
+  ['faultModel', 'counter', 'fastPath', 'disk', 'certificateExpires', 'clientsDigest', 'warnings'],
 );
 
 const latency = described(
@@ -300,19 +319,23 @@ const keyProof = object({
 
 /** What an orderer has on its machine. */
 export type InstallationJson = ValueOf<typeof installation>;
-export const installation = object({
-  id: uint,
-  folder: text,
-  access: enumOf('owner', 'clients', 'anyone'),
-  addresses: described(recordOf(text), 'The setting `transport.addresses` that it uses now.'),
-  fallback: described(recordOf(text), 'The setting `transport.fallback` that it uses now.'),
-  keys: described(arrayOf(keyProof), 'The keys that it can read.'),
-  keyErrors: described(arrayOf(text), 'Why its other key files cannot be used.'),
-  restartChallenge: described(
-    text,
-    'The approval of a restart is signed for it, and so for this process only.',
-  ),
-});
+export const installation = object(
+  {
+    id: uint,
+    folder: text,
+    access: enumOf('owner', 'clients', 'anyone'),
+    addresses: described(recordOf(text), 'The setting `transport.addresses` that it uses now.'),
+    fallback: described(recordOf(text), 'The setting `transport.fallback` that it uses now.'),
+    keys: described(arrayOf(keyProof), 'The keys that it can read.'),
+    keyErrors: described(arrayOf(text), 'Why its other key files cannot be used.'),
+    restartChallenge: described(
+      text,
+      'The approval of a restart is signed for it, and so for this process only.',
+    ),
+    counter: described(counter, 'Its trusted counter. Earlier versions omit it.'),
+  },
+  ['counter'],
+);
 
 export type CheckJson = ValueOf<typeof check>;
 const verdict = enumOf('pass', 'fail');

@@ -38,7 +38,12 @@ export function readHost(file: SettingsFile, previous?: HostSettings): HostSetti
   const nicAddress = file.parsed('Verbatim.Transport.NicAddress', optionalIpAddress, '');
   return readHostSettings(
     source,
-    { access: previous?.api.access ?? 'anyone', clientsFile: 'clients.json', provider: 'tcp' },
+    {
+      access: previous?.api.access ?? 'anyone',
+      clientsFile: 'clients.json',
+      counterSocket: 'counter/socket',
+      provider: 'tcp',
+    },
     { addresses: {}, fallback: {}, listen: undefined, socketFolder, nicAddress },
   );
 }

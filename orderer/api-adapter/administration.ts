@@ -1,9 +1,14 @@
 /** Implements what the administrator's commands request from one orderer, on another machine. */
 import type { Administration, Installation } from '../../api/port.ts';
+import { pollUntil } from '../../api/waits.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { keyProofMessage } from '../../ledger/key-proof.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
+import { counterStatus } from './counter-status.ts';
+
+/** Within this time an orderer connects to a counter that has just been started. */
+const counterWaitMs = 1_200;
 
 /** The settings of an orderer that its installation shows. */
 type Settings = Pick<Installation, 'id'> & {
@@ -17,9 +22,12 @@ export function createAdministration(
   epochs: EpochManager,
   getSettings: () => Settings,
   readKeys: () => readonly (Signer | Error)[],
+  hasCounterSocket: () => boolean,
 ): Administration {
   return {
     async installation(challenge) {
+      const isCounterKnown = () => epochs.counter.identity !== undefined || !hasCounterSocket();
+      await pollUntil(isCounterKnown, counterWaitMs);
       const { id, home, api, transport } = getSettings();
       const message = keyProofMessage(toHex(epochs.channel.genesis), id, challenge);
       const keys = readKeys();
@@ -34,6 +42,7 @@ export function createAdministration(
         ),
         keyErrors: keys.flatMap((key) => (key instanceof Error ? [key.message] : [])),
         restartChallenge: toHex(epochs.restart.challenge),
+        counter: counterStatus(epochs),
       };
     },
     restart: async (block, approval) =>

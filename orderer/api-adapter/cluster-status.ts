@@ -4,6 +4,7 @@ import type { Check } from '../../api/port.ts';
 import { describeTolerance } from '../../ledger/fault-model.ts';
 import { roleOf } from '../consensus/status.ts';
 import { newestProtocol } from '../encoding/protocol-versions.ts';
+import { counterStatus, hasCounter } from './counter-status.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { readinessChecks } from './readiness-checks.ts';
 
@@ -27,6 +28,7 @@ export function clusterStatus(dependencies: ApiDependencies): ClusterJson {
     provider: transport.name,
     durability,
     fastPath: config.settings.fastPath,
+    ...(hasCounter(epochs) && { counter: counterStatus(epochs) }),
     members: members(dependencies),
   };
 }
@@ -89,6 +91,7 @@ function peerProblems(
   const earlierHeight = metrics.statistics.samples.at(-lagSeconds)?.height ?? 0;
   return [
     status.recovering && 'It may have lost votes, and does not vote until a new epoch begins.',
+    status.lacksCounter === true && 'It cannot use its trusted counter, and does not vote.',
     epochs.backlog.isSilent(peer) && 'It is connected, but has stopped reporting its status.',
     status.isAwaitingPeerHistory && 'It has just started, and does not vote yet.',
     status.requestedView > status.view && `It is changing to view ${status.requestedView}.`,

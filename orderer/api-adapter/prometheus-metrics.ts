@@ -14,6 +14,7 @@ export function collectMetrics(sources: ApiDependencies): Metric[] {
     ...consensusMetrics(sources),
     ...peerMetrics(sources),
     ...transportMetrics(sources),
+    ...counterMetrics(sources),
     histogram(
       'verbatim_certify_seconds',
       'Time from the admission of a transaction at this orderer to its certificate.',
@@ -119,6 +120,29 @@ function peerMetrics({ epochs, store, metrics }: ApiDependencies): Metric[] {
       metrics.withPrefix('suspicions.').map(([[reason = '', peer = ''], value]) => {
         return { labels: { reason, peer }, value };
       }),
+    ),
+  ];
+}
+
+function counterMetrics({ epochs, metrics }: ApiDependencies): Metric[] {
+  if (epochs.channel.config.faultModel.name !== 'hybrid' || epochs.self < 0) return [];
+  return [
+    gauge(
+      'verbatim_counter_reachable',
+      '1 if the trusted counter of this orderer answers.',
+      epochs.counter.status.kind === 'reachable',
+    ),
+    counter(
+      'verbatim_counter_calls_total',
+      'Calls of the trusted counter, by kind.',
+      metrics
+        .withPrefix('counterCalls.')
+        .map(([[kind = ''], value]) => ({ labels: { kind }, value })),
+    ),
+    histogram(
+      'verbatim_counter_call_seconds',
+      'Time from a call of the trusted counter to its answer.',
+      [metrics.counterSeconds],
     ),
   ];
 }

@@ -29,7 +29,8 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
     const state = peer === self ? consensus : channel.currentStatusOf(peer);
     if (state === undefined) return [`no status from ${id} yet`];
     if (backlog.isSilent(peer)) return [`${id} is connected, but has stopped reporting its status`];
-    return state.recovering ? [`${id} may have lost votes`] : [];
+    if (state.recovering) return [`${id} may have lost votes`];
+    return state.lacksCounter ? [`${id} cannot use its counter`] : [];
   });
   const voters = n - notVoting.length;
   const recoveringCount = config.consenters.filter((_, peer) =>
@@ -74,6 +75,7 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
   };
   return [
     ...(conflict === undefined ? [] : [history]),
+    ...(config.faultModel.name === 'hybrid' ? [counterCheck(epochs)] : []),
     ...(isStarting ? [start] : []),
     ...(isStalled ? [progress] : []),
     {
@@ -119,4 +121,11 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
       hint: consensus.recovering ? recoveryHint : '',
     },
   ];
+}
+
+function counterCheck({ counter, counterProblem }: ApiDependencies['epochs']): Check {
+  const pass = counterProblem === undefined;
+  const isReachable = counter.status.kind === 'reachable';
+  const observed = pass ? 'usable' : isReachable ? 'not usable' : 'unreachable';
+  return { name: 'counter', pass, observed, hint: counterProblem ?? '' };
 }

@@ -285,12 +285,20 @@ export class Channel implements Receiver {
    */
   tick(missedTicks: number): void {
     const { replica, payload, catchUp, peers, blocks, pool, epochHandover } = this.#stages;
-    const { transport, clock, configs, store, journal } = this.#dependencies;
+    const { transport, clock, configs, store, journal, counter } = this.#dependencies;
     const connected = this.config.consenters.map(
       (_, peer) => peer === this.consensus.self || transport.isConnected(peer),
     );
     const diskTicks = Math.floor(journal.waitMs / this.#tickMs);
-    replica.input({ kind: 'tick', clock: clock(), missedTicks, connected, diskTicks });
+    const lacksCounter = counter?.problem !== undefined;
+    replica.input({
+      kind: 'tick',
+      clock: clock(),
+      missedTicks,
+      connected,
+      diskTicks,
+      lacksCounter,
+    });
     payload.tick();
     catchUp.tick();
     peers.equivocationDetector.tick();

@@ -1,4 +1,6 @@
 /** Options and dependencies of a channel. */
+import type { CounterPort } from '../../counter/interface.ts';
+import type { NextConfig } from '../../ledger/config/config.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import type { Epoch } from '../epoch/epoch.ts';
@@ -29,9 +31,16 @@ export type NodeOptions = {
   readonly poolBytesMax: number;
 };
 
+/** The trusted counter of a replica. Its calls wait while it has a problem. */
+export type ReplicaCounter = CounterPort & { readonly problem: string | undefined };
+
 export type ChannelDependencies = Services &
   ReporterDependencies & {
     readonly epoch: Epoch;
+    /** Only for a consenter in the fault model `hybrid`. */
+    readonly counter: ReplicaCounter | undefined;
+    /** Why this orderer could not vote with the counter that this config would list for it. */
+    readonly findCounterMismatch: (next: NextConfig) => string | undefined;
     /** Called after every turn. */
     readonly onTurnEnd: () => void;
     /**

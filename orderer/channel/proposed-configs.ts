@@ -1,4 +1,4 @@
-/** Checks a config envelope before it is ordered, against this orderer's clock and its peers' versions. */
+/** Checks a config envelope before it is ordered, against this orderer's clock, peers and counter. */
 import type { NextConfig } from '../../ledger/config/config.ts';
 import {
   checkProposedUpdate,
@@ -29,7 +29,12 @@ export class ProposedConfigs {
 
   /** Why the envelope of a client must not be ordered; undefined if it may be. */
   checkFromClient(envelope: Uint8Array): ProposalRejection | undefined {
-    return this.#check(envelope, 0, this.#peers.others);
+    const { findCounterMismatch } = this.#dependencies;
+    return this.#check(
+      envelope,
+      0,
+      (next) => this.#findVersionObstacle(next, this.#peers.others) ?? findCounterMismatch(next),
+    );
   }
 
   /**
@@ -38,22 +43,21 @@ export class ProposedConfigs {
    */
   checkFromPeer(envelope: Uint8Array, origin: ReplicaId): ProposalRejection | undefined {
     const peers = this.#dependencies.transport.isConnected(origin) ? [origin] : [];
-    return this.#check(envelope, clockAheadMsMax, peers);
+    return this.#check(envelope, clockAheadMsMax, (next) => this.#findVersionObstacle(next, peers));
   }
 
-  /** Checks for the time `aheadMs` from now. `peers` must support the new settings. */
+  /** Checks for the time `aheadMs` from now. */
   #check(
     envelope: Uint8Array,
     aheadMs: number,
-    peers: readonly ReplicaId[],
+    findObstacle: (next: NextConfig) => string | undefined,
   ): ProposalRejection | undefined {
     const timeMs = this.#ledgerClock(this.#getAgreedMs()) + aheadMs;
     const { crypto, epoch } = this.#dependencies;
-    return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs, (next) =>
-      this.#findVersionObstacle(next, peers),
-    );
+    return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs, findObstacle);
   }
 
+  /** A setting that earlier versions do not know needs the support of these peers. */
   #findVersionObstacle(next: NextConfig, peers: readonly ReplicaId[]): string | undefined {
     const gate = versionGateOf(next.settings);
     const current = versionGateOf(this.#dependencies.epoch.config.settings);

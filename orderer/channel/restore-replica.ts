@@ -1,9 +1,13 @@
 /** The state of the protocol and of the chain with which a channel begins or continues an epoch. */
+import { ed25519Pem } from '../../ledger/public-key.ts';
 import { ChannelState } from '../blocks/channel-state.ts';
+import type { CounterStart } from '../consensus/interface.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { CheckpointCertificate } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
+import { counterEpochOf } from '../epoch/counter-epoch.ts';
 import { codecContext } from '../epoch/epoch.ts';
+import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
 
@@ -16,13 +20,18 @@ export type RestoredReplica = {
   readonly initialCheckpoint: CheckpointCertificate;
 };
 
-/** If votes may have been lost, the replica is recovering and does not vote. */
+/**
+ * If votes may have been lost, the replica is recovering and does not vote. `onReport` is shown each
+ * valid report of a trusted counter.
+ */
 export function restoreReplica(
   options: NodeOptions,
-  { epoch, bulk, clock }: Pick<ChannelDependencies, 'epoch' | 'bulk' | 'clock'>,
+  dependencies: Pick<ChannelDependencies, 'epoch' | 'bulk' | 'clock' | 'crypto'>,
   { amnesiaCause, core, stableState, isCheckingChains = false }: RecoveredState,
   trace: Trace | undefined,
+  onReport: EquivocationDetector['observe'],
 ): RestoredReplica {
+  const { epoch, bulk, clock } = dependencies;
   const { settings, faultModel } = epoch.config;
   const initialState = ChannelState.initial(epoch);
   const { height, tip } = initialState.chain;
@@ -44,11 +53,30 @@ export function restoreReplica(
     isGathering: (options.gatheringMsMax ?? 0) > 0,
   };
   const records = amnesiaCause === undefined && options.self >= 0 ? core : undefined;
-  const start = { certificate, records, isCheckingChains, clock: clock() };
+  const counter = counterStartOf(dependencies, onReport);
+  const start = { certificate, records, isCheckingChains, clock: clock(), counter };
   const stable = stableState && ChannelState.decode(stableState, faultModel.n, settings.window);
   return {
     state: epoch.protocol.restore(config, codecContext(epoch, bulk), start),
     channelState: stable ?? initialState,
     initialCheckpoint: certificate,
+  };
+}
+
+function counterStartOf(
+  { epoch, crypto }: Pick<ChannelDependencies, 'epoch' | 'crypto'>,
+  onReport: EquivocationDetector['observe'],
+): CounterStart | undefined {
+  const counterEpoch = counterEpochOf(epoch);
+  if (counterEpoch === undefined) return undefined;
+  const { consenters } = epoch.config;
+  const keys = consenters.map(({ counter }) => crypto.publicKey(ed25519Pem(counter!.key)));
+  return {
+    epoch: counterEpoch,
+    verify(replica, signed, signature) {
+      const isValid = keys[replica]?.verify(signed, signature) === true;
+      if (isValid) onReport(replica, signed, signature);
+      return isValid;
+    },
   };
 }

@@ -95,7 +95,9 @@ export class Stages {
     const { epoch, bulk, journal, store } = dependencies;
     const { settings, consenters } = epoch.config;
     const trace = createTrace(consenters, dependencies.log);
-    const restored = restoreReplica(options, dependencies, recovered, trace);
+    const restored = restoreReplica(options, dependencies, recovered, trace, (...report) =>
+      this.peers.equivocationDetector.observe(...report),
+    );
     this.#options = options;
     this.#dependencies = { ...dependencies, trace, onFatal: port.onFatal };
     this.#port = port;

@@ -10,6 +10,7 @@ import { headerHash, parseBlock } from '../../ledger/block.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { type ChannelConfig, channelConfig, orderOf } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
+import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import type { CodecContext, Protocol } from '../consensus/interface.ts';
 import { VoteBoard } from '../consensus/vote-board.ts';
 import { type SelectProtocol, selectProtocol } from './select-protocol.ts';
@@ -46,4 +47,18 @@ export function codecContext({ id, config }: Epoch, bulk: BulkOperations): Codec
   const { window, referencesMax } = config.settings;
   const n = config.consenters.length;
   return { epoch: id, n, window, referencesMax, sha256: (...parts) => bulk.sha256(...parts) };
+}
+
+/** The rule by which envelopes are validated under a config. */
+export function envelopeRuleOf({
+  channel,
+  settings,
+  writers,
+  fabricConfig,
+}: ChannelConfig): EnvelopeRule {
+  const { envelopeBytesMax } = settings;
+  if (fabricConfig !== undefined)
+    return { channel, envelopeBytesMax, writers: 'anyone', fabricConfig };
+  const allowedWriters = settings.writers === 'anyone' ? 'anyone' : writers;
+  return { channel, envelopeBytesMax, writers: allowedWriters };
 }

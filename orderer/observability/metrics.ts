@@ -1,4 +1,5 @@
 /** The named counters of a channel, and its statistics. */
+import { HistogramSeries } from '../../api/metrics/series.ts';
 import { Statistics } from './statistics.ts';
 
 /**
@@ -7,12 +8,16 @@ import { Statistics } from './statistics.ts';
  */
 type OnDuration = (name: 'batchFill' | 'journalWrite', ms: number) => void;
 
+const counterBoundsSeconds = [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 1];
+
 export class Metrics {
   /** Set by a host that keeps histograms of these durations. */
   onDuration: OnDuration | undefined;
   readonly #counters = new Map<string, number>();
   readonly clockMs: () => number;
   readonly statistics = new Statistics();
+  /** From each call of the trusted counter to its answer. */
+  readonly counterSeconds = new HistogramSeries(counterBoundsSeconds);
 
   /** The clock must be monotonic. */
   constructor(clockMs = () => performance.now()) {

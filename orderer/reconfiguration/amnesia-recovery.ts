@@ -6,14 +6,21 @@
  * Recovery points or numbered incarnations, as in other protocols, would need rules in every phase,
  * whereas the epoch is part of everything that is signed anyway. The cost is that batches under way
  * are sealed again. So each orderer may restart only once in ten seconds.
+ *
+ * In the fault model `hybrid` the nonce is a new instance of the trusted counter, which replaces the
+ * listed one. So the same request recovers a lost journal and a lost counter.
  */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { restartRequest } from '../../ledger/config/update.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { fromHex, toHex } from '../../ledger/text.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { Services } from '../services/services.ts';
+import type { EpochCounter } from './epoch-counter.ts';
+import { isVoter } from './observer-mode.ts';
+import type { OwnCounter } from './own-counter.ts';
 
 /** Retry interval: a request can be lost, outdated by another config, or too early. */
 const requestIntervalMs = 1_000;
@@ -21,8 +28,9 @@ const nonceBytes = 24;
 
 export type AmnesiaRecoveryDependencies = Pick<
   Services,
-  'crypto' | 'random' | 'clock' | 'writer' | 'onFatal'
+  'crypto' | 'random' | 'clock' | 'writer' | 'onFatal' | 'log'
 > & {
+  readonly counter: OwnCounter;
   /** True for the entry of this orderer in a config. */
   isSelf(consenter: Consenter): boolean;
 };
@@ -43,12 +51,14 @@ export class AmnesiaRecovery {
   /** True if a request of this process was granted, in this config or an earlier one. */
   isGranted({ consenters }: Pick<ChannelConfig, 'consenters'>): boolean {
     const { isSelf } = this.#dependencies;
-    const nonce = consenters.find(isSelf)?.lastRestart?.nonce;
+    const own = consenters.find(isSelf);
+    const nonce = own?.counter?.instance ?? own?.lastRestart?.nonce;
     return nonce !== undefined && this.#nonce !== undefined && equalBytes(nonce, this.#nonce);
   }
 
-  /** Submits a request, unless one is pending. */
-  requestRestart({ admission, epoch, pool, signer }: Channel): void {
+  /** Submits a request, unless one is pending. `counter`: that of a `hybrid` epoch. */
+  requestRestart(channel: Channel, counter?: EpochCounter): void {
+    const { admission, epoch, pool, signer } = channel;
     const { isSelf, crypto, random, clock, writer, onFatal } = this.#dependencies;
     const now = clock();
     // `abs`, because the clock may have been set back.
@@ -56,6 +66,7 @@ export class AmnesiaRecovery {
     if (pool.uncertifiedBatches.some(({ hasConfig }) => hasConfig)) return;
     const id = epoch.config.consenters.find(isSelf)?.id;
     if (id === undefined) return;
+    if (counter !== undefined && !(counter.hasListedKey && this.#hasNewInstance(channel))) return;
     this.#requestedAtMs = now;
     this.#nonce ??= random(nonceBytes);
     const options = { timestampMs: now, nonce: random(nonceBytes) };
@@ -63,4 +74,36 @@ export class AmnesiaRecovery {
     const request = restartRequest(crypto, epoch.configBlock, restart, options);
     admission.submit(encodeList([request]), { wait: 'admitted', timeoutMs: 0 }).catch(onFatal);
   }
+
+  /**
+   * Gives the counter a new instance for the next request. While the counter could still open a later
+   * epoch, that waits for a quorum that can order the request: otherwise the administrators restart the
+   * channel, with the instances that they find.
+   */
+  renewCounter(channel: Channel, epochCounter: EpochCounter, why: string): void {
+    const { counter, log } = this.#dependencies;
+    if (!epochCounter.hasListedKey || this.#hasNewInstance(channel)) return;
+    if (!epochCounter.isLost && !hasReportedQuorum(channel)) return;
+    counter.call({ kind: 'renew' }, (answer) => {
+      if (answer.kind !== 'identity') return;
+      const { instance } = answer.identity;
+      this.#nonce = fromHex(instance);
+      log({ level: 'warn', message: 'counter renewed', instance, why });
+    });
+  }
+
+  /** True if the nonce is the present instance of the counter, and this epoch does not list it. */
+  #hasNewInstance({ config }: Channel): boolean {
+    const instance = this.#dependencies.counter.identity?.instance;
+    return this.#nonce !== undefined && toHex(this.#nonce) === instance && !this.isGranted(config);
+  }
+}
+
+/** True if a quorum of other orderers has reported that it votes. */
+function hasReportedQuorum(channel: Channel): boolean {
+  const voters = channel.consensus.peers.filter((_, peer) => {
+    const status = peer === channel.consensus.self ? undefined : channel.currentStatusOf(peer);
+    return status !== undefined && isVoter(status);
+  });
+  return voters.length >= channel.config.faultModel.quorum;
 }

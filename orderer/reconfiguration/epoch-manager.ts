@@ -16,7 +16,8 @@ import type { ChannelDependencies, NodeOptions } from '../channel/dependencies.t
 import type { ReplicaId } from '../consensus/types.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import { ConfigHistory } from '../epoch/config-history.ts';
-import { codecContext, type Epoch, epochFromBlock } from '../epoch/epoch.ts';
+import { counterEpochOf } from '../epoch/counter-epoch.ts';
+import { codecContext, type Epoch, envelopeRuleOf, epochFromBlock } from '../epoch/epoch.ts';
 import type { SelectProtocol } from '../epoch/select-protocol.ts';
 import type { JournalState } from '../journal/journal.ts';
 import type { JournalReplay, RecoveredState, ReplayedState } from '../recovery/journal-replay.ts';
@@ -27,9 +28,11 @@ import type { SignatureVerifier } from '../verification/signature-verifier-pool.
 import { AmnesiaRecovery } from './amnesia-recovery.ts';
 import { Backlog } from './backlog.ts';
 import type { RemoteChains } from './chain-follower.ts';
+import { EpochCounter } from './epoch-counter.ts';
 import { HistoryCheck } from './history-check.ts';
 import { ObserverMode } from './observer-mode.ts';
 import { OperatorRestart } from './operator-restart.ts';
+import { OwnCounter, type OwnCounterDependencies } from './own-counter.ts';
 
 /** Dependencies that all epochs share, and factories for those of a single epoch. */
 export type Environment = Omit<
@@ -42,36 +45,37 @@ export type Environment = Omit<
   | 'scanner'
   | 'transport'
   | 'signatureVerifiers'
-> & {
-  /** True for the entry of this orderer in a config. */
-  isSelf(consenter: Consenter): boolean;
-  readonly options: Omit<NodeOptions, 'self'>;
-  /**
-   * True if the folder may be a restored snapshot: the machine was restarted since the last start of
-   * this orderer.
-   */
-  readonly mayBeSnapshot?: boolean;
-  /** True if this orderer need not keep the whole chain. */
-  readonly mayPrune?: boolean;
-  /** The private key for this orderer's entry in a config; undefined if there is none. */
-  signer(own: Consenter): Signer | undefined;
-  /** Lets a simulation run another protocol than the config selects. */
-  readonly selectProtocol?: SelectProtocol;
-  /** Creates the transport between the consenters of an epoch. */
-  transport(epoch: Epoch, self: ReplicaId, signer: Signer): Transport;
-  /** Returns the verifier of client signatures, set to this rule. */
-  signatureVerifiers(rule: EnvelopeRule): SignatureVerifier;
-  readonly remoteChains: RemoteChains;
-  /** Why this orderer must not take part in an epoch, although its config lists it. */
-  readonly findStandbyCause?: (epoch: Epoch, store: Store) => Promise<string | undefined>;
-  /**
-   * Called at the beginning of each epoch. `self`: −1 if this orderer is not a consenter. `configs`:
-   * those of the chain, up to that of the epoch.
-   */
-  readonly onEpoch?:
-    | ((epoch: Epoch, self: ReplicaId, configs: readonly ChannelConfig[]) => void)
-    | undefined;
-};
+  | 'counter'
+  | 'findCounterMismatch'
+> &
+  OwnCounterDependencies & {
+    readonly options: Omit<NodeOptions, 'self'>;
+    /**
+     * True if the folder may be a restored snapshot: the machine was restarted since the last start of
+     * this orderer.
+     */
+    readonly mayBeSnapshot?: boolean;
+    /** True if this orderer need not keep the whole chain. */
+    readonly mayPrune?: boolean;
+    /** The private key for this orderer's entry in a config; undefined if there is none. */
+    signer(own: Consenter): Signer | undefined;
+    /** Lets a simulation run another protocol than the config selects. */
+    readonly selectProtocol?: SelectProtocol;
+    /** Creates the transport between the consenters of an epoch. */
+    transport(epoch: Epoch, self: ReplicaId, signer: Signer): Transport;
+    /** Returns the verifier of client signatures, set to this rule. */
+    signatureVerifiers(rule: EnvelopeRule): SignatureVerifier;
+    readonly remoteChains: RemoteChains;
+    /** Why this orderer must not take part in an epoch, although its config lists it. */
+    readonly findStandbyCause?: (epoch: Epoch, store: Store) => Promise<string | undefined>;
+    /**
+     * Called at the beginning of each epoch. `self`: −1 if this orderer is not a consenter. `configs`:
+     * those of the chain, up to that of the epoch.
+     */
+    readonly onEpoch?:
+      | ((epoch: Epoch, self: ReplicaId, configs: readonly ChannelConfig[]) => void)
+      | undefined;
+  };
 
 const emptyReplay: ReplayedState = { stableState: undefined, core: [], batches: [] };
 
@@ -90,6 +94,9 @@ export class EpochManager {
   /** Continues the channel when too many orderers have lost their votes. */
   readonly restart: OperatorRestart;
   readonly backlog: Backlog;
+  readonly counter: OwnCounter;
+  /** Only for a consenter in the fault model `hybrid`. */
+  #epochCounter: EpochCounter | undefined;
   /** Runs after the start. */
   #historyCheck: HistoryCheck | undefined;
   #channel: Channel | undefined;
@@ -100,7 +107,8 @@ export class EpochManager {
 
   constructor(environment: Environment, genesisBlock: Uint8Array) {
     this.#environment = environment;
-    this.#amnesiaRecovery = new AmnesiaRecovery(environment);
+    this.counter = new OwnCounter(environment);
+    this.#amnesiaRecovery = new AmnesiaRecovery({ ...environment, counter: this.counter });
     this.#genesisEpoch = this.#epochOf(genesisBlock);
     const { config } = this.#genesisEpoch;
     this.configs = new ConfigHistory(config);
@@ -115,6 +123,7 @@ export class EpochManager {
     this.restart = new OperatorRestart({
       ...environment,
       configs: this.configs,
+      counter: this.counter,
       channel: () => this.channel,
       abstain: () => {
         // It could take this orderer's signature in the restart block for a forgotten one.
@@ -223,6 +232,7 @@ export class EpochManager {
     this.#environment.onEpoch?.(epoch, this.self, this.configs.upTo(epoch.config.block));
     const { transport } = channel;
     await channel.start(recovered);
+    this.#epochCounter?.start();
     if (previous !== undefined) channel.takeOver(previous);
     if (!this.#isClosed) await transport.start(guardReceiver(channel, this.#environment.onFatal));
   }
@@ -236,6 +246,7 @@ export class EpochManager {
     const epoch = this.#epochOf(found.bytes);
     const { channel } = this;
     channel.retire();
+    this.#epochCounter?.close();
     await channel.transport.close();
     if (this.#isClosed) return;
     const standbyCause = await this.#environment.findStandbyCause?.(epoch, store);
@@ -270,6 +281,7 @@ export class EpochManager {
     const [self, signer] = ownSigner === undefined ? [-1, noSigner] : [position, ownSigner];
     const envelopeRule = envelopeRuleOf(config);
     const transport = self < 0 ? nullTransport : environment.transport(epoch, self, signer);
+    this.#epochCounter = this.#createEpochCounter(epoch, self);
     return new Channel(
       { ...environment.options, self },
       {
@@ -282,6 +294,8 @@ export class EpochManager {
             if (!this.#isClosed) environment.onFatal(error);
           });
         },
+        counter: this.#epochCounter,
+        findCounterMismatch: (next) => this.counter.findMismatch(next, config),
         signer,
         scanner: environment.bulk.scanner(envelopeRule),
         transport,
@@ -293,6 +307,18 @@ export class EpochManager {
       recovered,
       previous,
     );
+  }
+
+  #createEpochCounter(of: Epoch, self: ReplicaId): EpochCounter | undefined {
+    const epoch = counterEpochOf(of);
+    if (epoch === undefined || self < 0) return undefined;
+    const onLost = () => this.channel.abstain();
+    return new EpochCounter({ ...this.#environment, counter: this.counter, epoch, self, onLost });
+  }
+
+  /** Why this orderer cannot vote with its trusted counter. Undefined if the epoch needs none. */
+  get counterProblem(): string | undefined {
+    return this.#epochCounter?.problem ?? this.channel.consensus.counterFault;
   }
 
   /** The running epoch. Available once `start` has created it. */
@@ -329,12 +355,15 @@ export class EpochManager {
     if (!this.isRunning) return;
     const { self, channel } = this;
     this.#historyCheck?.tick();
+    this.#epochCounter?.tick();
     channel.tick(missedTicks);
     if (channel.conflict === undefined) this.#observerMode.tick(channel);
     if (self >= 0) this.backlog.tick();
     if (self < 0 || !channel.consensus.recovering) return;
-    this.#amnesiaCause ??= 'other orderers received votes that it has lost';
-    this.#amnesiaRecovery.requestRestart(channel);
+    this.#amnesiaCause ??= this.counterProblem ?? 'other orderers received votes that it has lost';
+    if (this.#epochCounter !== undefined && !this.restart.isAnnounced)
+      this.#amnesiaRecovery.renewCounter(channel, this.#epochCounter, this.#amnesiaCause);
+    this.#amnesiaRecovery.requestRestart(channel, this.#epochCounter);
   }
 
   /** Stops voting at once. Unlike `close`, it may be called while the transport delivers an event. */
@@ -343,6 +372,7 @@ export class EpochManager {
     this.#isClosed = true;
     this.#historyCheck?.close();
     this.#observerMode.close();
+    this.#epochCounter?.close();
     this.#channel?.close();
   }
 
@@ -350,13 +380,4 @@ export class EpochManager {
     this.halt();
     await this.#channel?.transport.close();
   }
-}
-
-/** The rule by which envelopes are validated in this channel. */
-function envelopeRuleOf({ channel, settings, writers, fabricConfig }: ChannelConfig): EnvelopeRule {
-  const { envelopeBytesMax } = settings;
-  if (fabricConfig !== undefined)
-    return { channel, envelopeBytesMax, writers: 'anyone', fabricConfig };
-  const allowedWriters = settings.writers === 'anyone' ? 'anyone' : writers;
-  return { channel, envelopeBytesMax, writers: allowedWriters };
 }

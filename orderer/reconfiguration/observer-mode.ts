@@ -2,8 +2,13 @@
  * Follows the public chain while this orderer cannot make progress with its peers: the consenters
  * may have changed without it (protocol.md §11). An orderer that is not a consenter is always in
  * this mode.
+ *
+ * Where a majority is the quorum, one correct replica may enter the next epoch alone, while a Byzantine
+ * one stays with the others in this epoch. They see a quorum, and if they are idle, no stall. So there
+ * an orderer also follows the chains of the consenters that are not connected.
  */
 import type { Channel } from '../channel/channel.ts';
+import type { PeerStatus } from '../consensus/status.ts';
 import { ChainFollower, type ChainFollowerDependencies } from './chain-follower.ts';
 
 /**
@@ -11,11 +16,16 @@ import { ChainFollower, type ChainFollowerDependencies } from './chain-follower.
  * one while work is pending.
  */
 const stallTimeoutTicks = { isolated: 100, stalled: 1000 };
+/** Ticks without a connection to a consenter until its chain is followed. */
+const absenceTimeoutTicks = 10;
 
-/** True if a quorum of the consenters is connected, and none of that quorum is known to be recovering. */
+export const isVoter = ({ recovering, lacksCounter }: PeerStatus): boolean =>
+  !recovering && !lacksCounter;
+
+/** True if a quorum of the consenters is connected, and none of that quorum is known not to vote. */
 export function hasVotingQuorum({ consensus, config }: Channel): boolean {
   const voters = consensus.peers.filter(({ connected, status }, peer) =>
-    peer === consensus.self ? !consensus.recovering : connected && !status?.recovering,
+    peer === consensus.self ? isVoter(consensus) : connected && (!status || isVoter(status)),
   ).length;
   // Without consenters, only orderers of Fabric extend the chain.
   return voters >= Math.max(1, config.faultModel.quorum);
@@ -24,6 +34,8 @@ export function hasVotingQuorum({ consensus, config }: Channel): boolean {
 export class ObserverMode {
   readonly #dependencies: ChainFollowerDependencies;
   #follower: ChainFollower | undefined;
+  /** By consenter id: for how long it has not been connected, and the follower of its chain. */
+  readonly #absent = new Map<number, { ticks: number; follower?: ChainFollower }>();
   #stalledTicks = 0;
   #height = 0;
 
@@ -33,6 +45,7 @@ export class ObserverMode {
 
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
+    for (const { follower } of this.#absent.values()) if (follower?.isBusy) return true;
     return this.#follower?.isBusy ?? this.#stalledTicks > 0;
   }
 
@@ -45,6 +58,11 @@ export class ObserverMode {
   }
 
   tick(channel: Channel): void {
+    this.#followIfStalled(channel);
+    this.#followAbsent(channel);
+  }
+
+  #followIfStalled(channel: Channel): void {
     const { height } = this.#dependencies.store;
     const hasGrown = height !== this.#height;
     this.#height = height;
@@ -57,12 +75,39 @@ export class ObserverMode {
     this.#stalledTicks = isStalled ? this.#stalledTicks + 1 : 0;
     if (this.#stalledTicks >= stallTimeoutTicks[isIsolated ? 'isolated' : 'stalled']) {
       this.#follower ??= new ChainFollower(this.#dependencies);
-    } else if (!isIsolated && this.#follower?.isBusy === false) this.close();
+    } else if (!isIsolated && this.#follower?.isBusy === false) this.#stopFollowing();
     this.#follower?.tick();
   }
 
-  close(): void {
+  #followAbsent({ config, consensus }: Channel): void {
+    const isNeeded = config.faultModel.name !== 'byzantine' && this.#follower === undefined;
+    const consenters = isNeeded && consensus.self >= 0 ? config.consenters : [];
+    const absent = consenters.filter((_, peer) => !consensus.peers[peer]?.connected);
+    for (const [id, { follower }] of this.#absent) {
+      if (absent.some((consenter) => consenter.id === id)) continue;
+      follower?.close();
+      this.#absent.delete(id);
+    }
+    for (const consenter of absent) {
+      const entry = this.#absent.get(consenter.id) ?? { ticks: 0 };
+      this.#absent.set(consenter.id, entry);
+      if (++entry.ticks === absenceTimeoutTicks) {
+        const { port } = this.#dependencies;
+        const addresses = () => port.addressesOf(consenter);
+        entry.follower = new ChainFollower({ ...this.#dependencies, port: { ...port, addresses } });
+      }
+      entry.follower?.tick();
+    }
+  }
+
+  #stopFollowing(): void {
     this.#follower?.close();
     this.#follower = undefined;
+  }
+
+  close(): void {
+    this.#stopFollowing();
+    for (const { follower } of this.#absent.values()) follower?.close();
+    this.#absent.clear();
   }
 }

@@ -8,6 +8,7 @@
  * `append` or as a copy from another orderer.
  */
 import { type Block, headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
 import {
   isSameRestart,
   restartBlockError,
@@ -26,11 +27,13 @@ import type { Epoch } from '../epoch/epoch.ts';
 import type { Services } from '../services/services.ts';
 import { appendRun } from '../verification/received-blocks.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
+import type { OwnCounter } from './own-counter.ts';
 
 export type OperatorRestartDependencies = Pick<
   Services,
   'crypto' | 'configs' | 'store' | 'log' | 'random' | 'clock' | 'writer'
 > & {
+  readonly counter: OwnCounter;
   /** The channel in the running epoch. */
   channel(): Channel;
   /** Ends the votes of this orderer in the running epoch. */
@@ -56,9 +59,14 @@ export class OperatorRestart {
     return this.#challenge;
   }
 
+  /** True from the first round until the next epoch. The block lists the counter's present instance. */
+  get isAnnounced(): boolean {
+    return (this.#announced?.header.number ?? 0) > this.#dependencies.channel().config.block;
+  }
+
   /** The first round, for a block that the administrators have signed. Returns why it is refused. */
   announce(bytes: Uint8Array, approval: Uint8Array): string | undefined {
-    const { crypto, configs, store } = this.#dependencies;
+    const { crypto, configs, store, counter } = this.#dependencies;
     const config = configs.newest;
     const block = parseBlock(bytes);
     if (block === undefined) return notARestart;
@@ -68,7 +76,11 @@ export class OperatorRestart {
     const { error, previousHash } = verifyBlocks({ crypto, config }, store.height, [bytes]);
     if (error !== undefined) return error;
     if (!equalBytes(previousHash, store.tip)) return 'the block follows another chain';
-    const obstacle = this.#findObstacle();
+    // An orderer whose counter is unreachable must not keep the others from a restart.
+    const isCounterKnown = counter.status.kind === 'reachable';
+    const obstacle =
+      this.#findObstacle() ??
+      (isCounterKnown ? counter.findMismatch(channelConfig(crypto, bytes)) : undefined);
     if (obstacle === undefined) this.#expect(block);
     return obstacle;
   }

@@ -4,6 +4,8 @@
  * that follow a `persist` wait in `DurableActions`, while the protocol processes further inputs.
  */
 
+import { strict as assert } from 'node:assert';
+import type { CounterCall, CounterPort } from '../../counter/interface.ts';
 import type { Effect } from '../consensus/effect.ts';
 import type { Input } from '../consensus/input.ts';
 import type {
@@ -34,7 +36,7 @@ export interface RunnerPort {
   /** Appends a record to the journal. */
   persist(record: Tagged): void;
   report(fault: FaultReport): void;
-  /** Called when effects were executed after a journal write: flush the transport. */
+  /** Called when effects were executed after a journal write or a counter's answer: flush the transport. */
   turn(): void;
 }
 
@@ -50,6 +52,8 @@ export type RunnerDependencies = Pick<Services, 'transport' | 'journal' | 'trace
   readonly context: CodecContext;
   readonly board: VoteBoard;
   readonly authenticator: Authenticator<Tagged>;
+  /** Only in the fault model `hybrid`. */
+  readonly counter?: CounterPort | undefined;
   readonly port: RunnerPort;
 };
 
@@ -203,6 +207,11 @@ export class ReplicaRunner {
         this.#durable.whenDurable(() => port.decide({ sequence, digest, proposal }));
         return;
       }
+      case 'call-counter': {
+        const { call } = effect;
+        this.#durable.whenDurable(() => this.#callCounter(call));
+        return;
+      }
       case 'fetch':
         port.fetch(effect.references, effect.from, effect.areKnownValid);
         return;
@@ -213,6 +222,16 @@ export class ReplicaRunner {
         port.report(effect.fault);
         return;
     }
+  }
+
+  #callCounter(call: CounterCall): void {
+    const { counter, port } = this.#dependencies;
+    assert(counter !== undefined, 'only a replica with a counter calls it');
+    if (this.#isClosed) return;
+    counter.call(call, (answer) => {
+      this.input({ kind: 'counter-answered', answer });
+      port.turn();
+    });
   }
 
   #send(to: ReplicaId | 'all', message: Tagged): void {

@@ -38,7 +38,12 @@ export function loadConfig(sources: ConfigSources) {
   const scheme = certificateFile === undefined ? 'http' : 'https';
   const id = settings.read('id', integer(1, 2 ** 32 - 1));
   const access = sources.isEarlierFolder ? 'anyone' : 'owner';
-  const defaults = { access, clientsFile: '../clients.json', provider: 'shm' } as const;
+  const defaults = {
+    access,
+    clientsFile: '../clients.json',
+    counterSocket: `../counter${id}/socket`,
+    provider: 'shm',
+  } as const;
   const host = readHostSettings(settings, defaults, {
     /**
      * Listen address of each orderer, including this one, by consenter id. On shm the path of a

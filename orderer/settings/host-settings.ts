@@ -31,6 +31,7 @@ export type TransportAddresses = {
 export type FormatDefaults = {
   readonly access: 'owner' | 'clients' | 'anyone';
   readonly clientsFile: string;
+  readonly counterSocket: string;
   readonly provider: 'shm' | 'tcp';
 };
 
@@ -66,6 +67,10 @@ export function readHostSettings(
        * `*` allows every web site to read and write.
        */
       hosts: source.read('api.hosts', hostNames, []),
+    }),
+    counter: Object.freeze({
+      /** The Unix socket of this orderer's trusted counter. Only the fault model `hybrid` needs one. */
+      socket: source.path('counter.socket', defaults.counterSocket),
     }),
     /**
      * After SIGTERM, `/readyz` fails and the orderer serves on for this time, so that a load balancer

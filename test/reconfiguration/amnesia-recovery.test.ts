@@ -8,8 +8,10 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import type { Channel } from '../../orderer/channel/channel.ts';
+import { Metrics } from '../../orderer/observability/metrics.ts';
 import { AmnesiaRecovery } from '../../orderer/reconfiguration/amnesia-recovery.ts';
 import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';
+import { OwnCounter } from '../../orderer/reconfiguration/own-counter.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
 
@@ -178,6 +180,8 @@ t.test('amnesia recovery: a request of an earlier process does not count (H4)', 
     random: randomBytes,
     clock: Date.now,
     onFatal,
+    log: () => {},
+    counter: new OwnCounter({ isSelf, onFatal, metrics: new Metrics() }),
   };
   const [before, after] = [new AmnesiaRecovery(dependencies), new AmnesiaRecovery(dependencies)];
   for (const recovery of [before, after]) recovery.requestRestart(channel);

@@ -7,6 +7,11 @@ export const defaultHostSettings = readHostSettings(
     path: (_name, defaultValue) => defaultValue,
     spell: (name) => name,
   },
-  { access: 'anyone', clientsFile: 'clients.json', provider: 'tcp' },
+  {
+    access: 'anyone',
+    clientsFile: 'clients.json',
+    counterSocket: 'counter/socket',
+    provider: 'tcp',
+  },
   { addresses: {}, fallback: {}, listen: undefined },
 );

@@ -20,7 +20,7 @@ import {
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import type { Channel } from '../../orderer/channel/channel.ts';
-import type { Epoch } from '../../orderer/epoch/epoch.ts';
+import { type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
 import type { Equivocation } from '../../orderer/evidence/equivocation.ts';
 import type { DebugLog, Log, LogEntry } from '../../orderer/observability/log.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';
@@ -36,10 +36,10 @@ import {
   SignatureVerifierPool,
 } from '../../orderer/verification/signature-verifier-pool.ts';
 import { inlineBlockVerifier } from './inline-block-verifier.ts';
+import { CounterSocket, createCounter, entryOf } from './memory-counter.ts';
 import { type MemoryJournal, memoryJournal } from './memory-journal.ts';
 import { type MemoryStore, memoryStore } from './memory-store.ts';
 import { MemoryNetwork } from './memory-transport.ts';
-import { boardRegisters } from './pbft.ts';
 
 export type TestOrderer = {
   readonly epochs: EpochManager;
@@ -84,6 +84,8 @@ export class TestCluster {
   readonly orderers: (TestOrderer | undefined)[];
   readonly client: { readonly signer: Signer; readonly creator: Uint8Array };
   readonly signers: Signer[];
+  /** Each has a trusted counter at first, in every fault model. */
+  readonly sockets: CounterSocket[];
   /** Added to the clocks of all orderers. */
   clockOffsetMs = 0;
   /** For the orderers that start from now on. */
@@ -116,6 +118,8 @@ export class TestCluster {
     } = {},
   ) {
     this.signers = Array.from({ length: n }, () => generateSigner('ed25519').signer);
+    this.sockets = this.signers.map(() => new CounterSocket(createCounter(this.channel)));
+    const isHybrid = options.settings?.faultModel === 'hybrid';
     this.#bulk = options.bulk ?? referenceBulk;
     this.#incarnations = Array.from({ length: n }, () => 0);
     this.#poolBytesMax = options.poolBytesMax ?? 2 ** 24;
@@ -136,6 +140,7 @@ export class TestCluster {
             port: 8001 + index,
             mspId: 'OrdererMSP',
             identity: publicKeyPem,
+            counter: isHybrid ? entryOf(this.sockets[index]!.counter!) : undefined,
           })),
         writers: options.writers ? [this.client.creator, ...options.writers] : 'anyone',
         administrators: [this.client.creator],
@@ -157,18 +162,17 @@ export class TestCluster {
           throw error;
         },
       );
-    const { length } = config.consenters;
-    this.network = new MemoryNetwork({ n: length, registerCount: boardRegisters(length, window) });
+    const { registerCount } = epochFromBlock(nodeCrypto, this.genesisBlock).board;
+    this.network = new MemoryNetwork({ n: config.consenters.length, registerCount });
     this.orderers = Array.from({ length: n }, () => undefined);
   }
 
   /** Each epoch has its own network: orderers in different epochs are not connected. */
-  #networkOf({ id, config }: Epoch): MemoryNetwork {
+  #networkOf({ id, config, board }: Epoch): MemoryNetwork {
     if (config.block === 0) return this.network;
     const key = Buffer.from(id).toString('hex');
-    const { consenters, settings } = config;
-    const n = consenters.length;
-    const registerCount = boardRegisters(n, settings.window);
+    const n = config.consenters.length;
+    const { registerCount } = board;
     const network = this.#networks.get(key) ?? new MemoryNetwork({ n, registerCount });
     this.#networks.set(key, network);
     return network;
@@ -200,11 +204,11 @@ export class TestCluster {
   /** Starts a new orderer, or one with the journal and store that `crash` returned. */
   async start(
     self: number,
-    persisted?: Pick<TestOrderer, 'journal' | 'store'>,
+    persisted?: Partial<Pick<TestOrderer, 'journal' | 'store'>>,
     restartBlock?: Uint8Array,
   ): Promise<TestOrderer> {
     const journalReplay = new JournalReplay();
-    const reopened = persisted?.journal.reopen((record) => journalReplay.visit(record));
+    const reopened = persisted?.journal?.reopen((record) => journalReplay.visit(record));
     const journal = reopened?.journal ?? memoryJournal();
     const store = persisted?.store ?? memoryStore(nodeCrypto);
     if (store.height === 0) {
@@ -236,6 +240,7 @@ export class TestCluster {
         store,
         journal,
         metrics,
+        counter: this.sockets[self]!.connect(),
         remoteChains: {
           addresses: () => [...this.orderers.keys()].filter((id) => id !== self).map(String),
           addressesOf: () => [],

@@ -39,7 +39,7 @@ export type RunContext<Setup, Event> = {
   readonly onOnboarding: () => void;
   /** Opens ledger, journal and stages, at most once. The end of the run closes them. */
   readonly open: (
-    settings: Omit<ChannelSettings, 'home'>,
+    settings: Omit<ChannelSettings, 'home' | 'name'>,
     genesisBlock: Uint8Array,
     connections: ChannelConnections,
   ) => Promise<ApiDependencies & OpenChannel>;
@@ -100,7 +100,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
   onEvent: (event: RunEvent<Event, RunningChannel<Calls, ChannelApi>>) => void,
   onTurnEnd?: () => void,
 ): ChannelRun {
-  const { folder, log } = start;
+  const { name, folder, log } = start;
   const ending = new AbortController();
   const { signal } = ending;
   const readinessMonitor = new ReadinessMonitor();
@@ -122,7 +122,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
     };
     const onOpened = (close: () => unknown) => closers.push(close);
     const host = { ...connections, onClusterReport, log, onFatal, onTurnEnd, onOpened };
-    const opened = await openChannel({ ...settings, home: folder }, genesisBlock, host);
+    const opened = await openChannel({ ...settings, name, home: folder }, genesisBlock, host);
     return {
       ...opened,
       stopped: signal,

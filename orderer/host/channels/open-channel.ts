@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { CounterClient } from '../../../counter/client.ts';
 import { allocateColumns, type BulkOperations } from '../../../ledger/bulk/bulk.ts';
 import { nativeBulk } from '../../../ledger/bulk/native.ts';
 import { referenceBulk } from '../../../ledger/bulk/reference.ts';
@@ -29,7 +30,11 @@ import { openStorage, type StorageHost, type StorageSettings } from './open-stor
 
 /** The settings of an orderer that concern a channel. */
 export type ChannelSettings = StorageSettings &
-  Pick<OrdererConfig, 'tickMs' | 'viewTimeoutMs' | 'paceMs' | 'sealMs' | 'poolBytes'> & {
+  Pick<
+    OrdererConfig,
+    'tickMs' | 'viewTimeoutMs' | 'paceMs' | 'sealMs' | 'poolBytes' | 'counter'
+  > & {
+    readonly name: string;
     /** After this time a disconnected primary is replaced, even if no transaction waits. */
     readonly idleTimeoutMs?: number;
     readonly isBatchHeld?: Environment['options']['isBatchHeld'];
@@ -81,6 +86,15 @@ export async function openChannel(
     rows: allocateColumns(envelopesMax),
     bufferPool: new BufferPool(settings.poolBytes),
   };
+  const counter = new CounterClient({
+    socket: settings.counter.socket,
+    channel: settings.name,
+    onRollback() {
+      const why = 'it has forgotten a vote, so its folder is an old copy: it gets a new instance';
+      log({ level: 'error', message: 'counter rolled back', why });
+    },
+  });
+  onOpened(() => counter.close());
   const metrics = new Metrics();
   const onJournalWrite = (ms: number) => metrics.onDuration?.('journalWrite', ms);
   const { store, journal, evidence, incarnation, mayBeSnapshot, journalReplay, journalState } =
@@ -113,6 +127,7 @@ export async function openChannel(
       store,
       journal,
       metrics,
+      counter,
       blockVerifier: sharedBlockVerifier,
       signatureVerifiers(rule) {
         const isPortable = bulk.name === 'reference';

@@ -2,6 +2,7 @@
  * The kind of channel that a REST orderer has: it signs with the orderer's key, finds the others at the
  * addresses in the settings, and reads their chains through their REST API.
  */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { RemoteChain } from '../../../api/client/remote-chain.ts';
 import type { Fetch } from '../../../api/client/request.ts';
@@ -86,6 +87,7 @@ export async function openRestChannel(
       opened.epochs,
       () => ({ ...atStart, api: current().api, transport: current().transport }),
       () => loadOrdererKeys(atStart.key, atStart.id),
+      () => existsSync(atStart.counter.socket),
     ),
   };
   return { dependencies, calls: {} };
