@@ -308,3 +308,55 @@ t.test('payload: the debug log says why a batch is not ready, or ignored', async
     'batch ignored: sealed under another config',
   ]);
 });
+
+t.test('payload: in hybrid, no batch is taken without the signature of its origin', async (t) => {
+  const { payload } = createReplica({ model: 'hybrid' });
+  const { record, batch, digest } = createBatch();
+  t.notOk(payload.receiver.onPush(3, record), 'not from its origin');
+  payload.fetch([batch.reference], [], true);
+  for (const sender of [0, 2, 3]) payload.onFrame(sender, frameKinds.payloadResponse, batch.bytes);
+  t.equal(payload.get(digest), undefined, 'nor by votes, nor from b+1 senders');
+});
+
+t.test('payload: in crash, a batch needs neither a signature nor an attestation', async (t) => {
+  const { payload, ready, attested, banned } = createReplica({ model: 'crash' });
+  const { batch, digest } = createBatch();
+  payload.fetch([batch.reference], [], false);
+  payload.onFrame(2, frameKinds.payloadResponse, batch.bytes);
+  t.strictSame(ready, [digest]);
+  for (let tick = 0; tick < 5; tick++) payload.tick();
+  t.strictSame([attested, banned], [[digest], []], 'it is offered to others while it waits');
+});
+
+t.test('payload: where a majority decides, every replica is asked for a batch', async (t) => {
+  for (const model of ['crash', 'hybrid'] as const) {
+    const { payload, requests } = createReplica({ model });
+    payload.fetch([createBatch().batch.reference], [], false);
+    for (let tick = 0; tick < 15; tick++) payload.tick();
+    t.strictSame(
+      requests.map(({ to }) => to),
+      [3, 0, 2],
+    );
+  }
+});
+
+t.test(
+  'payload: in hybrid, a proposed config is ready whatever the local clock says',
+  async (t) => {
+    const empty = new Uint8Array(0);
+    const headers = { type: headerTypes.config, channel: 'main', timestampMs: 0 };
+    const config = encodePayload({ ...headers, creator: empty, nonce: empty, data: empty });
+    const envelopes = encodeEnvelope(config, Uint8Array.of(1));
+    const { record, batch, digest } = createBatch({ count: 1, envelopes });
+    for (const verdict of ['config-unauthorised', 'restart-too-soon', 'hazard'] as const) {
+      const options = { model: 'hybrid', isOriginSigned: true, areAdmissible: false } as const;
+      const { payload, ready } = createReplica({ ...options, validateConfig: () => verdict });
+      payload.receiver.onPush(3, record);
+      t.strictSame(ready, []);
+      payload.fetch([batch.reference], [], false);
+      payload.onFrame(0, frameKinds.payloadResponse, batch.bytes);
+      for (let tick = 0; tick < 20; tick++) payload.tick();
+      t.strictSame(ready, verdict === 'hazard' ? [] : [digest], verdict);
+    }
+  },
+);
