@@ -1,7 +1,8 @@
 /** `verbatim bench`: chooses the scenario that the options ask for. */
 import { Command } from 'commander';
 import { Failure } from '../cli/terminal/failure.ts';
-import { exampleHelp } from '../cli/terminal/output.ts';
+import { describeFaultModel, exampleHelp } from '../cli/terminal/output.ts';
+import { faultModelOf } from '../ledger/fault-model.ts';
 import { describeComparison, measureComparison } from './comparison.ts';
 import { coordinationCommand } from './coordination/bench.ts';
 import type { Timing } from './harness/measure.ts';
@@ -27,16 +28,20 @@ async function bench(options: BenchOptions): Promise<void> {
     const { measureFabric, describeFabric } = await import('./fabric/bench.ts');
     return runAndPrint(options, () => measureFabric(options, timing), describeFabric);
   }
-  const { orderers, fault, keep = false } = options;
+  const { fault, keep = false } = options;
   if (options.channels !== undefined && !options.idle)
     throw new Failure('usage', '--channels needs --idle or --fabric.');
   const conditions = conditionsOf(options);
+  const hasFault = fault !== 'none' || (options.killPrimary ?? options.stopPrimary) !== undefined;
+  const model = faultModelOf(conditions.faultModel, conditions.orderers);
+  if (hasFault && model.f === 0)
+    throw new Failure('usage', `This run needs more orderers. ${describeFaultModel(model)}`);
   if (isComparison(options)) {
     if (keep) throw new Failure('usage', 'With several rounds, --keep needs --fabric.');
     const run = { ...conditions, fault, ...chooseLoad(options) };
     return runAndPrint(options, () => measureComparison(run, timing, options), describeComparison);
   }
-  showProgress(`Starting ${orderers} orderers …`);
+  showProgress(`Starting ${conditions.orderers} orderers …`);
   const instrument = options.profile && prepareProfiles;
   const benchNetwork = await startBenchNetwork({ ...conditions, keep, instrument });
   try {
@@ -113,6 +118,7 @@ const command = new Command('bench')
     exampleHelp(
       'verbatim bench --rate 30000',
       'verbatim bench --kill-primary 30',
+      'verbatim bench --fault-model crash --compare-etcd /usr/bin/etcd',
       'verbatim bench --idle --channels 50',
       'verbatim bench --per-request 1 --connections 512 --compare ../verbatim-0.1 --rounds 5',
       'verbatim bench --one-in-flight --beside provider=tcp --beside wait=decided,durability=memory',

@@ -7,12 +7,12 @@ import { findEtcd, startEtcd } from './etcd/servers.ts';
 import type { Service } from './harness/contest.ts';
 import { planRequests } from './harness/request-load.ts';
 import type { RunningService } from './harness/servers.ts';
-import type { ContenderOptions } from './options.ts';
+import type { ContenderOptions, VariantOptions } from './options.ts';
 import { type Build, findBuild } from './rest/build.ts';
 import type { Run as RestRun } from './rest/conditions.ts';
 import { applyFault, type Fault } from './rest/faults.ts';
 import { planSubmissions } from './rest/load.ts';
-import { type BenchNetworkOptions, startBenchNetwork } from './rest/network.ts';
+import { type BenchNetworkOptions, ordererCountOf, startBenchNetwork } from './rest/network.ts';
 
 export type Run = RestRun & BenchNetworkOptions & { readonly fault: Fault };
 
@@ -21,16 +21,23 @@ type NamedRun = { readonly name: string; readonly run: Run };
 /** Our orderers come first. Throws a Failure before anything has started if an option is wrong. */
 export async function findServices(run: Run, options: ContenderOptions): Promise<Service[]> {
   const { beside = [], compare, compareEtcd, compareZookeeper } = options;
+  /** Unless the number of orderers is given, it follows the fault model. */
+  const vary = (settings: Partial<VariantOptions>): Run => {
+    const orderers = ordererCountOf({ faultModel: run.faultModel, ...options, ...settings });
+    return { ...run, ...settings, orderers };
+  };
   const variants = beside.map(({ text, settings }) => ({
     name: `verbatim ${text}`,
-    run: { ...run, ...settings },
+    run: vary(settings),
   }));
   const services = groupByNetwork([{ name: 'verbatim', run }, ...variants]).map((runs) =>
     orderers(runs),
   );
   if (compare !== undefined) {
     const build = findBuild(compare);
-    services.push(orderers([{ name: build.folder, run }], build));
+    services.push(
+      orderers([{ name: build.folder, run: vary({ faultModel: 'byzantine' }) }], build),
+    );
   }
   const requireSize = (option: string, bytesMax: number): string => {
     if (run.envelopeBytes <= bytesMax) return option;

@@ -6,17 +6,21 @@ import type { Provider } from '../cli/network/home.ts';
 import {
   durabilityOption,
   fastPathOption,
+  faultModelOption,
   integerParser,
   providerOption,
 } from '../cli/terminal/output.ts';
+import type { FaultModelName } from '../ledger/fault-model.ts';
 import { warnIfInMemory } from './harness/temporary-home.ts';
 import { type Fault, faults, slowCycleMs } from './rest/faults.ts';
+import { ordererCountOf } from './rest/network.ts';
 import type { Wait } from './rest/submissions.ts';
 
 export type TimingOptions = { readonly duration: number; readonly warmup: number };
 
 export type NetworkOptions = {
-  readonly orderers: number;
+  readonly faultModel: FaultModelName;
+  readonly orderers?: number;
   readonly writers: 'anyone' | 'listed';
   readonly durability: 'sync' | 'memory';
   readonly provider?: Provider;
@@ -30,7 +34,7 @@ export type VariantOptions = NetworkOptions & { readonly wait: Wait; readonly fa
 /** One `--beside`. */
 type Variant = { readonly text: string; readonly settings: Partial<VariantOptions> };
 
-export type ContenderOptions = {
+export type ContenderOptions = Pick<NetworkOptions, 'orderers'> & {
   readonly beside?: readonly Variant[];
   readonly compare?: string;
   readonly compareEtcd?: string;
@@ -89,10 +93,17 @@ export const timingOptions = (defaults: TimingOptions): Option[] => [
     .default(defaults.warmup),
 ];
 
+/** These also apply to `--fabric`. */
+const membershipOptions: readonly Option[] = [
+  new Option(
+    '--orderers <number>',
+    'number of orderers (default: 4 in the fault model byzantine, otherwise 3)',
+  ).argParser(integerParser(1, 16)),
+  faultModelOption().default('byzantine'),
+];
+
 export const networkOptions: readonly Option[] = [
-  new Option('--orderers <number>', 'number of orderers')
-    .argParser(integerParser(4, 16))
-    .default(4),
+  ...membershipOptions,
   new Option('--writers <policy>', 'anyone: signatures are not verified; listed: they are')
     .choices(['anyone', 'listed'])
     .default('anyone'),
@@ -153,7 +164,7 @@ export const contenderOptions: readonly Option[] = [
     .conflicts(faultOptions),
   new Option(
     '--compare <path>',
-    'measure the orderers of another built checkout in this folder in turns with ours, with the same options except --fast-path; with `bench --fabric`, another executable `orderer`',
+    'measure the orderers of another built checkout in this folder in turns with ours, with the same options except --fast-path and --fault-model; with `bench --fabric`, another executable `orderer`',
   ).conflicts(faultOptions),
   new Option(
     '--compare-etcd <path>',
@@ -167,10 +178,10 @@ export const contenderOptions: readonly Option[] = [
 
 /** Also warns if durable writes would take no time. */
 export function conditionsOf(options: NetworkOptions) {
-  const { orderers, writers, durability, provider = 'shm', fastPath, pollUs } = options;
+  const { faultModel, writers, durability, provider = 'shm', fastPath, pollUs } = options;
   if (durability === 'sync') warnIfInMemory();
-  const cores = availableParallelism();
-  return { cores, orderers, writers, durability, provider, fastPath, pollUs };
+  const [cores, orderers] = [availableParallelism(), ordererCountOf(options)];
+  return { cores, faultModel, orderers, writers, durability, provider, fastPath, pollUs };
 }
 
 export const benchOptions: readonly Option[] = [
@@ -239,7 +250,7 @@ export const benchOptions: readonly Option[] = [
   ).conflicts([
     ...faultOptions,
     ...loadOptions,
-    ...namesOf(variantOptions),
+    ...namesOf(variantOptions.filter((option) => !membershipOptions.includes(option))),
     ...otherServices,
     'beside',
     'profile',

@@ -4,7 +4,8 @@
  */
 import type { CommandUnknownOpts } from 'commander';
 import { Failure } from '../../cli/terminal/failure.ts';
-import { integerParser } from '../../cli/terminal/output.ts';
+import { faultModelOption, integerParser } from '../../cli/terminal/output.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { figuresOf, type LoadFigures, measurePlans, type Timing } from '../harness/measure.ts';
 import {
   compareServices,
@@ -16,6 +17,7 @@ import {
 import { measureInTurns } from '../harness/rounds.ts';
 import { givenOptions, subcommand } from '../harness/subcommand.ts';
 import { warnIfInMemory } from '../harness/temporary-home.ts';
+import { ordererCountOf } from '../rest/network.ts';
 import { nodeData } from './frames.ts';
 import { type CoordinationService, type Service, startWithGateway } from './gateways.ts';
 import { holderTimeoutMs, measureHandOver } from './hand-over.ts';
@@ -26,6 +28,7 @@ import { measureWrites } from './writes.ts';
 import { findZooKeeper, startZooKeeper } from './zookeeper.ts';
 
 type Options = {
+  readonly faultModel: FaultModelName;
   readonly compareZookeeper?: string;
   readonly duration: number;
   readonly warmup: number;
@@ -40,9 +43,10 @@ type Options = {
  */
 const heapMebibytesFor = (nodes: number): number => Math.max(1000, Math.ceil((1.5 * nodes) / 1024));
 
-async function measure({ compareZookeeper, duration, warmup, rounds, nodes, writes }: Options) {
+async function measure(options: Options) {
+  const { faultModel, compareZookeeper, duration, warmup, rounds, nodes, writes } = options;
   const timing = { warmupSeconds: warmup, seconds: duration };
-  const services: Service[] = [{ name: 'verbatim', start: startWithGateway }];
+  const services: Service[] = [{ name: 'verbatim', start: () => startWithGateway(faultModel) }];
   if (compareZookeeper !== undefined) {
     const program = await findZooKeeper('--compare-zookeeper', compareZookeeper);
     services.push({
@@ -52,7 +56,7 @@ async function measure({ compareZookeeper, duration, warmup, rounds, nodes, writ
     });
   }
   warnIfInMemory();
-  const run = { dataBytes: nodeData.length, ...timing, rounds };
+  const run = { faultModel, dataBytes: nodeData.length, ...timing, rounds };
   if (writes) return { ...run, results: await measureWrites(services, timing, rounds) };
   const results = await measureAll(services, timing, rounds, nodes);
   const zooKeeperHeapMiB = services.length > 1 ? heapMebibytesFor(nodes) : undefined;
@@ -138,8 +142,9 @@ function allRows(nodes: number, hasSnapshot: boolean): Row<AllFigures>[] {
 function describe(report: Report): Text {
   const { dataBytes, warmupSeconds, seconds, rounds } = report;
   const timing = `${seconds} s of each load after ${warmupSeconds} s, rounds: ${rounds}`;
+  const orderers = `${ordererCountOf(report)} orderers, fault model ${report.faultModel}`;
   const lines: Line[] = [
-    ['run', 'coordination, 1 gateway, 4 orderers, writers listed, sync'],
+    ['run', `coordination, 1 gateway, ${orderers}, writers listed, sync`],
     ['load', `${dataBytes}-byte nodes, ${timing}`],
   ];
   if (!('nodes' in report))
@@ -186,4 +191,5 @@ export const coordinationCommand = subcommand('coordination', {
     1_000_000,
   )
   .option('--writes', 'only setData by one client and by 64; the servers start and warm up once')
+  .addOption(faultModelOption().default('byzantine'))
   .hook('preAction', rejectOtherOptions);

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { logFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import {
   environmentWithout,
   type RunningService,
@@ -21,9 +22,9 @@ export type Service = { readonly name: string; start(nodes: number): Promise<Coo
 /** All gateways of a network share it. */
 const snapshotFolderOf = ({ home }: BenchNetwork): string => join(home.path, 'snapshots');
 
-/** Four durable orderers that verify signatures, and one gateway. */
-export async function startWithGateway(): Promise<CoordinationService> {
-  const orderers = await startBenchNetwork({ writers: 'listed', durability: 'sync' });
+/** Durable orderers that verify signatures and tolerate one fault, and one gateway. */
+export async function startWithGateway(faultModel: FaultModelName): Promise<CoordinationService> {
+  const orderers = await startBenchNetwork({ faultModel, writers: 'listed', durability: 'sync' });
   const { close } = orderers;
   try {
     const { port, pid } = await startGateway(orderers, 1);

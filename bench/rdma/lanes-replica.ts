@@ -15,9 +15,10 @@ import { type Load, Results } from '../harness/load.ts';
 /**
  * `writes`: payload and proposals are written into rings, votes to the vote board, as the orderer
  * does. `messages`: each of them is a message in one queue. `reads`: payload stays at its origin
- * and is read by the others; the rest as in `writes`.
+ * and is read by the others; the rest as in `writes`. `passive` is another protocol, which
+ * `passive-replica.ts` runs.
  */
-type TransferMode = 'writes' | 'messages' | 'reads';
+type TransferMode = 'writes' | 'messages' | 'reads' | 'passive';
 
 export type Plan = {
   readonly provider: Provider;
@@ -34,8 +35,8 @@ export type Plan = {
  * Just long enough for the transport to offer it for an RDMA read. In the mode `messages` it is
  * sent in two halves.
  */
-const batchBytes = 66_000;
-const window = 64;
+export const batchBytes = 66_000;
+export const window = 64;
 const phases = { prepare: 0, commit: 1 } as const;
 const kinds = { batch: 1, proposal: 2, vote: 3 } as const;
 

@@ -1,7 +1,7 @@
 /**
  * `verbatim bench lanes`: sends the messages of the protocol by one-sided writes, by messages in
  * one queue, and with payload that the receivers read. docs/rdma.md explains which way the orderer
- * uses, and why.
+ * uses, and why. The passive followers of DARE and APUS are measured as a reference.
  */
 import { join } from 'node:path';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
@@ -26,7 +26,7 @@ async function measure(options: Options) {
   const results = [];
   for (const provider of options.provider ? [options.provider] : (['shm', 'tcp'] as const)) {
     for (const replicas of options.replicas) {
-      for (const mode of ['writes', 'messages', 'reads'] as const) {
+      for (const mode of ['writes', 'messages', 'reads', 'passive'] as const) {
         const run = (depth: number) =>
           runReplicas({ provider, mode, depth }, replicas, options.duration);
         const [sequential, pipelined] = [await run(1), await run(depthMax)];
@@ -70,7 +70,10 @@ function runReplicas(
         privateKey,
       }),
     );
-    const module = new URL('lanes-replica.js', import.meta.url).href;
+    const { href: module } =
+      mode === 'passive'
+        ? new URL('passive-replica.js', import.meta.url)
+        : new URL('lanes-replica.js', import.meta.url);
     const options = {
       name: `${n} replicas, ${provider}, ${mode}`,
       warmupSeconds: seconds / 2,
@@ -86,7 +89,7 @@ function runReplicas(
 
 export const lanesCommand = subcommand('lanes', {
   description:
-    'compare three ways to send votes and batches: one-sided writes, messages, and reads',
+    'compare three ways to send votes and batches (one-sided writes, messages, reads) with a leader that writes to passive followers',
   examples: ['verbatim bench lanes --replicas 4,7'],
   measure,
   describe: ({ results }) => ({
@@ -97,7 +100,7 @@ export const lanesCommand = subcommand('lanes', {
   .option(
     '--replicas <n,…>',
     'numbers of replicas',
-    (text) => text.split(',').map(integerParser(4, 16)),
+    (text) => text.split(',').map(integerParser(3, 16)),
     [4, 7, 10, 16],
   )
   .addOption(providerOption());

@@ -1,10 +1,12 @@
 /** The conditions under which a REST network is measured. Its report contains them. */
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { formatCount, type Line } from '../harness/report.ts';
 import type { LoadOptions } from '../harness/request-load.ts';
 import type { Wait } from './submissions.ts';
 
 export type Conditions = {
   readonly cores: number;
+  readonly faultModel: FaultModelName;
   readonly orderers: number;
   readonly writers: 'anyone' | 'listed';
   readonly durability: string;
@@ -18,9 +20,11 @@ export type Submissions = LoadOptions & { readonly wait: Wait };
 export type Run = Conditions & Submissions;
 
 export function describeNetwork(conditions: Conditions & { readonly fault?: string }): string {
-  const { orderers, writers, durability, provider, fastPath, pollUs, fault = 'none' } = conditions;
+  const { orderers, faultModel, writers, durability, provider, fastPath, pollUs } = conditions;
+  const { fault = 'none' } = conditions;
   const parts = [`${orderers} orderers`, `writers ${writers}`, durability, provider];
-  parts.push(`fast path ${fastPath ? 'on' : 'off'}`);
+  if (faultModel === 'byzantine') parts.push(`fast path ${fastPath ? 'on' : 'off'}`);
+  else parts.push(`fault model ${faultModel}`);
   if (pollUs > 0) parts.push(`polling for ${pollUs} µs`);
   if (fault !== 'none') parts.push(`one orderer ${fault}`);
   return parts.join(', ');

@@ -8,7 +8,7 @@ import type { ClusterJson } from '../../api/json-types.ts';
 import { apiPort, type Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
 import { describeSummary, Histogram } from '../harness/histogram.ts';
 import { withLoad } from '../harness/load-processes.ts';
 import { formatCount, showProgress, type Text } from '../harness/report.ts';
@@ -47,7 +47,7 @@ export async function measureFailovers(network: Network, run: Run, fault: Fault)
 /** Records the duration of each failover. Returns the IDs of the transactions that it has submitted. */
 async function failPrimaries(
   network: Network,
-  { mode, times, wait }: Run & Fault,
+  { mode, times, wait, faultModel }: Run & Fault,
   durations: Histogram,
 ) {
   const { orderers } = network;
@@ -62,7 +62,7 @@ async function failPrimaries(
     // The primary and its next successors fail: as many as the others can tolerate to lose.
     const primary = orderers.indexOf(await waitUntilAllVote(network));
     const others = [...orderers.slice(primary), ...orderers.slice(0, primary)];
-    const victims = others.splice(0, byzantineFaultModel(orderers.length).f);
+    const victims = others.splice(0, faultModelOf(faultModel, orderers.length).f);
     const sender = createSubmissionSender([apiPort(network, others[round % others.length]!)]);
     envelopes.renewList(submission.body);
     certifiedIds.push(...transactionIdsOf(submission.body));

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { apiPort, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
 import { signerFromPem } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
 import type { Load, Results } from '../harness/load.ts';
 import type { LoadPlans } from '../harness/load-processes.ts';
 import { createRequestLoad, planRequests, type Schedule } from '../harness/request-load.ts';
@@ -38,11 +38,11 @@ export function planSubmissions(network: Network, run: Run & Pick<Plan, 'isAudit
   return planRequests(import.meta.url, plan, ports);
 }
 
-/** Transactions per second whose signatures all cores could verify, if f + 1 orderers verify each. */
+/** Transactions per second whose signatures all cores could verify, if b + 1 orderers verify each. */
 export const verifiablePerSecond = (
-  { cores, orderers }: Conditions,
+  { cores, orderers, faultModel }: Conditions,
   verifyMicros: number,
-): number => (1e6 * cores) / ((byzantineFaultModel(orderers).f + 1) * verifyMicros);
+): number => (1e6 * cores) / ((faultModelOf(faultModel, orderers).b + 1) * verifyMicros);
 
 /** With `isAudited`, `Load.stop` returns the IDs of the confirmed transactions, by list. */
 export function openLoad(plan: Plan, results: Results): Load {

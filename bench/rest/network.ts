@@ -36,6 +36,12 @@ export type BenchNetworkOptions = Pick<
   readonly instrument?: ((home: string) => LaunchOptions) | undefined;
 };
 
+export const ordererCountOf = ({
+  orderers,
+  faultModel = 'byzantine',
+}: Pick<BenchNetworkOptions, 'orderers' | 'faultModel'>): number =>
+  orderers ?? (faultModel === 'byzantine' ? 4 : 3);
+
 /** Creates the network and resolves when all orderers are ready. */
 export async function startBenchNetwork(options: BenchNetworkOptions): Promise<BenchNetwork> {
   const benchNetwork = await createBenchNetwork(options);
@@ -52,13 +58,13 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
     keep = false,
     build,
     faultModel = 'byzantine',
-    orderers = faultModel === 'byzantine' ? 4 : 3,
     writers,
     durability,
     provider,
     fastPath,
     pollUs,
   } = options;
+  const orderers = ordererCountOf(options);
   return startInHome(async (home) => {
     const basePort = await findFreeBasePort(orderers);
     const settings = {

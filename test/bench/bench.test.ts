@@ -108,6 +108,7 @@ t.test('load: rejects an envelope size below the minimum', async (t) => {
 });
 
 const run = {
+  faultModel: 'byzantine' as const,
   ...({ cores: 2, orderers: 4, writers: 'listed', durability: 'sync', provider: 'shm' } as const),
   ...{ fastPath: true, pollUs: 0 },
   ...{

@@ -105,9 +105,10 @@ t.test('bench: wrong options of a comparison start nothing', async (t) => {
     [['--compare', folder], /no built checkout of Verbatim: .*main\.js is missing/],
     [['--compare', process.execPath], /this is no folder. Add --fabric/],
     [['--compare', projectFolder, '--idle'], /'--compare <path>' cannot be used with .*'--idle'/],
-    [['--beside', 'size=1'], /pairs name=value, with the names orderers, writers/],
+    [['--beside', 'size=1'], /pairs name=value, with the names orderers, fault-model, writers/],
     [['sweep', '--beside', 'provider=udp'], /Allowed choices are shm, tcp, verbs/],
     [['sweep', '--plot', '/missing/sweep.svg'], /its folder is missing/],
+    [['--orderers', '3', '--kill-primary', '1'], /needs more orderers/],
     [['--channels', '2'], /--channels needs --idle or --fabric/],
     [['--rounds', '2', '--keep'], /--keep needs --fabric/],
     [['--compare-etcd', '/missing/etcd'], /--compare-etcd \/missing\/etcd: there is no such file/],
@@ -126,6 +127,24 @@ t.test('bench --idle --channels: measures further channels and a restart', async
   const report = await bench(t, '--idle', '--channels', '1', ...shortRun);
   t.match(report, { mode: 'idle', idlePercentOfCore: Number, idleChannel: { cpuPercent: Number } });
   t.ok(report.idleChannel.restartSeconds > 0);
+});
+
+t.test('bench lanes: each pattern decides batches', async (t) => {
+  const { results } = await bench(
+    t,
+    'lanes',
+    '--replicas',
+    '3',
+    '--provider',
+    'shm',
+    '--duration',
+    '1',
+  );
+  const deciding = results.filter((each: Record<string, number>) => each['a second']! > 0);
+  t.match(
+    deciding,
+    ['ours', 'messages', 'reads', 'passive'].map((lanes) => ({ lanes })),
+  );
 });
 
 t.test('bench look-ups: measures reads in a generated chain', async (t) => {
