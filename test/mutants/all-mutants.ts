@@ -1,5 +1,6 @@
 /** All mutants, and the sample of them that CI runs. */
 import type { SeededRandom } from '../simulation/seeded-random.ts';
+import { counterBugs } from './counter.ts';
 import { fastPathBugs } from './fast-path.ts';
 import { knownBugs } from './known-bugs.ts';
 import type { Mutant } from './mutant.ts';
@@ -17,6 +18,7 @@ export const allMutants: readonly Mutant[] = [
   ...fabricRights,
   ...apiRights,
   ...fastPathBugs,
+  ...counterBugs,
 ];
 
 /** The top-level folder of its file. */

@@ -1,6 +1,6 @@
 /**
  * `npm run mutants` applies each mutant to a copy of the compiled code, and prints which check
- * detects it. `-- M12 M40` selects mutants, `-- --sample 6` a random one of each area.
+ * detects it. `-- M12 M40` selects mutants, `-- --sample 7` a random one of each area.
  */
 
 import { availableParallelism } from 'node:os';
