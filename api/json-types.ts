@@ -188,29 +188,36 @@ export const chain = object(
 );
 
 export type MemberJson = ValueOf<typeof member>;
-export const member = object({
-  id: uint,
-  mspId: text,
-  endpoint: text,
-  publicKey: text,
-  connected: bool,
-  version: described(text, 'Version of its program; empty if it is unknown.'),
-  protocol: described(
-    uint,
-    'Version of the protocol between it and this orderer; of this orderer: the newest one it supports.',
-  ),
-  height: uint64,
-  lag: uint64,
-  view: uint64,
-  role: enumOf('primary', 'backup', 'changing', 'recovering', 'unreachable'),
-  provider: described(text, 'What carries the connection to it.'),
-  suspicions: described(
-    arrayOf(object({ reason: text, count: uint })),
-    'Its faults that this orderer has counted since its start.',
-  ),
-  isSuspected: described(bool, 'True if it is the primary, and this orderer suspects it.'),
-  notReady: described(arrayOf(text), 'Why it is not ready, as far as this orderer can see.'),
-});
+export const member = object(
+  {
+    id: uint,
+    mspId: text,
+    endpoint: text,
+    publicKey: text,
+    connected: bool,
+    version: described(text, 'Version of its program; empty if it is unknown.'),
+    protocol: described(
+      uint,
+      'Version of the protocol between it and this orderer; of this orderer: the newest one it supports.',
+    ),
+    height: uint64,
+    lag: uint64,
+    view: uint64,
+    role: enumOf('primary', 'backup', 'changing', 'recovering', 'unreachable'),
+    provider: described(text, 'What carries the connection to it.'),
+    suspicions: described(
+      arrayOf(object({ reason: text, count: uint })),
+      'Its faults that this orderer has counted since its start.',
+    ),
+    isSuspected: described(bool, 'True if it is the primary, and this orderer suspects it.'),
+    lacksCounter: described(
+      bool,
+      'True if it does not vote because it cannot use its trusted counter. Otherwise absent.',
+    ),
+    notReady: described(arrayOf(text), 'Why it is not ready, as far as this orderer can see.'),
+  },
+  ['lacksCounter'],
+);
 
 /** A fault of this orderer's files or settings. It does not affect readiness. */
 export type WarningJson = ValueOf<typeof warning>;

@@ -62,6 +62,7 @@ function members(dependencies: ApiDependencies): MemberJson[] {
         .filter(([[, orderer]]) => orderer === String(id))
         .map(([[reason = ''], count]) => ({ reason, count })),
       isSuspected: consensus.primary === peer && consensus.suspectedView >= consensus.view,
+      ...(connected && status?.lacksCounter === true && { lacksCounter: true }),
       notReady: isSelf ? failed.map(describeCheck) : peerProblems(dependencies, peer, failed),
     };
   });

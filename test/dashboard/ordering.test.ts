@@ -107,7 +107,7 @@ t.test(
 );
 
 t.test(
-  'dashboard: shows the fault model, and what it tolerates',
+  'dashboard: shows the fault model, what it tolerates, and the counters',
   { skip: skipReason() },
   async (t) => {
     const { page, errors } = await openTab(t, { viewport: { width: 360, height: 740 } });
@@ -127,6 +127,18 @@ t.test(
         new RegExp(`Fault model${name}.*Fast pathoff`),
       );
     }
+    const hybrid = port.main.clusterOverrides;
+    const withoutCounters = (count: number) =>
+      members.map((member, index) => (index < count ? { ...member, lacksCounter: true } : member));
+    port.main.clusterOverrides = { ...hybrid, counter: { isReachable: true, isSameUser: true } };
+    await see(page, 'runs as the same user as the orderer');
+    const counter = { isReachable: false, problem: 'its socket does not exist' };
+    port.main.clusterOverrides = { ...hybrid, counter, members: withoutCounters(1) };
+    await see(page, 'Cause: its socket does not exist.');
+    await see(page, 'One more failure stops the ordering.');
+    port.main.clusterOverrides = { ...hybrid, counter, members: withoutCounters(2) };
+    await see(page, 'orderers 1 and 2 cannot use a trusted counter');
+    t.equal(await page.locator(green).count(), 0);
     t.strictSame(await findBarriers(page), []);
     t.strictSame(errors, []);
   },

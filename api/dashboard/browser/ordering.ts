@@ -75,6 +75,15 @@ export function assessOrdering(
       `Start the unreachable orderers, or repair the network between them. Ordering then continues by itself.${lost}`,
     );
   }
+  const withoutCounter = members.filter(
+    ({ role, lacksCounter }) => lacksCounter && role !== 'recovering',
+  );
+  if (voting - withoutCounter.length < quorum) {
+    return stopped(
+      `There is no quorum: ${quorum} of ${n} orderers are needed, and ${namesOf(withoutCounter)} cannot use a trusted counter.`,
+      'Start the counters. The check `counter` in `/readyz` of each orderer names the cause.',
+    );
+  }
   const quorumCheck = failed.get('quorum');
   if (quorumCheck !== undefined) {
     return stopped(

@@ -13,7 +13,8 @@ const roleTones: Readonly<Record<MemberJson['role'], Tone>> = {
   unreachable: 'bad',
 };
 
-export function drawRole({ role }: MemberJson): Child {
+export function drawRole({ role, lacksCounter }: MemberJson): Child {
+  if (lacksCounter) return badge('bad', 'no counter');
   return badge(roleTones[role] ?? 'plain', role === 'changing' ? 'changing view' : role);
 }
 
@@ -28,7 +29,7 @@ export function drawTolerance({ cluster, ordering }: Status): Child {
     );
   }
   const voting = members.filter(
-    ({ role }) => role !== 'unreachable' && role !== 'recovering',
+    ({ role, lacksCounter }) => role !== 'unreachable' && role !== 'recovering' && !lacksCounter,
   ).length;
   const spare = voting - quorum;
   if (spare >= 0 && ordering.kind !== 'working') return undefined;
