@@ -76,7 +76,7 @@ export async function findRemoteUrls(): Promise<string[] | undefined> {
 }
 
 /** `name`: undefined for the first channel. Throws a Failure if no orderer is running. */
-export function accessTo(administration: Administration, name: string | undefined): ChannelAccess {
+export function accessTo(administration: Administration, name: string | undefined): Administration {
   const { urls, home } = administration;
   const isFirst = name === (channelInUrls() ?? findNetwork(home)?.channel);
   if (urls.length > 0)

@@ -35,7 +35,9 @@ export type ChannelAccess = {
 };
 
 /** Returns the change of this config; undefined if the config needs none. */
-export type CreateChange = (config: ChannelConfig) => ConfigChange | undefined;
+export type CreateChange = (
+  config: ChannelConfig,
+) => ConfigChange | undefined | Promise<ConfigChange | undefined>;
 
 /**
  * Fetches the newest config block that one of the orderers has. Its certificate is not verified: an
@@ -99,7 +101,7 @@ export async function changeConfig(
       throw error;
     }
     // An earlier update with the same change may have been ordered instead.
-    if (createChange(await fetchConfig(access.urls)) === undefined) return;
+    if ((await createChange(await fetchConfig(access.urls))) === undefined) return;
     throw new Failure(
       'timeout',
       'The change is under way: it was submitted, but not ordered yet, and may still take effect. `verbatim status` shows whether a quorum is running. Run the same command again to finish the change.',
@@ -118,7 +120,7 @@ export async function checkChange(
 ): Promise<Uint8Array | undefined> {
   const current = await fetchConfigBlock(access.urls);
   const config = channelConfig(nodeCrypto, current);
-  const change = createChange(config);
+  const change = await createChange(config);
   if (change === undefined) return undefined;
   const administrator = findAdministrator(config, access.adminKey);
   const options = { timestampMs: Date.now(), nonce: randomBytes(24) };

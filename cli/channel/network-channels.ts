@@ -5,8 +5,10 @@ import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { ProblemError } from '../../api/client/request.ts';
 import type { ChannelJson } from '../../api/json-types.ts';
-import { channelConfig } from '../../ledger/config/config.ts';
+import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { syncEntry } from '../../ledger/io/durable-folder.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { channelInUrls, readTrustedGenesis } from '../client/connection.ts';
@@ -15,20 +17,32 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { joinChannel, leaveChannel, listChannels } from '../network/channels.ts';
 import { grantAdministratorRole } from '../network/clients.ts';
 import { createGenesisBlock, type Writers } from '../network/create-network.ts';
-import { isFastPathDefault, knowsFastPath, requireFastPathVersions } from '../network/fast-path.ts';
+import { isFastPathDefault } from '../network/fast-path.ts';
 import { channelFile, channelUrl, findAddedChannels } from '../network/home.ts';
 import { fetchChannelState } from '../network/orderers.ts';
+import { knowsSetting, requireVersions } from '../network/versions.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { exitCodes, Failure, throwFailures } from '../terminal/failure.ts';
-import type { Survey } from './administration.ts';
-import { fetchVerifiedConfig } from './config-change.ts';
+import { accessTo, type Survey } from './administration.ts';
+import { fetchConfig, fetchVerifiedConfig } from './config-change.ts';
+import {
+  type NamedCounters,
+  nameCounters,
+  withNamedCounters,
+  withRunningCounters,
+} from './counters.ts';
 import { findClientKey, requireOwnRules } from './writers.ts';
 
 /** The channels of each orderer that responds, by its id. */
 export type ChannelLists = ReadonlyMap<number, readonly ChannelJson[]>;
 
 /** The settings of a new channel that were given. */
-type ChannelOptions = { readonly writers?: Writers; readonly fastPath?: boolean };
+type ChannelOptions = {
+  readonly writers?: Writers;
+  readonly fastPath?: boolean;
+  readonly faultModel?: FaultModelName;
+  readonly counter?: NamedCounters | undefined;
+};
 
 /** Orderers of earlier versions have the first channel only, and are left out. */
 export async function fetchChannelLists({ responders }: Survey): Promise<ChannelLists> {
@@ -87,6 +101,16 @@ export async function fetchFurtherChannels(survey: Survey): Promise<string[]> {
   );
 }
 
+/** The configs in force: that of the first channel, and those of the `further` ones. */
+export async function fetchConfigs(
+  survey: Survey,
+  further: readonly string[],
+): Promise<ChannelConfig[]> {
+  const configs = [survey.config];
+  for (const name of further) configs.push(await fetchConfig(accessTo(survey, name).urls));
+  return configs;
+}
+
 /** Block 0 of a further channel. It is never fetched from an orderer, which could forge it. */
 export function readChannelFile(home: string, name: string): Uint8Array {
   const file = channelFile(home, name);
@@ -99,9 +123,15 @@ export function readChannelFile(home: string, name: string): Uint8Array {
 
 /**
  * Creates block 0 unless it exists, joins the orderers, and waits until they are ready. Returns the
- * ids of the ready ones, and a Failure for each of the others.
+ * ids of the ready ones, and a Failure for each of the others. `onCreated` is called when a quorum has
+ * joined a new channel, with the base URLs of the channel.
  */
-export async function addChannel(survey: Survey, name: string, options: ChannelOptions) {
+export async function addChannel(
+  survey: Survey,
+  name: string,
+  options: ChannelOptions,
+  onCreated: (config: ChannelConfig, joined: readonly Responder[]) => Promise<void>,
+) {
   const { home, config, responders } = survey;
   if (name === config.channel) throw new Failure('failed', `"${name}" is the first channel.`);
   const lists = await fetchChannelLists(survey);
@@ -109,10 +139,12 @@ export async function addChannel(survey: Survey, name: string, options: ChannelO
   const genesis = isNew
     ? await createGenesis(survey, lists, name, options)
     : readChannelFile(home, name);
-  const { settings } = channelConfig(nodeCrypto, genesis);
+  const created = channelConfig(nodeCrypto, genesis);
+  const { settings, faultModel } = created;
   for (const [setting, flag] of [
     ['writers', '--writers'],
     ['fastPath', '--fast-path'],
+    ['faultModel', '--fault-model'],
   ] as const) {
     if ((options[setting] ?? settings[setting]) === settings[setting]) continue;
     throw new Failure(
@@ -137,24 +169,29 @@ export async function addChannel(survey: Survey, name: string, options: ChannelO
     ({ id }) => failures.get(id)?.exitCode === exitCodes.rejected,
   );
   if (isNew && isRejected) await rm(channelFile(home, name));
-  const ready = await succeeding(
-    joined.length < config.faultModel.quorum ? [] : joined,
-    ({ url, id }) => waitForState(id, () => fetchChannelState(channelUrl(url, name), id)),
+  if (joined.length < faultModel.quorum) return { ready: [], failures };
+  const inChannel = joined.map((orderer) => ({ ...orderer, url: channelUrl(orderer.url, name) }));
+  if (isNew) await onCreated(created, inChannel);
+  const ready = await succeeding(inChannel, ({ url, id }) =>
+    waitForState(id, () => fetchChannelState(url, id)),
   );
   return { ready: ready.map(({ id }) => id), failures };
 }
 
-/** With the members and the administrators that the first channel has now. */
+/** With the members, the administrators and by default the fault model that the first channel has. */
 async function createGenesis(
   survey: Survey,
   lists: ChannelLists,
   channel: string,
-  { writers = 'listed', fastPath }: ChannelOptions,
+  { writers = 'listed', fastPath, faultModel: chosenModel, counter }: ChannelOptions,
 ): Promise<Uint8Array> {
   // Clients will trust this block, so no orderer may choose its members.
   const config = await fetchVerifiedConfig(survey.urls, readTrustedGenesis());
   requireOwnRules(config);
-  const { consenters, administrators, faultModel } = config;
+  const { consenters, administrators } = config;
+  const faultModel = faultModelOf(chosenModel ?? config.faultModel.name, consenters.length);
+  if (counter !== undefined && faultModel.name !== 'hybrid')
+    throw new Failure('usage', '--counter needs --fault-model hybrid.');
   const earlier = survey.responders.map(({ id }) => id).filter((id) => !lists.has(id));
   if (earlier.length > 0 || lists.size < faultModel.quorum) {
     const cause =
@@ -164,15 +201,31 @@ async function createGenesis(
     throw new Failure('failed', `${cause} Nothing was changed.`);
   }
   const reports = survey.responders.map(({ cluster }) => cluster);
-  if (fastPath) requireFastPathVersions(reports);
+  if (fastPath) requireVersions(reports, 'fastPath');
+  if (faultModel.name !== 'byzantine' && config.faultModel.name === 'byzantine') {
+    requireVersions(reports, 'faultModel');
+    throwFailures(
+      findSilent(survey, 'Start it, so that its version is known. Nothing was changed.').values(),
+    );
+  }
+  let members: readonly ConsenterEntry[] = consenters;
+  if (faultModel.name === 'hybrid') {
+    members = withNamedCounters(
+      consenters,
+      await nameCounters(survey.local, { channel, consenters }, counter),
+    );
+    // Only the keys are compared: the orderers report the instances of the first channel.
+    await withRunningCounters(members, survey.responders);
+  }
   // An orderer that is down may have an earlier version, unless the first channel excludes those.
   const isSupported =
     config.settings.fastPath ||
-    (reports.length === consenters.length && reports.every(knowsFastPath));
+    (reports.length === consenters.length &&
+      reports.every((report) => knowsSetting(report, 'fastPath')));
   return createGenesisBlock({
     channel,
     writers,
-    consenters,
+    consenters: members,
     administrators,
     clientKey: findClientKey(survey.home),
     fastPath: fastPath ?? (isFastPathDefault && isSupported),

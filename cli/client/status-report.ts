@@ -1,6 +1,8 @@
 /** The output of `verbatim status`: a table of the orderers, and sentences about what needs attention. */
+import { faultModelNames, faultModelOf } from '../../ledger/fault-model.ts';
 import type { OrdererStatus } from '../network/health.ts';
 import { describeProviders } from '../supervisor/orderer-state.ts';
+import { describeFaultModel } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
 type Reachable = Extract<OrdererStatus, { readonly role: unknown }>;
@@ -39,6 +41,35 @@ export function statusRows(states: readonly OrdererStatus[]): object[] {
     const row = { id: state.id, ...columns, ...cells, readiness: state.readiness };
     return Object.fromEntries(Object.entries(row).map(([name, value]) => [name, value ?? '-']));
   });
+}
+
+/** The fault model in force, as the highest orderer reports it, and for `hybrid` the users of the counters. */
+export function faultModelNotes(states: readonly OrdererStatus[]): string[] {
+  const reachable = states.filter(isReachable);
+  const [highest] = reachable.toSorted((a, b) => Number(a.lag) - Number(b.lag));
+  if (highest === undefined) return [];
+  // Earlier versions know only this model, and do not report it.
+  const { name = 'byzantine', n = states.length } = highest.faultModel ?? {};
+  if (!faultModelNames.includes(name))
+    return ['Fault model: unknown to this version of the command.'];
+  const model = describeFaultModel(faultModelOf(name, Number(n)));
+  const users = reachable.map(({ id, counter }) => ({ id, isSameUser: counter?.isSameUser }));
+  return name === 'hybrid' ? [model, ...describeCounterUsers(users)] : [model];
+}
+
+/** A counter under the user of its orderer is no protection: that orderer can read its key. */
+export function describeCounterUsers(
+  counters: readonly { readonly id: number; readonly isSameUser: boolean | undefined }[],
+): string[] {
+  const describe = (isSameUser: boolean | undefined, text: string): string[] => {
+    const ids = counters.filter((counter) => counter.isSameUser === isSameUser).map(({ id }) => id);
+    return ids.length > 0 ? [`Counters ${text}: ${ids.join(', ')}.`] : [];
+  };
+  return [
+    ...describe(true, 'that run as the user of their orderer, and so do not protect against it'),
+    ...describe(false, 'that run as another user than their orderer'),
+    ...describe(undefined, 'whose user is not known'),
+  ];
 }
 
 /** Empty if all is well, or the table says everything. */

@@ -9,12 +9,15 @@ import {
   findJoined,
   removeChannel,
 } from '../channel/network-channels.ts';
+import { listInstances } from '../members/restart-block.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { channelFile, genesisFile } from '../network/home.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
+  countersOption,
   exampleHelp,
   fastPathOption,
+  faultModelOption,
   printJson,
   printTable,
   writersOption,
@@ -54,6 +57,8 @@ const add = new Command('add')
   .argument('<name>', 'lowercase letters, digits, dots and hyphens')
   .addOption(writersOption())
   .addOption(fastPathOption())
+  .addOption(faultModelOption('that of the first channel'))
+  .addOption(countersOption())
   .addHelpText(
     'after',
     exampleHelp(
@@ -68,6 +73,7 @@ const add = new Command('add')
         await surveyNetwork(administration),
         name,
         options,
+        (config, joined) => listInstances(administration, config, joined),
       );
       const file = channelFile(administration.home, name);
       if (ready.length > 0)

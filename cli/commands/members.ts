@@ -6,7 +6,13 @@ import { rekeyOrderer } from '../members/rekey.ts';
 import { restartNetwork } from '../members/restart.ts';
 import type { Network } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, type FlagsOf, parseOrdererId } from '../terminal/output.ts';
+import {
+  countersOption,
+  exampleHelp,
+  type FlagsOf,
+  parseCounterOption,
+  parseOrdererId,
+} from '../terminal/output.ts';
 import { changeCommand } from './change-command.ts';
 
 /** Runs a change, and prints what was done. */
@@ -39,6 +45,11 @@ function joiningCommand(name: string) {
     .option('--api <host:port>', 'on another machine: address of its API')
     .option('--transport <host:port>', 'on another machine: its address for the other orderers')
     .option('--fallback <host:port>', 'the same for TCP, if transport.fallback is used')
+    .option(
+      '--counter <key:instance>',
+      'on another machine, for hybrid: its counter, unless the config lists it',
+      parseCounterOption,
+    )
     .option(
       '--settings <file>',
       'orderer.json with the other settings (default: of an orderer here)',
@@ -98,13 +109,18 @@ const restart = changeCommand('restart')
     (text: string, others: readonly number[]) => [...others, parseOrdererId(text)],
     [],
   )
+  .addOption(countersOption())
   .option('--dry-run', 'only say after which block it would continue, and what that risks')
   .addHelpText(
     'after',
     exampleHelp('verbatim network restart', 'verbatim network restart --replace 3 4'),
   )
   .action(({ replace, dryRun, ...flags }) => {
-    const options = { lost: [...new Set(replace)], isDryRun: dryRun === true };
+    const options = {
+      lost: [...new Set(replace)],
+      isDryRun: dryRun === true,
+      counters: flags.counter,
+    };
     return runChange(flags, replace, (orderers) => restartNetwork(orderers, options));
   });
 

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { fetchMembers } from '../channel/administration.ts';
 import { fetchInstallations, urlsOf } from '../client/installations.ts';
+import { faultModelNotes } from '../client/status-report.ts';
 import { requireHosts, withoutBrackets } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
@@ -11,6 +12,7 @@ import { unitHome, unitName } from '../machine/unit.ts';
 import { readAccess, setAccess } from '../network/access-and-tls.ts';
 import { initNetwork, type NetworkOptions } from '../network/create-network.ts';
 import { prepareNetwork, runNetwork } from '../network/foreground.ts';
+import { fetchOrdererStates } from '../network/health.ts';
 import {
   apiUrl,
   findNetwork,
@@ -188,6 +190,14 @@ async function fetchRows() {
   return Promise.all((await findMembers(network)).map(fetchRow));
 }
 
+/** The fault model that the orderers report, or else the one that was last recorded here. */
+async function fetchNotes(): Promise<string[]> {
+  const network = openNetwork(networkHome());
+  const urls = network.orderers.map((id) => apiUrl(network, id));
+  const notes = await fetchOrdererStates(urls).then(faultModelNotes, () => []);
+  return notes.length > 0 ? notes : [describeFaultModel(faultModelIn(network))];
+}
+
 /** On several machines, another machine may have changed the members or moved one. */
 async function findMembers(network: Network): Promise<{ id: number; url: string }[]> {
   const recorded = network.orderers.map((id) => ({ id, url: apiUrl(network, id) }));
@@ -238,6 +248,7 @@ for (const command of [
     command: 'verbatim network',
     open: () => supervise(openNetwork(networkHome())),
     fetchRows,
+    fetchNotes,
     adviseElsewhere,
   }),
   ...memberCommands,

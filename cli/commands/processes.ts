@@ -18,6 +18,8 @@ export type NetworkKind = {
   open(): Supervisor;
   /** A row of `status` for each orderer. */
   fetchRows(): Promise<readonly Pick<OrdererState, 'state' | 'why' | 'providers'>[]>;
+  /** Lines below the table of `status`. */
+  fetchNotes?(): Promise<readonly string[]>;
   /** What does the work of a command on the machine of an orderer. */
   adviseElsewhere?(name: 'down' | 'kill' | 'logs', id: number | '<i>'): string;
 };
@@ -83,6 +85,7 @@ export function processCommands(kind: NetworkKind) {
             why,
           })),
         );
+      if (!json && kind.fetchNotes) console.log(`\n${(await kind.fetchNotes()).join('\n')}`);
       if (!rows.every(isReady)) process.exitCode = exitCodes.failed;
     });
 

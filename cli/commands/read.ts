@@ -18,7 +18,7 @@ import {
   readTrustedGenesis,
   withChannelOption,
 } from '../client/connection.ts';
-import { isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
+import { faultModelNotes, isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
 import { fetchOrdererStates } from '../network/health.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
@@ -163,7 +163,9 @@ function formatBlock({ number, time, kind, count, hash }: BlockJson): string {
 }
 
 const status = new Command('status')
-  .description('show role, view, height, lag, rate and readiness of each orderer')
+  .description(
+    'show role, view, height, lag, rate and readiness of each orderer, and the fault model',
+  )
   .option('-w, --watch', 'repeat every second')
   .option('--json', 'print JSON')
   .addHelpText(
@@ -176,7 +178,7 @@ const status = new Command('status')
       if (watch && process.stdout.isTTY) console.clear();
       if (json) printJson(states);
       else printTable(statusRows(states));
-      const notes = statusNotes(states, Date.now());
+      const notes = [...statusNotes(states, Date.now()), ...faultModelNotes(states)];
       if (notes.length > 0 && !json) console.log(`\n${notes.join('\n')}`);
       if (!watch && !isOrdering(states)) process.exitCode = exitCodes.failed;
       if (watch) await sleep(1_000);

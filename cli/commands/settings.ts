@@ -1,14 +1,24 @@
 /** `verbatim network settings`: shows and changes the settings of the channel. */
 import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
-import { fetchMembers } from '../channel/administration.ts';
-import { type ChannelAccess, changeConfig } from '../channel/config-change.ts';
+import type { ConfigChange } from '../../ledger/config/update.ts';
+import { type FaultModel, faultModelNames } from '../../ledger/fault-model.ts';
+import {
+  type Administration,
+  accessTo,
+  administer,
+  fetchMembers,
+} from '../channel/administration.ts';
+import { type ChannelAccess, changeConfig, fetchConfig } from '../channel/config-change.ts';
+import type { NamedCounters } from '../channel/counters.ts';
+import { describeModelChange, listCounters } from '../channel/fault-model.ts';
 import { fetchLastListedConfig, writersAfterAnyone } from '../channel/writers.ts';
+import { recordMembers } from '../members/addresses.ts';
 import { unverifiedSettings } from '../network/create-network.ts';
-import { findUnconnected, requireFastPathVersions } from '../network/fast-path.ts';
+import { findUnconnected, type LaterSetting, requireVersions } from '../network/versions.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, printTable } from '../terminal/output.ts';
+import { countersOption, exampleHelp, printTable } from '../terminal/output.ts';
 import { waitOut } from '../terminal/progress.ts';
-import { channelCommand, readConfig, withAccess } from './change-command.ts';
+import { channelCommand, readConfig } from './change-command.ts';
 import { anyoneWarning, printWriters } from './writers.ts';
 
 /** Time for connections that are being set up, such as after the previous change. */
@@ -17,16 +27,31 @@ const connectionTimeoutMs = 5_000;
 export const settingsCommand = channelCommand('settings')
   .description('show or change the settings of the channel, which are the same for all orderers')
   .argument('[name=value...]', 'settings to change')
+  .addOption(countersOption())
   .addHelpText('after', `\n${anyoneWarning}`)
-  .addHelpText('after', exampleHelp('verbatim network settings window=512 verify=all'))
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim network settings window=512 verify=all',
+      'verbatim network settings faultModel=hybrid',
+    ),
+  )
   .action(async (assignments, flags) => {
     const requested = parseSettings(assignments);
-    const writersNote =
-      assignments.length > 0
-        ? await withAccess(flags, (access) => changeSettings(access, requested))
-        : undefined;
+    if (flags.counter !== undefined && requested.faultModel !== 'hybrid')
+      throw new Failure('usage', '--counter needs faultModel=hybrid.');
+    const change = async (administration: Administration) => {
+      const access = accessTo(administration, flags.channel);
+      const changed = await changeSettings(access, requested, flags.counter);
+      if (requested.faultModel !== undefined) await recordMembers(administration);
+      return changed;
+    };
+    const { before, writersNote }: Partial<Changed> =
+      assignments.length > 0 ? await administer(flags.key, change) : {};
     const config = await readConfig(flags);
     printTable(Object.entries(config.settings).map(([name, value]) => ({ name, value })));
+    if (before !== undefined && before.name !== config.faultModel.name)
+      console.log(`\n${describeModelChange(before, config.faultModel)}`);
     if (config.settings.writers === 'anyone') console.log(`\n${anyoneWarning}`);
     else if (writersNote !== undefined) {
       console.log(`\n${writersNote}`);
@@ -50,29 +75,42 @@ export function withFittingBatches(
   return fitting < batchEnvelopesMax ? { batchEnvelopesMax: fitting, ...requested } : requested;
 }
 
-/** Returns where the writers come from, if they are listed now and were not before. */
+type Changed = {
+  readonly before: FaultModel;
+  /** Where the writers come from, if they are listed after the change and were not before. */
+  readonly writersNote: string | undefined;
+};
+
 async function changeSettings(
-  access: ChannelAccess,
+  access: Administration,
   requested: Partial<ChannelSettings>,
-): Promise<string | undefined> {
+  counters: NamedCounters | undefined,
+): Promise<Changed> {
+  const { faultModel: before, settings: previous } = await fetchConfig(access.urls);
+  const { faultModel = before.name } = requested;
   if (requested.pruning === 'allowed') await requirePruningSupport(access);
-  if (requested.fastPath) await requireFastPathSupport(access);
+  if (requested.fastPath && !previous.fastPath) await requireSupport(access, 'fastPath');
+  if (faultModel !== 'byzantine' && before.name === 'byzantine')
+    await requireSupport(access, 'faultModel');
   const lastListed =
     requested.writers === 'listed' ? await fetchLastListedConfig(access.urls) : undefined;
   let writersNote: string | undefined;
-  await changeConfig(access, (config) => {
+  await changeConfig(access, async (config): Promise<ConfigChange | undefined> => {
     const settings = withFittingBatches(requested, config.settings);
+    const consenters =
+      requested.faultModel === 'hybrid' && (await listCounters(access, config, counters));
+    const change = { settings, ...(consenters && { consenters }) };
     if (settings.writers === undefined || settings.writers === config.settings.writers) {
       const current: Readonly<Record<string, unknown>> = config.settings;
       const isInForce = Object.entries(settings).every(([name, value]) => current[name] === value);
-      return isInForce ? undefined : { settings };
+      return isInForce && !consenters ? undefined : change;
     }
-    if (settings.writers === 'anyone') return { settings, writers: [] };
+    if (settings.writers === 'anyone') return { ...change, writers: [] };
     const { writers, note } = writersAfterAnyone(config, lastListed ?? 'unknown');
     writersNote = note;
-    return { settings, writers };
+    return { ...change, writers };
   });
-  return writersNote;
+  return { before, writersNote };
 }
 
 /** The setting cannot be undone, and orderers of version 0.1 could no longer take part. */
@@ -90,16 +128,15 @@ async function requirePruningSupport({ urls }: ChannelAccess): Promise<void> {
 }
 
 /** The orderer that gets the update checks this too, unless it runs an earlier version. */
-async function requireFastPathSupport({ urls }: ChannelAccess): Promise<void> {
+async function requireSupport({ urls }: ChannelAccess, setting: LaterSetting): Promise<void> {
   const problem = await waitOut(connectionTimeoutMs, async () => {
-    const { config, responders } = await fetchMembers(urls);
-    if (config.settings.fastPath) return undefined;
+    const { responders } = await fetchMembers(urls);
     const reports = responders.map(({ cluster }) => cluster);
-    requireFastPathVersions(reports);
+    requireVersions(reports, setting);
     const ids = findUnconnected(reports).join(', ');
     return ids === ''
       ? undefined
-      : `fastPath is switched on only while all orderers are connected, so that their versions are known. Not connected: ${ids}. Nothing was changed.`;
+      : `${setting} is ${setting === 'fastPath' ? 'switched on' : 'changed'} only while all orderers are connected, so that their versions are known. Not connected: ${ids}. Nothing was changed.`;
   });
   if (problem !== undefined) throw new Failure('failed', problem);
 }
@@ -109,6 +146,7 @@ const enumValues = {
   writers: ['anyone', 'listed'],
   pruning: ['forbidden', 'allowed'],
   fastPath: [true, false],
+  faultModel: faultModelNames,
 } as const;
 
 /**

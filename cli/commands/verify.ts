@@ -6,7 +6,9 @@ import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
 import { toHex } from '../../ledger/text.ts';
 import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { verifyEvidence } from '../../ledger/verify/evidence.ts';
@@ -16,12 +18,19 @@ import { verificationFailure, verifyChain } from '../client/block-source.ts';
 import { channelOption, readTrustedGenesis } from '../client/connection.ts';
 import { openInput } from '../client/envelopes.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp } from '../terminal/output.ts';
+import { describeFaultModel, exampleHelp } from '../terminal/output.ts';
 
 function verifyCommand(name: string) {
   return new Command(name)
     .option('--genesis <file>', "trusted block 0 of the chain (default: the network's)")
     .addOption(channelOption());
+}
+
+/** `after`: the config after a block, which says whether Fabric's Raft orderers signed that block. */
+function describeModel({ faultModel }: ChannelConfig, after: ChannelConfig): string {
+  return describeFaultModel(
+    after.acceptsRaftBlocks ? faultModelOf('crash', faultModel.n) : faultModel,
+  );
 }
 
 const receipt = verifyCommand('receipt')
@@ -33,6 +42,7 @@ const receipt = verifyCommand('receipt')
     if (!verdict.ok) throw verificationFailure(verdict.why);
     const { signatures, n, block, index, writers } = verdict;
     console.log(`block ${block}, index ${index}: ${signatures} of ${n} signatures valid`);
+    console.log(describeFaultModel(verdict.faultModel));
     if (writers === 'anyone') {
       console.log(
         'The author is not proven: the channel accepts transactions of anyone, unverified.',
@@ -50,7 +60,7 @@ async function readJson(file: string | undefined): Promise<unknown> {
 }
 
 const evidence = verifyCommand('evidence')
-  .description('verify evidence: an orderer signed contradictory messages')
+  .description('verify evidence: an orderer or a counter signed contradictory messages')
   .argument('[file]', 'one item or a list, in JSON (default: standard input)')
   .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
   .action(async (file, { genesis }) => {
@@ -58,8 +68,11 @@ const evidence = verifyCommand('evidence')
     for (const item of items) {
       const verdict = verifyEvidence(nodeCrypto, item, readTrustedGenesis(genesis));
       if (!verdict.ok) throw verificationFailure(verdict.why);
+      const { consenter, kind } = verdict;
       console.log(
-        `consenter ${verdict.consenter} signed two contradictory messages (${verdict.kind})`,
+        kind === 'report'
+          ? `the counter of consenter ${consenter} signed two contradictory votes: it was copied, rolled back or subverted`
+          : `consenter ${consenter} signed two contradictory messages (${kind})`,
       );
     }
     if (items.length === 0) console.log('no evidence');
@@ -74,6 +87,7 @@ const block = verifyCommand('block')
   .addHelpText('after', exampleHelp('verbatim get block 1 --raw | verbatim verify block'))
   .action(async (files, { genesis }) => {
     let { config } = readGenesis(nodeCrypto, readTrustedGenesis(genesis));
+    let described = '';
     for (const file of files.length > 0 ? files : [undefined]) {
       const bytes = await buffer(openInput(file));
       const storedBlock = parseRawDataBlock(bytes);
@@ -88,6 +102,9 @@ const block = verifyCommand('block')
       const signatures = parseCertificate(storedBlock.metadata)?.signatures.length;
       const n = config.consenters.length;
       console.log(`block ${storedBlock.header.number}: ${signatures} of ${n} signatures valid`);
+      const model = describeModel(config, audited.head.config);
+      if (model !== described) console.log(model);
+      described = model;
       config = audited.head.config;
     }
   });
@@ -113,6 +130,7 @@ const chain = verifyCommand('chain')
     console.log(`${height - oldest} blocks valid; hash of the newest: ${toHex(tip)}`);
     if (oldest > 0)
       console.log(`The blocks below ${oldest} were pruned. Only their configs were verified.`);
+    console.log(describeModel(config, config));
   });
 
 export const commands = [

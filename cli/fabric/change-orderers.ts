@@ -19,8 +19,8 @@ import {
   keepOldFolder,
   type MemberChannel,
 } from '../members/procedure.ts';
-import { requireFastPathVersions } from '../network/fast-path.ts';
 import { fetchCluster } from '../network/health.ts';
+import { requireVersions } from '../network/versions.ts';
 import { describeState, isReady } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
@@ -125,7 +125,7 @@ export async function changeFastPath(network: FabricNetwork, fastPath: boolean):
     const reports = network.orderers.map((id) =>
       fetchCluster(`http://${restUrl(network, id)}`).catch(() => []),
     );
-    requireFastPathVersions((await Promise.all(reports)).flat());
+    requireVersions((await Promise.all(reports)).flat(), 'fastPath');
   }
   await inEach(await openChannels(network, noOrderer), ({ access }) =>
     changeConsenters(access, (config) => switchFastPath(config, fastPath)),

@@ -1,6 +1,6 @@
 /** Sets the addresses of one orderer in the files of this machine. */
 
-import type { Survey } from '../channel/administration.ts';
+import type { Administration } from '../channel/administration.ts';
 import { fetchConfig } from '../channel/config-change.ts';
 import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { environmentOf, readFolderConfig } from '../machine/orderer-folder.ts';
@@ -83,15 +83,20 @@ export async function recordAddresses(
   });
 }
 
-/** Makes the commands of the administrator's machine use the orderers that the channel has now. */
-export async function recordMembers({ home, local, urls }: Survey): Promise<void> {
+/** Makes the commands of the administrator's machine use the orderers and the fault model of the first channel. */
+export async function recordMembers({ home, local, urls }: Administration): Promise<void> {
   const network = findNetwork(home);
   if (network === undefined || (network.hosts ?? local) === undefined) return;
-  const { consenters } = await fetchConfig(urls);
+  const { consenters, faultModel } = await fetchConfig(urls);
   const added = consenters
     .filter(({ id }) => network.hosts !== undefined && network.hosts[id - 1] === undefined)
     .map(({ id, host, port }) => [id, formatAddress(host, port)]);
   const addresses = { ...Object.fromEntries(added), ...network.addresses };
   const orderers = consenters.map(({ id }) => id).sort((a, b) => a - b);
-  await writeNetwork(home, { ...network, orderers, ...(added.length > 0 && { addresses }) });
+  await writeNetwork(home, {
+    ...network,
+    orderers,
+    faultModel: faultModel.name,
+    ...(added.length > 0 && { addresses }),
+  });
 }

@@ -7,6 +7,7 @@ import { faultModelOf } from '../../ledger/fault-model.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { accessTo, type Survey } from '../channel/administration.ts';
 import { type CreateChange, changeConfig, checkChange } from '../channel/config-change.ts';
+import { hasSameKey } from '../channel/counters.ts';
 import { requireRemovable } from '../machine/orderer-ids.ts';
 import { fetchHeight } from '../network/health.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -73,15 +74,20 @@ export const isListed = (
 
 /**
  * Replaces consenter `id` by `member`; undefined for one of them adds or removes a consenter.
- * Changes the writers, too, because each orderer may sign for clients without a key.
+ * Changes the writers, too, because each orderer may sign for clients without a key. The counter stays,
+ * unless `member` has one with another key.
  */
 export function replaceMember(
   { consenters, writers, settings }: ChannelConfig,
   id: number | undefined,
   member: ConsenterEntry | undefined,
 ): ConfigChange {
-  const added = member === undefined ? [] : [member];
   const index = consenters.findIndex((consenter) => consenter.id === id);
+  const listed = consenters[index]?.counter;
+  // Each channel lists an instance of its own.
+  const isKept = member?.counter === undefined || hasSameKey(member.counter, listed);
+  const added =
+    member === undefined ? [] : [{ ...member, counter: isKept ? listed : member.counter }];
   const next: ConsenterEntry[] = [...consenters];
   next.splice(index < 0 ? next.length : index, 1, ...added);
   if (settings.writers === 'anyone') return { consenters: next };

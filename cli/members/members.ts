@@ -1,16 +1,25 @@
 /** Adds, replaces and removes the orderers of a REST network, by the procedure of `procedure.ts`. */
 import { existsSync } from 'node:fs';
-import { accessTo, findConsenter, type Survey } from '../channel/administration.ts';
-import { fetchConfig } from '../channel/config-change.ts';
-import { fetchFurtherChannels, readChannelFile } from '../channel/network-channels.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import { defaultSettings } from '../../ledger/config/settings.ts';
+import type { CounterEntry } from '../../ledger/counters.ts';
+import { findConsenter, type Survey } from '../channel/administration.ts';
+import { requireRunningCounter } from '../channel/counters.ts';
+import {
+  fetchConfigs,
+  fetchFurtherChannels,
+  readChannelFile,
+} from '../channel/network-channels.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { unitName } from '../machine/unit.ts';
 import { joinChannel } from '../network/channels.ts';
+import { provideCounter } from '../network/counters.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
-import { knowsFastPath } from '../network/fast-path.ts';
 import { fetchCluster } from '../network/health.ts';
 import { channelUrl, findOrdererFolders } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
+import { knowsSetting } from '../network/versions.ts';
 import { Failure } from '../terminal/failure.ts';
 import { recordAddresses, recordMembers } from './addresses.ts';
 import { memberChannels } from './consenter-change.ts';
@@ -28,7 +37,7 @@ import { layoutOf, placeOf, step } from './remote-steps.ts';
 /** Adds an orderer, or replaces orderer `replacedId` by one with a new key and empty ledgers. */
 export async function joinOrderer(
   survey: Survey,
-  typed: TypedOptions,
+  { counter: typedCounter, ...typed }: TypedOptions & { readonly counter?: CounterEntry },
   replacedId?: number,
 ): Promise<string> {
   const { home, config, local } = survey;
@@ -37,17 +46,25 @@ export async function joinOrderer(
   const id = unfinished?.member.id ?? replacedId ?? findFreeId(survey);
   const further = await fetchFurtherChannels(survey);
   const blocks = further.map((name) => readChannelFile(home, name));
+  const configs = await fetchConfigs(survey, further);
+  const counter = await chooseCounter(survey, configs, id, typedCounter);
   const supervisor = local && supervise(local);
   const command = replacedId === undefined ? 'add' : 'replace';
   const admitted = await admitOrderer<JoiningOrderer>({
     id,
     channels: memberChannels(survey, further, id, true),
-    prepare: async (check) =>
-      unfinished ?? createJoiningFolder(survey, id, { ...typed, command }, check),
+    async prepare(check) {
+      const checkWithCounter = (member: ConsenterEntry) => check({ ...member, counter });
+      const orderer =
+        unfinished ??
+        (await createJoiningFolder(survey, id, { ...typed, command }, checkWithCounter));
+      return { ...orderer, member: { ...orderer.member, counter } };
+    },
     async start(orderer) {
       if (supervisor) await supervisor.startListening([id]);
       else await requireInstalled(survey, orderer, !!unfinished);
-      await requireFittingVersion(survey, further, orderer);
+      await requireFittingVersion(configs, orderer);
+      if (counter) await requireRunningCounter({ id, url: orderer.url }, counter);
       for (const block of blocks) await joinChannel(orderer.url, id, block);
     },
     fetchState: ({ url }, channel) =>
@@ -72,20 +89,43 @@ export async function joinOrderer(
   return `Orderer ${id} is in the channel and ready.${note}`;
 }
 
-/** The others would refuse an orderer of an earlier version in a channel with the fast path. */
+/** The counter of a new orderer, if a channel needs one. A replacement keeps that of the old orderer. */
+async function chooseCounter(
+  { local }: Survey,
+  configs: readonly ChannelConfig[],
+  id: number,
+  typed: CounterEntry | undefined,
+): Promise<CounterEntry | undefined> {
+  const hybrid = configs.find(({ faultModel }) => faultModel.name === 'hybrid');
+  if (hybrid === undefined) {
+    if (typed === undefined) return undefined;
+    throw new Failure('usage', '--counter is for the fault model hybrid, which no channel has.');
+  }
+  if (local !== undefined) return provideCounter(local, id, hybrid.channel);
+  const counter = typed ?? hybrid.consenters.find((member) => member.id === id)?.counter;
+  if (counter !== undefined) return counter;
+  throw new Failure(
+    'usage',
+    `Orderer ${id} needs a counter for channel "${hybrid.channel}". Create and start one on its machine, as docs/fault-models.md shows. Then add what \`verbatim counter create\` has printed: --counter <key>:<instance>`,
+  );
+}
+
+/** The others would refuse an orderer of an earlier version in a channel with a later setting. */
 async function requireFittingVersion(
-  survey: Survey,
-  further: readonly string[],
+  configs: readonly ChannelConfig[],
   { url, member }: JoiningOrderer,
 ): Promise<void> {
+  const report = await fetchCluster(url).catch(() => undefined);
   // An orderer that does not respond is reported by the next step.
-  if (await fetchCluster(url).then(knowsFastPath, () => true)) return;
-  for (const name of [undefined, ...further]) {
-    const { channel, settings } = await fetchConfig(accessTo(survey, name).urls);
-    if (!settings.fastPath) continue;
+  if (report === undefined) return;
+  for (const { channel, settings } of configs) {
+    const unknown = (['faultModel', 'fastPath'] as const).find(
+      (name) => settings[name] !== defaultSettings[name] && !knowsSetting(report, name),
+    );
+    if (unknown === undefined) continue;
     throw new Failure(
       'failed',
-      `Orderer ${member.id} runs an earlier version, which cannot take part in channel "${channel}" with its setting fastPath. Upgrade it, and run the same command again. No channel was changed.`,
+      `Orderer ${member.id} runs an earlier version, which cannot take part in channel "${channel}" with its setting ${unknown}. Upgrade it, and run the same command again. No channel was changed.`,
     );
   }
 }

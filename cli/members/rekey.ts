@@ -48,7 +48,7 @@ export async function rekeyOrderer(
     : `${folderAt(installations, id)}/key.pem`;
   const identity = local ? await prepareNextKey(local, keyFile, id) : file && readPublicKey(file);
   if (!identity) throw new Failure('unfinished', stepsForKey(survey, id, keyFile));
-  const member = { ...consenter, identity };
+  const member = { ...consenter, identity, counter: undefined };
   const url = responders.find((found) => found.id === id)?.url;
   const isAbsent = url === undefined && (local ? !supervise(local).isRunning(id) : withoutProof);
   if (!isListed(config, member) && !isAbsent) await requireKeyProof(url, member);

@@ -1,14 +1,22 @@
 /** Signs the block with which one channel of a REST network continues, and hands it to the orderers. */
 import { Client } from '../../api/client/client.ts';
 import { ProblemError, request } from '../../api/client/request.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { approveRestart, operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { toHex } from '../../ledger/text.ts';
+import type { Administration } from '../channel/administration.ts';
 import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
+import {
+  type NamedCounters,
+  nameCounters,
+  withNamedCounters,
+  withRunningCounters,
+} from '../channel/counters.ts';
 import { fetchReport } from '../client/installations.ts';
-import { fetchChain, fetchHealth } from '../network/health.ts';
+import { fetchChain, fetchHealth, hasOtherCounter } from '../network/health.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitForCommonChain } from './common-chain.ts';
 import { replaceMember } from './consenter-change.ts';
@@ -42,7 +50,9 @@ async function fetchTip({ id, url }: Survivor) {
     tip: chain?.tip,
     height: Number(chain?.height ?? 0),
     hasQuorum: health?.checks['quorum']?.status === 'pass',
-    isRecovering: health !== undefined && health.checks['recovering']?.status !== 'pass',
+    isRecovering:
+      health !== undefined &&
+      (health.checks['recovering']?.status !== 'pass' || hasOtherCounter(health)),
     description: chain
       ? `Orderer ${id} has ${chain.height} blocks, the newest with the hash ${chain.tip}.`
       : `Orderer ${id} does not respond at ${url}.`,
@@ -50,22 +60,29 @@ async function fetchTip({ id, url }: Survivor) {
 }
 
 /**
- * Signs block `number`, with which ordering continues. `urls`: of the orderers that are left.
+ * Signs block `number`, with which ordering continues.
  * `members`: new orderers that take the places of lost ones.
  */
 export async function createRestartBlock(
-  urls: readonly string[],
+  { adminKey, local }: Administration,
+  survivors: readonly Survivor[],
   number: number,
-  adminKey: string,
   members: readonly ConsenterEntry[],
+  counters?: NamedCounters,
 ): Promise<Uint8Array> {
+  const urls = survivors.map(({ url }) => url);
   const newest = await new Client({ orderers: urls }).blockBytes(number - 1);
   const config = await fetchConfig(urls);
   const administrator = findAdministrator(config, adminKey);
   let next = config;
   for (const member of members)
     next = { ...next, ...replaceMember(next, member.id, member) } as typeof config;
-  const { consenters, writers } = next;
+  const { writers } = next;
+  let consenters: readonly ConsenterEntry[] = next.consenters;
+  if (config.faultModel.name === 'hybrid') {
+    const named = withNamedCounters(consenters, await nameCounters(local, config, counters));
+    consenters = await withRunningCounters(named, survivors);
+  }
   return operatorRestartBlock(nodeCrypto, config, newest, [administrator], { consenters, writers });
 }
 
@@ -92,6 +109,26 @@ export async function handOver(
   }
   await Promise.all(survivors.map((survivor) => postBlock(survivor, '', block)));
   return true;
+}
+
+/**
+ * Restarts a new, empty channel if its block 0 lists too few instances of its counters for a quorum.
+ * They have others after a loss of their state, or if a removed channel had the same name.
+ */
+export async function listInstances(
+  administration: Administration,
+  config: ChannelConfig,
+  joined: readonly Survivor[],
+): Promise<void> {
+  if (config.faultModel.name !== 'hybrid') return;
+  if ((await findRestartNumber(joined, config.faultModel.quorum)) !== 1) return;
+  const { signer } = findAdministrator(config, administration.adminKey);
+  const block = await createRestartBlock(administration, joined, 1, []);
+  if (await handOver(joined, signer, block)) return;
+  throw new Failure(
+    'failed',
+    `Channel "${config.channel}" was created, and its counters have other instances than it lists. Run \`verbatim network restart\` with a token that has the role operator.`,
+  );
 }
 
 async function postBlock({ id, url }: Survivor, query: string, body: Uint8Array): Promise<void> {

@@ -4,6 +4,7 @@
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import {
   type Administration,
   findConsenter,
@@ -11,11 +12,17 @@ import {
   surveyNetwork,
 } from '../channel/administration.ts';
 import { findAdministrator } from '../channel/config-change.ts';
-import { fetchFurtherChannels } from '../channel/network-channels.ts';
+import {
+  type NamedCounters,
+  nameCounters,
+  withNamedCounters,
+  withRunningCounters,
+} from '../channel/counters.ts';
+import { fetchConfigs, fetchFurtherChannels } from '../channel/network-channels.ts';
 import { describeMissingKey, holdsKey } from '../client/installations.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
-import { channelUrl, ordererHome } from '../network/home.ts';
+import { channelUrl, type Network, ordererHome } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -41,6 +48,8 @@ export type RestartOptions = {
   readonly lost: readonly number[];
   /** True if the command only says what a restart would risk. */
   readonly isDryRun: boolean;
+  /** New counters on other machines. */
+  readonly counters?: NamedCounters | undefined;
 };
 
 /** `number`: that of the restart block. */
@@ -52,13 +61,16 @@ type StoppedChannel = {
 
 export async function restartNetwork(
   administration: Administration,
-  { lost, isDryRun }: RestartOptions,
+  { lost, isDryRun, counters }: RestartOptions,
 ): Promise<string> {
   const { home, local, adminKey } = administration;
-  const { survivors, quorum } = await findSurvivors(administration, lost);
+  const survivors = await findSurvivors(administration, lost);
   const left = { ...administration, urls: survivors.map(({ url }) => url) };
-  const further = await fetchFurtherChannels(await surveyNetwork(left));
-  const stopped = await findStoppedChannels(further, survivors, quorum);
+  const earlier = await surveyNetwork(left);
+  const further = await fetchFurtherChannels(earlier);
+  const configs = await fetchConfigs(earlier, further);
+  const named = await requireCounters(local, configs, survivors, counters);
+  const stopped = await findStoppedChannels(configs, survivors);
   // Only now: the survivors may have fetched a newer config meanwhile.
   const survey = await surveyNetwork(left);
   requireKeys(survey, survivors);
@@ -68,7 +80,7 @@ export async function restartNetwork(
 
   const joining: JoiningOrderer[] = [];
   for (const id of lost) joining.push(await prepareReplacement(survey, id, stopped));
-  const members = joining.map(({ member }) => member);
+  const members = joining.map(({ member }) => ({ ...member, counter: named.get(member.id) }));
   for (const member of members) {
     const channels = memberChannels(survey, further, member.id, true);
     const ordering = channels.filter(
@@ -79,12 +91,7 @@ export async function restartNetwork(
   const { signer } = findAdministrator(survey.config, adminKey);
   const steps: string[] = [];
   await inEach(stopped, async ({ name, survivors, number }) => {
-    const block = await createRestartBlock(
-      survivors.map(({ url }) => url),
-      number,
-      adminKey,
-      members,
-    );
+    const block = await createRestartBlock(survey, survivors, number, members, counters);
     if (await handOver(survivors, signer, block)) return;
     if (name !== undefined)
       throw new Failure(
@@ -123,18 +130,40 @@ export async function restartNetwork(
 
 const ofChannel = (name: string | undefined): string => (name ? ` of channel "${name}"` : '');
 
+/**
+ * Throws a Failure unless each survivor reaches the counter that is named or listed for it. An orderer
+ * without one cannot tell whether it has its votes. Returns the named counters.
+ */
+async function requireCounters(
+  local: Network | undefined,
+  configs: readonly ChannelConfig[],
+  survivors: readonly Survivor[],
+  typed: NamedCounters | undefined,
+): Promise<NamedCounters> {
+  const hybrid = configs.find(({ faultModel }) => faultModel.name === 'hybrid');
+  if (hybrid === undefined) {
+    if (typed === undefined) return new Map();
+    throw new Failure('usage', '--counter is for the fault model hybrid, which no channel has.');
+  }
+  const named = await nameCounters(local, hybrid, typed);
+  await withRunningCounters(withNamedCounters(hybrid.consenters, named), survivors);
+  return named;
+}
+
 /** The first channel comes last, as in each change of the members. Throws a Failure if all are ordering. */
 async function findStoppedChannels(
-  further: readonly string[],
+  [first, ...further]: readonly ChannelConfig[],
   orderers: readonly Survivor[],
-  quorum: number,
 ): Promise<StoppedChannel[]> {
   const stopped: StoppedChannel[] = [];
   await inEach(
-    [...further, undefined].map((name) => ({ name })),
-    async ({ name }) => {
+    [
+      ...further.map(({ channel, faultModel }) => ({ name: channel, faultModel })),
+      { name: undefined, faultModel: first!.faultModel },
+    ],
+    async ({ name, faultModel }) => {
       const survivors = orderers.map(({ id, url }) => ({ id, url: channelUrl(url, name) }));
-      const number = await findRestartNumber(survivors, quorum);
+      const number = await findRestartNumber(survivors, faultModel.quorum);
       if (number !== undefined) stopped.push({ name, survivors, number });
     },
   );

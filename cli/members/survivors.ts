@@ -33,7 +33,7 @@ async function startSurvivors(network: Network, lost: readonly number[]): Promis
 export async function findSurvivors(
   { local, adminKey, urls: knownUrls }: Administration,
   lost: readonly number[],
-): Promise<{ readonly survivors: readonly Survivor[]; readonly quorum: number }> {
+): Promise<readonly Survivor[]> {
   const noneLeft = new Failure('usage', 'At least one orderer must be left: it has the chain.');
   if (local?.orderers.every((id) => lost.includes(id))) throw noneLeft;
   const urls = local ? await startSurvivors(local, lost) : knownUrls;
@@ -51,7 +51,7 @@ export async function findSurvivors(
       if (left.length === 0) throw noneLeft;
       const survivors = await findResponders(urls, left);
       const silent = left.filter(({ id }) => !survivors.some((found) => found.id === id));
-      if (silent.length === 0) return { survivors, quorum: config.faultModel.quorum };
+      if (silent.length === 0) return survivors;
       problem = silent.map((member) => describeSilent(member, survivors)).join(' ');
       const all = [...lost, ...silent.map(({ id }) => id)].sort((a, b) => a - b).join(' ');
       const remedy = `An orderer that is left may have the newest block: start it, or add its URL to VERBATIM_API. If it is lost for good: \`verbatim network restart --replace ${all}\`.`;

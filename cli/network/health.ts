@@ -18,6 +18,7 @@ const responseBytesMax = 1 << 20;
 /** Readiness shown for a failed check of `/readyz`. The first failed one of this list counts. */
 const readinessByCheck = {
   consenter: 'following',
+  counter: 'no counter',
   recovering: 'recovering',
   lag: 'catching up',
   quorum: 'no quorum',
@@ -29,7 +30,10 @@ const readinessByCheck = {
 /** What an orderer reports about its disk and its files. Earlier versions report none of it. */
 type LocalState = Pick<ClusterJson, 'disk' | 'certificateExpires' | 'clientsDigest' | 'warnings'>;
 
-type ReachableOrderer = Pick<ClusterJson, 'role' | 'view' | 'transactionsPerSecond' | 'fastPath'> &
+type ReachableOrderer = Pick<
+  ClusterJson,
+  'role' | 'view' | 'transactionsPerSecond' | 'fastPath' | 'faultModel' | 'counter'
+> &
   LocalState & {
     /** The failed checks, if it is not ready. */
     readonly why?: string;
@@ -105,7 +109,8 @@ async function fetchOrdererStatus(
   // Version 0.1 does not list versions, and uses protocol 1.
   const { height = '0', version = await fetchVersion(url), protocol = 1 } = own;
   const readiness = readinessOf(health);
-  const { fastPath, disk, certificateExpires, clientsDigest, warnings } = cluster;
+  const { fastPath, faultModel, counter, disk, certificateExpires, clientsDigest, warnings } =
+    cluster;
   const peers = members.filter((member) => member.connected && member.id !== id);
   const providers = Object.fromEntries(peers.map((peer) => [peer.id, peer.provider]));
   const why = withReasons && readiness !== 'ready' ? notReadyReasons(health) : '';
@@ -113,6 +118,8 @@ async function fetchOrdererStatus(
     ...{ id, role, view, height, transactionsPerSecond, version, protocol, readiness, providers },
     ...(why && { why }),
     ...(fastPath !== undefined && { fastPath }),
+    ...(faultModel && { faultModel }),
+    ...(counter && { counter }),
     ...(disk && { disk }),
     ...(certificateExpires && { certificateExpires }),
     ...(clientsDigest && { clientsDigest }),
@@ -143,6 +150,10 @@ export async function fetchHealth(url: string): Promise<HealthJson | undefined> 
     return undefined;
   }
 }
+
+/** True if the orderer reaches a counter with another key than its config lists. */
+export const hasOtherCounter = ({ checks }: HealthJson): boolean =>
+  checks['counter']?.hint?.includes('has the key') === true;
 
 /** Number of blocks that the orderer has; undefined if it does not respond. */
 export async function fetchHeight(url: string): Promise<number | undefined> {

@@ -8,7 +8,7 @@ import type { OrdererState } from '../supervisor/orderer-state.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
 import { Failure } from '../terminal/failure.ts';
 import { joinChannel, listChannels } from './channels.ts';
-import { fetchHealth, fetchHeight, notReadyReasons } from './health.ts';
+import { fetchHealth, fetchHeight, hasOtherCounter, notReadyReasons } from './health.ts';
 import {
   apiUrl,
   channelFile,
@@ -91,7 +91,14 @@ export async function fetchChannelState(
     deadEnd = `Orderer ${id} is not in the channel config yet, because \`verbatim network replace ${id}\` was interrupted. Run it again.`;
   if (history?.status === 'fail')
     deadEnd = `Orderer ${id} takes no part in the order: ${history.hint}.`;
-  return { state: 'not ready', why, height, deadEnd, lacksCounter: counter?.status === 'fail' };
+  return {
+    state: 'not ready',
+    why,
+    height,
+    deadEnd,
+    lacksCounter: counter?.status === 'fail',
+    needsConfig: hasOtherCounter(health),
+  };
 }
 
 /** Limits the channels whose causes one line names. */

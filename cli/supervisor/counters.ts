@@ -3,8 +3,8 @@
  * file and log. It runs whenever that folder exists, because any channel may need it.
  */
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import {
+  counterProgram,
   exitReasonIn,
   launchFailure,
   launchProgram,
@@ -18,8 +18,6 @@ export type SupervisedCounters = {
   /** Sentences that say how a lost counter is replaced. */
   readonly lostAdvice: string;
 };
-
-export const counterProgram = join(import.meta.dirname, '../../counter/process/main.js');
 
 export const isCounterRunning = (folder: string): boolean =>
   findRunningPid(pidFileIn(folder)) !== undefined;
@@ -42,12 +40,12 @@ export async function stopCounter(folder: string): Promise<void> {
 
 /** Why a counter does not run; undefined if it does. */
 export function describeStoppedCounter(
-  counters: SupervisedCounters,
+  folder: string,
   id: number,
+  lostAdvice = '',
 ): string | undefined {
-  const folder = counters.folder(id);
   if (isCounterRunning(folder)) return undefined;
-  if (!existsSync(folder)) return `The folder of counter ${id} is missing. ${counters.lostAdvice}`;
+  if (!existsSync(folder)) return `The folder of counter ${id} is missing. ${lostAdvice}`;
   const reason = exitReasonIn(folder);
   return `Counter ${id} is not running${reason ? `: ${reason}` : '.'}`;
 }

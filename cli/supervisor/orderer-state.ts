@@ -19,6 +19,8 @@ export type OrdererState = {
   readonly isOpening?: boolean;
   /** True if it needs its trusted counter, and cannot use it. */
   readonly lacksCounter?: boolean;
+  /** True if only a later config can help. Unless blocks arrive, a wait ends after a few seconds. */
+  readonly needsConfig?: boolean;
   /** Defined if it cannot become ready until an operator acts: a message that says how. */
   readonly deadEnd?: string | undefined;
 };
@@ -36,6 +38,9 @@ export function describeProviders(providers: Providers = {}): string {
   const [usual = '-', ...others] = names.sort((a, b) => peersOf(b).length - peersOf(a).length);
   return [usual, ...others.map((name) => `${name} to ${peersOf(name).join(' ')}`)].join(', ');
 }
+
+/** Time without a new block until an orderer that needs a later config counts as stuck. */
+const configTimeoutMs = 5_000;
 
 /** The state that a command waits for. By default, the orderer is to be ready. */
 export type Goal = {
@@ -57,6 +62,7 @@ export function watchState(
   { name = 'ready', isReached = isReady, timeoutMs = 60_000, advice }: Goal,
 ): (state: OrdererState) => boolean {
   const progress = new Progress(timeoutMs);
+  let awaitedConfig: Progress | undefined;
   const ledger = { step: '', steps: 0 };
   return (current) => {
     if (isReached(current)) return true;
@@ -79,8 +85,14 @@ export function watchState(
         `Orderer ${id}: ${height} blocks, not ${name} yet (${why})`,
       );
     }
-    if (!progress.hasTimedOut) return false;
+    awaitedConfig = current.needsConfig
+      ? (awaitedConfig ?? new Progress(configTimeoutMs))
+      : undefined;
+    awaitedConfig?.update(height, `Orderer ${id} looks for a later config`);
     const cause = (why || state).replace(/\.$/, '');
+    if (awaitedConfig?.hasTimedOut)
+      throw new Failure('failed', `Orderer ${id} cannot vote: ${cause}.`);
+    if (!progress.hasTimedOut) return false;
     const message = `Orderer ${id} is not ${name} after ${timeoutMs / 1000} s: ${cause}.`;
     throw new Failure('timeout', advice === undefined ? message : `${message} ${advice}`);
   };

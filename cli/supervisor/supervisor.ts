@@ -251,7 +251,10 @@ export class Supervisor {
     const { hosts, counters } = this.network;
     // An orderer on this machine listens soon after its launch.
     if (hosts === undefined) {
-      const stopped = state.lacksCounter && counters && describeStoppedCounter(counters, id);
+      const stopped =
+        state.lacksCounter &&
+        counters &&
+        describeStoppedCounter(counters.folder(id), id, counters.lostAdvice);
       const ledgerProgress = findLedgerProgress(this.folder(id));
       return { ...state, ledgerProgress, deadEnd: stopped || state.deadEnd };
     }

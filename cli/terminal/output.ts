@@ -1,5 +1,6 @@
 /** Output formats, and options that several commands share. */
 import { InvalidArgumentError, Option } from 'commander';
+import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
 import { describeTolerance, type FaultModel, faultModelNames } from '../../ledger/fault-model.ts';
 
 /**
@@ -66,6 +67,28 @@ export function faultModelOption(usual = 'byzantine') {
     '--fault-model <name>',
     `f faulty orderers are tolerated by 3f+1 (byzantine), by 2f+1 with trusted counters (hybrid), or by 2f+1 if they only crash (crash); default: ${usual}`,
   ).choices(faultModelNames);
+}
+
+export function parseCounterOption(text: string): CounterEntry {
+  const counter = parseCounter(text);
+  if (counter !== undefined) return counter;
+  throw new InvalidArgumentError(
+    'A counter is <key>:<instance>, with 64 and 48 hex digits, as `verbatim counter show` prints it.',
+  );
+}
+
+/** The option `--counter`, once for each orderer. */
+export function countersOption() {
+  return new Option(
+    '--counter <orderer=key:instance>',
+    'for hybrid on other machines: a counter that the config does not list yet; once for each orderer',
+  ).argParser((text, others: ReadonlyMap<number, CounterEntry> | undefined) => {
+    const [, id, counter] = /^(\d{1,9})=(.*)$/.exec(text) ?? [];
+    if (counter === undefined)
+      throw new InvalidArgumentError('It must begin with the number of an orderer and =.');
+    if (others?.has(Number(id))) throw new InvalidArgumentError(`Orderer ${id} is named twice.`);
+    return new Map(others).set(Number(id), parseCounterOption(counter));
+  });
 }
 
 /** The option `--provider`. */

@@ -114,7 +114,8 @@ t.test('verify chain: from an orderer or a folder', async (t) => {
   await run('submit --channel main', 'two');
   t.match(await run('verify chain'), {
     code: 0,
-    stdout: /^3 blocks valid; hash of the newest: [0-9a-f]{64}\n$/,
+    stdout:
+      /^3 blocks valid; hash of the newest: [0-9a-f]{64}\nFault model: byzantine\. It tolerates 1 of 4 .*\n$/,
   });
   t.match(await run('tail'), {
     stdout: /^ {7}0 .* config .*\n {7}1 .* 1 transaction .*\n {7}2 .*\n$/,
@@ -145,7 +146,8 @@ t.test('verify chain: from an orderer or a folder', async (t) => {
   const updates = join(root, 'test/vectors/fabric/config-update');
   t.match(await run(`verify block ${trust} ${updates}/o1_block1.pb ${updates}/o1_block2.pb`), {
     code: 0,
-    stdout: /^block 1: 3 of 4 signatures valid\nblock 2: 3 of 4 signatures valid\n$/,
+    stdout:
+      /^block 1: 3 of 4 signatures valid\nFault model: byzantine\..*\nblock 2: 3 of 4 signatures valid\n$/,
   });
   t.match(await run(`verify block ${trust} ${updates}/o1_block2.pb`), {
     code: 6,

@@ -16,6 +16,7 @@ t.test('network settings: parses name=value, and lists valid names on error', as
   t.throws(() => parseSettings(['window=0']), /window must be a whole number above 0, not "0"/);
   t.throws(() => parseSettings(['window']), /window must be a whole number/);
   t.throws(() => parseSettings(['verify=some']), /verify must be weak-quorum or all/);
+  t.throws(() => parseSettings(['faultModel=raft']), /must be byzantine or hybrid or crash/);
   t.throws(() => parseSettings(['toString=1']), /Unknown setting/);
 });
 

@@ -1,6 +1,7 @@
 import t from 'tap';
-import { statusNotes, statusRows } from '../../cli/client/status-report.ts';
+import { faultModelNotes, statusNotes, statusRows } from '../../cli/client/status-report.ts';
 import type { OrdererStatus } from '../../cli/network/health.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
 import { verbatim } from '../support/command-line.ts';
 import { startTestApi } from '../support/test-api.ts';
 
@@ -81,3 +82,24 @@ t.test('status: fails, and says why, while no orderer is ready', async (t) => {
   const { code, stdout } = await verbatim(['status', '--json'], environment);
   t.match([code, JSON.parse(stdout)[0]], [1, { readiness: 'no quorum', why: /no connection/ }]);
 });
+
+t.test(
+  'status: names the fault model of the highest orderer, and the users of the counters',
+  async (t) => {
+    t.match(faultModelNotes([1, 2, 3, 4].map((id) => ({ id, ...earlier }))), [
+      /^Fault model: byzantine\. It tolerates 1 of 4 /,
+    ]);
+    const faultModel = { ...faultModelOf('hybrid', 3), tolerance: '' };
+    const notes = faultModelNotes([
+      { id: 1, ...earlier, lag: '2' },
+      { id: 2, ...ready, faultModel, counter: { isReachable: true, isSameUser: true } },
+      { id: 3, ...ready, faultModel, counter: { isReachable: true, isSameUser: false } },
+    ]);
+    t.match(notes, [
+      /^Fault model: hybrid\. .* not against root/,
+      /do not protect against it: 2\.$/,
+      /another user .*: 3\.$/,
+      /not known: 1\.$/,
+    ]);
+  },
+);

@@ -1,0 +1,30 @@
+/** The channel settings that keep orderers of earlier versions out of a channel, and the checks for them. */
+import type { ClusterJson } from '../../api/json-types.ts';
+import { Failure } from '../terminal/failure.ts';
+
+/** The protocol between orderers that each setting needs, unless it has its default. */
+const protocols = { fastPath: 4, faultModel: 5 } as const;
+
+export type LaterSetting = keyof typeof protocols;
+
+/** Earlier versions do not report the setting. */
+export const knowsSetting = (report: ClusterJson, setting: LaterSetting): boolean =>
+  report[setting] !== undefined;
+
+/** Throws a Failure that names the orderers of earlier versions among those that gave these reports. */
+export function requireVersions(reports: readonly ClusterJson[], setting: LaterSetting): void {
+  const earlier = reports
+    .filter((report) => !knowsSetting(report, setting))
+    .map(({ self }) => self);
+  if (earlier.length === 0) return;
+  throw new Failure(
+    'failed',
+    `${setting} needs protocol ${protocols[setting]}, and these orderers run an earlier version: ${earlier.join(', ')}. Upgrade them first. Nothing was changed.`,
+  );
+}
+
+/** The members to which one of the reporting orderers has no connection. Their versions are unknown. */
+export function findUnconnected(reports: readonly ClusterJson[]): number[] {
+  const members = reports.flatMap((report) => report.members);
+  return [...new Set(members.filter(({ connected }) => !connected).map(({ id }) => id))];
+}
