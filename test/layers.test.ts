@@ -159,6 +159,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/epoch/': { imports: [...base, 'orderer/consensus/'], types: services },
   'orderer/observability/': { imports: [...base, 'api/metrics/', 'node:'], types: ['api'] },
   'orderer/consensus/pbft/': protocol,
+  'orderer/consensus/two-phase/': protocol,
   'orderer/consensus/shared/': protocol,
   'orderer/consensus': { imports: [...pureLedger, ...pureCounter, 'orderer/encoding/'] },
   'orderer/encoding/': { imports: ['ledger'] },

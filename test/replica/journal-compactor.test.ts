@@ -22,7 +22,7 @@ t.test('journal compactor: removes only records below the stable checkpoint', as
   replica.decided = 90;
   const epoch = {
     protocol: pbft as Protocol,
-    config: { block: 0, settings: { window: 256, faultModel: 'byzantine' } },
+    config: { block: 0, settings: { window: 256, fastPath: false, faultModel: 'byzantine' } },
   } as Epoch;
   const compactor = new JournalCompactor(epoch, journal as Journal, replica, {
     stateAt: (sequence) => Uint8Array.of(sequence),

@@ -141,7 +141,7 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
 
 /** After a start: votes as soon as it is certain that this replica has forgotten no votes. */
 function beginVoting(state: Replica, out: Effect[]): void {
-  if (!checkForRollback(state, out)) return;
+  if (!checkForRollback(state, state.requestedView, out)) return;
   advanceFrom(state, state.lowWatermark + 1, out);
   draftNewView(state, out);
 }

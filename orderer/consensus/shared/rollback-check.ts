@@ -5,6 +5,7 @@
  * a quorum has answered. If the others were restored, too, they do not know: so the orderer also reads
  * the chains of all others that respond.
  */
+import type { View } from '../types.ts';
 import type { LastReceived, Outbox } from './message.ts';
 import type { SharedState } from './state.ts';
 
@@ -30,16 +31,15 @@ export function nonVotingReason(state: SharedState): string | undefined {
 /**
  * After a start: compares our state with the votes that others received from us. Returns true at
  * the moment from which this replica may vote: a quorum, itself included, has answered, fewer than
- * b+1 received a later vote, and the chains of the others were read.
+ * b+1 received a later vote, and the chains of the others were read. `lastView`: the highest view
+ * that this replica remembers to have requested.
  */
-export function checkForRollback(state: SharedState, out: Outbox): boolean {
+export function checkForRollback(state: SharedState, lastView: View, out: Outbox): boolean {
   if (!state.isAwaitingPeerHistory) return false;
-  const { config, peers, quorum, requestedView, lastVoted } = state;
+  const { config, peers, quorum, lastVoted } = state;
   const reports = peers.flatMap(({ status }) => status?.lastReceived[config.self] ?? []);
   if (reports.length + 1 < quorum) return false;
-  const newer = reports.filter(
-    ({ view, sequence }) => view > requestedView || sequence > lastVoted,
-  );
+  const newer = reports.filter(({ view, sequence }) => view > lastView || sequence > lastVoted);
   if (newer.length > config.b) {
     recoverFromOldCopy(state, out);
     return false;

@@ -1,0 +1,86 @@
+/**
+ * Requests for missing links and batches, and the answers to requests for links (protocol.md §6). What
+ * is missing is requested in the next tick, because it is usually on its way already, and then once per
+ * status interval.
+ */
+
+import { isWellFormed } from '../shared/proposing.ts';
+import { findSlot, type Peer } from '../shared/state.ts';
+import type { ReplicaId } from '../types.ts';
+import { addLink, linksOf } from './links.ts';
+import type { Effect, Link, LinkRequest } from './message.ts';
+import type { Replica } from './state.ts';
+
+/** Call at the beginning of a tick. The checks that follow note again what is still missing. */
+export function forgetMissing(state: Replica): void {
+  const { blockedSequences, missingLinks, linksWithoutPayload } = state;
+  // `clear` allocates a new table.
+  if (blockedSequences.size > 0) blockedSequences.clear();
+  if (missingLinks.size > 0) missingLinks.clear();
+  if (linksWithoutPayload.size > 0) linksWithoutPayload.clear();
+  if (state.ticks % state.config.statusTicks !== 0) return;
+  state.requestedHeads.clear();
+  for (const peer of state.peers) peer.proposalsSent = 0;
+}
+
+/** Asks all replicas: only one correct replica is certain to hold a chain, and it is not known which. */
+export function requestMissing(state: Replica, out: Effect[]): void {
+  const { missingLinks, linksWithoutPayload, requestedHeads, config } = state;
+  if (missingLinks.size + linksWithoutPayload.size === 0) return;
+  // The lowest first, because the answers of a replica are limited.
+  let above = state.decided;
+  for (const [head, sequence] of [...missingLinks].sort((a, b) => a[1] - b[1])) {
+    const message = {
+      kind: 'link-request',
+      sequence,
+      head,
+      above: Math.min(above, sequence - 1),
+    } as const;
+    if (!requestedHeads.has(head)) out.push({ kind: 'multicast', message });
+    requestedHeads.add(head);
+    above = sequence;
+  }
+  const from = [...state.peers.keys()].filter((replica) => replica !== config.self);
+  for (const { head, proposal, missing: references } of linksWithoutPayload.values()) {
+    const areKnownValid = findSlot(state, proposal.sequence)?.decidedHead === head;
+    if (!requestedHeads.has(head)) out.push({ kind: 'fetch', references, from, areKnownValid });
+    requestedHeads.add(head);
+  }
+}
+
+/** A request is short and its answer long. So a replica gets at most K links per status interval. */
+export function onLinkRequest(
+  state: Replica,
+  from: ReplicaId,
+  request: LinkRequest,
+  out: Effect[],
+): void {
+  const peer = state.peers[from] as Peer;
+  for (const { previous, proposal, digest, head } of linksOf(state, request, request.above)) {
+    if (peer.proposalsSent >= state.config.checkpointInterval) {
+      const reason = 'too many requests in this status interval';
+      state.config.trace?.('link request ignored', {
+        reason,
+        replica: from,
+        sequence: proposal.sequence,
+      });
+      return;
+    }
+    peer.proposalsSent++;
+    const link = { previous, proposal, digest, head };
+    out.push({ kind: 'send', to: from, message: { kind: 'link', link } });
+  }
+}
+
+/** Keeps the link only if a chain lacks it. The links of an answer arrive from the highest down. */
+export function onLink(state: Replica, from: ReplicaId, link: Link): void {
+  const { config } = state;
+  const { sequence } = link.proposal;
+  const isMissing = state.missingLinks.get(link.head) === sequence;
+  if (isMissing && isWellFormed(config, link.proposal)) {
+    addLink(state, link);
+    return;
+  }
+  const reason = isMissing ? 'its proposal is malformed' : 'it is not missing';
+  config.trace?.('link ignored', { reason, replica: from, sequence });
+}

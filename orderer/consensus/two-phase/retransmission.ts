@@ -1,0 +1,30 @@
+/** Sends a replica the reports and the proof that it lacks, according to its status (protocol.md §6). */
+
+import type { Report } from '../../../counter/interface.ts';
+import { compareVotes } from '../../../counter/report.ts';
+import type { Status } from '../shared/message.ts';
+import { missingCheckpoints } from '../shared/status.ts';
+import type { Message } from './message.ts';
+import type { Replica } from './state.ts';
+
+/** `previous`: its status of one interval ago. */
+export function* missingMessages(
+  state: Replica,
+  previous: Status,
+  status: Status,
+): Generator<Message> {
+  const { own, proof, config } = state;
+  yield* missingCheckpoints(state, previous, status);
+  const isStuck = status.decided === previous.decided;
+  // This replica may be the only correct one that knows the decision.
+  if (isStuck && status.decided < proof.sequence && proof.reports.length > 0)
+    yield { kind: 'proof', reports: proof.reports };
+  const isUndecided = ({ votedView, sequence }: Report): boolean =>
+    isStuck && votedView >= status.view && sequence > Math.max(status.decided, proof.sequence);
+  const lacksOwn = own.view > (status.lastReceived[config.self]?.view ?? 0) || isUndecided(own);
+  if (lacksOwn) yield { kind: 'report', report: own };
+  // Not `state.highest`, which may stand for a proposal.
+  const highest = state.reports.reduce((a, b) => (compareVotes(b, a) > 0 ? b : a), own);
+  const lacksHighest = highest.votedView > status.view || isUndecided(highest);
+  if (lacksHighest && !(lacksOwn && highest === own)) yield { kind: 'report', report: highest };
+}
