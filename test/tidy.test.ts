@@ -144,11 +144,16 @@ t.test('manuals: named files and cited sections exist', async (t) => {
       .map(([, name]) => `${manual}: ${name}`),
   );
   t.strictSame(missing, []);
-  const protocol = readFileSync(join(root, 'orderer/consensus/pbft/protocol.md'), 'utf8');
-  const cited = all.flatMap(({ text }) => text.match(/(?<=protocol\.md[^)]*§)\d+/g) ?? []);
+  const cited = all.flatMap(({ path, text }) => {
+    const folder = path.startsWith('orderer/consensus/two-phase/') ? 'two-phase' : 'pbft';
+    const sections = text.match(/(?<=protocol\.md[^)]*§)\d+/g) ?? [];
+    return sections.map((section) => ({ path, folder, section }));
+  });
+  const rulesOf = (folder: string): string =>
+    readFileSync(join(root, 'orderer/consensus', folder, 'protocol.md'), 'utf8');
   t.ok(cited.length > 0);
   t.strictSame(
-    cited.filter((section) => !protocol.includes(`\n## ${section}. `)),
+    cited.filter(({ folder, section }) => !rulesOf(folder).includes(`\n## ${section}. `)),
     [],
   );
 });

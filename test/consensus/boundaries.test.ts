@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import t from 'tap';
 import { pbftFrameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { pbftRecordKinds } from '../../orderer/consensus/pbft/wire/records.ts';
+import { twoPhaseFrameKinds } from '../../orderer/consensus/two-phase/wire/codec.ts';
+import { twoPhaseRecordKinds } from '../../orderer/consensus/two-phase/wire/records.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 
@@ -41,14 +43,24 @@ t.test('boundaries: only the protocol knows which replica is the primary of a vi
   t.strictSame(filesWith(/view %/i).filter(isOutsideProtocols), []);
 });
 
-t.test('boundaries: only the selection of the protocol imports PBFT', async (t) => {
+t.test('boundaries: only the selection of the protocol imports one', async (t) => {
   // The benchmark of long chains writes the journal of its orderers itself.
-  const importers = filesWith(/from '[^']*\/pbft\//).filter((path) => !path.startsWith('bench/'));
+  const importers = filesWith(/from '[^']*\/(pbft|two-phase|consensus\/shared)\//).filter(
+    (path) => !path.startsWith('bench/'),
+  );
   t.strictSame(importers, ['orderer/epoch/select-protocol.ts']);
 });
 
-t.test('boundaries: the frames and records of PBFT have other kinds than the stages', async (t) => {
-  const frames = [...Object.values(frameKinds), ...Object.values(pbftFrameKinds)];
-  const records = [...Object.values(recordKinds), ...Object.values(pbftRecordKinds)];
-  for (const kinds of [frames, records]) t.equal(new Set(kinds).size, kinds.length);
-});
+t.test(
+  'boundaries: the frames and records of a protocol have other kinds than the stages',
+  async (t) => {
+    for (const tables of [
+      [frameKinds, pbftFrameKinds],
+      [frameKinds, twoPhaseFrameKinds],
+      [recordKinds, pbftRecordKinds, twoPhaseRecordKinds],
+    ]) {
+      const kinds = tables.flatMap((table) => Object.values(table));
+      t.equal(new Set(kinds).size, kinds.length);
+    }
+  },
+);
