@@ -10,7 +10,7 @@ import { toHex } from '../../ledger/text.ts';
 import { fetchReport, type Responder } from '../client/installations.ts';
 import { provideCounter } from '../network/counters.ts';
 import { fetchCluster } from '../network/health.ts';
-import type { Network } from '../network/home.ts';
+import { counterHome, type Network } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 
@@ -44,7 +44,7 @@ export async function nameCounters(
       '--counter is for orderers on other machines. This network runs on this one, and creates its counters itself.',
     );
   const provide = async ({ id }: { readonly id: number }) =>
-    [id, await provideCounter(local, id, channel)] as const;
+    [id, await provideCounter(counterHome(local.home, id), id, channel)] as const;
   return new Map(await Promise.all(consenters.map(provide)));
 }
 

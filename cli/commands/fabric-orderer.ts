@@ -1,35 +1,50 @@
 /** `verbatim fabric orderer …`: changes the orderers of a channel while they run. */
 import { readFileSync } from 'node:fs';
-import { Command } from 'commander';
+import { Argument, Command } from 'commander';
+import type { CounterEntry } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { faultModelNames } from '../../ledger/fault-model.ts';
 import { findConsenter } from '../channel/administration.ts';
 import {
   addConsenter,
+  type CreateChange,
   changeConsenters,
   loadAdministrator,
   removeConsenter,
   replaceConsenter,
   signChange,
   switchFastPath,
+  switchFaultModel,
 } from '../fabric/change-consenters.ts';
+import { createModelChange, stateFaultModel } from '../fabric/change-fault-model.ts';
 import {
   addOrderer,
   changeFastPath,
+  changeFaultModel,
   removeOrderer,
   replaceOrderer,
 } from '../fabric/change-orderers.ts';
-import type { ConsenterChange } from '../fabric/config-update.ts';
 import { readCertificates } from '../fabric/create-network.ts';
 import { type FabricNetwork, fabricHome, openFabricNetwork } from '../fabric/home.ts';
 import { parseMspFolder } from '../fabric/options.ts';
 import { type ChannelAccess, fetchConfig } from '../fabric/orderer-client.ts';
+import { connectToAdminPorts } from '../fabric/participation.ts';
 import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { faultModelIn } from '../machine/network-file.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { withLock } from '../machine/processes.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, type FlagsOf, parseBoolean, parseOrdererId } from '../terminal/output.ts';
+import {
+  countersOption,
+  describeFaultModel,
+  exampleHelp,
+  type FlagsOf,
+  parseBoolean,
+  parseCounterOption,
+  parseOrdererId,
+} from '../terminal/output.ts';
 
 /** Options for channels that other tools made. */
 type ChannelFlags = FlagsOf<typeof changeCommand>;
@@ -59,13 +74,19 @@ const certificatesOption = [
   "folder of the new orderer, with msp/signcerts and tls/server.crt, as Fabric's cryptogen makes it",
 ] as const;
 
+const counterOption = [
+  '--counter <key:instance>',
+  'in the fault model hybrid: its counter, as `verbatim counter show` prints it',
+  parseCounterOption,
+] as const;
+
 /** Runs one change at a time, because each is based on the config that the previous one created. */
 function runChange(
   flags: ChannelFlags,
   changes: {
     /** Changes a network made here. Returns what was done. */
     readonly local: (network: FabricNetwork) => Promise<string>;
-    readonly other: (config: FabricConfig) => ConsenterChange;
+    readonly other: CreateChange;
   },
 ): Promise<void> {
   const home = fabricHome();
@@ -78,7 +99,7 @@ function runChange(
     } else {
       const administrators = readAdministrators(flags);
       const config = await readConfig(flags);
-      const envelope = signChange(config, changes.other(config), administrators);
+      const envelope = signChange(config, await changes.other(config), administrators);
       if (envelope === undefined) return console.log('The channel needs no change.');
       await writeDurably(flags.output, envelope);
       console.log(`The signed update is in ${flags.output}.`);
@@ -120,18 +141,22 @@ async function readConfig(flags: ChannelFlags): Promise<FabricConfig> {
 }
 
 /** The entry of a new orderer for the config of a channel that other tools made. */
-function readConsenter(address: string | undefined, certificates: string | undefined) {
+function readConsenter(
+  address: string | undefined,
+  { certificates, counter }: { readonly certificates?: string; readonly counter?: CounterEntry },
+) {
   if (address === undefined || certificates === undefined) {
     throw new Failure('usage', 'Name the address of the new orderer, and its --certificates.');
   }
   const { id, folder } = parseMspFolder('--certificates', certificates);
-  return { ...parseAddress(address), ...readCertificates(folder, id) };
+  return { ...parseAddress(address), ...readCertificates(folder, id), counter };
 }
 
 const add = changeCommand('add')
   .description('add an orderer to the channel')
   .argument('[address]', 'of the new orderer, if it runs on another machine')
   .option(...certificatesOption)
+  .option(...counterOption)
   .addHelpText(
     'after',
     exampleHelp(
@@ -143,7 +168,7 @@ const add = changeCommand('add')
   .action((address, flags) =>
     runChange(flags, {
       local: async (network) => `Orderer ${await addOrderer(network, address)} was added.`,
-      other: (config) => addConsenter(config, readConsenter(address, flags.certificates)),
+      other: (config) => addConsenter(config, readConsenter(address, flags)),
     }),
   );
 
@@ -167,6 +192,7 @@ const replace = changeCommand('replace')
   .argument('<orderer>', 'its number in the channel config', parseOrdererId)
   .argument('[address]', 'of the new orderer, for a channel made by other tools')
   .option(...certificatesOption)
+  .option(...counterOption)
   .addHelpText('after', exampleHelp('verbatim fabric orderer replace 2'))
   .action((id, address, flags) =>
     runChange(flags, {
@@ -175,7 +201,7 @@ const replace = changeCommand('replace')
         await replaceOrderer(network, id);
         return `Orderer ${id} was replaced. The folder of the old one has the ending .old now.`;
       },
-      other: (config) => replaceConsenter(config, id, readConsenter(address, flags.certificates)),
+      other: (config) => replaceConsenter(config, id, readConsenter(address, flags)),
     }),
   );
 
@@ -197,9 +223,48 @@ const fastPath = changeCommand('fast-path')
     }),
   );
 
+const faultModel = changeCommand('fault-model')
+  .description('change the fault model of the channel, after checking that it can go on')
+  .addArgument(
+    new Argument('<name>', 'docs/fault-models.md helps to choose').choices(faultModelNames),
+  )
+  .addOption(countersOption())
+  .option('--check <host:port...>', 'the admin ports of all consenters, which are asked first')
+  .option('--ca-file <file>', 'for these ports, as for osnadmin')
+  .option('--client-cert <file>', 'the same')
+  .option('--client-key <file>', 'the same')
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim fabric orderer fault-model hybrid',
+      'verbatim fabric orderer fault-model crash \\',
+      '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --tls-root tlsca.pem',
+    ),
+  )
+  .action((name, flags) =>
+    runChange(flags, {
+      local: async (network) => {
+        await changeFaultModel(network, name);
+        return describeFaultModel(faultModelIn({ ...network, faultModel: name }));
+      },
+      other: (config) => {
+        const { counter: named, check, output } = flags;
+        const model = stateFaultModel(config, name, named);
+        if (check)
+          return createModelChange(config, connectToAdminPorts(check, flags).orderers, model);
+        if (name !== 'hybrid' || output !== undefined) return switchFaultModel(config, model);
+        throw new Failure(
+          'usage',
+          'Wrong counters would stop the channel. Name the admin ports of all consenters with --check, or write the update with --output, and let each operator check it.',
+        );
+      },
+    }),
+  );
+
 export const orderer = new Command('orderer')
   .description('add, remove and replace orderers of a running channel')
   .addCommand(add)
   .addCommand(remove)
   .addCommand(replace)
-  .addCommand(fastPath);
+  .addCommand(fastPath)
+  .addCommand(faultModel);

@@ -1,12 +1,11 @@
 /** `verbatim fabric network restart`: continues channels whose orderers were restored or moved. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { Command } from 'commander';
 import { administratorFolder, fabricHome, openFabricNetwork } from '../fabric/home.ts';
 import { parseMspFolder } from '../fabric/options.ts';
 import { participationClient, superviseFabric } from '../fabric/orderers.ts';
-import { ParticipationClient, readAdminTls } from '../fabric/participation.ts';
+import { connectToAdminPorts, readAdminTls } from '../fabric/participation.ts';
 import type { PeerAccess } from '../fabric/peer-blocks.ts';
 import { createdOrganisations, peerEnvironment } from '../fabric/peer-environment.ts';
 import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
@@ -14,7 +13,7 @@ import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { withLock } from '../machine/processes.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
-import { exampleHelp, type FlagsOf } from '../terminal/output.ts';
+import { countersOption, exampleHelp, type FlagsOf } from '../terminal/output.ts';
 
 type Flags = FlagsOf<typeof command>;
 type Access = Pick<RestartOptions, 'orderers' | 'tls' | 'peers'>;
@@ -33,6 +32,11 @@ const command = new Command('restart')
   )
   .option('--reader <MSPID=FOLDER>', 'the MSP folder of a user that may read from these peers')
   .option('--block <file>', 'collects the signatures of several operators, one after another')
+  .addOption(
+    countersOption(
+      "for hybrid: a counter with a new key, or that of another operator's orderer; once for each consenter",
+    ),
+  )
   .option('--dry-run', 'only say what would be done')
   .option('--yes', 'do not ask on a terminal')
   .addHelpText(
@@ -50,6 +54,7 @@ export const restart = command.action((flags) =>
 async function restartChannels(flags: Flags): Promise<void> {
   if (flags.channel !== undefined) requireChannelName(flags.channel);
   else if (flags.block !== undefined) throw new Failure('usage', '--block needs --channel.');
+  const counters = flags.counter ?? new Map();
   const access = flags.orderer ? accessFromFlags(flags) : await accessToOwnNetwork(flags);
   const joined = await Promise.all(access.orderers.map((client) => client.list()));
   const channels = flags.channel === undefined ? new Set(joined.flat()) : [flags.channel];
@@ -60,8 +65,8 @@ async function restartChannels(flags: Flags): Promise<void> {
     if (orderers.length === 0) throw new Failure('failed', `No orderer has joined "${channel}".`);
     const confirm = (risks: string) => askOperator(risks, flags);
     try {
-      const blockFile = flags.block;
-      const result = await restartChannel({ ...access, channel, orderers, blockFile, confirm });
+      const own = { channel, orderers, blockFile: flags.block, counters, confirm };
+      const result = await restartChannel({ ...access, ...own });
       isNeeded ||= result !== undefined;
       console.log(result ?? `Channel "${channel}" is ordering, and needs no restart.`);
     } catch (error) {
@@ -75,16 +80,8 @@ async function restartChannels(flags: Flags): Promise<void> {
 }
 
 function accessFromFlags(flags: Flags): Access {
-  const { orderer = [], caFile, clientCert, clientKey, without } = flags;
-  if (without) throw new Failure('usage', 'Use either --orderer or --without.');
-  const files = [caFile, clientCert, clientKey].flatMap((file) => (file ? readFileSync(file) : []));
-  const [ca, cert, key] = files;
-  const tls = ca && cert && key && { ca, cert, key };
-  if (!tls && files.length > 0)
-    throw new Failure('usage', 'Use --ca-file, --client-cert and --client-key together.');
-  const addresses = new Set(orderer.map((text) => toAddress(text)));
-  const orderers = [...addresses].map((address) => new ParticipationClient(address, tls));
-  return { orderers, tls, peers: namedPeers(flags) };
+  if (flags.without) throw new Failure('usage', 'Use either --orderer or --without.');
+  return { ...connectToAdminPorts(flags.orderer ?? [], flags), peers: namedPeers(flags) };
 }
 
 /** Starts the orderers that are on this machine. */

@@ -1,5 +1,7 @@
 /** `verbatim fabric …`: orderers for the peers and clients of Hyperledger Fabric. */
 import { Command, Option } from 'commander';
+import { describeCounterUsers } from '../client/status-report.ts';
+import { counterAdvice } from '../fabric/counters.ts';
 import { changeOwnSettings, createFabricNetwork } from '../fabric/create-network.ts';
 import {
   blockFile,
@@ -14,7 +16,7 @@ import {
 } from '../fabric/home.ts';
 import { parseOrganisations, requireSameNetwork } from '../fabric/options.ts';
 import { readAccessRule } from '../fabric/orderer-yaml.ts';
-import { portsOf, superviseFabric } from '../fabric/orderers.ts';
+import { fetchFabricState, portsOf, superviseFabric } from '../fabric/orderers.ts';
 import {
   createdOrganisations,
   exportLines,
@@ -22,16 +24,19 @@ import {
   peerEnvironment,
 } from '../fabric/peer-environment.ts';
 import { requireHosts } from '../machine/addresses.ts';
-import { idsUpTo, orderersMax, orderersMin } from '../machine/orderer-ids.ts';
+import { faultModelIn } from '../machine/network-file.ts';
+import { idsUpTo, orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { createOwnClients } from '../network/clients.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
+  describeFaultModel,
   exampleHelp,
   type FlagsOf,
   fastPathOption,
+  faultModelOption,
   integerParser,
   providerOption,
 } from '../terminal/output.ts';
@@ -44,7 +49,7 @@ import { processCommands } from './processes.ts';
 function networkOptions(
   flags: FlagsOf<typeof creatingCommand>,
 ): Partial<Omit<FabricNetwork, 'home'>> {
-  const { channel, org, hosts, peers, provider } = flags;
+  const { channel, org, hosts, peers, provider, faultModel } = flags;
   if (channel !== undefined) requireChannelName(channel);
   if (hosts !== undefined) requireHosts(hosts, provider);
   const count = hosts?.length ?? flags.orderers;
@@ -55,6 +60,7 @@ function networkOptions(
     ...(hosts && { hosts }),
     ...(peers && { peers }),
     ...(provider && { provider }),
+    ...(faultModel && { faultModel }),
     ...(process.env['VERBATIM_BASE_PORT'] && { basePort: networkBasePort(0) }),
   };
 }
@@ -69,9 +75,10 @@ function creatingCommand(name: string) {
     )
     .option(
       '--orderers <n>',
-      'number of orderers; 3f+1 tolerate f faulty ones (default: 4)',
-      integerParser(orderersMin, orderersMax),
+      'number of orderers (default: 4; 3 with the fault models crash and hybrid)',
+      integerParser(1, orderersMax),
     )
+    .addOption(faultModelOption())
     .addOption(providerOption('tcp'))
     .option('--hosts <addresses...>', 'for several machines: the address of each orderer')
     .addOption(
@@ -109,6 +116,7 @@ const up = creatingCommand('up')
       'verbatim fabric network',
       'verbatim fabric network --org Org1 Org2 --channel trade',
       'verbatim fabric network --provider shm',
+      'verbatim fabric network --orderers 5 --fault-model crash',
     ),
   )
   .action(async (flags) => {
@@ -156,11 +164,12 @@ async function create(
   const complete = {
     channel: 'mychannel',
     basePort: options.hosts ? 7050 : 6050,
-    orderers: idsUpTo(4),
+    orderers: idsUpTo((options.faultModel ?? 'byzantine') === 'byzantine' ? 4 : 3),
     peers: '3',
     organisations: parseOrganisations(['Org1']),
     ...options,
   } as const;
+  requireOrdererCount(complete.orderers.length, options.faultModel);
   if (!complete.hosts) await requireFreePorts({ ...complete, ports: portsOf }, complete.orderers);
   console.log(`Creating a network in ${home} …`);
   return createFabricNetwork(home, complete, fastPath);
@@ -169,7 +178,7 @@ async function create(
 function hostsMessage(network: FabricNetwork): string {
   return `Copy these folders to the machines, and start \`orderer\` there with FABRIC_CFG_PATH set to the folder:
 ${network.orderers.map((id) => `  ${ordererFolder(network.home, id)}  →  ${network.hosts?.[id - 1]}`).join('\n')}
-Then join the channel on all of them with \`verbatim fabric network\`.`;
+Then join the channel on all of them with \`verbatim fabric network\`.${counterAdvice(network)}`;
 }
 
 function readyMessage(network: FabricNetwork, running: readonly number[]): string {
@@ -187,9 +196,10 @@ Its administrator, in another terminal:
 ${home ?? ''}  eval "$(${command} env ${organisation.name})"
   peer channel join -b ${blockFile(network)}
 `;
-  return `${running.length} orderers are running, channel "${network.channel}":
+  return `${running.length === 1 ? '1 orderer is' : `${running.length} orderers are`} running, channel "${network.channel}":
 ${running.map((id) => `  ${ordererAddress(network, id)}`).join('\n')}
 
+${describeFaultModel(faultModelIn(network))}
 Peers join with ${blockFile(network)}
 ${
   network.hosts
@@ -210,10 +220,26 @@ function fetchRows() {
   return Promise.all(network.orderers.map(fetchRow));
 }
 
+/** The fault model that an orderer reports, or else the one that was last recorded here. */
+async function fetchNotes(): Promise<string[]> {
+  const network = openNetwork();
+  const states = await Promise.all(network.orderers.map((id) => fetchFabricState(network, id)));
+  const model = states.find(({ faultModel }) => faultModel)?.faultModel ?? faultModelIn(network);
+  const users = network.orderers.map((id, at) => ({
+    id,
+    isSameUser: states[at]?.counter?.isSameUser,
+  }));
+  return [
+    describeFaultModel(model),
+    ...(model.name === 'hybrid' ? describeCounterUsers(users) : []),
+  ];
+}
+
 const processes = processCommands({
   command: 'verbatim fabric network',
   open: () => superviseFabric(openNetwork()),
   fetchRows,
+  fetchNotes,
 });
 
 const access = accessCommands({

@@ -2,11 +2,13 @@
 import { type LocalIdentity, loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import type { StatedFaultModel } from '../../ledger/fabric/fault-model-policy.ts';
 import { proposeUpdate } from '../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
+import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { findConsenter } from '../channel/administration.ts';
 import { formatAddress } from '../machine/addresses.ts';
-import { orderersMin } from '../machine/orderer-ids.ts';
+import { requireRemovable } from '../machine/orderer-ids.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';
@@ -24,12 +26,12 @@ export function loadAdministrator(id: string, folder: string): LocalIdentity {
   }
 }
 
-type CreateChange = (config: FabricConfig) => ConsenterChange;
+export type CreateChange = (config: FabricConfig) => ConsenterChange | Promise<ConsenterChange>;
 
 /** Signs the update, if the config needs one. Throws a Failure if the orderers would reject it. */
 export async function checkChange(access: ChannelAccess, change: CreateChange) {
   const config = await fetchConfig(access);
-  const envelope = signChange(config, change(config), access.administrators);
+  const envelope = signChange(config, await change(config), access.administrators);
   const proposal = envelope && proposeUpdate(nodeCrypto, config, envelope);
   if (proposal?.kind === 'rejected') throw new Failure('rejected', proposal.why);
   return { config, envelope };
@@ -78,6 +80,7 @@ export function addConsenter(
     );
   }
   if (present !== undefined) return noChange(config);
+  requireCounter(config, consenter);
   const id = consenter.id ?? Math.max(0, ...config.consenters.map((each) => each.id)) + 1;
   return {
     consenters: [...config.consenters, { ...consenter, id }],
@@ -89,27 +92,30 @@ export function addConsenter(
 export function removeConsenter(config: FabricConfig, id: number): ConsenterChange {
   const removed = config.consenters.find((each) => each.id === id);
   if (removed === undefined) return noChange(config);
-  if (config.consenters.length <= orderersMin) {
-    throw new Failure(
-      'rejected',
-      `Fewer than ${orderersMin} orderers tolerate no fault. Add another one first, or replace orderer ${id}.`,
-    );
-  }
+  requireRemovable(
+    config.faultModel,
+    `Add another one first, or replace orderer ${id}.`,
+    'rejected',
+  );
   return {
     consenters: config.consenters.filter((each) => each !== removed),
     endpoints: changeEndpoints(config, removed, undefined),
   };
 }
 
-/** Gives consenter `id` other certificates or another address. */
+/** Gives consenter `id` other certificates, another address or another counter. */
 export function replaceConsenter(
   config: FabricConfig,
   id: number,
   consenter: Omit<FabricConsenter, 'id'>,
 ): ConsenterChange {
   const replaced = findConsenter(config, id);
-  if (hasSameAddress(replaced, consenter) && hasSameCertificates(replaced, consenter))
-    return noChange(config);
+  requireCounter(config, consenter);
+  const isListed =
+    hasSameAddress(replaced, consenter) &&
+    hasSameCertificates(replaced, consenter) &&
+    equalBytes(replaced.counter?.key ?? empty, consenter.counter?.key ?? empty);
+  if (isListed) return noChange(config);
   return {
     consenters: config.consenters.map((each) => (each === replaced ? { ...consenter, id } : each)),
     endpoints: changeEndpoints(config, replaced, consenter),
@@ -120,6 +126,22 @@ export const switchFastPath = (config: FabricConfig, fastPath: boolean): Consent
   ...noChange(config),
   fastPath,
 });
+
+export const switchFaultModel = (
+  config: FabricConfig,
+  faultModel: StatedFaultModel,
+): ConsenterChange => ({ ...noChange(config), faultModel });
+
+function requireCounter(
+  { faultModel: { name } }: FabricConfig,
+  { counter }: Pick<FabricConsenter, 'counter'>,
+): void {
+  if ((name === 'hybrid') === (counter !== undefined)) return;
+  const advice = counter
+    ? 'Leave out --counter.'
+    : 'Name the counter of the orderer with --counter.';
+  throw new Failure('usage', `The channel has the fault model ${name}. ${advice}`);
+}
 
 const noChange = ({ consenters, ordererEndpoints }: FabricConfig): ConsenterChange => ({
   consenters,

@@ -6,10 +6,12 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { CounterEntry } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import {
@@ -19,12 +21,14 @@ import {
   keepOldFolder,
   type MemberChannel,
 } from '../members/procedure.ts';
+import { provideCounter } from '../network/counters.ts';
 import { fetchCluster } from '../network/health.ts';
 import { requireVersions } from '../network/versions.ts';
 import { describeState, isReady } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
   addConsenter,
+  type CreateChange,
   changeConsenters,
   checkChange,
   loadAdministrator,
@@ -32,9 +36,12 @@ import {
   replaceConsenter,
   switchFastPath,
 } from './change-consenters.ts';
+import { createModelChange, stateFaultModel } from './change-fault-model.ts';
+import { counterAdvice, prepareCounter } from './counters.ts';
 import { createOrderer, readOrderer, writeFabricNetwork } from './create-network.ts';
 import {
   administratorMspFolder,
+  counterFolder,
   type FabricNetwork,
   ordererAddress,
   ordererFolder,
@@ -64,6 +71,8 @@ export async function addOrderer(network: FabricNetwork, host?: string): Promise
   const { id, extended } = nextOrderer(network, host);
   // Its folder can be copied to its machine while no orderer is ready.
   await prepareOrderer(extended, id);
+  if (network.faultModel === 'hybrid')
+    await prepareCounter(counterFolder(network.home, id), network.channel, network);
   await admit(extended, id, await openChannels(extended, id));
   return id;
 }
@@ -132,6 +141,42 @@ export async function changeFastPath(network: FabricNetwork, fastPath: boolean):
   );
 }
 
+/**
+ * Changes the fault model of the channels that have all orderers of the network. For `hybrid` it
+ * creates the counters that are missing.
+ */
+export async function changeFaultModel(
+  network: FabricNetwork,
+  name: FaultModelName,
+): Promise<void> {
+  const channels = await openChannels(network, noOrderer);
+  const clients = network.orderers.map((id) => participationClient(network, id));
+  const change: CreateChange = async (config) => {
+    const named = name === 'hybrid' ? await provideCounters(network, config) : undefined;
+    return createModelChange(config, clients, stateFaultModel(config, name, named));
+  };
+  await inEach(channels, ({ access }) => checkChange(access, change)).catch((error) => {
+    if (network.hosts && name === 'hybrid') error.message += counterAdvice(network);
+    throw error;
+  });
+  await inEach(channels, ({ access }) => changeConsenters(access, change));
+  await save({ ...network, faultModel: name });
+}
+
+/** Creates the counters that are missing, and starts those on this machine. */
+async function provideCounters(network: FabricNetwork, config: FabricConfig) {
+  const counters = new Map<number, CounterEntry>();
+  for (const id of network.orderers) {
+    const [folder, { channel }] = [counterFolder(network.home, id), config];
+    const counter = await (network.hosts
+      ? prepareCounter(folder, channel, network)
+      : provideCounter(folder, id, channel));
+    const entry = findEntry(network, id, config);
+    if (entry !== undefined) counters.set(entry.id, counter);
+  }
+  return counters;
+}
+
 async function retire(network: FabricNetwork, id: number): Promise<void> {
   await superviseFabric(network).stop([id]);
   keepOldFolder(ordererFolder(network.home, id));
@@ -155,7 +200,7 @@ async function admit(
       if (network.hosts && (await supervisor.state(id)).state === 'unreachable')
         throw new Failure(
           'failed',
-          `Copy ${supervisor.folder(id)} to ${ordererHost(network, id)}, start \`orderer\` there with FABRIC_CFG_PATH set to the folder, and run the same command again.`,
+          `Copy ${supervisor.folder(id)} to ${ordererHost(network, id)}, start \`orderer\` there with FABRIC_CFG_PATH set to the folder, and run the same command again.${counterAdvice(network)}`,
         );
       await supervisor.startListening([id]);
       await inEach(channels, (channel) => channel.join());
@@ -205,10 +250,15 @@ function openChannel(
     channel,
     administrators: [loadAdministrator(ordererMsp, administratorMspFolder(network.home))],
   };
-  const createChange = (entry: FabricConsenter | undefined) => (config: FabricConfig) => {
+  const createChange = (entry: FabricConsenter | undefined) => async (config: FabricConfig) => {
     const present = findEntry(network, id, config);
     if (entry === undefined) return removeConsenter(config, present?.id ?? 0);
-    return present ? replaceConsenter(config, present.id, entry) : addConsenter(config, entry);
+    const counter =
+      config.faultModel.name === 'hybrid'
+        ? await prepareCounter(counterFolder(network.home, id), channel, network)
+        : undefined;
+    const listed = { ...entry, counter };
+    return present ? replaceConsenter(config, present.id, listed) : addConsenter(config, listed);
   };
   const [own, other] = [participationClient(network, id), participationClient(network, ready)];
   return {

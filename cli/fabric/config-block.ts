@@ -5,10 +5,17 @@
 import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
 import { blockValidationPolicy } from '../../ledger/fabric/block-validation.ts';
 import { type ConfigGroup, encodeConfig } from '../../ledger/fabric/config-tree.ts';
+import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
 import { metaPolicy, rolePolicy } from '../../ledger/fabric/encode-policy.ts';
 import { withFastPath } from '../../ledger/fabric/fast-path-field.ts';
+import {
+  faultModelPolicy,
+  faultModelPolicyName,
+  suitsTypeBft,
+} from '../../ledger/fabric/fault-model-policy.ts';
 import { capability, newChannelGroup, newGroup } from '../../ledger/fabric/new-group.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 import { formatAddress } from '../machine/addresses.ts';
@@ -38,6 +45,8 @@ export type ChannelOptions = {
   })[];
   /** The channel setting, which Fabric's programs ignore. Default: off. */
   readonly fastPath?: boolean;
+  /** Default: `byzantine`. In `hybrid`, each consenter has a counter. */
+  readonly faultModel?: FaultModelName | undefined;
   readonly timestampMs: number;
   /** 24 random bytes, which give two channels with the same name different chains. */
   readonly nonce: Uint8Array;
@@ -87,8 +96,18 @@ function applicationGroup({ peerOrganisations }: ChannelOptions): ConfigGroup {
   });
 }
 
+/**
+ * With the type BFT, the Gateway sends to all orderers, and peers notice one that withholds blocks. The
+ * model `crash` needs neither, and the type etcdraft allows any number of consenters.
+ */
+function hasTypeBft({ peers, faultModel = 'byzantine', consenters }: ChannelOptions): boolean {
+  const isSuited = suitsTypeBft(faultModelOf(faultModel, consenters.length));
+  return peers === '3' && faultModel !== 'crash' && isSuited;
+}
+
 function ordererGroup(options: ChannelOptions): ConfigGroup {
-  const { peers, ordererOrganisation, consenters, fastPath = false } = options;
+  const { ordererOrganisation, consenters, fastPath = false, faultModel = 'byzantine' } = options;
+  const isBft = hasTypeBft(options);
   const { name, mspId, msp } = ordererOrganisation;
   const addresses = consenters.map(({ host, port }) => formatAddress(host, port));
   const organisation = newGroup({
@@ -99,13 +118,12 @@ function ordererGroup(options: ChannelOptions): ConfigGroup {
       Admins: rolePolicy(mspId, 'admin'),
     },
   });
-  const { type, metadata } =
-    peers === '3'
-      ? { type: 'BFT', metadata: encodeMessage('BftOptions', bftOptions) }
-      : {
-          type: 'etcdraft',
-          metadata: encodeMessage('RaftMetadata', { consenters, options: raftOptions }),
-        };
+  const { type, metadata } = isBft
+    ? { type: 'BFT', metadata: encodeMessage('BftOptions', bftOptions) }
+    : {
+        type: 'etcdraft',
+        metadata: encodeMessage('RaftMetadata', { consenters, options: raftOptions }),
+      };
   return newGroup({
     groups: { [name]: organisation },
     values: {
@@ -115,13 +133,22 @@ function ordererGroup(options: ChannelOptions): ConfigGroup {
       ChannelRestrictions: empty,
       ConsensusType: encodeMessage('ConsensusType', {
         type,
-        metadata: withFastPath(metadata, fastPath),
+        metadata: withFastPath(metadata, fastPath && faultModel === 'byzantine'),
       }),
-      ...(peers === '3' && {
+      ...(isBft && {
         Orderers: encodeMessage('Orderers', { consenterMapping: consenters }),
       }),
     },
-    policies: { ...metaPolicies, BlockValidation: blockValidationPolicy(consenters) },
+    policies: {
+      ...metaPolicies,
+      BlockValidation: blockValidationPolicy(consenters, faultModel),
+      ...(faultModel !== 'byzantine' && {
+        [faultModelPolicyName]: faultModelPolicy({
+          name: faultModel,
+          counters: countersOf(options),
+        }),
+      }),
+    },
   });
 }
 

@@ -1,7 +1,7 @@
 /**
  * Creates config updates that change the consenters of a channel: the list of consenters, the policy
  * BlockValidation, which must name the same ones, and the endpoints of their organisations. Such an update
- * may also switch the fast path between them.
+ * may also switch the fast path between them, or change the fault model.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -17,9 +17,16 @@ import {
   type ConfigValue,
   emptyGroup,
   encodeOrdererUpdate,
+  type Policy,
   stub,
 } from '../../ledger/fabric/config-tree.ts';
+import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
 import { hasFastPath, withFastPath } from '../../ledger/fabric/fast-path-field.ts';
+import {
+  faultModelPolicy,
+  faultModelPolicyName,
+  type StatedFaultModel,
+} from '../../ledger/fabric/fault-model-policy.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { concat, empty, equalBytes, getBytes, getRepeatedBytes } from '../../ledger/protobuf.ts';
 import { layouts } from '../../ledger/protobuf-layouts.ts';
@@ -36,6 +43,8 @@ export type ConsenterChange = {
   readonly endpoints: FabricConfig['ordererEndpoints'];
   /** Default: as in the config in force. */
   readonly fastPath?: boolean;
+  /** Default: the model in force, with the counters of `consenters`. */
+  readonly faultModel?: StatedFaultModel;
 };
 
 /**
@@ -49,9 +58,10 @@ export function createConsenterUpdate(
   const orderer = config.channelGroup.groups.get('Orderer') ?? emptyGroup;
   const groups = changedOrganisations(config, orderer, change.endpoints);
   const values = changedValues(orderer, consensusValues(config, orderer, change));
-  const policies = blockValidation(orderer, change);
+  const policies = changedPolicies(config, orderer, change);
   if (values.size + groups.size + policies.size === 0) return undefined;
-  return encodeOrdererUpdate(config, { groups, values, policies });
+  const hasNewMember = [...policies.keys()].some((name) => !orderer.policies.has(name));
+  return encodeOrdererUpdate(config, { groups, values, policies }, { hasNewMember });
 }
 
 /** The values that differ, with their next versions. */
@@ -73,18 +83,29 @@ function changedValues(
 const missing = (name: string): Failure =>
   new Failure('rejected', `The channel config has no ${name} for its orderers. Add it first.`);
 
-function blockValidation(
+/** The policies that depend on the consenters and the fault model, if they differ. */
+function changedPolicies(
+  config: FabricConfig,
   orderer: ConfigGroup,
-  { consenters }: ConsenterChange,
+  change: ConsenterChange,
 ): ReadonlyMap<string, ConfigPolicy> {
-  const previous = orderer.policies.get('BlockValidation');
-  if (previous === undefined) throw missing('policy BlockValidation');
+  if (!orderer.policies.has('BlockValidation')) throw missing('policy BlockValidation');
+  const { consenters } = change;
+  const model = change.faultModel ?? { name: config.faultModel.name, counters: countersOf(change) };
+  const policies = new Map<string, Policy>();
   // Other tools write Raft channels without the identities, and with another policy.
-  if (consenters.some(({ mspId }) => mspId === '')) return emptyGroup.policies;
-  const { version, modPolicy } = previous;
-  const policy = blockValidationPolicy(consenters);
-  if (equalBytes(previous.policy?.value ?? empty, policy.value)) return emptyGroup.policies;
-  return new Map([['BlockValidation', { version: version + 1, policy, modPolicy }]]);
+  if (consenters.every(({ mspId }) => mspId !== ''))
+    policies.set('BlockValidation', blockValidationPolicy(consenters, model.name));
+  if (model.name !== 'byzantine' || orderer.policies.has(faultModelPolicyName))
+    policies.set(faultModelPolicyName, faultModelPolicy(model));
+  const changed = [...policies].flatMap(([name, policy]) => {
+    const previous = orderer.policies.get(name);
+    if (equalBytes(previous?.policy?.value ?? empty, policy.value)) return [];
+    // Whoever may change the consensus type may also change the fault model.
+    const { modPolicy } = previous ?? orderer.values.get('ConsensusType') ?? orderer;
+    return [[name, { version: previous ? previous.version + 1 : 0, policy, modPolicy }] as const];
+  });
+  return new Map(changed);
 }
 
 /** The values that list the consenters and have `fastPath`. The entries of those that stay are copied. */
@@ -127,7 +148,8 @@ function changedOrganisations(
   const changed = [...orderer.groups].flatMap(([name, group]) => {
     const organisation = config.values.orderer.organizations.get(name);
     const addresses = endpoints.find(({ mspId }) => mspId === organisation?.msp.id);
-    if (addresses === undefined) return [];
+    // An organisation without the value Endpoints relies on the addresses of the channel group.
+    if (addresses === undefined || addresses.endpoints === organisation?.endpoints) return [];
     const Endpoints = encodeMessage('OrdererAddresses', { addresses: addresses.endpoints });
     const values = changedValues(group, { Endpoints });
     return values.size === 0 ? [] : [[name, stub(group, { values })] as const];

@@ -16,9 +16,11 @@ import { isFastPathDefault } from '../network/fast-path.ts';
 import { writeJson } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type ChannelOptions, createConfigBlock } from './config-block.ts';
+import { prepareCounter } from './counters.ts';
 import {
   blockFile,
   certificatesFolder,
+  counterFolder,
   type FabricNetwork,
   findFabricNetwork,
   networkFile,
@@ -58,7 +60,14 @@ async function createFiles(
   await createOrganisation(certificates, ordererOrganisation);
   await createIdentity(certificates, ordererOrganisation, 'admin', 'Admin');
   const consenters: FabricConsenter[] = [];
-  for (const id of options.orderers) consenters.push(await createOrderer(home, options, id));
+  for (const id of options.orderers) {
+    const consenter = await createOrderer(home, options, id);
+    const counter =
+      options.faultModel === 'hybrid'
+        ? await prepareCounter(counterFolder(home, id), options.channel, options)
+        : undefined;
+    consenters.push({ ...consenter, counter });
+  }
   const peerOrganisations: ChannelOptions['peerOrganisations'][number][] = [];
   for (const organisation of options.organisations) {
     const { mspId } = organisation;
@@ -81,6 +90,7 @@ async function createFiles(
     consenters,
     peerOrganisations,
     fastPath,
+    faultModel: options.faultModel,
     timestampMs: Date.now(),
     nonce: randomBytes(24),
   });

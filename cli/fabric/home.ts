@@ -64,6 +64,9 @@ export const ordererFolder = (home: string, id: number): string =>
 /** Written last when an orderer is created. */
 export const settingsFile = (home: string, id: number): string =>
   join(ordererFolder(home, id), 'orderer.yaml');
+/** An orderer looks for the socket of its trusted counter here, unless its settings name another. */
+export const counterFolder = (home: string, id: number): string =>
+  join(ordererFolder(home, id), 'counter');
 export const administratorFolder = (home: string): string =>
   identityFolder(certificatesFolder(home), ordererOrganisation, 'admin', 'Admin');
 export const administratorMspFolder = (home: string): string =>

@@ -51,6 +51,13 @@ export function requireSameNetwork(
   network: FabricNetwork,
   options: Partial<Omit<FabricNetwork, 'home'>>,
 ): void {
+  const { faultModel = 'byzantine' } = network;
+  if (options.faultModel !== undefined && options.faultModel !== faultModel) {
+    throw new Failure(
+      'configuration',
+      `${network.home} contains a network with the fault model ${faultModel}. Change it with \`verbatim fabric orderer fault-model ${options.faultModel}\`, or set VERBATIM_HOME to an empty folder for a second network.`,
+    );
+  }
   const names = {
     channel: '--channel',
     orderers: '--orderers',

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeFailedChecks } from '../../fabric/operations/health.ts';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { faultModelIn } from '../machine/network-file.ts';
 import { clientsFile } from '../network/home.ts';
 import type { OrdererState } from '../supervisor/orderer-state.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
@@ -11,13 +11,19 @@ import {
   administratorFolder,
   adminPort,
   blockFile,
+  counterFolder,
   type FabricNetwork,
   operationsPort,
   ordererFolder,
   ordererPort,
   restPort,
 } from './home.ts';
-import { ParticipationClient, readAdminTls } from './participation.ts';
+import {
+  type ChannelState,
+  hasOtherCounter,
+  ParticipationClient,
+  readAdminTls,
+} from './participation.ts';
 
 /** The executable `orderer`. */
 export const ordererProgram = join(import.meta.dirname, '../../fabric/main.js');
@@ -33,6 +39,10 @@ export function superviseFabric(network: FabricNetwork): Supervisor {
     // The others may have a long chain to fetch.
     allReadyTimeoutMs: 15_000,
     folder: (id) => ordererFolder(network.home, id),
+    counters: {
+      folder: (id) => counterFolder(network.home, id),
+      lostAdvice: '`verbatim fabric orderer fault-model hybrid` lists a new counter in its place.',
+    },
     ports: portsOf,
     program: (id, environment) => ({
       args: [ordererProgram, 'start'],
@@ -45,15 +55,14 @@ export function superviseFabric(network: FabricNetwork): Supervisor {
     findStandstill(states) {
       const { channel, orderers } = network;
       const recovering = orderers.filter((id) => states.get(id)?.state === 'recovering');
-      if (orderers.length - recovering.length >= byzantineFaultModel(orderers.length).quorum)
-        return undefined;
+      if (orderers.length - recovering.length >= faultModelIn(network).quorum) return undefined;
       return `Channel "${channel}" orders nothing: the orderers ${recovering.join(', ')} are running, but may have lost votes, as after a restore or a move. Continue with \`verbatim fabric network restart\`.`;
     },
   });
 }
 
 function ordererEnvironment(network: FabricNetwork, id: number, base: NodeJS.ProcessEnv) {
-  // Settings of other orderers in this shell would override all four files.
+  // Settings of other orderers in this shell would override the files of all of them.
   const isOfShell = (name: string): boolean => name.startsWith('ORDERER_') && name in process.env;
   return {
     ...Object.fromEntries(Object.entries(base).filter(([name]) => !isOfShell(name))),
@@ -75,7 +84,7 @@ export async function fetchFabricState(
   network: FabricNetwork,
   id: number,
   channel = network.channel,
-): Promise<OrdererState> {
+): Promise<OrdererState & Pick<ChannelState, 'faultModel' | 'counter'>> {
   try {
     const client = participationClient(network, id);
     const info = await client.find(channel);
@@ -88,12 +97,16 @@ export async function fetchFabricState(
     if (state === undefined)
       return { state: 'ready', why: 'its version does not report whether it can order', height };
     const why = describeFailedChecks(state);
-    const { isRecovering, providers } = state;
+    const { isRecovering, providers, faultModel, counter } = state;
     return {
       state: isRecovering ? 'recovering' : why ? 'not ready' : 'ready',
       why,
       height,
       providers,
+      lacksCounter: faultModel?.name === 'hybrid' && counter?.isReachable === false,
+      needsConfig: !isRecovering && hasOtherCounter(state),
+      faultModel,
+      counter,
     };
   } catch (error) {
     return { state: 'unreachable', why: (error as Error).message };

@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import type { Check } from '../../api/port.ts';
 import type { RestartState } from '../../fabric/channels/restart-steps.ts';
 import { attempt } from '../../ledger/attempt.ts';
+import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 
 /** Joining a channel creates its ledger. */
@@ -23,6 +25,14 @@ export type ChannelInfo = {
 /** What Verbatim's orderers report besides. */
 export type ChannelState = RestartState & { readonly checks: readonly Check[] };
 
+/** True if the orderer has a running counter that the config does not let it use. */
+export const hasOtherCounter = ({ faultModel, counter }: ChannelState): boolean =>
+  faultModel?.name === 'hybrid' && counter?.isReachable === true && counter.problem !== undefined;
+
+/** True if the orderer cannot vote before the next config. */
+export const needsConfig = (state: ChannelState): boolean =>
+  state.isRecovering || hasOtherCounter(state);
+
 /** The files of `osnadmin`'s options `--ca-file`, `--client-cert` and `--client-key`. */
 export type AdminTls = { readonly ca: Buffer; readonly cert: Buffer; readonly key: Buffer };
 
@@ -34,6 +44,24 @@ type Upload = { readonly name: string; readonly file: Uint8Array };
 export function readAdminTls(folder: string): AdminTls {
   const read = (name: string) => readFileSync(join(folder, name));
   return { cert: read('client.crt'), key: read('client.key'), ca: read('ca.crt') };
+}
+
+type AdminTlsFlags = Partial<Record<'caFile' | 'clientCert' | 'clientKey', string | undefined>>;
+
+/** Clients for the admin ports that an operator has named, with the options of `osnadmin`. */
+export function connectToAdminPorts(
+  addresses: readonly string[],
+  { caFile, clientCert, clientKey }: AdminTlsFlags,
+) {
+  const files = [caFile, clientCert, clientKey].flatMap((file) => (file ? readFileSync(file) : []));
+  const [ca, cert, key] = files;
+  const tls = ca && cert && key && { ca, cert, key };
+  if (!tls && files.length > 0)
+    throw new Failure('usage', 'Use --ca-file, --client-cert and --client-key together.');
+  const unique = new Set(
+    addresses.map(parseAddress).map(({ host, port }) => formatAddress(host, port)),
+  );
+  return { orderers: [...unique].map((address) => new ParticipationClient(address, tls)), tls };
 }
 
 /** The participation API of one orderer. */
@@ -77,10 +105,15 @@ export class ParticipationClient {
     return response.status === 404 ? undefined : this.#parse(response);
   }
 
-  /** Returns the restart block with this orderer's signature added. Empty: a new restart block. */
-  async signRestart(channel: string, block: Uint8Array): Promise<Uint8Array> {
+  /** Returns the restart block with this orderer's signature added. Empty: a new one, with these counters. */
+  async signRestart(
+    channel: string,
+    block: Uint8Array,
+    counters: readonly CounterEntry[] = [],
+  ): Promise<Uint8Array> {
+    const query = counters.length > 0 ? `?counters=${counters.map(formatCounter).join(',')}` : '';
     const upload = { name: 'block', file: block };
-    return this.#bodyOf(await this.#send('POST', `/${channel}/restart`, upload));
+    return this.#bodyOf(await this.#send('POST', `/${channel}/restart${query}`, upload));
   }
 
   /** Resolves when the orderer has verified these certified blocks, and has them on disk. */

@@ -15,8 +15,15 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { waitForCommonChain } from '../members/common-chain.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress, waitOut } from '../terminal/progress.ts';
-import type { AdminTls, ChannelState, ParticipationClient } from './participation.ts';
+import type { NamedCounters } from './change-fault-model.ts';
+import {
+  type AdminTls,
+  type ChannelState,
+  needsConfig,
+  type ParticipationClient,
+} from './participation.ts';
 import { connectToPeer, type PeerAccess, readPeerBlocks } from './peer-blocks.ts';
+import { chooseCounters, requireChosenKeys } from './restart-counters.ts';
 
 export type RestartOptions = {
   readonly channel: string;
@@ -25,6 +32,8 @@ export type RestartOptions = {
   readonly peers: readonly PeerAccess[];
   /** Collects the signatures of orderers that belong to different operators. */
   readonly blockFile?: string | undefined;
+  /** Counters with new keys, and those of other operators' orderers. */
+  readonly counters: NamedCounters;
   /** Shows what the restart risks. Nothing is changed if it resolves to false. */
   readonly confirm: (risks: string) => Promise<boolean>;
 };
@@ -47,6 +56,7 @@ export async function restartChannel(options: RestartOptions): Promise<string | 
       `Channel "${channel}" needs the signatures of ${quorum} consenters, and ${consentersAmong(orderers).length} were named. Restore the others, or collect the signatures of their operators with --block <file>.`,
     );
   }
+  await fetchCounters(options, orderers);
   const { peers, notes } = await openPeers(options);
   try {
     if (!(await options.confirm(describeRisks(channel, orderers, peers, notes))))
@@ -80,10 +90,9 @@ async function waitForOrderers(options: RestartOptions): Promise<Orderer[] | und
   const report = await waitForCommonChain(async () => {
     const orderers = await fetchStates(options);
     const states = orderers.map(({ state }) => state);
-    const voters = states.filter(({ consenter, isRecovering }) => consenter > 0 && !isRecovering);
+    const voters = states.filter((state) => state.consenter > 0 && !needsConfig(state));
     // Orderers that are only disconnected keep their votes, and continue without a restart.
-    const hasLostVotes =
-      options.blockFile !== undefined || states.some((state) => state.isRecovering);
+    const hasLostVotes = options.blockFile !== undefined || states.some(needsConfig);
     const isStopped =
       hasLostVotes &&
       voters.length < states[0]!.quorum &&
@@ -175,13 +184,22 @@ async function copyFromPeer(
   }
 }
 
+/** Throws a Failure if an orderer has no counter that the restart block could list. */
+async function fetchCounters({ channel, counters }: RestartOptions, orderers: readonly Orderer[]) {
+  const states = orderers.map(({ state }) => state);
+  return chooseCounters(await orderers[0]!.client.configBlock(channel), states, counters);
+}
+
 async function signAndAppend(options: RestartOptions, orderers: readonly Orderer[]) {
   const { channel, blockFile } = options;
   const { height: number, quorum } = orderers[0]!.state;
   let block: Uint8Array =
     blockFile !== undefined && existsSync(blockFile) ? readFileSync(blockFile) : empty;
-  for (const { client } of consentersAmong(orderers))
-    block = await client.signRestart(channel, block);
+  const counters = await fetchCounters(options, orderers);
+  for (const { client } of consentersAmong(orderers)) {
+    if (block.length > 0) requireChosenKeys(block, counters);
+    block = await client.signRestart(channel, block, counters);
+  }
   if (blockFile !== undefined) await writeDurably(blockFile, block);
   const count = countSignatures(block);
   if (count < quorum)

@@ -4,8 +4,6 @@ import { Failure } from '../terminal/failure.ts';
 
 /** Maximum number of orderers. It keeps the ports of one kind apart from those 100 higher. */
 export const orderersMax = 16;
-/** Fewer orderers tolerate no fault. */
-export const orderersMin = 4;
 
 export const idsUpTo = (count: number): number[] =>
   Array.from({ length: count }, (_, index) => index + 1);
@@ -23,11 +21,15 @@ export function requireOrdererCount(count: number, faultModel: FaultModelName | 
 }
 
 /** Throws a Failure if a channel would no longer tolerate a fault without one of its orderers. */
-export function requireRemovable({ name, n, f }: FaultModel, advice: string): void {
-  if (n === 1) throw new Failure('failed', 'The only orderer of a channel cannot be removed.');
+export function requireRemovable(
+  { name, n, f }: FaultModel,
+  advice: string,
+  kind: 'failed' | 'rejected' = 'failed',
+): void {
+  if (n === 1) throw new Failure(kind, 'The only orderer of a channel cannot be removed.');
   if (f === 0 || faultModelOf(name, n - 1).f > 0) return;
   throw new Failure(
-    'failed',
+    kind,
     `Fewer than ${n} orderers tolerate no fault in the fault model ${name}. ${advice}`,
   );
 }

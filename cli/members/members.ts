@@ -17,7 +17,7 @@ import { joinChannel } from '../network/channels.ts';
 import { provideCounter } from '../network/counters.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { fetchCluster } from '../network/health.ts';
-import { channelUrl, findOrdererFolders } from '../network/home.ts';
+import { channelUrl, counterHome, findOrdererFolders } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { knowsSetting } from '../network/versions.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -101,7 +101,7 @@ async function chooseCounter(
     if (typed === undefined) return undefined;
     throw new Failure('usage', '--counter is for the fault model hybrid, which no channel has.');
   }
-  if (local !== undefined) return provideCounter(local, id, hybrid.channel);
+  if (local !== undefined) return provideCounter(counterHome(local.home, id), id, hybrid.channel);
   const counter = typed ?? hybrid.consenters.find((member) => member.id === id)?.counter;
   if (counter !== undefined) return counter;
   throw new Failure(

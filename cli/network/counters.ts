@@ -1,4 +1,4 @@
-/** The trusted counters of a REST network on this machine, as its channel configs list them. */
+/** The trusted counters of a network on this machine, as its channel configs list them. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { askCounter } from '../../counter/client.ts';
@@ -7,7 +7,6 @@ import { createCounter, defaultSocketOf, hasCounter } from '../../counter/proces
 import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
 import { describeStoppedCounter, launchCounter, stopCounter } from '../supervisor/counters.ts';
 import { Failure } from '../terminal/failure.ts';
-import { counterHome, type Network } from './home.ts';
 
 /** Time for a counter that was started just now to respond. */
 const startTimeoutMs = 30_000;
@@ -17,11 +16,10 @@ export const toCounterEntry = ({ key, instance }: CounterMember): CounterEntry =
 
 /** Creates the counter of an orderer unless it has one, starts it, and returns its entry for a channel. */
 export async function provideCounter(
-  { home }: Network,
+  folder: string,
   id: number,
   channel: string,
 ): Promise<CounterEntry> {
-  const folder = counterHome(home, id);
   if (!hasCounter(folder)) {
     await stopCounter(folder);
     await createCounter(folder);

@@ -78,17 +78,18 @@ export function parseCounterOption(text: string): CounterEntry {
 }
 
 /** The option `--counter`, once for each orderer. */
-export function countersOption() {
-  return new Option(
-    '--counter <orderer=key:instance>',
-    'for hybrid on other machines: a counter that the config does not list yet; once for each orderer',
-  ).argParser((text, others: ReadonlyMap<number, CounterEntry> | undefined) => {
-    const [, id, counter] = /^(\d{1,9})=(.*)$/.exec(text) ?? [];
-    if (counter === undefined)
-      throw new InvalidArgumentError('It must begin with the number of an orderer and =.');
-    if (others?.has(Number(id))) throw new InvalidArgumentError(`Orderer ${id} is named twice.`);
-    return new Map(others).set(Number(id), parseCounterOption(counter));
-  });
+export function countersOption(
+  about = 'for hybrid on other machines: a counter that the config does not list yet; once for each orderer',
+) {
+  return new Option('--counter <orderer=key:instance>', about).argParser(
+    (text, others: ReadonlyMap<number, CounterEntry> | undefined) => {
+      const [, id, counter] = /^(\d{1,9})=(.*)$/.exec(text) ?? [];
+      if (counter === undefined)
+        throw new InvalidArgumentError('It must begin with the number of an orderer and =.');
+      if (others?.has(Number(id))) throw new InvalidArgumentError(`Orderer ${id} is named twice.`);
+      return new Map(others).set(Number(id), parseCounterOption(counter));
+    },
+  );
 }
 
 /** The option `--provider`. */

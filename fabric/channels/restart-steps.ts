@@ -2,8 +2,12 @@
  * The steps with which an operator continues a channel after too many consenters have lost their
  * votes (`orderer/reconfiguration/operator-restart.ts`). They run in the thread of the channel.
  */
+import type { CounterJson } from '../../api/json-types.ts';
+import type { CounterEntry } from '../../ledger/counters.ts';
+import type { FaultModel } from '../../ledger/fault-model.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { toHex } from '../../ledger/text.ts';
+import { counterStatus, hasCounter } from '../../orderer/api-adapter/counter-status.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';
 
@@ -16,6 +20,10 @@ export type RestartState = {
   readonly consenter: number;
   readonly consenters: number;
   readonly quorum: number;
+  /** Earlier versions report none. */
+  readonly faultModel?: FaultModel | undefined;
+  /** Defined if the channel needs a trusted counter, or this orderer has one. */
+  readonly counter?: CounterJson | undefined;
   readonly isRecovering: boolean;
   readonly hasVotingQuorum: boolean;
   /** False for a moment after a config block, until its epoch has begun. */
@@ -31,8 +39,9 @@ export type RestartSteps = ReturnType<typeof createRestartSteps>;
 /** A step that returns a text is refused for that reason. */
 export const createRestartSteps = ({ epochs, store }: Dependencies) => ({
   restartState: async () => describe({ epochs, store }),
-  /** Signs this restart block; a new one if it is empty. */
-  signRestart: (block: Uint8Array) => epochs.restart.sign(block.length > 0 ? block : undefined),
+  /** Signs this restart block; a new one if it is empty, which lists `counters` in the fault model `hybrid`. */
+  signRestart: (block: Uint8Array, counters?: readonly CounterEntry[]) =>
+    epochs.restart.sign(block.length > 0 ? block : undefined, counters),
   /** Appends certified blocks: those that only peers have kept, or the restart block. */
   async appendBlocks(blocks: readonly Uint8Array[]) {
     const why = epochs.restart.append(blocks);
@@ -56,6 +65,8 @@ function describe({ epochs, store }: Dependencies): RestartState {
     consenter: consenters[self]?.id ?? 0,
     consenters: consenters.length,
     quorum: faultModel.quorum,
+    faultModel,
+    ...(hasCounter(epochs) && { counter: counterStatus(epochs) }),
     isRecovering: channel.consensus.recovering,
     hasVotingQuorum: hasVotingQuorum(channel),
     isConfigInForce: configs.newest.block === block,

@@ -3,10 +3,12 @@
  * `verbatim fabric network restart` continues a channel with it (`docs/backup.md`):
  *
  *     GET    the state of this orderer with its readiness checks, as JSON
- *     POST   signs the restart block in the form's file `block`, or a new one if that is empty
+ *     POST   signs the restart block in the form's file `block`, or a new one if that is empty. In the
+ *            fault model `hybrid`, `?counters=<key>:<instance>,…` are those that a new block lists
  *     PUT    appends the certified blocks in the file `blocks`, each preceded by its length
  */
 import type { IncomingMessage } from 'node:http';
+import { type CounterEntry, parseCounters } from '../../ledger/counters.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import type { RestartState, RestartSteps } from '../channels/restart-steps.ts';
 import { ApiError } from './api-error.ts';
@@ -24,6 +26,14 @@ const blocksMax = 1_000;
 const uploading = new WeakSet<ParticipationContext>();
 
 type Step = (steps: RestartSteps) => Promise<RestartState | Uint8Array | string>;
+
+function readCounters({ url = '' }: IncomingMessage): CounterEntry[] | undefined {
+  const text = new URLSearchParams(url.split('?')[1]).get('counters');
+  if (text === null) return undefined;
+  const counters = parseCounters(text.split(','));
+  if (counters !== undefined) return counters;
+  throw new ApiError(400, 'counters must be a list of <key>:<instance>, separated by commas');
+}
 
 export function restartMethods(context: ParticipationContext, name: string) {
   const take = async (step: Step): Promise<Answer> => {
@@ -52,7 +62,10 @@ export function restartMethods(context: ParticipationContext, name: string) {
   return {
     GET: () => take((steps) => steps.restartState()),
     POST: (request: IncomingMessage) =>
-      takeUpload(request, 'block', (block) => (steps) => steps.signRestart(block)),
+      takeUpload(request, 'block', (block) => {
+        const counters = readCounters(request);
+        return (steps) => steps.signRestart(block, counters);
+      }),
     PUT: (request: IncomingMessage) =>
       takeUpload(request, 'blocks', (list) => {
         const blocks = splitList(list, blocksMax);

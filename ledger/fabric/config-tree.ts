@@ -62,16 +62,47 @@ export function encodeConfig({ sequence, channelGroup }: Config): Uint8Array {
 export function encodeOrdererUpdate(
   { channel, channelGroup }: Config & { readonly channel: string },
   members: Partial<ConfigGroup>,
+  { hasNewMember = false } = {},
 ): Uint8Array {
-  const orderer = channelGroup.groups.get('Orderer');
-  const encodeSet = (content: Partial<ConfigGroup>) =>
-    encodeGroup(stub(channelGroup, { groups: new Map([['Orderer', stub(orderer, content)]]) }));
-  const read = [...(members.groups ?? [])].map(([name, group]) => [name, stub(group)] as const);
+  const orderer = channelGroup.groups.get('Orderer') ?? emptyGroup;
+  const encodeSet = (group: ConfigGroup) =>
+    encodeGroup(stub(channelGroup, { groups: new Map([['Orderer', group]]) }));
+  const [read, written] = hasNewMember
+    ? wholeSets(orderer, { ...emptyGroup, ...members })
+    : [stub(orderer, { groups: mapValues(members.groups, stub) }), stub(orderer, members)];
   return encodeMessage('ConfigUpdate', {
     channelId: channel,
-    readSet: encodeSet({ groups: new Map(read) }),
-    writeSet: encodeSet(members),
+    readSet: encodeSet(read),
+    writeSet: encodeSet(written),
   });
+}
+
+/** A group that gets a new member changes itself. Its read set and its write set name all members. */
+function wholeSets(group: ConfigGroup, changes: ConfigGroup): [ConfigGroup, ConfigGroup] {
+  const read = stub(group, {
+    groups: mapValues(group.groups, stub),
+    values: mapValues(group.values, ({ version }) => ({ version, value: empty, modPolicy: '' })),
+    policies: mapValues(group.policies, ({ version }) => ({
+      version,
+      policy: undefined,
+      modPolicy: '',
+    })),
+  });
+  const written = {
+    version: group.version + 1,
+    groups: new Map([...read.groups, ...changes.groups]),
+    values: new Map([...read.values, ...changes.values]),
+    policies: new Map([...read.policies, ...changes.policies]),
+    modPolicy: group.modPolicy,
+  };
+  return [read, written];
+}
+
+function mapValues<Item>(
+  items: ReadonlyMap<string, Item> | undefined,
+  change: (item: Item) => Item,
+): ReadonlyMap<string, Item> {
+  return new Map([...(items ?? [])].map(([name, item]) => [name, change(item)]));
 }
 
 /** `group` at its version with these members only. An update leaves the others as they are. */

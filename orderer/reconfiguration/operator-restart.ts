@@ -7,7 +7,13 @@
  * `sign` under Fabric's rules), and votes no more in the old epoch. Then the block is appended, by
  * `append` or as a copy from another orderer.
  */
-import { type Block, headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
+import {
+  type Block,
+  encodeBlock,
+  headerHash,
+  parseBlock,
+  parseRawDataBlock,
+} from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import {
   isSameRestart,
@@ -18,6 +24,8 @@ import {
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { isOperatorRestart, isRestartApproved } from '../../ledger/config/operator-restart.ts';
 import { restartRequest } from '../../ledger/config/update.ts';
+import type { CounterEntry } from '../../ledger/counters.ts';
+import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
@@ -88,9 +96,13 @@ export class OperatorRestart {
   /**
    * The first round under Fabric's rules: adds this consenter's signature to `proposed`, or to a new
    * restart block. Returns the block, or why it is refused. The caller has authenticated the operator.
+   * `counters`: those that a new block lists in the fault model `hybrid`; by default the ones in force.
    */
-  async sign(proposed?: Uint8Array): Promise<Uint8Array | string> {
-    const { crypto, store, clock, random } = this.#dependencies;
+  async sign(
+    proposed?: Uint8Array,
+    counters?: readonly CounterEntry[],
+  ): Promise<Uint8Array | string> {
+    const { crypto, store, clock, random, counter } = this.#dependencies;
     const { height } = store;
     const found = await store.block(height - 1);
     if (found.kind !== 'block') return `block ${height - 1} is damaged`;
@@ -104,13 +116,16 @@ export class OperatorRestart {
     const earlier = this.#announced?.header.number === height ? this.#announced : undefined;
     const block =
       proposed === undefined
-        ? (earlier ?? unsignedRestartBlock(crypto, end, this.#createEmptyUpdate(own), clock()))
+        ? (earlier ??
+          unsignedRestartBlock(crypto, end, this.#createEmptyUpdate(own, counters), clock()))
         : parseBlock(proposed);
     if (block === undefined) return notARestart;
     // Two restart blocks with one number and a quorum of signatures each would be two chains.
     if (earlier !== undefined && !isSameRestart(earlier, block))
       return `this orderer has signed another restart block ${height}. If that one will never be used, stop the orderer and start it again`;
-    const error = restartBlockError(crypto, end, block, clock());
+    const error =
+      restartBlockError(crypto, end, block, clock()) ??
+      counter.findMismatch(channelConfig(crypto, encodeBlock(block)));
     if (error !== undefined) return error;
     this.#expect(block);
     return signRestartBlock(block, { ...own, signer: channel.signer }, random(nonceBytes));
@@ -197,10 +212,11 @@ export class OperatorRestart {
   }
 
   /** A config envelope that changes nothing, as in `amnesia-recovery.ts`. */
-  #createEmptyUpdate({ id }: Consenter): Uint8Array {
+  #createEmptyUpdate({ id }: Consenter, present: readonly CounterEntry[] | undefined): Uint8Array {
     const { crypto, clock, random, writer } = this.#dependencies;
     const { signer, epoch } = this.#dependencies.channel();
-    const restart = { id, nonce: random(nonceBytes), signer, writer: writer?.() };
+    const counters = present ?? countersOf(epoch.config);
+    const restart = { id, nonce: random(nonceBytes), signer, writer: writer?.(), counters };
     const options = { timestampMs: clock(), nonce: random(nonceBytes) };
     return restartRequest(crypto, epoch.configBlock, restart, options);
   }

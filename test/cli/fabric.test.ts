@@ -45,6 +45,7 @@ t.test('fabric network: wrong options change nothing', async (t) => {
   const { home, basePort, run } = await createHome(t);
   for (const [args, message] of [
     [['--org', 'BankMSP=/missing'], /\/missing is no valid MSP folder/],
+    [['--orderers', '3'], /3 orderers tolerate no fault in the default fault model/],
     [['--peers', '1.4'], /Allowed choices are 3, 2.5/],
   ] as const) {
     const { code, stderr } = await run('network', ...args);
@@ -95,6 +96,7 @@ t.test('fabric orderer: signs an update of a channel that other tools made', asy
 
   for (const [args, message] of [
     [['remove', '1', ...offline], /Fewer than 4 orderers/],
+    [['fault-model', 'hybrid', ...offline], /Name the counter of the orderer at/],
     [['add', ...offline], /address of the new orderer/],
     [['remove', '1', ...signer], /--channel, --orderer and --tls-root/],
     [['remove', '1', '--admin', 'OrdererMSP=/missing', '--output', output], /\/missing/],

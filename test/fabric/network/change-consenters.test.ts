@@ -6,29 +6,41 @@ import {
   removeConsenter,
   replaceConsenter,
   switchFastPath,
+  switchFaultModel,
 } from '../../../cli/fabric/change-consenters.ts';
+import { createModelChange, stateFaultModel } from '../../../cli/fabric/change-fault-model.ts';
 import {
   type ConsenterChange,
   createConsenterUpdate,
   signConfigUpdate,
 } from '../../../cli/fabric/config-update.ts';
+import { prepareCounter } from '../../../cli/fabric/counters.ts';
 import { createFabricNetwork, createOrderer } from '../../../cli/fabric/create-network.ts';
 import { administratorMspFolder, blockFile } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
+import type { ChannelState, ParticipationClient } from '../../../cli/fabric/participation.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import { parseConfig } from '../../../ledger/fabric/config-tree.ts';
+import { countersOf } from '../../../ledger/fabric/counters-in-force.ts';
 import { parseConfigUpdate } from '../../../ledger/fabric/envelopes.ts';
 import { hasFastPath } from '../../../ledger/fabric/fast-path-field.ts';
+import type { StatedFaultModel } from '../../../ledger/fabric/fault-model-policy.ts';
 import { proposeUpdate } from '../../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
+import type { FaultModelName } from '../../../ledger/fault-model.ts';
+import { toHex } from '../../../ledger/text.ts';
 import { vector } from '../../ledger/vectors.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
 /** A network without orderers, and config changes by its administrator. */
-async function createChannel(t: Test, peers: '3' | '2.5' = '3') {
+async function createChannel(
+  t: Test,
+  peers: '3' | '2.5' = '3',
+  faultModel: FaultModelName = 'byzantine',
+) {
   const home = join(await makeTempFolder(t), 'home');
   const network = await createFabricNetwork(
     home,
@@ -37,6 +49,7 @@ async function createChannel(t: Test, peers: '3' | '2.5' = '3') {
       basePort: 6050,
       orderers: [1, 2, 3, 4],
       peers,
+      faultModel,
       organisations: parseOrganisations(['Org1']),
     },
     false,
@@ -46,6 +59,7 @@ async function createChannel(t: Test, peers: '3' | '2.5' = '3') {
   return {
     config: fabricConfigOfBlock(nodeCrypto, readFileSync(blockFile(network))),
     createOrderer: (id: number): Promise<FabricConsenter> => createOrderer(home, network, id),
+    createCounter: (id: number) => prepareCounter(join(home, `counter${id}`), 'mychannel', network),
     /** The config that orderers and peers compute. */
     apply(config: FabricConfig, change: ConsenterChange): FabricConfig {
       const update = createConsenterUpdate(config, change);
@@ -66,7 +80,7 @@ function checkBlockValidation(t: Test, config: FabricConfig): void {
   const orderer = parseConfig(config.bytes).channelGroup.groups.get('Orderer');
   t.same(
     orderer?.policies.get('BlockValidation')?.policy,
-    blockValidationPolicy(config.consenters),
+    blockValidationPolicy(config.consenters, config.faultModel.name),
     'BlockValidation names the consenters',
   );
 }
@@ -154,4 +168,74 @@ t.test('consenters: a Raft channel of other tools keeps its policy for blocks', 
   const address = `${first!.host}:${first!.port}`;
   t.notOk(endpoints[0]?.endpoints.includes(address), 'the old address is removed');
   t.equal(endpoints[0]?.endpoints.length, before.length);
+});
+
+t.test('fault model: changes with BlockValidation, and outlasts other changes', async (t) => {
+  const { config, apply, createOrderer } = await createChannel(t, '2.5');
+  const [byzantine, crash] = (['byzantine', 'crash'] as const).map((name) => ({
+    name,
+    counters: [],
+  }));
+  t.equal(createConsenterUpdate(config, switchFaultModel(config, byzantine!)), undefined);
+  const four = apply(config, switchFaultModel(config, crash!));
+  const five = apply(four, addConsenter(four, await createOrderer(5)));
+  t.match(five.faultModel, { name: 'crash', f: 2, quorum: 3 });
+  checkBlockValidation(t, five);
+  const back = apply(five, switchFaultModel(five, byzantine!));
+  t.match(back.faultModel, { name: 'byzantine', quorum: 4 });
+  checkBlockValidation(t, back);
+  const three = apply(four, removeConsenter(four, 4));
+  t.throws(() => removeConsenter(three, 3), { message: /Fewer than 3 orderers .* model crash/ });
+});
+
+t.test('fault model: counters stay with their consenters', async (t) => {
+  const { config, apply, createOrderer, createCounter } = await createChannel(t, '3', 'hybrid');
+  t.equal(config.consensus.type, 'BFT');
+  const [, ...kept] = countersOf(config);
+  const three = apply(config, removeConsenter(config, 1));
+  t.same(countersOf(three), kept);
+  const [entry, counter] = [await createOrderer(5), await createCounter(5)];
+  t.throws(() => addConsenter(three, entry), { message: /Name the counter .* with --counter/ });
+  const four = apply(three, addConsenter(three, { ...entry, counter }));
+  t.same(countersOf(four), [...kept, counter]);
+  const other = await createCounter(6);
+  const replaced = apply(four, replaceConsenter(four, 5, { ...entry, counter: other }));
+  t.same(countersOf(replaced), [...kept, other]);
+  const fifth = { ...(await createOrderer(6)), counter };
+  t.throws(() => apply(replaced, addConsenter(replaced, fifth)), /a channel of type etcdraft/);
+});
+
+t.test('fault model: each orderer is asked before a change', async (t) => {
+  const { config, createCounter } = await createChannel(t);
+  const counters = await Promise.all([1, 2, 3, 4].map(createCounter));
+  const named = new Map(counters.map((counter, at) => [at + 1, counter]));
+  const renewed = new Uint8Array(24).fill(7);
+  const states = counters.map(({ key }, at) => ({
+    consenter: at + 1,
+    faultModel: config.faultModel,
+    counter: { isReachable: true, key: toHex(key), instance: toHex(renewed) },
+  }));
+  const change = (reports: readonly Partial<ChannelState>[], model: StatedFaultModel) => {
+    const clients = reports.map((report) => ({ state: async () => report }));
+    return createModelChange(config, clients as unknown as ParticipationClient[], model, 0);
+  };
+  const hybrid = stateFaultModel(config, 'hybrid', named);
+  const { faultModel } = await change(states.toReversed(), hybrid);
+  t.same(
+    faultModel?.counters,
+    counters.map(({ key }) => ({ key, instance: renewed })),
+  );
+  const [first, second, third] = states;
+  const faulty = [
+    { consenter: 1 },
+    { ...second, counter: third?.counter },
+    { ...third, counter: undefined },
+  ];
+  await t.rejects(change(faulty, hybrid), {
+    message:
+      /6050 runs a version without.*6051 has a counter with the key.*6052 has no counter.*6053 has not reported/s,
+  });
+  await t.rejects(change([first!], stateFaultModel(config, 'crash')), /6051 has not reported/);
+  t.throws(() => stateFaultModel(config, 'hybrid'), /127.0.0.1:6050 with --counter 1=/);
+  t.throws(() => stateFaultModel(config, 'crash', named), /crash has no counters/);
 });

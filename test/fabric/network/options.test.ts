@@ -36,7 +36,8 @@ t.test('fabric network options: hosts are names or IP addresses', async (t) => {
   for (const invalid of ['', 'a:7050', 'http://a', 'a/b', 'a b', '[::1]']) {
     t.throws(() => requireHosts(['a', 'b', 'c', invalid]), { message: /is not the name/ });
   }
-  t.throws(() => requireHosts(['a', 'b', 'c']), { message: /4 to 16/ });
+  t.doesNotThrow(() => requireHosts(['a', 'b', 'c']));
+  t.throws(() => requireHosts([...'abcdefghijklmnopq']), { message: /up to 16/ });
   t.throws(() => requireHosts(['a', 'b', 'c', 'a']), { message: /different/ });
 });
 

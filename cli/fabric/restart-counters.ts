@@ -1,0 +1,57 @@
+/**
+ * The counters that the restart block of a `hybrid` channel lists. Instances are taken from the
+ * orderers. Another key counts only if the operator names it: a subverted orderer would report a key
+ * that it holds itself, and could then vote twice.
+ */
+import { channelConfig } from '../../ledger/config/config.ts';
+import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { Failure } from '../terminal/failure.ts';
+import { type NamedCounters, runningCounter } from './change-fault-model.ts';
+import type { ChannelState } from './participation.ts';
+
+/** One for each consenter under this config block. Empty unless the fault model is `hybrid`. */
+export function chooseCounters(
+  configBlock: Uint8Array,
+  states: readonly ChannelState[],
+  named: NamedCounters,
+): CounterEntry[] {
+  return channelConfig(nodeCrypto, configBlock).consenters.flatMap(({ id, counter: inForce }) => {
+    if (inForce === undefined) return [];
+    const expected = named.get(id) ?? inForce;
+    const state = states.find(({ consenter }) => consenter === id);
+    if (state === undefined) return expected;
+    const running = runningCounter(state);
+    if (running === undefined)
+      throw new Failure('failed', `Consenter ${id} cannot vote: ${state.counter?.problem}.`);
+    if (!equalBytes(running.key, expected.key)) throw otherKey(id, running);
+    return running;
+  });
+}
+
+/** Throws a Failure if a block that another operator began has other keys than `chosen`. */
+export function requireChosenKeys(block: Uint8Array, chosen: readonly CounterEntry[]): void {
+  if (chosen.length === 0) return;
+  for (const [position, { id, counter }] of readConsenters(block).entries()) {
+    const key = chosen[position]?.key;
+    if (counter && key && !equalBytes(counter.key, key)) throw otherKey(id, counter);
+  }
+}
+
+function readConsenters(block: Uint8Array) {
+  try {
+    return channelConfig(nodeCrypto, block).consenters;
+  } catch (error) {
+    throw new Failure(
+      'configuration',
+      `The restart block is invalid: ${(error as Error).message}.`,
+    );
+  }
+}
+
+const otherKey = (id: number, counter: CounterEntry): Failure =>
+  new Failure(
+    'failed',
+    `Consenter ${id} has a counter with another key than expected. If \`verbatim counter show\` on its machine prints this key, add --counter ${id}=${formatCounter(counter)}`,
+  );
