@@ -1,10 +1,12 @@
 /**
  * `verbatim bench --fabric`: measures orderers as the peers and gateways of Hyperledger Fabric use
  * them, and compares them with those of another executable. All executables get the same
- * certificates, `orderer.yaml` and config blocks, and empty ledgers in each round.
+ * certificates, `orderer.yaml` and config blocks, and empty ledgers in each round. With the fault model
+ * `crash` the channel has the type etcdraft, so Fabric's executable runs Raft.
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { type ChannelHost, measureIdleChannels } from '../harness/idle.ts';
 import { type LoadProcesses, withLoad } from '../harness/load-processes.ts';
 import { figuresOf, type LoadFigures, measureLoad, type Timing } from '../harness/measure.ts';
@@ -12,12 +14,15 @@ import { compareServices, type Row, type Text } from '../harness/report.ts';
 import { measureInTurns } from '../harness/rounds.ts';
 import { findExecutable } from '../harness/servers.ts';
 import { withHome } from '../harness/temporary-home.ts';
-import { type LoadKind, loadKinds, planBroadcasts } from './load.ts';
+import { ordererCountOf } from '../rest/network.ts';
+import { type LoadKind, loadKindsOf, planBroadcasts } from './load.ts';
 import { createNetwork, hostOrderers } from './network.ts';
 
 export type FabricOptions = {
   /** Size of one envelope in bytes. */
   readonly size?: number;
+  readonly orderers?: number;
+  readonly faultModel: FaultModelName;
   readonly compare?: string;
   readonly rounds?: number;
   readonly channels?: number;
@@ -27,18 +32,20 @@ export type FabricOptions = {
 export async function measureFabric(options: FabricOptions, timing: Timing) {
   // Several channels, because garbage collection changes the memory of a process by as much as one.
   const { size = 1_300, compare, rounds = 1, channels = 4, keep = false } = options;
+  const [orderers, { faultModel }] = [ordererCountOf(options), options];
   const programs: { name: string; executable?: string }[] = [{ name: 'verbatim' }];
   if (compare !== undefined)
     programs.push({ name: compare, executable: findExecutable('--compare', compare) });
   return withHome(async (home) => {
-    const network = await createNetwork(home.path);
+    const network = await createNetwork(home.path, orderers, faultModel);
+    const kinds = loadKindsOf(network);
     let starts = 0;
     const withOrderers = async <T>(
       executable: string | undefined,
       use: (host: ChannelHost) => Promise<T>,
     ) => {
       const folder = join(home.path, 'rounds', String(++starts));
-      const host = hostOrderers(home, network, folder, executable);
+      const host = await hostOrderers(home, network, folder, executable);
       const result = await host
         .start()
         .then(() => use(host))
@@ -49,7 +56,7 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
     // One load process for all rounds, because signing its transactions takes long.
     const turns = await withLoad(planBroadcasts(network, size, timing), (load) =>
       measureInTurns(programs, rounds, ({ name, executable }) =>
-        withOrderers(executable, (host) => measureLoads(load, name, host.pids(), timing)),
+        withOrderers(executable, (host) => measureLoads(load, kinds, name, host.pids(), timing)),
       ),
     );
     const results = [];
@@ -60,18 +67,21 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
       results.push({ orderer: figures.service, ...figures, idleChannel });
     }
     if (keep) console.error(`\nThe certificates, ledgers and logs are in ${home.path}.`);
-    return { envelopeBytes: size, rounds, channels, results };
+    return { envelopeBytes: size, orderers, faultModel, rounds, channels, results };
   }, keep);
 }
 
 async function measureLoads(
   load: LoadProcesses,
+  kinds: readonly LoadKind[],
   name: string,
   pids: readonly number[],
   timing: Timing,
 ) {
-  const figures = {} as Record<LoadKind, LoadFigures>;
-  for (const variant of loadKinds) {
+  const figures = {} as Record<Exclude<LoadKind, 'gateway'>, LoadFigures> & {
+    gateway?: LoadFigures;
+  };
+  for (const variant of kinds) {
     const options = { ...timing, name: `${name}, ${variant}`, pids, variant };
     figures[variant] = figuresOf(await measureLoad(load, options));
   }
@@ -81,11 +91,15 @@ async function measureLoads(
 type Report = Awaited<ReturnType<typeof measureFabric>>;
 
 export function describeFabric({ channels, results }: Report): Text {
-  const rows: readonly Row<Report['results'][number]>[] = [
+  type Rows = readonly Row<Report['results'][number]>[];
+  const toAll: Rows = [
+    ['a stream for each, to all orderers, tx/s', ({ gateway }) => gateway!.perSecond],
+    ['  CPU, µs per tx', ({ gateway }) => gateway!.cpuMicros],
+  ];
+  const rows: Rows = [
     ['many on a stream, tx/s', ({ stream }) => stream.perSecond],
     ['  CPU, µs per tx', ({ stream }) => stream.cpuMicros],
-    ['a stream for each, to all orderers, tx/s', ({ gateway }) => gateway.perSecond],
-    ['  CPU, µs per tx', ({ gateway }) => gateway.cpuMicros],
+    ...(results.every(({ gateway }) => gateway) ? toAll : []),
     ['a stream for each, to one orderer, tx/s', (report) => report['gateway-one'].perSecond],
     ['  CPU, µs per tx', (report) => report['gateway-one'].cpuMicros],
     ['one at a time, p50 until delivery, ms', ({ single }) => single.p50Ms],

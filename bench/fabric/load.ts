@@ -12,11 +12,15 @@ import { waitUntil } from '../harness/servers.ts';
 import { broadcast, broadcastStream, deliver } from './calls.ts';
 import { Envelopes } from './envelopes.ts';
 import { GrpcConnection } from './grpc-connection.ts';
-import { clientIdentity } from './network.ts';
+import { clientIdentity, isRaftNetwork } from './network.ts';
 
 /** In the order in which they run on a new chain. */
-export const loadKinds = ['stream', 'gateway', 'gateway-one', 'single'] as const;
+const loadKinds = ['stream', 'gateway', 'gateway-one', 'single'] as const;
 export type LoadKind = (typeof loadKinds)[number];
+
+/** In a channel of type etcdraft the Gateway sends to one orderer, and Raft would order every copy. */
+export const loadKindsOf = (network: FabricNetwork): readonly LoadKind[] =>
+  isRaftNetwork(network) ? loadKinds.filter((kind) => kind !== 'gateway') : loadKinds;
 
 type Plan = {
   readonly network: FabricNetwork;
@@ -87,13 +91,14 @@ export function openLoad({ network, size, presignedCount }: Plan, results: Resul
         envelopes.restart();
         delivered = 0;
         // New orderers of Fabric reject transactions until they are connected to each other.
-        const message = envelopes.take(1);
+        const common = isRaftNetwork(network) ? undefined : envelopes.take(1);
         for (const connection of all) {
+          const message = common ?? envelopes.take(1);
           const isAccepted = async () =>
-            (await broadcast(connection, message)) === undefined || delivered > 0;
+            (await broadcast(connection, message)) === undefined || delivered >= envelopes.taken;
           await waitUntil('An orderer accepts no transaction', isAccepted, orderTimeoutMs);
         }
-        await waitForDelivery(1);
+        await waitForDelivery(envelopes.taken);
       }
       isStopping = false;
       clients = startClients(kind, all);

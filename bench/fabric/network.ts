@@ -1,7 +1,7 @@
 /** The Fabric network of a benchmark, with our orderers or those of another executable `orderer`. */
-import { randomBytes } from 'node:crypto';
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { prepareCounter } from '../../cli/fabric/counters.ts';
 import { createFabricNetwork } from '../../cli/fabric/create-network.ts';
 import {
   blockFile,
@@ -9,33 +9,53 @@ import {
   type FabricNetwork,
   ordererFolder,
   peerOrganisation,
+  settingsFile,
 } from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
 import { ordererProgram, portsOf, superviseFabric } from '../../cli/fabric/orderers.ts';
 import { identityFolder } from '../../cli/fabric/organisation.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
+import { idsUpTo } from '../../cli/machine/orderer-ids.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
-import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
+import { defaultSocketOf } from '../../counter/process/folder.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import type { ChannelHost } from '../harness/idle.ts';
 import { environmentWithout, requirePid } from '../harness/servers.ts';
 import type { TemporaryHome } from '../harness/temporary-home.ts';
+import { createFirstBlock } from './first-block.ts';
 
-const orderers = [1, 2, 3, 4];
 const organisations = parseOrganisations(['Org1']);
 
-export async function createNetwork(home: string): Promise<FabricNetwork> {
-  const basePort = await findFreeBasePort(orderers.length, undefined, portsOf);
-  return createFabricNetwork(home, {
+export async function createNetwork(
+  home: string,
+  count = 4,
+  faultModel: FaultModelName = 'byzantine',
+): Promise<FabricNetwork> {
+  const basePort = await findFreeBasePort(count, undefined, portsOf);
+  const network = await createFabricNetwork(home, {
     channel: 'bench',
     basePort,
-    orderers,
+    orderers: idsUpTo(count),
     peers: '3',
     organisations,
+    faultModel,
   });
+  // Fabric's Raft orderers have no usable default for these folders. Ours ignore the section.
+  if (isRaftNetwork(network))
+    for (const id of network.orderers)
+      appendFileSync(settingsFile(home, id), 'Consensus:\n  WALDir: wal\n  SnapDir: snapshots\n');
+  return network;
 }
+
+const readConfig = (network: FabricNetwork): FabricConfig =>
+  fabricConfigOfBlock(nodeCrypto, readFileSync(blockFile(network)));
+
+/** True if the channel has the type etcdraft, for which Fabric's executable runs Raft. */
+export const isRaftNetwork = (network: FabricNetwork): boolean =>
+  readConfig(network).consensus.type === 'etcdraft';
 
 /** The client that signs the transactions: its organisation and its MSP folder. */
 export function clientIdentity({ home }: FabricNetwork): { mspId: string; folder: string } {
@@ -46,13 +66,17 @@ export function clientIdentity({ home }: FabricNetwork): { mspId: string; folder
   return { mspId: organisation.mspId, folder: join(folder, 'msp') };
 }
 
-/** Orderers with empty ledgers in the new folder `parent`. Without `executable`, they are ours. */
-export function hostOrderers(
+/**
+ * Orderers with empty ledgers and new counters in the new folder `parent`. Without `executable`, they
+ * are ours.
+ */
+export async function hostOrderers(
   home: TemporaryHome,
   network: FabricNetwork,
   parent: string,
   executable?: string,
-): ChannelHost {
+): Promise<ChannelHost> {
+  const { orderers } = network;
   const folder = (id: number): string => join(parent, `orderer${id}`);
   for (const id of orderers) {
     mkdirSync(folder(id), { recursive: true });
@@ -60,12 +84,24 @@ export function hostOrderers(
     // Fabric's orderers look for the certificate of the admin server in the working folder.
     symlinkSync(join(ordererFolder(network.home, id), 'tls'), join(folder(id), 'tls'));
   }
+  const counterFolder = (id: number): string => join(folder(id), 'counter');
+  const withCounter = network.faultModel === 'hybrid' && executable === undefined ? orderers : [];
+  for (const id of withCounter) home.addPidFile(pidFileIn(counterFolder(id)));
+  const config = readConfig(network);
+  const writeBlock = async (channel: string): Promise<void> => {
+    const counters = await Promise.all(
+      withCounter.map((id) => prepareCounter(counterFolder(id), channel, network)),
+    );
+    writeFileSync(blockFile({ ...network, channel }), createFirstBlock(config, channel, counters));
+  };
+  await writeBlock(network.channel);
   const program = (id: number) => ({
     args: executable === undefined ? [ordererProgram, 'start'] : ['start'],
     environment: {
       ...environmentWithout(/^ORDERER_/),
       FABRIC_CFG_PATH: ordererFolder(network.home, id),
       ORDERER_FILELEDGER_LOCATION: join(folder(id), 'ledger'),
+      ORDERER_VERBATIM_COUNTER_SOCKET: defaultSocketOf(counterFolder(id)),
     },
   });
   // A supervisor watches and joins one channel.
@@ -73,22 +109,24 @@ export function hostOrderers(
     new Supervisor({
       ...superviseFabric({ ...network, channel }).network,
       folder,
+      counters: { folder: counterFolder, lostAdvice: '' },
       program,
       allReadyTimeoutMs: Infinity,
     });
   const launch = { detached: false, executable };
   const supervisors = [supervise(network.channel)];
   return {
-    pids: () => orderers.map((id) => requirePid(`Orderer ${id}`, folder(id))),
+    pids: () => [
+      ...orderers.map((id) => requirePid(`Orderer ${id}`, folder(id))),
+      ...withCounter.map((id) => requirePid(`Counter ${id}`, counterFolder(id))),
+    ],
     async start() {
       await supervisors[0]!.launch(orderers, launch);
       for (const supervisor of supervisors) await supervisor.waitUntilReady();
     },
     stop: (ids?: readonly number[]) => supervisors[0]!.stop(ids),
-    addChannel(channel) {
-      const { bytes } = fabricConfigOfBlock(nodeCrypto, readFileSync(blockFile(network)));
-      const first = { channel, timestampMs: Date.now(), nonce: randomBytes(24) };
-      writeFileSync(blockFile({ ...network, channel }), encodeFirstBlock(first, bytes, 1));
+    async addChannel(channel) {
+      await writeBlock(channel);
       supervisors.push(supervise(channel));
       return supervisors.at(-1)!.waitUntilReady();
     },
