@@ -1,5 +1,5 @@
 /** The state of the protocol and of the chain with which a channel begins or continues an epoch. */
-import { ed25519Pem } from '../../ledger/public-key.ts';
+import { counterKeyOf } from '../../ledger/verify/evidence.ts';
 import { ChannelState } from '../blocks/channel-state.ts';
 import type { CounterStart } from '../consensus/interface.ts';
 import type { Trace } from '../consensus/trace.ts';
@@ -70,7 +70,7 @@ function counterStartOf(
   const counterEpoch = counterEpochOf(epoch);
   if (counterEpoch === undefined) return undefined;
   const { consenters } = epoch.config;
-  const keys = consenters.map(({ counter }) => crypto.publicKey(ed25519Pem(counter!.key)));
+  const keys = consenters.map((consenter) => counterKeyOf(crypto, consenter));
   return {
     epoch: counterEpoch,
     verify(replica, signed, signature) {
