@@ -38,7 +38,7 @@ VOLUME ["/etc/hyperledger/fabric", "/var/hyperledger"]
 EXPOSE 7050
 CMD ["orderer", "start"]
 
-# The default: an orderer with the REST interface, and the command line.
+# The default: an orderer with the REST interface, its trusted counter, and the command line.
 FROM system AS verbatim
 ENV HOME=/home/verbatim \
     VERBATIM_HOME=/home/verbatim/network \
@@ -46,6 +46,9 @@ ENV HOME=/home/verbatim \
 # A new volume gets the owner of its mount point.
 RUN mkdir -p /var/lib/verbatim /etc/verbatim /run/verbatim /home/verbatim \
     && chown 10001:10001 /var/lib/verbatim /etc/verbatim /run/verbatim /home/verbatim
+# The trusted counter runs from the same image, as another user with the orderer's group.
+RUN mkdir -p /var/lib/verbatim-counter /run/verbatim-counter \
+    && chown 10002:10001 /var/lib/verbatim-counter /run/verbatim-counter
 USER 10001:10001
 WORKDIR /home/verbatim
 # API, other orderers, metrics

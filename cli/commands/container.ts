@@ -6,7 +6,7 @@ import { probe } from '../machine/probe.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { type SeedResult, seedOrderer } from '../volume/seed.ts';
-import { folderRecords, kubernetesRecords } from '../volume/seed-records.ts';
+import { recordsAt } from '../volume/seed-records.ts';
 
 const homeOption = () =>
   new Option('--home <folder>', 'folder of the orderer')
@@ -40,7 +40,7 @@ const seed = new Command('seed')
       home: resolve(home),
       settings: resolve(settings),
       key,
-      addRecord: records === 'kubernetes' ? kubernetesRecords(process.env) : folderRecords(records),
+      addRecord: recordsAt(records),
       environment: process.env,
       onWarning: (message) => console.error(message),
     });

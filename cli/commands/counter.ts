@@ -13,6 +13,8 @@ import {
 import { counterProgram, runInForeground } from '../machine/launch.ts';
 import { Failure, fileFailure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
+import { seedCounter } from '../volume/seed-counter.ts';
+import { recordsAt } from '../volume/seed-records.ts';
 
 const homeOption = () =>
   new Option('--home <folder>', 'folder of the counter').env('VERBATIM_COUNTER_HOME');
@@ -106,11 +108,39 @@ const renew = new Command('renew')
     );
   });
 
+const seedOutcomes = {
+  first: 'has its first instance.',
+  again: 'had a folder before, and has a new instance. Its orderer votes when a new epoch begins.',
+  kept: 'keeps its folder.',
+} as const;
+
+const seed = new Command('seed')
+  .description('create a counter with a given key in an empty volume; an existing one is kept')
+  .addOption(homeOption().makeOptionMandatory())
+  .requiredOption('--key <file>', 'the key.pem of a counter that has never run')
+  .requiredOption('--entry <file>', 'what `verbatim counter show` prints for that counter')
+  .requiredOption(
+    '--records <place>',
+    'where it is recorded that the counter has had a folder: a folder on another volume, or "kubernetes"',
+  )
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim counter seed --home /data/counter --key /admin/counter2/key.pem --entry /admin/counter2/entry --records /admin/records',
+    ),
+  )
+  .action(async ({ home, key, entry, records }) => {
+    const options = { home, key, entry, addRecord: recordsAt(records), onWarning: console.error };
+    const kind = await explaining('configuration', () => seedCounter(options));
+    console.log(`The counter ${seedOutcomes[kind]}`);
+  });
+
 export const commands = [
   new Command('counter')
     .description('the trusted counter of an orderer, for the fault model hybrid')
     .addCommand(create)
     .addCommand(run)
     .addCommand(show)
-    .addCommand(renew),
+    .addCommand(renew)
+    .addCommand(seed),
 ];

@@ -1,4 +1,4 @@
-/** Records that an orderer has had a folder (`seed.ts`). They are kept outside of its volume. */
+/** Records that an orderer or a counter has had a folder (`seed.ts`). They are kept outside of its volume. */
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
@@ -9,6 +9,10 @@ import { errorCode, Failure } from '../terminal/failure.ts';
 
 /** True if this call has created the record. Of all calls with one name, at most one does. */
 export type AddRecord = (name: string) => Promise<boolean>;
+
+/** `place`: a folder, or `kubernetes`. */
+export const recordsAt = (place: string): AddRecord =>
+  place === 'kubernetes' ? kubernetesRecords(process.env) : folderRecords(place);
 
 /** Files in a folder. It must exist: a missing one may be a volume that is not mounted. */
 export function folderRecords(folder: string): AddRecord {
@@ -69,7 +73,9 @@ function createConfigMap(
     // Without the label of a release: tools that prune a release must not delete it.
     metadata: { name, labels: { 'app.kubernetes.io/component': 'verbatim-seed-record' } },
     immutable: true,
-    data: { meaning: 'This orderer may have voted. Keep this record as long as its chain.' },
+    data: {
+      meaning: 'This orderer or counter may have voted. Keep this record as long as its chain.',
+    },
   };
   return new Promise((resolve, reject) => {
     const onError = ({ message }: Error): void => {

@@ -36,45 +36,58 @@ export const defaultSocketOf = (folder: string): string => join(folder, 'socket'
 /** True if the folder has a key, whatever its state is. */
 export const hasCounter = (folder: string): boolean => existsSync(keyFileIn(folder));
 
-/**
- * The folder may exist, and may be renamed later. With `isMovable` it may be copied to its machine until its
- * first start. Only one such copy may ever be started.
- */
+export type CreateOptions = {
+  /** True if it may be copied to its machine until its first start. Only one copy may ever be started. */
+  readonly isMovable?: boolean;
+  readonly privateKey?: KeyObject;
+  /** The caller must know for certain that no counter has run with this instance. */
+  readonly instance?: string;
+};
+
+/** The folder may exist, and may be renamed later. */
 export async function createCounter(
   folder: string,
-  { isMovable = false }: { readonly isMovable?: boolean } = {},
+  {
+    isMovable = false,
+    privateKey = generateKeyPairSync('ed25519').privateKey,
+    instance = drawInstance(),
+  }: CreateOptions = {},
 ): Promise<CounterMember> {
+  mkdirSync(dirname(resolve(folder)), { recursive: true });
   // The orderer's group passes through it to the default socket.
   mkdirSync(folder, { recursive: true, mode: 0o750 });
   const unlock = await lockFolder(folder);
   try {
     if (hasCounter(folder)) throw new Error(`${folder} has a counter already`);
-    const { privateKey } = generateKeyPairSync('ed25519');
-    const firstInstance = drawInstance();
-    await writeState(folder, { firstInstance, channels: new Map() }, isMovable);
+    await writeState(folder, { firstInstance: instance, channels: new Map() }, isMovable);
     // The key is last, so that an interrupted creation can be repeated.
     const pem = privateKey.export({ format: 'pem', type: 'pkcs8' });
     writeFileSync(`${keyFileIn(folder)}.new`, pem, { mode: 0o600, flush: true });
     renameSync(`${keyFileIn(folder)}.new`, keyFileIn(folder));
     syncFolder(folder);
     syncFolder(dirname(resolve(folder)));
-    return { key: platformOf(privateKey).key, instance: firstInstance };
+    return { key: platformOf(privateKey).key, instance };
   } finally {
     unlock();
   }
 }
 
-function readPrivateKey(folder: string): KeyObject {
-  const path = keyFileIn(folder);
+export function readKeyFile(path: string): KeyObject {
+  const pem = readFileSync(path);
   try {
-    const key = createPrivateKey(readFileSync(path));
+    const key = createPrivateKey(pem);
     if (key.asymmetricKeyType === 'ed25519') return key;
-  } catch (error) {
-    const { code, syscall } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT') throw new Error(`${folder} has no counter, because ${path} is missing`);
-    if (syscall !== undefined) throw error;
+  } catch {
+    // OpenSSL's errors do not say what is wrong.
   }
   throw new Error(`${path} is not an Ed25519 private key in PEM format`);
+}
+
+function readPrivateKey(folder: string): KeyObject {
+  const path = keyFileIn(folder);
+  if (statSync(path, { throwIfNoEntry: false }) === undefined)
+    throw new Error(`${folder} has no counter, because ${path} is missing`);
+  return readKeyFile(path);
 }
 
 export const readCounterKey = (folder: string): string => platformOf(readPrivateKey(folder)).key;

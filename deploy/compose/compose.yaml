@@ -1,7 +1,10 @@
-# Four orderers, Prometheus and Grafana on one machine. docs/containers.md describes it.
+# Orderers, Prometheus and Grafana on one machine. docs/containers.md describes it.
 #
 #     docker compose up --detach
 #     docker compose --profile coordination up --detach      # also a gateway for ZooKeeper's clients
+#
+# By default there are four orderers. VERBATIM_ORDERERS (1, 3, 4 or 5) and VERBATIM_FAULT_MODEL (byzantine,
+# hybrid or crash) in the file .env choose another network, by way of sizes.yaml.
 name: verbatim
 
 x-hardened: &hardened
@@ -19,6 +22,12 @@ x-job: &job
   pull_policy: never
   network_mode: none
   healthcheck: {disable: true}
+
+x-init: &init
+  <<: *job
+  environment:
+    VERBATIM_ORDERERS: ${VERBATIM_ORDERERS:-4}
+    VERBATIM_FAULT_MODEL: ${VERBATIM_FAULT_MODEL:-}
 
 x-seed: &seed
   <<: *job
@@ -46,10 +55,37 @@ x-orderer: &orderer
     timeout: 10s
     start_period: 1m
 
+# A counter has a user of its own, and the orderer's group.
+x-seed-counter: &seed-counter
+  <<: *seed
+  user: "10002:10001"
+  command:
+    - sh
+    - -c
+    - >-
+      exec verbatim counter seed --home /var/lib/verbatim-counter/counter --records "$$HOME/records"
+      --key "$$VERBATIM_HOME/counter$$VERBATIM_ID/key.pem" --entry "$$VERBATIM_HOME/counter$$VERBATIM_ID/entry"
+
+x-counter: &counter
+  <<: *job
+  user: "10002:10001"
+  restart: unless-stopped
+  command:
+    - node
+    - --max-semi-space-size=4
+    - --v8-pool-size=1
+    - /opt/verbatim/out/counter/process/main.js
+    - --home=/var/lib/verbatim-counter/counter
+    - --socket=/run/verbatim-counter/socket
+  healthcheck:
+    test: [CMD, verbatim, counter, show, --socket=/run/verbatim-counter/socket]
+    interval: 30s
+    timeout: 15s
+
 services:
   # Creates the keys and block 0 once. Each run copies orderer.json and clients.json to the orderers.
   init:
-    <<: *job
+    <<: *init
     build: ../..
     command: [sh, /compose/init.sh]
     volumes:
@@ -66,50 +102,130 @@ services:
   orderer1:
     <<: *orderer
     environment: {VERBATIM_ID: "1"}
-    volumes: ["orderer1:/var/lib/verbatim", "shared:/etc/verbatim:ro"]
+    volumes: ["orderer1:/var/lib/verbatim", "shared:/etc/verbatim:ro", "socket1:/run/verbatim-counter:ro"]
     ports: ["127.0.0.1:${VERBATIM_PORT_1:-8001}:8001"]
     depends_on:
       seed1: {condition: service_completed_successfully}
+      counter1: {condition: service_started}
+  seed-counter1:
+    <<: *seed-counter
+    extends: {file: sizes.yaml, service: "counter-in-${VERBATIM_FAULT_MODEL:-byzantine}"}
+    environment: {VERBATIM_ID: "1"}
+    volumes: ["counter1:/var/lib/verbatim-counter", "admin:/home/verbatim"]
+  counter1:
+    <<: *counter
+    extends: {file: sizes.yaml, service: "counter-in-${VERBATIM_FAULT_MODEL:-byzantine}"}
+    volumes: ["counter1:/var/lib/verbatim-counter", "socket1:/run/verbatim-counter"]
+    depends_on:
+      seed-counter1: {condition: service_completed_successfully}
 
   seed2:
     <<: *seed
+    extends: {file: sizes.yaml, service: "orderers2and3-of-${VERBATIM_ORDERERS:-4}"}
     environment: {VERBATIM_ID: "2"}
     volumes: ["orderer2:/var/lib/verbatim", "shared:/etc/verbatim:ro", "admin:/home/verbatim"]
   orderer2:
     <<: *orderer
+    extends: {file: sizes.yaml, service: "orderers2and3-of-${VERBATIM_ORDERERS:-4}"}
     environment: {VERBATIM_ID: "2"}
-    volumes: ["orderer2:/var/lib/verbatim", "shared:/etc/verbatim:ro"]
+    volumes: ["orderer2:/var/lib/verbatim", "shared:/etc/verbatim:ro", "socket2:/run/verbatim-counter:ro"]
     ports: ["127.0.0.1:${VERBATIM_PORT_2:-8002}:8001"]
     depends_on:
       seed2: {condition: service_completed_successfully}
+      counter2: {condition: service_started}
+  seed-counter2:
+    <<: *seed-counter
+    extends: {file: sizes.yaml, service: "counters2and3-of-${VERBATIM_ORDERERS:-4}"}
+    environment: {VERBATIM_ID: "2"}
+    volumes: ["counter2:/var/lib/verbatim-counter", "admin:/home/verbatim"]
+  counter2:
+    <<: *counter
+    extends: {file: sizes.yaml, service: "counters2and3-of-${VERBATIM_ORDERERS:-4}"}
+    volumes: ["counter2:/var/lib/verbatim-counter", "socket2:/run/verbatim-counter"]
+    depends_on:
+      seed-counter2: {condition: service_completed_successfully}
 
   seed3:
     <<: *seed
+    extends: {file: sizes.yaml, service: "orderers2and3-of-${VERBATIM_ORDERERS:-4}"}
     environment: {VERBATIM_ID: "3"}
     volumes: ["orderer3:/var/lib/verbatim", "shared:/etc/verbatim:ro", "admin:/home/verbatim"]
   orderer3:
     <<: *orderer
+    extends: {file: sizes.yaml, service: "orderers2and3-of-${VERBATIM_ORDERERS:-4}"}
     environment: {VERBATIM_ID: "3"}
-    volumes: ["orderer3:/var/lib/verbatim", "shared:/etc/verbatim:ro"]
+    volumes: ["orderer3:/var/lib/verbatim", "shared:/etc/verbatim:ro", "socket3:/run/verbatim-counter:ro"]
     ports: ["127.0.0.1:${VERBATIM_PORT_3:-8003}:8001"]
     depends_on:
       seed3: {condition: service_completed_successfully}
+      counter3: {condition: service_started}
+  seed-counter3:
+    <<: *seed-counter
+    extends: {file: sizes.yaml, service: "counters2and3-of-${VERBATIM_ORDERERS:-4}"}
+    environment: {VERBATIM_ID: "3"}
+    volumes: ["counter3:/var/lib/verbatim-counter", "admin:/home/verbatim"]
+  counter3:
+    <<: *counter
+    extends: {file: sizes.yaml, service: "counters2and3-of-${VERBATIM_ORDERERS:-4}"}
+    volumes: ["counter3:/var/lib/verbatim-counter", "socket3:/run/verbatim-counter"]
+    depends_on:
+      seed-counter3: {condition: service_completed_successfully}
 
   seed4:
     <<: *seed
+    extends: {file: sizes.yaml, service: "orderer4-of-${VERBATIM_ORDERERS:-4}"}
     environment: {VERBATIM_ID: "4"}
     volumes: ["orderer4:/var/lib/verbatim", "shared:/etc/verbatim:ro", "admin:/home/verbatim"]
   orderer4:
     <<: *orderer
+    extends: {file: sizes.yaml, service: "orderer4-of-${VERBATIM_ORDERERS:-4}"}
     environment: {VERBATIM_ID: "4"}
-    volumes: ["orderer4:/var/lib/verbatim", "shared:/etc/verbatim:ro"]
+    volumes: ["orderer4:/var/lib/verbatim", "shared:/etc/verbatim:ro", "socket4:/run/verbatim-counter:ro"]
     ports: ["127.0.0.1:${VERBATIM_PORT_4:-8004}:8001"]
     depends_on:
       seed4: {condition: service_completed_successfully}
+      counter4: {condition: service_started}
+  seed-counter4:
+    <<: *seed-counter
+    extends: {file: sizes.yaml, service: "counter4-of-${VERBATIM_ORDERERS:-4}"}
+    environment: {VERBATIM_ID: "4"}
+    volumes: ["counter4:/var/lib/verbatim-counter", "admin:/home/verbatim"]
+  counter4:
+    <<: *counter
+    extends: {file: sizes.yaml, service: "counter4-of-${VERBATIM_ORDERERS:-4}"}
+    volumes: ["counter4:/var/lib/verbatim-counter", "socket4:/run/verbatim-counter"]
+    depends_on:
+      seed-counter4: {condition: service_completed_successfully}
+
+  seed5:
+    <<: *seed
+    extends: {file: sizes.yaml, service: "orderer5-of-${VERBATIM_ORDERERS:-4}"}
+    environment: {VERBATIM_ID: "5"}
+    volumes: ["orderer5:/var/lib/verbatim", "shared:/etc/verbatim:ro", "admin:/home/verbatim"]
+  orderer5:
+    <<: *orderer
+    extends: {file: sizes.yaml, service: "orderer5-of-${VERBATIM_ORDERERS:-4}"}
+    environment: {VERBATIM_ID: "5"}
+    volumes: ["orderer5:/var/lib/verbatim", "shared:/etc/verbatim:ro", "socket5:/run/verbatim-counter:ro"]
+    ports: ["127.0.0.1:${VERBATIM_PORT_5:-8005}:8001"]
+    depends_on:
+      seed5: {condition: service_completed_successfully}
+      counter5: {condition: service_started}
+  seed-counter5:
+    <<: *seed-counter
+    extends: {file: sizes.yaml, service: "counter5-of-${VERBATIM_ORDERERS:-4}"}
+    environment: {VERBATIM_ID: "5"}
+    volumes: ["counter5:/var/lib/verbatim-counter", "admin:/home/verbatim"]
+  counter5:
+    <<: *counter
+    extends: {file: sizes.yaml, service: "counter5-of-${VERBATIM_ORDERERS:-4}"}
+    volumes: ["counter5:/var/lib/verbatim-counter", "socket5:/run/verbatim-counter"]
+    depends_on:
+      seed-counter5: {condition: service_completed_successfully}
 
   # Gives the gateway the key of the client, block 0 and a token, and makes it a target of Prometheus.
   init-gateway:
-    <<: *job
+    <<: *init
     profiles: [coordination]
     command: [sh, /compose/init.sh, gateway]
     volumes:
@@ -123,6 +239,7 @@ services:
       init: {condition: service_completed_successfully}
   gateway:
     <<: *hardened
+    extends: {file: sizes.yaml, service: "gateway-of-${VERBATIM_ORDERERS:-4}"}
     image: ${VERBATIM_IMAGE:-verbatim:0.3.0}
     pull_policy: never
     profiles: [coordination]
@@ -130,7 +247,6 @@ services:
     stop_grace_period: 30s
     command: [verbatim, coordination, start]
     environment:
-      VERBATIM_API: orderer1:8001,orderer2:8001,orderer3:8001,orderer4:8001
       # Has client/key.pem and client/token.
       VERBATIM_HOME: /var/lib/verbatim
       VERBATIM_GATEWAY_GENESIS: /var/lib/verbatim/genesis.block
@@ -196,7 +312,7 @@ services:
     depends_on: [prometheus]
 
 volumes:
-  # All private keys, and the records of `verbatim seed`. No orderer or gateway mounts it.
+  # All private keys, and the records of `verbatim seed`. No orderer, counter or gateway mounts it.
   admin:
   # genesis.block, clients.json, orderers.token, orderer.json
   shared:
@@ -205,6 +321,18 @@ volumes:
   orderer2:
   orderer3:
   orderer4:
+  orderer5:
+  # The key and the state of a counter. Its orderer mounts only the socket.
+  counter1:
+  counter2:
+  counter3:
+  counter4:
+  counter5:
+  socket1:
+  socket2:
+  socket3:
+  socket4:
+  socket5:
   # The key of the client, a token, and snapshots.
   gateway:
   prometheus:

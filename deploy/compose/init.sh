@@ -4,6 +4,7 @@
 set -eu
 shared=/etc/verbatim
 token=/run/verbatim/prometheus.token
+ids=$(seq "$VERBATIM_ORDERERS")
 
 publish() {
   cmp -s "$1" "$2" && return
@@ -18,11 +19,34 @@ if [ ! -e "$VERBATIM_HOME/network.json" ]; then
     exit 3
   fi
   mkdir -p "$HOME/records"
-  verbatim network init --hosts orderer1 orderer2 orderer3 orderer4 >/dev/null
+  # shellcheck disable=SC2046,SC2086
+  verbatim network init ${VERBATIM_FAULT_MODEL:+--fault-model "$VERBATIM_FAULT_MODEL"} \
+    --hosts $(printf 'orderer%s ' $ids) >/dev/null
   echo 'Created a network.'
+fi
+created=$(find "$VERBATIM_HOME" -maxdepth 1 -name 'orderer[0-9]' | wc -l)
+if [ "$created" -ne "$VERBATIM_ORDERERS" ]; then
+  echo "The network has $created orderers. Set VERBATIM_ORDERERS=$created in the file .env." >&2
+  exit 3
 fi
 # Only their keys are used: `verbatim seed` creates the folders.
 rm -rf "$VERBATIM_HOME"/orderer*/journal "$VERBATIM_HOME"/orderer*/ledger
+
+# `verbatim counter seed` runs as another user of this group. No running orderer mounts this volume.
+if [ "$VERBATIM_FAULT_MODEL" = hybrid ]; then
+  for id in $ids; do
+    counter=$VERBATIM_HOME/counter$id
+    [ -e "$counter/key.pem" ] || verbatim counter create --home "$counter" >/dev/null
+    if [ ! -s "$counter/entry" ]; then
+      verbatim counter show --home "$counter" >"$counter/entry.new"
+      sync "$counter/entry.new"
+      mv "$counter/entry.new" "$counter/entry"
+    fi
+    chmod g+rX "$counter" "$counter/key.pem" "$counter/entry"
+  done
+  chmod g+x "$HOME" "$VERBATIM_HOME"
+  chmod g+rwx "$HOME/records"
+fi
 
 add_client() {
   [ -s "$3" ] && return
@@ -42,4 +66,15 @@ fi
 for file in genesis.block clients.json orderers.token; do
   publish "$VERBATIM_HOME/$file" "$shared/$file"
 done
-publish /compose/orderer.json "$shared/orderer.json"
+
+# The orderers get the addresses of members only, and so does Prometheus.
+node -e '
+  const count = Number(process.env.VERBATIM_ORDERERS);
+  const settings = JSON.parse(fs.readFileSync("/compose/orderer.json"), function (name, value) {
+    return Number(name) > count && !Array.isArray(this) ? undefined : value;
+  });
+  fs.writeFileSync(process.argv[1], JSON.stringify(settings, null, 2));
+  const targets = Array.from({ length: count }, (_, index) => `orderer${index + 1}:8101`);
+  fs.writeFileSync("/run/verbatim/orderers.json", JSON.stringify([{ targets }]));
+' "$HOME/orderer.json"
+publish "$HOME/orderer.json" "$shared/orderer.json"

@@ -9,8 +9,9 @@ scrape_configs:
   - job_name: verbatim
     authorization:
       credentials_file: /run/verbatim/prometheus.token
-    static_configs:
-      - targets: ["orderer1:8101", "orderer2:8101", "orderer3:8101", "orderer4:8101"]
+    # `init` writes the file.
+    file_sd_configs:
+      - files: [/run/verbatim/orderers.json]
   # The name of a job for gateways begins with "verbatim-gateways". `init-gateway` writes the file.
   - job_name: verbatim-gateways
     file_sd_configs:

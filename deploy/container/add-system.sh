@@ -32,6 +32,7 @@ done
 # copy of setpriv has it, and passes it on.
 cp /usr/bin/setpriv "$image/usr/local/bin/with-ipc-lock"
 
-printf '%s\n' 'root:x:0:0::/root:/bin/sh' 'verbatim:x:10001:10001::/home/verbatim:/bin/sh' >"$image/etc/passwd"
+printf '%s\n' 'root:x:0:0::/root:/bin/sh' 'verbatim:x:10001:10001::/home/verbatim:/bin/sh' \
+  'verbatim-counter:x:10002:10001::/var/lib/verbatim-counter:/bin/sh' >"$image/etc/passwd"
 printf '%s\n' 'root:x:0:' 'verbatim:x:10001:' >"$image/etc/group"
 echo 'hosts: files dns' >"$image/etc/nsswitch.conf"

@@ -42,6 +42,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The check {{ $labels.check }} fails at {{ $labels.instance }}{{ with $labels.channel }} in channel {{ . }}{{ end }}.
+      - alert: VerbatimCounterUnreachable
+        expr: min without (channel) (verbatim_counter_reachable) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not reach its trusted counter, and cannot vote."
       - alert: VerbatimFrequentViewChanges
         expr: max by (job, channel) (changes(verbatim_view[10m])) > 8
         for: 5m

@@ -55,6 +55,19 @@ tests:
           - exp_labels: {severity: critical, job: verbatim}
             exp_annotations: {summary: 'Too few orderers vote, and nothing is ordered.'}
       - {eval_time: 8m, alertname: VerbatimOrdererNotReady, exp_alerts: []}
+  - name: one counter is unreachable, in two channels
+    interval: 1m
+    input_series:
+      - {series: 'verbatim_counter_reachable{job="verbatim",instance="a"}', values: '1 0x9'}
+      - {series: 'verbatim_counter_reachable{job="verbatim",instance="a",channel="second"}', values: '1 0x9'}
+      - {series: 'verbatim_counter_reachable{job="verbatim",instance="b"}', values: '1 0 1x8'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: VerbatimCounterUnreachable, exp_alerts: []}
+      - eval_time: 3m
+        alertname: VerbatimCounterUnreachable
+        exp_alerts:
+          - exp_labels: {severity: warning, job: verbatim, instance: a}
+            exp_annotations: {summary: 'a does not reach its trusted counter, and cannot vote.'}
   - name: one orderer is cut off
     interval: 1m
     input_series:

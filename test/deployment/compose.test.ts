@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { idsUpTo } from '../../cli/machine/orderer-ids.ts';
 import { makeHosts } from '../support/network-namespaces.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import {
@@ -22,64 +23,130 @@ type Service = {
   readonly environment?: Variables;
   readonly volumes: readonly { type: string; source: string; target: string; read_only?: true }[];
   readonly ports?: readonly { readonly host_ip: string }[];
+  readonly user?: string;
+  readonly deploy?: { readonly replicas?: number };
   readonly healthcheck?: { readonly test?: readonly string[] };
 };
 
-async function readServices(): Promise<Record<string, Service>> {
+type Services = Record<string, Service>;
+
+/** The services that have a container. `variables`: as in the file `.env`. */
+async function readServices(...variables: string[]): Promise<Services> {
   const command = 'docker-compose --file deploy/compose/compose.yaml --profile * config';
-  const json = await outputOf([...command.split(' '), '--format=json']);
-  return JSON.parse(json.replaceAll('$$', '$')).services;
+  const json = await outputOf(['env', ...variables, ...command.split(' '), '--format=json']);
+  const all: Services = JSON.parse(json.replaceAll('$$', '$')).services;
+  return Object.fromEntries(Object.entries(all).filter(([, { deploy }]) => deploy?.replicas !== 0));
 }
 
-const ids = [1, 2, 3, 4];
+const choose = (count: number, model: string): string[] => [
+  `VERBATIM_ORDERERS=${count}`,
+  `VERBATIM_FAULT_MODEL=${model}`,
+];
+
 /** The user of Prometheus in its image. */
 const prometheusUser = 65_534;
 
+/** The container of a service, whose volumes are in `folder`. */
+function toContainer(service: Service, folder: string, args: readonly string[] = []): Container {
+  const { entrypoint, command, environment, volumes } = service;
+  const mounts = volumes.map(({ type, source, target, read_only: isReadOnly }) => {
+    if (type === 'bind') return { source, target, isReadOnly };
+    const [owner, group] = image.owners.get(target) ?? [
+      source === 'prometheus' ? prometheusUser : 0,
+    ];
+    return { source: makeVolume(folder, source, owner, group), target, isReadOnly };
+  });
+  const [user, group] = service.user?.split(':').map(Number) ?? [];
+  const words = entrypoint ? [...entrypoint, ...args] : (command ?? image.command);
+  return { command: words, environment, mounts, user, group };
+}
+
 t.test('compose: all services are confined', { skip: skipReason('docker-compose') }, async (t) => {
-  const services = await readServices();
+  const services = await readServices(...choose(5, 'hybrid'));
   for (const [name, service] of Object.entries(services)) {
     t.match(service, { read_only: true, cap_drop: ['ALL'], logging: { options: Object } }, name);
     for (const port of service.ports ?? []) t.equal(port.host_ip, '127.0.0.1', name);
   }
-  for (const id of ids) {
-    const volumes = services[`orderer${id}`]!.volumes.map(({ source }) => source);
-    t.strictSame(volumes, [`orderer${id}`, 'shared']);
+  const volumesOf = (name: string) => services[name]!.volumes.map(({ source }) => source);
+  for (const id of idsUpTo(5)) {
+    t.strictSame(volumesOf(`orderer${id}`), [`orderer${id}`, 'shared', `socket${id}`]);
+    t.strictSame(volumesOf(`counter${id}`), [`counter${id}`, `socket${id}`]);
+    t.match(services[`counter${id}`], { user: `10002:${image.user}`, network_mode: 'none' });
   }
-  t.strictSame(
-    services['gateway']!.volumes.map(({ source }) => source),
-    ['gateway'],
-  );
+  t.strictSame(volumesOf('gateway'), ['gateway']);
 });
 
 t.test(
-  'compose: starts from nothing, is monitored, and survives the loss of a volume',
+  'compose: two variables choose the services',
+  { skip: skipReason('docker-compose') },
+  async (t) => {
+    t.strictSame(
+      Object.keys(await readServices()),
+      Object.keys(await readServices(...choose(4, 'byzantine'))),
+    );
+    for (const count of [1, 3, 4, 5]) {
+      for (const model of [count === 4 ? 'byzantine' : 'crash', 'hybrid']) {
+        const services = await readServices(...choose(count, model));
+        const kinds = [
+          'orderer',
+          'seed',
+          ...(model === 'hybrid' ? ['counter', 'seed-counter'] : []),
+        ];
+        t.strictSame(
+          new Set(Object.keys(services).filter((name) => /\d$/.test(name))),
+          new Set(kinds.flatMap((kind) => idsUpTo(count).map((id) => kind + id))),
+        );
+        const urls = idsUpTo(count).map((id) => `orderer${id}:8001`);
+        t.equal(services['gateway']!.environment!['VERBATIM_API'], urls.join());
+      }
+    }
+  },
+);
+
+t.test(
+  'compose: the default is four orderers, and their number cannot be changed',
+  { skip: skipReason('docker-compose', 'containers') },
+  async (t) => {
+    const folder = await makeTempFolder(t);
+    const init = async (...variables: string[]) =>
+      runContainer(toContainer((await readServices(...variables))['init']!, folder));
+    t.match(await init(), { code: 0, stdout: 'Created a network.' });
+    const { api, transport } = JSON.parse(
+      readFileSync(join(folder, 'shared/orderer.json'), 'utf8'),
+    );
+    for (const addresses of [api.endpoints, transport.addresses])
+      t.strictSame(Object.keys(addresses), ['1', '2', '3', '4']);
+    t.match(await init(...choose(5, 'crash')), { code: 3, stderr: 'Set VERBATIM_ORDERERS=4' });
+  },
+);
+
+t.test(
+  'compose: three orderers and their counters start from nothing, are monitored, and survive the loss of a volume',
   { skip: skipReason('docker-compose', 'containers', 'prometheus', 'curl') },
   async (t) => {
+    const ids = idsUpTo(3);
     const [services, folder, hosts] = [
-      await readServices(),
+      await readServices(...choose(3, 'hybrid')),
       await makeTempFolder(t),
-      await makeHosts(t, 4),
+      await makeHosts(t, 3),
     ];
-    await outputOf([...hosts[4]!.commandPrefix, 'ip', 'link', 'set', 'lo', 'up']);
+    await outputOf([...hosts[3]!.commandPrefix, 'ip', 'link', 'set', 'lo', 'up']);
     const application = join(folder, 'application');
     await outputOf(['sh', 'deploy/container/add-verbatim.sh', application]);
     const hostsFile = join(folder, 'hosts');
     const hostNames = ids.map((id) => `10.0.0.${id} orderer${id}\n`).join('');
-    writeFileSync(hostsFile, `${hostNames}${hosts[4]!.address} gateway\n`);
+    writeFileSync(hostsFile, `${hostNames}${hosts[3]!.address} gateway\n`);
     const containerOf = (name: string, ...args: string[]): Container => {
-      const { entrypoint, command, environment, volumes } = services[name]!;
-      const mounts = volumes.map(({ type, source, target, read_only: isReadOnly }) => {
-        if (type === 'bind') return { source, target, isReadOnly };
-        const imageOwner = image.ownFolders.includes(target) ? image.user : 0;
-        const owner = source === 'prometheus' ? prometheusUser : imageOwner;
-        return { source: makeVolume(folder, source, owner), target, isReadOnly };
-      });
+      const container = toContainer(services[name]!, folder, args);
+      const host = hosts[Number(/\d|$/.exec(name)![0] || 4) - 1];
       return {
-        host: /^(init|seed)/.test(name) ? undefined : hosts[Number(/\d|$/.exec(name)![0] || 5) - 1],
-        command: entrypoint ? [...entrypoint, ...args] : (command ?? image.command),
-        environment,
+        ...container,
+        host: /^(init|seed|counter)/.test(name) ? undefined : host,
         application,
-        mounts: [...mounts, { source: hostsFile, target: '/etc/hosts', isReadOnly: true }],
+        mounts: [
+          ...container.mounts,
+          { source: hostsFile, target: '/etc/hosts', isReadOnly: true },
+        ],
       };
     };
     const job = (name: string, ...args: string[]) => runContainer(containerOf(name, ...args), 'hi');
@@ -97,12 +164,16 @@ t.test(
     startContainer(t, { ...prometheus, command, user: prometheusUser });
     for (const result of await Promise.all(ids.map((id) => job(`seed${id}`))))
       t.match(result, { code: 0, stdout: 'has its first folder' });
+    for (const result of await Promise.all(ids.map((id) => job(`seed-counter${id}`))))
+      t.match(result, { code: 0, stdout: 'has its first instance' });
+    const startCounter = (id: number) => startContainer(t, containerOf(`counter${id}`));
+    const [, secondCounter] = ids.map(startCounter);
     const start = (id: number) => startContainer(t, containerOf(`orderer${id}`));
     const first = start(1);
     await until(() => first.log().includes('ready for clients'));
     t.match(await exec(1, image.healthCheck), { code: 0 }, 'healthy without a quorum');
     t.match(await exec(1, readinessCheck), { code: 1, stderr: 'is not ready' });
-    const [, , last] = [2, 3, 4].map(start);
+    const [, last] = [2, 3].map(start);
     for (const id of ids) await untilReady(id);
     t.match(await exec(1, readinessCheck), { code: 0 });
     t.match(await job('verbatim', 'submit'), { code: 0, stdout: 'block 1, index 0' });
@@ -112,19 +183,19 @@ t.test(
     t.notMatch(shared.map((name) => readFileSync(join(folder, 'shared', name))).join(), 'PRIVATE');
 
     t.equal(await last!.stop(), 0);
-    rmSync(join(folder, 'orderer4'), { recursive: true });
+    rmSync(join(folder, 'orderer3'), { recursive: true });
     t.strictSame(await job('init'), { code: 0, stdout: '', stderr: '' }, 'the second `up`');
     t.match(await job('seed1'), { code: 0, stdout: 'keeps its folder' });
-    t.match(await job('seed4'), { code: 0, stdout: 'had a folder before' });
-    const emptied = start(4);
-    await untilReady(4);
+    t.match(await job('seed3'), { code: 0, stdout: 'had a folder before' });
+    const emptied = start(3);
+    await untilReady(3);
     const next = await job('verbatim', 'submit');
     t.match(next, { stdout: 'block 3, index 0' }, 'block 2 begins the new epoch');
 
-    const backupFile = join(folder, 'orderer4.backup');
+    const backupFile = join(folder, 'orderer3.backup');
     const transfer = (action: string, redirection: '<' | '>') =>
       runRedirected(
-        { ...containerOf('orderer4'), command: ['verbatim', action, '-'] },
+        { ...containerOf('orderer3'), command: ['verbatim', action, '-'] },
         redirection,
         backupFile,
       );
@@ -132,10 +203,25 @@ t.test(
     t.not((await transfer('restore', '<')).code, 0, 'a running orderer is not restored');
     t.equal(await emptied.stop(), 0);
     t.match(await transfer('restore', '<'), { code: 0 });
-    t.match(await job('seed4'), { code: 0, stdout: 'keeps its folder' });
-    start(4);
-    await untilReady(4);
+    t.match(await job('seed3'), { code: 0, stdout: 'keeps its folder' });
+    start(3);
+    await untilReady(3);
     t.match(await job('verbatim', 'submit'), { stdout: 'block 5, index 0' }, 'in a third epoch');
+
+    const counterCheck = services['counter2']!.healthcheck!.test!.slice(1);
+    const checkCounter = () => runContainer({ ...containerOf('counter2'), command: counterCheck });
+    t.match(await checkCounter(), { code: 0 });
+    t.equal(await secondCounter!.stop(), 0);
+    t.match(await checkCounter(), { code: 4 });
+    rmSync(join(folder, 'counter2'), { recursive: true });
+    t.match(await job('seed-counter2'), { code: 0, stdout: 'has a new instance' });
+    startCounter(2);
+    await untilReady(2);
+    t.match(
+      await job('verbatim', 'submit'),
+      { stdout: 'block 7, index 0' },
+      'after a lost counter',
+    );
 
     const query = async (expression: string): Promise<unknown[]> => {
       const url = '127.0.0.1:9090/api/v1/query';
@@ -149,6 +235,8 @@ t.test(
       await until(async () => (await query(expression)).length > 0);
       t.pass(expression);
     }
+    await until(async () => (await query('verbatim_counter_reachable == 1')).length === 3);
+    t.equal((await query('up')).length, 3, 'only members are targets');
     t.match((await curl('127.0.0.1:9090/api/v1/rules')).stdout, 'VerbatimNoQuorum');
 
     t.strictSame(await query('up{job="verbatim-gateways"}'), [], 'no gateway without its profile');

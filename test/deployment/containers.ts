@@ -25,8 +25,19 @@ function readImage(target: string) {
     user: Number(all('USER')[0]?.split(':')[0] ?? 0),
     command: JSON.parse(all('CMD')[0]!) as string[],
     healthCheck: JSON.parse(all('HEALTHCHECK')[0]?.split(' CMD ')[1] ?? '[]') as string[],
-    /** Mount points that belong to the user. */
-    ownFolders: /chown \S+ ([^&]*)/.exec(all('RUN').join('&'))?.[1]?.trim().split(' ') ?? [],
+    /** By mount point: its user and its group. */
+    owners: new Map(
+      [
+        ...all('RUN')
+          .join('&')
+          .matchAll(/chown (\d+):(\d+) ([^&]*)/g),
+      ].flatMap(([, user, group, folders]) =>
+        folders!
+          .trim()
+          .split(' ')
+          .map((folder) => [folder, [Number(user), Number(group)]] as const),
+      ),
+    ),
     /** The files that are copied from the checkout. */
     files: all('COPY')
       .filter((line) => !line.startsWith('--from'))
@@ -61,6 +72,8 @@ export type Container = {
   readonly application?: string;
   /** Default: that of the image. */
   readonly user?: number | undefined;
+  /** Default: the number of the user. */
+  readonly group?: number | undefined;
   /** Default: `image`. */
   readonly image?: typeof image;
 };
@@ -97,7 +110,13 @@ function toCommand(container: Container): string[] {
       '--setenv',
       ...pair,
     ]),
-    ...['setpriv', `--reuid=${user}`, `--regid=${user}`, '--clear-groups', '--no-new-privs'],
+    ...[
+      'setpriv',
+      `--reuid=${user}`,
+      `--regid=${container.group ?? user}`,
+      '--clear-groups',
+      '--no-new-privs',
+    ],
     ...['--inh-caps=-all', `--bounding-set=${capabilities}`, ...command],
   ];
 }

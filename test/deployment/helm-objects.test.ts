@@ -1,5 +1,7 @@
 /** The objects that the Helm chart renders. */
 import t from 'tap';
+import { parse } from 'yaml';
+import { faultModelNames, faultModelOf } from '../../ledger/fault-model.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
 import { chart, flags, type Manifest, render, template } from './chart.ts';
 import { image } from './containers.ts';
@@ -23,11 +25,53 @@ t.test('chart: the objects allow a cold start', { skip: skipReason('helm') }, as
   ]);
 });
 
-t.test('chart: the disruption budget is f', { skip: skipReason('helm') }, async (t) => {
-  for (const [replicas, faults] of Object.entries({ 4: 1, 6: 1, 7: 2, 16: 5 })) {
-    const find = await render(`replicas=${replicas}`);
-    t.equal(find('PodDisruptionBudget').spec.maxUnavailable, faults);
-  }
+t.test(
+  'chart: the disruption budget is f, and at least 1',
+  { skip: skipReason('helm') },
+  async (t) => {
+    const sizes = { byzantine: [1, 4, 6, 7, 16], hybrid: [1, 3, 5], crash: [3, 4, 5] };
+    for (const model of faultModelNames) {
+      for (const replicas of sizes[model]) {
+        const find = await render(
+          `replicas=${replicas}`,
+          `faultModel=${model === 'byzantine' ? '' : model}`,
+        );
+        t.equal(
+          find('PodDisruptionBudget').spec.maxUnavailable,
+          Math.max(1, faultModelOf(model, replicas).f),
+        );
+        const { containers } = find('StatefulSet', 'verbatim').spec.template.spec;
+        t.equal(containers.length, model === 'hybrid' ? 2 : 1);
+      }
+    }
+  },
+);
+
+t.test('chart: a counter has its own user and volume', { skip: skipReason('helm') }, async (t) => {
+  const find = await render(
+    'fabric.enabled=true,counter.enabled=true,persistence.storageClass=fast',
+  );
+  const { template, volumeClaimTemplates } = find('StatefulSet', 'verbatim').spec;
+  const { containers, initContainers, securityContext } = template.spec;
+  const mounting = (volume: string): string[] =>
+    [...initContainers, ...containers]
+      .filter(({ volumeMounts }) => volumeMounts.some(({ name }: Manifest) => name === volume))
+      .map(({ name }) => name);
+  t.strictSame(mounting('counter'), ['seed-counter', 'counter']);
+  t.strictSame(mounting('counter-keys'), ['seed-counter']);
+  t.strictSame(mounting('counter-socket'), ['orderer', 'counter']);
+  t.not(
+    containers[1].securityContext.runAsUser ?? securityContext.runAsUser,
+    securityContext.runAsUser,
+  );
+  t.match(volumeClaimTemplates[1], {
+    metadata: { name: 'counter' },
+    spec: { storageClassName: 'fast' },
+  });
+  const { Socket } = parse(find('ConfigMap').data['orderer.yaml']).Verbatim.Counter;
+  t.ok(containers[1].command.includes(`--socket=${Socket}`));
+  t.ok(find('RoleBinding'), 'it may create its record');
+  t.ok(await render('counter=null,faultModel=null'), 'older values have neither');
 });
 
 t.test('chart: RDMA, client certificates, monitoring', { skip: skipReason('helm') }, async (t) => {
@@ -58,7 +102,10 @@ t.test('chart: RDMA, client certificates, monitoring', { skip: skipReason('helm'
 
 t.test('chart: invalid values are rejected', { skip: skipReason('helm') }, async (t) => {
   const cases = {
-    'replicas=3': /replicas/,
+    'replicas=3': /replicas tolerate no fault/,
+    'replicas=0': /replicas/,
+    'faultModel=raft': /faultModel/,
+    'faultModel=hybrid,counter=null': /--reset-then-reuse-values/,
     'replica=4': /replica/,
     'access=owner': /access/,
     'image.repository=': /image.repository is missing/,

@@ -20,28 +20,41 @@ import {
 import { readProjectFile, run, skipReason, until } from './tools.ts';
 
 t.test(
-  'chart: orderers and a gateway start from nothing, and an orderer with a lost volume does not vote as before',
+  'chart: orderers, counters and a gateway start from nothing, and an orderer with a lost volume does not vote as before',
   { skip: skipReason('helm', 'containers', 'curl') },
   async (t) => {
-    const find = await render('tls.secret=verbatim-tls', 'drainSeconds=0', 'gateways.enabled=true');
+    const find = await render(
+      'replicas=3,faultModel=hybrid',
+      'tls.secret=verbatim-tls',
+      'drainSeconds=0',
+      'gateways.enabled=true',
+    );
     const pod = find('StatefulSet', 'verbatim').spec.template.spec;
     const gatewayPod = find('StatefulSet', 'verbatim-gateway').spec.template.spec;
-    const { runAsUser: user, fsGroup } = pod.securityContext;
-    const [folder, hosts] = [await makeTempFolder(t), await makeHosts(t, 4)];
-    const outside = hosts[4]!;
+    const { runAsUser: user, runAsGroup: group, fsGroup } = pod.securityContext;
+    const [folder, hosts] = [await makeTempFolder(t), await makeHosts(t, 3)];
+    const outside = hosts[3]!;
     await run([...outside.commandPrefix, 'ip', 'link', 'set', 'lo', 'up']);
-    const ids = [1, 2, 3, 4];
+    const ids = [1, 2, 3];
     /** The gateway runs on the host after those of the orderers. */
-    const gatewayId = 5;
+    const gatewayId = 4;
     const names = ids.map((id) => `verbatim-${id}.verbatim-orderers.ledger.svc.cluster.local`);
     const hostsFile = join(folder, 'hosts');
     writeFileSync(hostsFile, ids.map((id) => `10.0.0.${id} ${names[id - 1]}\n`).join(''));
 
     const home = join(folder, 'network');
-    await verbatim(['network', 'init', '--hosts', ...names], { VERBATIM_HOME: home });
+    await verbatim(['network', 'init', '--fault-model=hybrid', '--hosts', ...names], {
+      VERBATIM_HOME: home,
+    });
     const addClient = 'network clients add gateways --role reader'.split(' ');
     const token = (await verbatim(addClient, { VERBATIM_HOME: home })).stdout.trim();
     const read = (file: string): Buffer => readFileSync(join(home, file));
+    const counterFiles: Record<string, string | Buffer> = {};
+    for (const id of ids) {
+      const show = ['counter', 'show', '--home', join(home, `counter${id}`)];
+      counterFiles[`counter${id}.entry`] = (await verbatim(show, {})).stdout;
+      counterFiles[`counter${id}.pem`] = read(`counter${id}/key.pem`);
+    }
     const authority = new TestAuthority();
     const server = authority.issue('orderer', ['*.verbatim-orderers.ledger.svc.cluster.local']);
     const ca = { 'ca.crt': authority.certificate };
@@ -52,6 +65,7 @@ t.test(
       'verbatim-keys': Object.fromEntries(
         ids.map((id) => [`orderer${id}.pem`, read(`orderer${id}/key.pem`)]),
       ),
+      'verbatim-counters': counterFiles,
       'verbatim-tls': { 'tls.crt': server.certificate, 'tls.key': server.key, ...ca },
       'verbatim-gateway': { 'key.pem': read('client/key.pem'), token },
       'service-account': { token: 'seed-token', namespace: 'ledger', ...ca },
@@ -82,9 +96,13 @@ t.test(
       const { secretKeyRef: secret } = valueFrom ?? {};
       return [name, value ?? (secret ? contents[secret.name]![secret.key] : `${id}`)];
     };
-    const containerOf = (id: number, { command, env = [], volumeMounts }: Manifest): Container => ({
+    const containerOf = (
+      id: number,
+      { command, env = [], volumeMounts, securityContext }: Manifest,
+    ): Container => ({
       host: hosts[id - 1],
-      user,
+      user: securityContext.runAsUser ?? user,
+      group,
       command: command.map((word: string) => word.replace(`$(${env[0]?.name})`, `${id}`)),
       environment: {
         ...Object.fromEntries(env.map((variable: Manifest) => variableOf(id, variable))),
@@ -99,12 +117,16 @@ t.test(
         })),
       ],
     });
-    const [seed, orderer] = [pod.initContainers[0], pod.containers[0]];
+    const [[seed, seedCounter], [orderer, counter]] = [pod.initContainers, pod.containers];
     const [gateway] = gatewayPod.containers;
     const startPod = async (id: number, stdout: string) => {
       rmSync(join(folder, `key-${id}`), { recursive: true, force: true });
       t.match(await runContainer(containerOf(id, seed)), { code: 0, stdout, stderr: /^$/ });
-      return startContainer(t, containerOf(id, orderer));
+      t.match(await runContainer(containerOf(id, seedCounter)), { code: 0, stderr: /^$/ });
+      const [first, second] = [orderer, counter].map((one) =>
+        startContainer(t, containerOf(id, one)),
+      );
+      return { log: first!.log, stop: async () => (await first!.stop()) || second!.stop() };
     };
     const passes = async (id: number, probe: string): Promise<boolean> => {
       const container = id === gatewayId ? gateway : orderer;
@@ -128,21 +150,21 @@ t.test(
     await startPod(1, 'first folder');
     await until(() => passes(1, 'startupProbe'));
     t.equal(await passes(1, 'readinessProbe'), false, 'the first pod is live, and not ready');
-    const [, third, fourth] = await Promise.all(
-      [2, 3, 4].map((id) => startPod(id, 'first folder')),
-    );
+    const [second, third] = await Promise.all([2, 3].map((id) => startPod(id, 'first folder')));
     for (const id of ids) await untilReady(id);
     t.match(await submit(), { code: 0, stdout: 'block 1, index 0' });
     t.strictSame(readdirSync(join(folder, 'key-1')), ['key.pem']);
-    t.notMatch(JSON.stringify(orderer.volumeMounts), /"keys"|service-account/);
+    t.notMatch(JSON.stringify(orderer.volumeMounts), /keys"|"counter"|service-account/);
+    const { command } = counter.livenessProbe.exec;
+    t.match(await runContainer(containerOf(1, { ...counter, command })), { code: 0 });
 
-    t.strictSame(await Promise.all([third!.stop(), fourth!.stop()]), [0, 0]);
-    rmSync(join(folder, 'data-4'), { recursive: true });
-    const emptied = await startPod(4, 'had a folder before');
-    await until(() => passes(4, 'startupProbe'));
+    t.strictSame(await Promise.all([second!.stop(), third!.stop()]), [0, 0]);
+    for (const volume of ['data-3', 'counter-3']) rmSync(join(folder, volume), { recursive: true });
+    const emptied = await startPod(3, 'had a folder before');
+    await until(() => passes(3, 'startupProbe'));
     t.equal(await passes(1, 'readinessProbe'), false, 'it does not complete a quorum');
-    await startPod(3, 'keeps its folder');
-    await untilReady(4);
+    await startPod(2, 'keeps its folder');
+    await untilReady(3);
     t.match(await submit(), { stdout: 'block 3, index 0' }, 'block 2 begins the new epoch');
     t.notMatch(emptied.log(), 'API of another orderer not usable');
 
@@ -152,9 +174,9 @@ t.test(
     t.equal(await emptied.stop(), 0);
     const [restorer] = parse(readProjectFile('deploy/helm/restore-pod.yaml')).spec.containers;
     const restore = { ...restorer, command: ['verbatim', 'restore', '-'] };
-    t.match(await runRedirected(containerOf(4, restore), '<', backupFile), { code: 0 });
-    await startPod(4, 'keeps its folder');
-    await untilReady(4);
+    t.match(await runRedirected(containerOf(3, restore), '<', backupFile), { code: 0 });
+    await startPod(3, 'keeps its folder');
+    await untilReady(3);
 
     const runningGateway = startContainer(t, containerOf(gatewayId, gateway));
     await untilReady(gatewayId);

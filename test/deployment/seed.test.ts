@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { type SeedOptions, seedOrderer } from '../../cli/volume/seed.ts';
+import { seedCounter } from '../../cli/volume/seed-counter.ts';
 import { folderRecords, kubernetesRecords } from '../../cli/volume/seed-records.ts';
+import { createCounter, readCounter } from '../../counter/process/folder.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 async function prepare(t: Test) {
@@ -60,4 +62,29 @@ t.test('seed: a failure leaves no folder, and does not use up the first one', as
   t.throws(() => kubernetesRecords({}), /only in a pod/);
   t.strictSame([readdirSync(folder).sort(), readdirSync(records)], [['network', 'records'], []]);
   t.equal(await seed(), 'first');
+});
+
+t.test('seed: only the first folder of a counter has the instance of block 0', async (t) => {
+  const folder = await makeTempFolder(t);
+  const [home, records] = [join(folder, 'counter'), join(folder, 'records')];
+  const createSource = async (name: string) => {
+    const member = await createCounter(join(folder, name));
+    const files = { key: join(folder, name, 'key.pem'), entry: join(folder, name, 'entry') };
+    writeFileSync(files.entry, `${member.key}:${member.instance}\n`);
+    return { member, files };
+  };
+  const [own, other] = [await createSource('own'), await createSource('other')];
+  const options = { home, ...own.files, addRecord: folderRecords(records), onWarning: t.fail };
+  await t.rejects(seedCounter(options), /records.* is missing/);
+  mkdirSync(records);
+  await t.rejects(seedCounter({ ...options, entry: other.files.entry }), /entry must have what/);
+  await t.rejects(seedCounter({ ...options, key: own.files.entry }), /not an Ed25519 private key/);
+
+  t.strictSame([await seedCounter(options), await seedCounter(options)], ['first', 'kept']);
+  await t.rejects(seedCounter({ ...options, ...other.files }), /has another key/);
+  t.strictSame(readCounter(home), own.member);
+  rmSync(home, { recursive: true });
+  t.equal(await seedCounter(options), 'again');
+  t.equal(readCounter(home).key, own.member.key);
+  t.not(readCounter(home).instance, own.member.instance);
 });

@@ -48,15 +48,19 @@ t.test('chart and compose file: they name this version', async (t) => {
 
 t.test('units: they are valid and confined', { skip: skipReason('systemd-analyze') }, async (t) => {
   const folder = await makeTempFolder(t);
-  const [orderer, fabric, gateway] = ['orderer@2', 'fabric-orderer@o2', 'gateway'].map((name) =>
-    join(folder, `verbatim-${name}.service`),
-  ) as [string, string, string];
+  const [orderer, fabric, gateway, counter] = [
+    'orderer@2',
+    'fabric-orderer@o2',
+    'gateway',
+    'counter@2',
+  ].map((name) => join(folder, `verbatim-${name}.service`)) as [string, string, string, string];
   writeFileSync(fabric, fabricUnit);
   writeFileSync(orderer, unit);
   mkdirSync(`${orderer}.d`);
   writeFileSync(`${orderer}.d/log-file.conf`, readProjectFile('deploy/systemd/log-file.conf'));
   writeFileSync(gateway, readProjectFile('deploy/systemd/verbatim-gateway.service'));
-  for (const file of [orderer, fabric, gateway]) {
+  writeFileSync(counter, readProjectFile('deploy/systemd/verbatim-counter@.service'));
+  for (const file of [orderer, fabric, gateway, counter]) {
     const verified = await run(['systemd-analyze', 'verify', '--man=no', file]);
     t.equal(verified.code, 0);
     t.notMatch(verified.stderr, folder);

@@ -1,7 +1,23 @@
 # docs/kubernetes.md describes the installation.
 
-# Number of orderers, as in the channel config. 3f+1 tolerate f faulty ones. Pod i is orderer i.
+# Number of orderers, as in the channel config. Pod i is orderer i.
 replicas: 4
+
+# As in the channel config; it sets the disruption budget. Empty: byzantine, in which 3f+1 orderers tolerate
+# f faulty ones. In hybrid and crash, 2f+1 do.
+faultModel: ""
+
+# The trusted counter beside each orderer, a container with a user and a volume of its own.
+counter:
+  # The fault model hybrid always has counters. True: they run before a change to it, or for some channels.
+  enabled: false
+  # Each vote waits for a durable write here, too. The class is by default that of the orderers' volumes.
+  persistence:
+    size: 1Gi
+    storageClass: ""
+  resources:
+    requests: {cpu: 250m, memory: 128Mi}
+    limits: {memory: 512Mi}
 
 image:
   # Required: the registry and name under which you have pushed the image of the Dockerfile.
@@ -16,6 +32,8 @@ secrets:
   network: ""
   # With orderer1.pem, orderer2.pem, … Default: <release>-keys.
   keys: ""
+  # With counter1.pem, counter1.entry, … Default: <release>-counters.
+  counters: ""
 
 # clients: those in clients.json. anyone: all that reach a pod may read, write and see the metrics.
 access: clients

@@ -42,6 +42,9 @@
 {{- $_ := set $settings.Verbatim "TLS" $tls }}
 {{- $_ := set $settings.Operations "TLS" (deepCopy $tls) }}
 {{- end }}
+{{- if include "verbatim.hasCounter" . }}
+{{- $_ := set $settings.Verbatim "Counter" (dict "Socket" (include "verbatim.counter.socket" .)) }}
+{{- end }}
 {{- range $key := list "CopiedFolder" "DrainSeconds" }}
 {{- if hasKey (dig "Verbatim" dict $values.settings) $key }}
 {{- fail (printf "settings.Verbatim.%s cannot be set: see docs/kubernetes.md." $key) }}

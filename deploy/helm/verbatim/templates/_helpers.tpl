@@ -36,9 +36,16 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ include "verbatim.isFabric" . | empty | ternary 7001 7050 }}
 {{- end }}
 
-{{/* f: the number of orderers that may fail. */}}
+{{- define "verbatim.faultModel" -}}
+{{- if and (not .Values.faultModel) (has (int .Values.replicas) (list 2 3)) }}
+{{- fail "Two or three replicas tolerate no fault in the default fault model. Set faultModel as in the channel config." }}
+{{- end }}
+{{- .Values.faultModel | default "byzantine" }}
+{{- end }}
+
+{{/* f: the number of orderers that may fail, as in ledger/fault-model.ts. */}}
 {{- define "verbatim.faults" -}}
-{{ div (sub .Values.replicas 1) 3 }}
+{{ div (sub .Values.replicas 1) (eq (include "verbatim.faultModel" .) "byzantine" | ternary 3 2) }}
 {{- end }}
 
 {{/* `helm upgrade --reuse-values` keeps the values of an older chart, which lack this one. */}}
@@ -102,6 +109,9 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
   "keyFile" "/etc/verbatim/tls/tls.key"
   "caFile" ($values.tls.hasCa | ternary "/etc/verbatim/tls/ca.crt" "")
   "clientCaFile" (empty $values.tls.clientCaSecret | ternary "" "/etc/verbatim/client-ca/ca.crt")) }}
+{{- end }}
+{{- if include "verbatim.hasCounter" . }}
+{{- $_ := set $settings "counter" (dict "socket" (include "verbatim.counter.socket" .)) }}
 {{- end }}
 {{- range $key := list "id" "copiedFolder" "drainSeconds" }}
 {{- if hasKey $values.settings $key }}

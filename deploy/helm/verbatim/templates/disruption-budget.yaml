@@ -5,6 +5,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "verbatim.labels" . | nindent 4 }}
 spec:
-  maxUnavailable: {{ include "verbatim.faults" . }}
+  # At least 1: otherwise no node with an orderer could ever be drained.
+  maxUnavailable: {{ include "verbatim.faults" . | max 1 }}
   selector:
     matchLabels: {{- include "verbatim.selector" . | nindent 6 }}

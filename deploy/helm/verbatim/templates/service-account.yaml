@@ -6,9 +6,9 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "verbatim.labels" . | nindent 4 }}
 automountServiceAccountToken: false
-{{- if not (include "verbatim.isFabric" .) }}
+{{- if or (not (include "verbatim.isFabric" .)) (include "verbatim.hasCounter" .) }}
 ---
-# `verbatim seed` records that an orderer has had a folder. It cannot change or delete a record.
+# `verbatim seed` records that an orderer or a counter has had a folder. It cannot change or delete a record.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,5 +1,6 @@
 {{- $name := include "verbatim.name" . }}
 {{- $isFabric := include "verbatim.isFabric" . }}
+{{- $hasCounter := include "verbatim.hasCounter" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -33,7 +34,7 @@ spec:
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       serviceAccountName: {{ $name }}
-      # Only the container `seed` gets a token.
+      # Only the init containers get a token.
       automountServiceAccountToken: false
       # The variables of a Service, such as one named verbatim-api, would be read as settings.
       enableServiceLinks: false
@@ -126,6 +127,9 @@ spec:
             {{- if not $isFabric }}
             - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
             {{- end }}
+        {{- if $hasCounter }}
+        {{- include "verbatim.counter.seed" . | nindent 8 }}
+        {{- end }}
       containers:
         - name: orderer
           image: {{ include "verbatim.image" . }}
@@ -201,6 +205,12 @@ spec:
             {{- if .Values.tls.clientCaSecret }}
             - {name: client-ca, mountPath: /etc/verbatim/client-ca, readOnly: true}
             {{- end }}
+            {{- if $hasCounter }}
+            - {name: counter-socket, mountPath: {{ include "verbatim.counter.socket" . | dir }}, readOnly: true}
+            {{- end }}
+        {{- if $hasCounter }}
+        {{- include "verbatim.counter.process" . | nindent 8 }}
+        {{- end }}
       volumes:
         - name: key
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
@@ -225,6 +235,12 @@ spec:
             defaultMode: 288
             items: [{key: ca.crt, path: ca.crt}]
         {{- end }}
+        {{- if $hasCounter }}
+        - name: counter-socket
+          emptyDir: {medium: Memory, sizeLimit: 1Mi}
+        - name: counter-keys
+          secret: {secretName: {{ .Values.secrets.counters | default (printf "%s-counters" $name) | quote }}, defaultMode: 288}
+        {{- end }}
         - name: service-account
           projected:
             sources:
@@ -244,3 +260,14 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ .Values.persistence.size }}}
+    {{- if $hasCounter }}
+    - metadata:
+        name: counter
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.counter.persistence.storageClass | default .Values.persistence.storageClass }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.counter.persistence.size }}}
+    {{- end }}

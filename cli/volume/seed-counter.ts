@@ -1,0 +1,53 @@
+/**
+ * Creates a counter in an empty volume, with a key that was made elsewhere. As for an orderer (`seed.ts`),
+ * only a record outside of the volume shows whether the counter has had another one. The first volume gets
+ * the instance that block 0 lists. Each later one gets a new instance, because the votes of the first are lost.
+ */
+import { mkdirSync } from 'node:fs';
+import {
+  createCounter,
+  hasCounter,
+  readCounterKey,
+  readKeyFile,
+} from '../../counter/process/folder.ts';
+import { platformOf } from '../../counter/process/platform.ts';
+import { parseCounter } from '../../ledger/counters.ts';
+import { toHex } from '../../ledger/text.ts';
+import { readTextFile } from '../../orderer/files/text-file.ts';
+import { Failure } from '../terminal/failure.ts';
+import type { SeedOptions, SeedResult } from './seed.ts';
+
+export type CounterSeedOptions = Pick<SeedOptions, 'home' | 'addRecord' | 'onWarning'> & {
+  /** The files with its private key, and with the line that `verbatim counter show` has printed. */
+  readonly key: string;
+  readonly entry: string;
+};
+
+export async function seedCounter(options: CounterSeedOptions): Promise<SeedResult['kind']> {
+  const { home, addRecord, onWarning } = options;
+  // All inputs first: a start that fails for one of them must not use up the first instance.
+  const privateKey = readKeyFile(options.key);
+  const { key } = platformOf(privateKey);
+  const entry = parseCounter(readTextFile(options.entry).trim());
+  if (entry === undefined || toHex(entry.key) !== key) {
+    throw new Failure(
+      'configuration',
+      `${options.entry} must have what \`verbatim counter show\` prints for the key in ${options.key}.`,
+    );
+  }
+  const record = `verbatim-counter-${key.slice(0, 24)}`;
+  if (!hasCounter(home)) {
+    mkdirSync(home, { recursive: true, mode: 0o700 });
+    const isFirst = await addRecord(record);
+    await createCounter(home, { privateKey, ...(isFirst && { instance: toHex(entry.instance) }) });
+    return isFirst ? 'first' : 'again';
+  }
+  if (readCounterKey(home) !== key) {
+    throw new Failure(
+      'configuration',
+      `The counter in ${home} has another key than ${options.key}. To replace it, delete its volume.`,
+    );
+  }
+  await addRecord(record).catch(({ message }: Error) => onWarning(message));
+  return 'kept';
+}
