@@ -2,10 +2,10 @@
 import t from 'tap';
 import type { Channel } from '../../orderer/channel/channel.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
+import { floodWithFutureMessages } from './byzantine/floods.ts';
+import { withholdPayload } from './byzantine/selective-sending.ts';
 import { forwardAll, type InjectedBug } from './injected-bugs.ts';
-import { floodWithFutureMessages } from './pbft/floods.ts';
 import type { Attack } from './pbft/messages.ts';
-import { withholdPayload } from './pbft/selective-sending.ts';
 import { quietProfile } from './run-profile.ts';
 import { Scenario } from './scenario.ts';
 import { simulate } from './simulate.ts';

@@ -1,8 +1,8 @@
 /** Batches that a Byzantine orderer withholds or equivocates. */
 import t from 'tap';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
+import { equivocateBatches, resealBatch } from './byzantine/forged-ids.ts';
 import type { WireMessage } from './byzantine/interceptor.ts';
-import { equivocateBatches, resealBatch } from './pbft/forged-ids.ts';
 import type { Attack } from './pbft/messages.ts';
 import { Scenario } from './scenario.ts';
 

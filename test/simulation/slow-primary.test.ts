@@ -1,8 +1,8 @@
 /** Limits for how much one Byzantine orderer may slow down the others. */
 import t from 'tap';
+import { delayProposals, starveOrigin } from './byzantine/proposals.ts';
+import { sendSelectively } from './byzantine/selective-sending.ts';
 import type { Attack } from './pbft/messages.ts';
-import { delayProposals, starveOrigin } from './pbft/proposals.ts';
-import { sendSelectively } from './pbft/selective-sending.ts';
 import { Scenario } from './scenario.ts';
 
 async function runUnderLoad(attacks: ReadonlyMap<number, Attack>): Promise<Scenario> {

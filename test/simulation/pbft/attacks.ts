@@ -5,8 +5,6 @@
  */
 
 import type { PeerId } from '../../../orderer/transport/transport.ts';
-import type { WireMessage } from '../byzantine/interceptor.ts';
-import { type AttackPlan, roles } from '../simulated-protocol.ts';
 import {
   claimWithheldPrepared,
   corruptBatchSignatures,
@@ -14,18 +12,21 @@ import {
   releasePayloadLate,
   reuseOrderedBatchId,
   voteForDroppedBatches,
-} from './batches.ts';
-import { denyFastDecisions, prepareForSome, voteLate } from './fast-path.ts';
-import { exceedLimits, floodWithFutureMessages } from './floods.ts';
-import { equivocateBatches, impersonatePeers, useInvalidReplicaIds } from './forged-ids.ts';
+} from '../byzantine/batches.ts';
+import { exceedLimits, floodWithFutureMessages } from '../byzantine/floods.ts';
+import {
+  equivocateBatches,
+  impersonatePeers,
+  useInvalidReplicaIds,
+} from '../byzantine/forged-ids.ts';
+import type { WireMessage } from '../byzantine/interceptor.ts';
 import {
   corruptMessages,
   replayMessages,
   sendExtremeNumbers,
   sendInvalidSignatures,
   sendOffByOneNumbers,
-} from './malformed-messages.ts';
-import { type AttackSetup, decodeVote, encodeVote } from './messages.ts';
+} from '../byzantine/malformed-messages.ts';
 import {
   delayProposals,
   equivocateProposals,
@@ -35,9 +36,21 @@ import {
   proposeWrongSequences,
   starveOrigin,
   varyProposalEncoding,
-} from './proposals.ts';
-import { forgetVotes, omitOneStep, sendSelectively, withholdPayload } from './selective-sending.ts';
-import { forgeCheckpoints, serveBlocksSlowly, serveCorruptBlocks } from './state-transfer.ts';
+} from '../byzantine/proposals.ts';
+import {
+  forgetVotes,
+  omitOneStep,
+  sendSelectively,
+  withholdPayload,
+} from '../byzantine/selective-sending.ts';
+import {
+  forgeCheckpoints,
+  serveBlocksSlowly,
+  serveCorruptBlocks,
+} from '../byzantine/state-transfer.ts';
+import { type AttackPlan, roles } from '../simulated-protocol.ts';
+import { denyFastDecisions, prepareForSome, voteLate } from './fast-path.ts';
+import { type AttackSetup, decodeVote, encodeVote } from './messages.ts';
 import {
   addInvalidEntries,
   forgeNewViews,

@@ -6,14 +6,14 @@ import { nullProposal } from '../../../orderer/consensus/shared/proposing.ts';
 import { proposalDigest } from '../../../orderer/consensus/shared/wire/proposals.ts';
 import type { Proposal, Reference } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
-import { type AttackHooks, correctPeers, otherPeers } from '../byzantine/interceptor.ts';
 import {
   type AttackSetup,
   decodeProposal,
   encodeProposal,
   isActivePrimary,
   viewTimeoutMs,
-} from './messages.ts';
+} from '../pbft/messages.ts';
+import { type AttackHooks, correctPeers, otherPeers } from './interceptor.ts';
 
 /**
  * Replaces proposals of its channel by those that `forge` returns. Votes of all Byzantine orderers

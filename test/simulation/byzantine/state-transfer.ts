@@ -6,13 +6,13 @@ import {
 } from '../../../orderer/catch-up/peer-source.ts';
 import type { Checkpoint } from '../../../orderer/consensus/shared/message.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
-import type { AttackHooks, WireMessage } from '../byzantine/interceptor.ts';
 import {
   type AttackSetup,
   decodeControlMessage,
   encodeControlMessage,
   encodeSigned,
-} from './messages.ts';
+} from '../pbft/messages.ts';
+import type { AttackHooks, WireMessage } from './interceptor.ts';
 
 /** Sends checkpoints with a wrong state, a wrong sequence, or invalid signatures. */
 export function forgeCheckpoints(setup: AttackSetup): AttackHooks {

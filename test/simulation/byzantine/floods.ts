@@ -1,8 +1,6 @@
 /** Attacks by volume: valid messages that are all different and useless. */
 import type { Proposal } from '../../../orderer/consensus/types.ts';
 import { frameBytesMax } from '../../../orderer/transport/frames.ts';
-import { type AttackHooks, otherPeers, type WireMessage } from '../byzantine/interceptor.ts';
-import { resealBatch } from './forged-ids.ts';
 import {
   type AttackSetup,
   decodeProposal,
@@ -10,7 +8,9 @@ import {
   encodeProposal,
   encodeSigned,
   encodeVote,
-} from './messages.ts';
+} from '../pbft/messages.ts';
+import { resealBatch } from './forged-ids.ts';
+import { type AttackHooks, otherPeers, type WireMessage } from './interceptor.ts';
 
 const messagesPerTick = 20;
 

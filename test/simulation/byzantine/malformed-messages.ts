@@ -5,8 +5,8 @@ import { ByteWriter } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { signatureOf } from '../../../orderer/payload/batch.ts';
 import { allFrameKinds } from '../../support/pbft.ts';
-import { type AttackHooks, otherPeers, type WireMessage } from '../byzantine/interceptor.ts';
-import { type AttackSetup, decodeControlMessage, encodeSigned } from './messages.ts';
+import { type AttackSetup, decodeControlMessage, encodeSigned } from '../pbft/messages.ts';
+import { type AttackHooks, otherPeers, type WireMessage } from './interceptor.ts';
 
 /** Flips a bit, truncates the message, appends bytes, or changes the frame kind. */
 export function corruptMessages({ random }: AttackSetup): AttackHooks {

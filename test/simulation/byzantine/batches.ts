@@ -6,23 +6,18 @@ import { toHex } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { envelopesOffset, signatureOf } from '../../../orderer/payload/batch.ts';
 import {
-  type AttackHooks,
-  correctPeers,
-  otherPeers,
-  type WireMessage,
-} from '../byzantine/interceptor.ts';
-import { type PayloadMessage, resealBatch } from './forged-ids.ts';
-import {
   type AttackSetup,
   encodeProposal,
   encodeVote,
   isActivePrimary,
   viewTimeoutMs,
-} from './messages.ts';
+} from '../pbft/messages.ts';
+import { forgeViewChanges } from '../pbft/view-changes.ts';
+import { delayVotes } from '../pbft/votes.ts';
+import { type PayloadMessage, resealBatch } from './forged-ids.ts';
+import { type AttackHooks, correctPeers, otherPeers, type WireMessage } from './interceptor.ts';
 import { forgeProposals } from './proposals.ts';
 import { withholdPayload } from './selective-sending.ts';
-import { forgeViewChanges } from './view-changes.ts';
-import { delayVotes } from './votes.ts';
 
 /**
  * Invalidates the signature of a batch. The digest does not cover the signature, and stays valid.

@@ -1,8 +1,8 @@
 /** Attacks by omission: valid messages that only some peers receive. */
 import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
-import { type AttackHooks, otherPeers, type WireMessage } from '../byzantine/interceptor.ts';
-import { type AttackSetup, decodeVote } from './messages.ts';
+import { type AttackSetup, decodeVote } from '../pbft/messages.ts';
+import { type AttackHooks, otherPeers, type WireMessage } from './interceptor.ts';
 
 /** The kind of a message, as far as a strategy may withhold it separately. */
 function messageKind(setup: AttackSetup, message: WireMessage): string {

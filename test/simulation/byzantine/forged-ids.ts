@@ -7,7 +7,6 @@ import { signatureFrame } from '../../../orderer/blocks/signature-frames.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { type Batch, type BatchHeader, sealBatch } from '../../../orderer/payload/batch.ts';
-import { type AttackHooks, otherPeers, type WireMessage } from '../byzantine/interceptor.ts';
 import {
   type AttackSetup,
   decodeControlMessage,
@@ -15,7 +14,8 @@ import {
   encodeControlMessage,
   encodeProposal,
   encodeSigned,
-} from './messages.ts';
+} from '../pbft/messages.ts';
+import { type AttackHooks, otherPeers, type WireMessage } from './interceptor.ts';
 
 export type PayloadMessage = Extract<WireMessage, { lane: 'payload' }>;
 
