@@ -1,5 +1,5 @@
 /**
- * A new network and one under load lose power on a real file system. `npm run power-cuts` has more
+ * A new network, and networks under load, lose power on a real file system. `npm run power-cuts` has more
  * scenarios and cuts.
  */
 import { spawnSync } from 'node:child_process';
@@ -12,6 +12,7 @@ const program = join(import.meta.dirname, '../power-cuts/main.js');
 for (const options of [
   '--file-system ext4 --scenario first',
   '--file-system xfs --scenario load',
+  '--file-system ext4 --scenario load --fault-model hybrid',
 ]) {
   t.test(`power cuts: ${options}`, { skip: skipReason() }, async (t) => {
     const args = [program, ...options.split(' '), '--cuts', '2'];

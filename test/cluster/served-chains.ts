@@ -6,6 +6,8 @@ import { createPrivateKey, createPublicKey, verify } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { apiUrl, genesisFile, type Network, ordererHome } from '../../cli/network/home.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { InvariantChecker } from '../simulation/invariant-checker.ts';
 import { hash, readBlock } from '../support/block-reader.ts';
 
@@ -34,6 +36,7 @@ export class ServedChains {
       config: {
         members: [...ids.keys()],
         duplicateWindow: Number.POSITIVE_INFINITY,
+        faultModel: channelConfig(nodeCrypto, this.#genesis).faultModel.name,
         fastPath: false,
         isSignedBy: (orderer, message, signature) =>
           keys[orderer] !== undefined && verify(null, message, keys[orderer], signature),

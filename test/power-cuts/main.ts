@@ -9,12 +9,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { integerParser } from '../../cli/terminal/output.ts';
+import { type FaultModelName, faultModelNames } from '../../ledger/fault-model.ts';
 import { scenarios } from './scenarios.ts';
 import { fileSystems, isolate, skipReason } from './virtual-disk.ts';
 
 type CliOptions = {
   readonly seed: number;
   readonly cuts: number;
+  readonly faultModel: FaultModelName;
+  readonly orderers?: number;
   readonly fileSystem?: string;
   readonly scenario?: string;
   readonly keep?: true;
@@ -23,17 +26,29 @@ type CliOptions = {
 const program = new Command('npm run power-cuts --')
   .addOption(new Option('--file-system <name>', 'default: all').choices(fileSystems))
   .addOption(new Option('--scenario <name>', 'default: all').choices(Object.keys(scenarios)))
+  .addOption(new Option('--fault-model <name>').choices(faultModelNames).default('byzantine'))
+  .option('--orderers <n>', 'default: 4, or 3 for hybrid and crash', integerParser(3, 7))
   .option('--cuts <n>', 'number of power cuts in each scenario', integerParser(1, 1000), 5)
   .option('--seed <n>', 'chooses the moments', integerParser(0, 2 ** 32 - 1), 1)
   .option('--keep', 'keep the disks after a failure')
-  .action(async ({ seed, cuts, fileSystem, scenario, keep }: CliOptions) => {
+  .action(async (options: CliOptions) => {
+    const { seed, cuts, fileSystem, scenario, keep, faultModel } = options;
+    const { orderers = faultModel === 'byzantine' ? 4 : 3 } = options;
+    const names = (scenario ? [scenario] : Object.keys(scenarios)).filter(
+      (name) =>
+        scenarios[name]!.isOfEarlierVersion !== true ||
+        (faultModel === 'byzantine' && orderers === 4),
+    );
+    if (names.length === 0)
+      program.error(`The scenario ${scenario} has four orderers and the fault model byzantine.`);
     const reason = skipReason();
     if (reason !== false) program.error(reason);
     let failed = 0;
     for (const system of fileSystem ? [fileSystem] : fileSystems) {
-      for (const name of scenario ? [scenario] : Object.keys(scenarios)) {
+      for (const name of names) {
         console.log(`${system}, ${name}`);
-        if (!(await runScenario([system, name, `${seed}`, `${cuts}`], keep === true))) failed++;
+        const args = [system, name, seed, cuts, faultModel, orderers].map(String);
+        if (!(await runScenario(args, keep === true))) failed++;
       }
     }
     console.log(failed === 0 ? 'Nothing was lost.' : `Scenarios that failed: ${failed}`);

@@ -1,6 +1,7 @@
 /** Submits transactions, and records those that an orderer has reported as certified or decided. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
+import { waitUntil } from '../../bench/harness/servers.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
@@ -17,6 +18,7 @@ export type Wait = 'decided' | 'certified';
 
 const envelopesPerList = 5;
 const paceMs = 20;
+const certificationTimeoutMs = 30_000;
 
 /** Clients that submit until `stop`, one for each orderer. */
 export class TransactionLoad {
@@ -60,14 +62,20 @@ export class TransactionLoad {
 }
 
 /**
- * Checks that all orderers have the same valid chain, with these transactions at their places, and
- * order another one. Throws with the first violation.
+ * Checks that these transactions get to their places without a new one, that the orderers order
+ * another one, and that all have the same valid chain. Throws with the first violation.
  */
 export async function checkReported(
   network: Network,
   reported: readonly ReportedTransaction[],
 ): Promise<void> {
   const client = new Client({ orderers: network.orderers.map((id) => apiUrl(network, id)) });
+  const height = Math.max(0, ...reported.map(({ block }) => Number(block))) + 1;
+  await waitUntil(
+    () => `without a new transaction, the reported block ${height - 1} is not in the chain`,
+    async () => Number((await client.chain()).height) >= height,
+    certificationTimeoutMs,
+  );
   const { id } = await client.submitData(Buffer.from('after the power cut'));
   await auditNetwork(network, [...reported.map(({ id }) => id), id]);
   for (const { id, block, index } of reported) {

@@ -2,15 +2,19 @@
  * Runs one scenario on a disk of its own, cuts the power at random moments, and starts the network
  * again from each state that the disk was left in. `main.ts` starts this program.
  *
- * run.js FOLDER FILE-SYSTEM SCENARIO SEED CUTS      exits with 0 if nothing was lost
+ * run.js FOLDER FILE-SYSTEM SCENARIO SEED CUTS FAULT-MODEL ORDERERS
+ *
+ * It exits with 0 if nothing was lost.
  */
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { signalProcess } from '../../cli/machine/processes.ts';
 import { findNetwork, genesisFile, type Network, openNetwork } from '../../cli/network/home.ts';
-import { supervise } from '../../cli/network/orderers.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { Random } from '../consensus/core-simulation/random.ts';
 import { verbatim } from '../support/command-line.ts';
 import { checkReported, type ReportedTransaction } from './reported-transactions.ts';
@@ -29,14 +33,15 @@ type Cut = {
   readonly genesis: Buffer | undefined;
 };
 
-const [folder = '', fileSystem, name = '', seed, cutCount] = process.argv.slice(2);
+const [folder = '', fileSystem, name = '', seed, cutCount, faultModel, orderers] =
+  process.argv.slice(2);
 const scenario = scenarios[name]!;
 const random = new Random(Number(seed));
 const disk = new VirtualDisk(folder, fileSystem as FileSystem);
 const reported: ReportedTransaction[] = [];
 const environment = {
   VERBATIM_HOME: join(disk.path, 'home'),
-  VERBATIM_BASE_PORT: String(await findFreeBasePort(8)),
+  VERBATIM_BASE_PORT: String(await findFreeBasePort(Number(orderers) + 4)),
   ...scenario.environment,
 };
 
@@ -44,6 +49,8 @@ let genesis: Buffer | undefined;
 
 const site: Site = {
   home: environment.VERBATIM_HOME,
+  faultModel: faultModelOf(faultModel as FaultModelName, Number(orderers)),
+  ids: Array.from({ length: Number(orderers) }, (_, i) => i + 1),
   reported,
   async run(args) {
     const { code, stdout, stderr } = await verbatim(args.split(' '), environment);
@@ -51,7 +58,9 @@ const site: Site = {
     return stdout;
   },
   async network(args) {
-    await site.run(`network ${args}`);
+    const isNew = findNetwork(site.home) === undefined;
+    const flags = isNew ? ` --orderers ${orderers} --fault-model ${faultModel}` : '';
+    await site.run(`network ${args}${flags}`);
     genesis = readFileSync(genesisFile(site.home));
   },
   async cutPower() {
@@ -63,7 +72,7 @@ function cutPower(): Cut {
   return { reportedCount: reported.length, genesis, image: disk.cutPower() };
 }
 
-/** Ends all orderers, and continues with the disk as the power cut left it. */
+/** Ends all orderers and counters, and continues with the disk as the power cut left it. */
 async function restore({ image, reportedCount }: Cut): Promise<void> {
   await killAll(findNetwork(site.home));
   disk.mount(image);
@@ -72,9 +81,11 @@ async function restore({ image, reportedCount }: Cut): Promise<void> {
 
 async function killAll(network: Network | undefined): Promise<void> {
   const folders = network === undefined ? [] : readdirSync(network.home);
-  const ids = folders.flatMap((name) => /^orderer(\d+)$/.exec(name)?.[1] ?? []).map(Number);
+  const pidFiles = folders
+    .filter((name) => /^(orderer|counter)\d+$/.test(name))
+    .map((name) => pidFileIn(join(site.home, name)));
   // The process is there until the last of its threads has ended.
-  while (ids.filter((id) => supervise(network!).signal(id, 'SIGKILL')).length > 0) await sleep(10);
+  while (pidFiles.filter((file) => signalProcess(file, 'SIGKILL')).length > 0) await sleep(10);
 }
 
 /** Cuts the power again and again until the scenario ends. */
@@ -120,7 +131,8 @@ function chooseCuts(cuts: Cut[], count: number): Cut[] {
 }
 
 async function checkCut(cut: Cut, expected: readonly ReportedTransaction[]): Promise<void> {
-  const { command, isRepeatedIfNamed } = scenario;
+  const { isRepeatedIfNamed } = scenario;
+  const command = scenario.command?.(site);
   await restore(cut);
   let isNamed = false;
   await site.network('up').catch((error) => {

@@ -2,7 +2,8 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { networkFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
+import { counterHome, networkFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
+import type { FaultModel } from '../../ledger/fault-model.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { unpackReleased } from '../support/released-network.ts';
 import { type ReportedTransaction, TransactionLoad, type Wait } from './reported-transactions.ts';
@@ -10,15 +11,21 @@ import { type ReportedTransaction, TransactionLoad, type Wait } from './reported
 /** The network on the disk. */
 export type Site = {
   readonly home: string;
+  /** The fault model and the orderers with which the network is created. */
+  readonly faultModel: FaultModel;
+  readonly ids: readonly number[];
   /** Transactions that were reported as certified or decided. */
   readonly reported: ReportedTransaction[];
   /** Runs `verbatim …` and returns its output. Throws if it fails. */
   run(args: string): Promise<string>;
-  /** Runs `verbatim network …`. */
+  /** Runs `verbatim network …`. `up` creates the network if there is none. */
   network(args: string): Promise<void>;
   /** Cuts the power. All orderers are stopped then, and the disk has what was written to it. */
   cutPower(): Promise<void>;
 };
+
+/** The arguments of `verbatim network`. */
+type Command = (site: Site) => string;
 
 export type Scenario = {
   /** Runs before the first cut. Returns a function that runs after the last one. */
@@ -26,11 +33,13 @@ export type Scenario = {
   /** The power is cut at some moments of this. */
   readonly run: (site: Site) => Promise<void>;
   /** The interrupted command, which is repeated after each cut. */
-  readonly command?: string;
+  readonly command?: Command;
   /** True if the command is repeated only where `network up` names it: it may be complete. */
   readonly isRepeatedIfNamed?: true;
   /** True if single orderers are restored to some of the moments, and not the whole disk. */
   readonly restoresOrderers?: true;
+  /** True if it begins with a stored network, which has four orderers and the fault model `byzantine`. */
+  readonly isOfEarlierVersion?: true;
   readonly environment?: Readonly<Record<string, string>>;
 };
 
@@ -51,7 +60,7 @@ async function submitSome({ home, reported }: Site, waits?: readonly Wait[]): Pr
 }
 
 /** A command that continues the chain after a loss. */
-const restart = (command: string, lose: (site: Site) => void): Scenario => ({
+const restart = (command: Command, lose: (site: Site) => void): Scenario => ({
   async prepare(site) {
     await site.network('up');
     await submitSome(site);
@@ -59,7 +68,7 @@ const restart = (command: string, lose: (site: Site) => void): Scenario => ({
     await site.network('down');
     lose(site);
   },
-  run: (site) => site.network(command),
+  run: (site) => site.network(command(site)),
   command,
   isRepeatedIfNamed: true,
 });
@@ -75,12 +84,17 @@ async function unpackNetwork({ home, reported }: Site): Promise<void> {
 
 const trustCopies = { VERBATIM_COPIED_FOLDER: 'vote' };
 
-/** A command that changes the members, under load. */
-const change = (command: string): Scenario => ({
+/** A command that changes the config, under load. */
+const change = (command: Command): Scenario => ({
   prepare: startWithLoad,
-  run: (site) => site.network(command),
+  run: (site) => site.network(command(site)),
   command,
 });
+
+const nextModels = { byzantine: 'hybrid', hybrid: 'crash', crash: 'hybrid' } as const;
+
+/** The fewest orderers without which the others are no quorum. */
+const tooMany = ({ ids, faultModel }: Site): number[] => ids.slice(faultModel.quorum - 1);
 
 export const scenarios: Readonly<Record<string, Scenario>> = {
   /** A new network, until its first transaction is certified. */
@@ -91,7 +105,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       await load.stop();
     },
   },
-  /** Half of the clients take a decision as their answer, which is mostly one of the fast path. */
+  /** Half of the clients take a decision as their answer, in `byzantine` mostly one of the fast path. */
   load: {
     prepare: (site) => site.network('up'),
     run: (site) => submitSome(site, ['decided', 'certified']),
@@ -104,17 +118,27 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
     // An orderer does not notice that its disk was replaced by a snapshot.
     environment: trustCopies,
   },
-  add: change('add'),
-  replace: change('replace 2'),
-  rekey: change('rekey 2'),
+  add: change(() => 'add'),
+  replace: change(() => 'replace 2'),
+  rekey: change(() => 'rekey 2'),
+  model: change(({ faultModel }) => `settings faultModel=${nextModels[faultModel.name]}`),
   /** The administrator lets the orderers continue after they have lost their votes. */
-  restart: restart('restart', ({ home }) => {
-    for (const id of [1, 2, 3, 4]) remove(join(ordererHome(home, id), 'journal'));
-  }),
+  restart: restart(
+    () => 'restart',
+    ({ home, ids }) => {
+      for (const id of ids) remove(join(ordererHome(home, id), 'journal'));
+    },
+  ),
   /** The same, with new orderers in place of lost ones. */
-  lost: restart('restart --replace 3 4', ({ home }) => {
-    for (const id of [3, 4]) remove(ordererHome(home, id));
-  }),
+  lost: restart(
+    (site) => `restart --replace ${tooMany(site).join(' ')}`,
+    (site) => {
+      for (const id of tooMany(site)) {
+        remove(ordererHome(site.home, id));
+        if (site.faultModel.name === 'hybrid') remove(counterHome(site.home, id));
+      }
+    },
+  ),
   /** The start after a power cut is cut, too. */
   recovery: {
     async prepare(site) {
@@ -131,6 +155,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       await makeDurable(site.home);
     },
     run: (site) => site.network('up'),
+    isOfEarlierVersion: true,
     environment: trustCopies,
   },
   /** Folders that were restored from a backup a moment ago. */
@@ -141,6 +166,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
       await site.network('up');
     },
     run: submitSome,
+    isOfEarlierVersion: true,
     environment: trustCopies,
   },
 };

@@ -10,15 +10,15 @@ import type { ReportedTransaction } from './reported-transactions.ts';
 import type { Site } from './scenarios.ts';
 import type { VirtualDisk } from './virtual-disk.ts';
 
-const ids = [1, 2, 3, 4];
 /** How many orderers are restored, one case after the other. */
-const cases = [
-  { restored: 1 },
-  { restored: 2 },
-  { restored: 4, deletesJournals: true },
-  // Against the manual: what the copies have must stay all the same.
-  { restored: 4 },
-] as const;
+const casesOf = ({ faultModel: { n, f } }: Site) =>
+  [
+    { restored: f },
+    { restored: f + 1 },
+    { restored: n, deletesJournals: true },
+    // Against the manual: what the copies have must stay all the same.
+    { restored: n },
+  ] as const;
 
 /**
  * Restores some orderers on the mounted disk from the images, starts the network, and returns the
@@ -31,6 +31,8 @@ export async function restoreSnapshots(
   round: number,
   random: Random,
 ): Promise<readonly ReportedTransaction[]> {
+  const { ids } = site;
+  const cases = casesOf(site);
   const { restored, ...options } = cases[round % cases.length]!;
   const left = [...ids];
   for (let count = 0; count < restored; count++) {

@@ -6,10 +6,8 @@
 import { mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { root } from '../support/sources.ts';
-import { isPlacement } from './byzantine/placement.ts';
 import { FaultCoverage } from './fault-coverage.ts';
-import { faultProfileOf, type RunKind } from './fault-profiles.ts';
-import { defaultProtocol } from './protocols.ts';
+import { expectedEventsOf } from './fault-profiles.ts';
 import {
   createCase,
   failureKindOf,
@@ -17,6 +15,7 @@ import {
   type SimulationCase,
   writeCase,
 } from './regression-case.ts';
+import { type Run, replayArgumentsOf } from './runs.ts';
 import { shrink } from './shrink.ts';
 import type { RunResult } from './simulate.ts';
 import { WorkerPool } from './worker-pool.ts';
@@ -25,8 +24,6 @@ const progressIntervalSeconds = 20;
 /** Number of failure kinds that are shrunk, and the maximum number of runs for each. */
 const shrunkFailuresMax = 3;
 const shrinkAttemptsMax = 150;
-
-export type Run = { readonly kind: RunKind; readonly seed: bigint; readonly protocol: string };
 
 export function printResult(result: RunResult, replayArguments: string): void {
   const { seed, failures, traceHash, eventCounts, blocks, envelopes, recoveryMs } = result;
@@ -40,24 +37,22 @@ export function printResult(result: RunResult, replayArguments: string): void {
   for (const failure of failures.slice(0, 10)) console.log(`  ${failure}`);
 }
 
-export function replayArgumentsOf({ kind, seed, protocol }: Run): string {
-  const run = `--seed ${seed}${protocol === defaultProtocol ? '' : ` --protocol ${protocol}`}`;
-  if (kind === 'swarm') return run;
-  return `${run} ${isPlacement(kind) ? '--byzantine' : '--profile'} ${kind}`;
-}
-
 /** Results of a batch so far. Only counts are stored, because a batch may run for days. */
 class BatchSummary {
   /** The first failing run of each failure kind. */
   readonly failedCases = new Map<string, SimulationCase>();
-  readonly #coverage = new Map<RunKind, FaultCoverage>();
+  /** By kind of run and fault model. */
+  readonly #coverage = new Map<string, FaultCoverage>();
   readonly #startedAt = performance.now();
   #runs = 0;
   #failures = 0;
 
   add(run: Run, result: RunResult): void {
-    const coverage = this.#coverage.get(run.kind) ?? new FaultCoverage();
-    this.#coverage.set(run.kind, coverage);
+    const { seed, kind, faultModel } = run;
+    const title = `${kind} in ${faultModel}`;
+    const coverage =
+      this.#coverage.get(title) ?? new FaultCoverage(expectedEventsOf(kind, faultModel));
+    this.#coverage.set(title, coverage);
     coverage.add(result);
     this.#runs++;
     const [failure] = result.failures;
@@ -66,14 +61,12 @@ class BatchSummary {
     printResult(result, replayArgumentsOf(run));
     const failureKind = failureKindOf(failure);
     if (!this.failedCases.has(failureKind))
-      this.failedCases.set(failureKind, createCase(run.seed, run.kind, run.protocol));
+      this.failedCases.set(failureKind, createCase(seed, kind, faultModel));
   }
 
   missingEvents(): string[] {
-    return [...this.#coverage].flatMap(([kind, coverage]) =>
-      coverage
-        .missingEvents(faultProfileOf(kind).expectedEvents)
-        .map((event) => `${event} (${kind})`),
+    return [...this.#coverage].flatMap(([title, coverage]) =>
+      coverage.missingEvents().map((event) => `${event} (${title})`),
     );
   }
 
@@ -95,8 +88,8 @@ export async function runAll(runs: Iterable<Run>, jobs: number): Promise<boolean
   const iterator = runs[Symbol.iterator]();
   const runNextCases = async (): Promise<void> => {
     for (let next = iterator.next(); !next.done; next = iterator.next()) {
-      const { kind, seed, protocol } = next.value;
-      summary.add(next.value, await workers.run(createCase(seed, kind, protocol)));
+      const { kind, seed, faultModel } = next.value;
+      summary.add(next.value, await workers.run(createCase(seed, kind, faultModel)));
     }
   };
   await Promise.all(Array.from({ length: jobs }, runNextCases));

@@ -1,5 +1,5 @@
 /**
- * Budgets for one lone transaction: what four orderers do for it together, as the mean of 64. Work
+ * Budgets for one lone transaction: what all orderers do for it together, as the mean of 64. Work
  * that follows the answer is included, and so are the ticks and status messages of that time.
  * The test prints the counts. Lower a budget when its count has fallen.
  */
@@ -7,29 +7,42 @@ import t from 'tap';
 import { startWarm, submitOneByOne } from './lone-transactions.ts';
 import { type WorkKind, workKinds } from './work-counts.ts';
 
+const usual = {
+  faultModel: 'byzantine',
+  n: 4,
+  wait: 'certified',
+  fastPath: true,
+  running: [0, 1, 2, 3],
+} as const;
 const cases = [
-  { name: 'certified', wait: 'certified', fastPath: true, running: [0, 1, 2, 3] },
-  { name: 'decided', wait: 'decided', fastPath: true, running: [0, 1, 2, 3] },
-  { name: 'fast path off', wait: 'certified', fastPath: false, running: [0, 1, 2, 3] },
-  { name: 'one down', wait: 'certified', fastPath: true, running: [0, 1, 2] },
+  { name: 'certified' },
+  { name: 'decided', wait: 'decided' },
+  { name: 'fast path off', fastPath: false },
+  { name: 'one down', running: [0, 1, 2] },
+  { name: 'hybrid', faultModel: 'hybrid', n: 3, running: [0, 1, 2] },
+  { name: 'crash', faultModel: 'crash', n: 3, running: [0, 1, 2] },
 ] as const;
 
 /** `work-counts.ts` explains the rows. The last one counts block signatures before the answer. */
 // biome-ignore format: the formatter would remove the alignment of the table's columns
 const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
-  //                    certified  decided  fast path off  one down
-  turns:              [      27.8,    24.8,          42.7,     26.1],
-  batches:            [       3.0,     3.0,           3.0,      2.0],
-  proposals:          [       3.0,     3.0,           3.0,      2.0],
-  registers:          [      12.8,    12.8,          24.0,     12.0],
-  frames:             [      12.6,    12.6,          12.6,      6.3],
-  wakeups:            [      21.2,    18.2,          32.9,     17.8],
-  fileWrites:         [       4.7,     4.7,           8.7,      6.6],
-  ledgerWrites:       [      0.13,    0.13,          0.13,      0.1],
-  blockSignatures:    [       4.0,     4.0,           4.0,      3.0],
-  otherSignatures:    [       1.1,     1.1,           1.1,      1.1],
-  verifications:      [       8.2,     8.2,           8.2,      6.1],
-  signedBeforeAnswer: [       4.0,     0.6,           4.0,      3.0],
+  //                    certified  decided  fast path off  one down  hybrid  crash
+  turns:                [    27.8,    24.8,          42.7,     26.1,   19.5,  16.5],
+  batches:              [     3.0,     3.0,           3.0,      2.0,    2.0,   2.0],
+  proposals:            [     3.0,     3.0,           3.0,      2.0,    8.0,   8.0],
+  registers:            [    12.8,    12.8,          24.0,     12.0,    0.0,   0.0],
+  frames:               [    12.6,    12.6,          12.6,      6.3,    6.3,   6.3],
+  wakeups:              [    21.2,    18.2,          32.9,     17.8,   11.5,  11.5],
+  fileWrites:           [     4.7,     4.7,           8.7,      6.6,    3.4,   3.4],
+  ledgerWrites:         [    0.13,    0.13,          0.13,      0.1,    0.1,   0.1],
+  blockSignatures:      [     4.0,     4.0,           4.0,      3.0,    3.0,   3.0],
+  otherSignatures:      [     1.1,     1.1,           1.1,      1.1,    1.1,   0.1],
+  verifications:        [     8.2,     8.2,           8.2,      6.1,    8.1,   3.1],
+  counterCalls:         [     0.0,     0.0,           0.0,      0.0,    3.0,   0.0],
+  counterWrites:        [     0.0,     0.0,           0.0,      0.0,    3.0,   0.0],
+  counterSignatures:    [     0.0,     0.0,           0.0,      0.0,    3.0,   0.0],
+  counterVerifications: [     0.0,     0.0,           0.0,      0.0,    2.0,   0.0],
+  signedBeforeAnswer:   [     4.0,     0.6,           4.0,      3.0,    3.0,   3.0],
 };
 
 /** One checkpoint interval. */
@@ -37,9 +50,10 @@ const transactions = 64;
 /** Time in which the orderers finish what they have put off, such as writing the ledger. */
 const settleMs = 200;
 
-for (const [column, { name, wait, fastPath, running }] of cases.entries()) {
+for (const [column, each] of cases.entries()) {
+  const { name, faultModel, n, wait, fastPath, running } = { ...usual, ...each };
   t.test(`budgets: a lone transaction stays within its budget: ${name}`, async (t) => {
-    const scenario = await startWarm(fastPath, wait);
+    const scenario = await startWarm(fastPath, wait, { profile: { faultModel, n } });
     for (const orderer of scenario.orderers.slice(running.length)) orderer.kill();
     await scenario.advance(settleMs);
     const { work, checker } = scenario.cluster;

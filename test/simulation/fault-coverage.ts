@@ -5,9 +5,15 @@ import type { RunResult } from './simulate.ts';
 const runsPerEventMin = 20;
 
 export class FaultCoverage {
+  readonly #required: readonly string[];
   #runs = 0;
   readonly #enabled = new Map<string, number>();
   readonly #occurred = new Set<string>();
+
+  /** `required`: events that must occur in every such batch, whatever its seeds draw. */
+  constructor(required: readonly string[]) {
+    this.#required = required;
+  }
 
   add({ enabledEvents, eventCounts }: RunResult): void {
     this.#runs++;
@@ -16,11 +22,10 @@ export class FaultCoverage {
     for (const event of eventCounts.keys()) this.#occurred.add(event);
   }
 
-  /** `required`: events that must occur in every such batch, whatever its seeds draw. */
-  missingEvents(required: readonly string[]): string[] {
+  missingEvents(): string[] {
     const expected = new Map([
       ...this.#enabled,
-      ...required.map((event) => [event, this.#runs] as const),
+      ...this.#required.map((event) => [event, this.#runs] as const),
     ]);
     return [...expected]
       .filter(([event, runs]) => runs >= runsPerEventMin && !this.#occurred.has(event))

@@ -2,14 +2,16 @@
  * Kinds of simulation runs: the named profiles that `npm run sim -- --help` lists, and runs that
  * are about certain Byzantine strategies.
  */
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import { isPlacement, type Placement, profileFor } from './byzantine/placement.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import { faultModelsOf, isPlacement, type Placement, profileFor } from './byzantine/placement.ts';
 import { drawAttacks, type ProfileOverrides } from './run-profile.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 type FaultProfile = {
   readonly description: string;
-  readonly drawOverrides: (random: SeededRandom, protocol: string) => ProfileOverrides;
+  readonly drawOverrides: (random: SeededRandom, faultModel: FaultModelName) => ProfileOverrides;
+  /** Those in which there are such runs; all if absent. */
+  readonly faultModels?: readonly FaultModelName[];
   /** Events that must occur in a batch of such runs. */
   readonly expectedEvents: readonly string[];
 };
@@ -20,6 +22,16 @@ const stateTransferEvents = ['state transfer', 'blocks fetched'];
 const fastEvent = 'orderer decided fast';
 const noAttacks = new Map();
 const fastPathAttacks = ['B1', 'B45', 'B46', 'B47', 'B47'];
+
+/** Draws a number of orderers from the first list for PBFT, and from the second for two phases. */
+function drawSize(
+  random: SeededRandom,
+  faultModel: FaultModelName,
+  pbft: readonly number[],
+  twoPhase: readonly number[],
+): number {
+  return random.pick(faultModel === 'byzantine' ? pbft : twoPhase);
+}
 
 export const faultProfiles = {
   swarm: {
@@ -40,7 +52,7 @@ export const faultProfiles = {
   },
   disk: {
     description: 'processes crash, and their disks lose, corrupt or misplace data',
-    drawOverrides: (random) => ({
+    drawOverrides: (random, faultModel) => ({
       byzantine: noAttacks,
       faultRates: {
         crash: random.between(0, 0.1),
@@ -49,7 +61,7 @@ export const faultProfiles = {
         lostLedger: random.between(0, 0.03),
         corruptBlock: random.between(0, 0.1),
         amnesia: random.between(0, 0.02),
-        lyingDisk: random.between(0, 0.01),
+        lyingDisk: faultModel === 'crash' ? 0 : random.between(0, 0.01),
         failingDisk: random.between(0, 0.03),
         fullDisk: random.between(0, 0.02),
         restoredCopy: random.between(0, 0.03),
@@ -81,11 +93,12 @@ export const faultProfiles = {
   },
   byzantine: {
     description: 'f Byzantine orderers, and links that break now and then',
-    drawOverrides: (random, protocol) => {
-      const n = random.pick([4, 4, 7, 10]);
+    faultModels: ['byzantine', 'hybrid'],
+    drawOverrides: (random, faultModel) => {
+      const n = drawSize(random, faultModel, [4, 4, 7, 10], [3, 3, 5, 7]);
       return {
         n,
-        byzantine: drawAttacks(random, n, byzantineFaultModel(n).f, protocol),
+        byzantine: drawAttacks(random, n, faultModelOf(faultModel, n).b, faultModel),
         faultRates: { cut: 0.05 },
       };
     },
@@ -93,8 +106,8 @@ export const faultProfiles = {
   },
   epochs: {
     description: 'the channel config changes repeatedly: settings, keys and consenters',
-    drawOverrides: (random) => ({
-      n: random.pick([4, 4, 5, 7]),
+    drawOverrides: (random, faultModel) => ({
+      n: drawSize(random, faultModel, [4, 4, 5, 7], [3, 3, 4, 5]),
       faultRates: {
         reconfigure: random.between(0.02, 0.15),
         crash: random.pick([0, 0.05]),
@@ -107,10 +120,11 @@ export const faultProfiles = {
   },
   'fast-path': {
     description: 'power cuts after fast decisions, lies about them, and switching on and off',
+    faultModels: ['byzantine'],
     drawOverrides: (random) => {
       const n = random.pick([4, 4, 4, 5, 7]);
       const liars = Array.from(
-        { length: random.chance(0.75) ? byzantineFaultModel(n).f : 0 },
+        { length: random.chance(0.75) ? faultModelOf('byzantine', n).b : 0 },
         () => [random.below(n), random.pick(fastPathAttacks)] as const,
       );
       return {
@@ -130,6 +144,65 @@ export const faultProfiles = {
     },
     expectedEvents: [...viewChangeEvents, 'config in force', fastEvent],
   },
+  'power-cuts': {
+    description: 'power cuts between decisions and their blocks; no client submits after the last',
+    drawOverrides: (random) => ({
+      mode: 'sync',
+      ending: 'power cut',
+      faultRates: {
+        powerCutAtDecision: random.between(0, 0.3),
+        reconfigure: random.pick([0, 0.1]),
+        cut: random.pick([0, 0.1]),
+        stall: random.pick([0, 0.2]),
+      },
+      safetyMs: random.between(500, 3000),
+    }),
+    expectedEvents: [...viewChangeEvents, 'last power cut'],
+  },
+  counters: {
+    description: 'counters crash around their writes, are out of reach, or lose their state',
+    faultModels: ['hybrid'],
+    drawOverrides: (random) => ({
+      n: random.pick([3, 3, 5]),
+      ...(random.chance(0.7) && { byzantine: noAttacks }),
+      faultRates: {
+        counterCrash: random.between(0, 0.3),
+        counterUnreachable: random.between(0, 0.1),
+        counterLost: random.between(0, 0.05),
+        crash: random.pick([0, 0.1]),
+        amnesia: random.pick([0, 0.02]),
+        reconfigure: random.pick([0, 0.05]),
+      },
+    }),
+    expectedEvents: [
+      ...viewChangeEvents,
+      'counter crashed before its write',
+      'counter crashed after its write',
+      'counter renewed',
+    ],
+  },
+  models: {
+    description: 'the fault model changes repeatedly, among crashes and Byzantine orderers',
+    drawOverrides: (random, faultModel) => {
+      const n = random.pick([3, 4, 4, 5]);
+      // Faults that all three models tolerate, or all but `crash`.
+      const { f } = faultModelOf('byzantine', n);
+      const byzantineCount = faultModel !== 'crash' && random.chance(0.3) ? f : 0;
+      return {
+        n,
+        byzantine: drawAttacks(random, n, byzantineCount, faultModel),
+        amnesiaMax: f - byzantineCount,
+        faultRates: {
+          switchFaultModel: random.between(0.05, 0.2),
+          crash: random.pick([0, 0.05]),
+          powerCutAtDecision: random.pick([0, 0.1]),
+          amnesia: random.pick([0, 0.02]),
+          cut: random.pick([0, 0.1]),
+        },
+      };
+    },
+    expectedEvents: ['config in force', 'receipt verified'],
+  },
   large: {
     description: '10 to 16 orderers, with Byzantine ones and all faults',
     drawOverrides: (random) => ({ n: random.pick([10, 13, 16]), rate: 5, safetyMs: 2000 }),
@@ -143,8 +216,15 @@ export type RunKind = FaultProfileName | Placement;
 export function faultProfileOf(kind: RunKind): Omit<FaultProfile, 'description'> {
   return isPlacement(kind)
     ? {
-        drawOverrides: (random, protocol) => profileFor(kind, random, protocol),
+        drawOverrides: (random, faultModel) => profileFor(kind, random, faultModel),
+        faultModels: faultModelsOf(kind),
         expectedEvents: [],
       }
     : faultProfiles[kind];
+}
+
+/** Events that must occur in a batch of runs of this kind. Only PBFT has a fast path. */
+export function expectedEventsOf(kind: RunKind, faultModel: FaultModelName): string[] {
+  const { expectedEvents } = faultProfileOf(kind);
+  return expectedEvents.filter((event) => faultModel === 'byzantine' || event !== fastEvent);
 }

@@ -2,10 +2,11 @@
  * The faults of a simulation run. Incidents are drawn before the run begins and are plain data, so
  * that a run can be repeated without some of them.
  */
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import { reconfigure, switchFastPath } from './reconfigure.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
+import { reconfigure, switchFastPath, switchFaultModel } from './reconfigure.ts';
 import type { SeededRandom } from './seeded-random.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
+import { crashMoments } from './simulated-counter.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
 import type { DiskFault } from './virtual-disk.ts';
 
@@ -92,9 +93,10 @@ const faultInjectors = {
     blockTable.corrupt(number, (7 * incident.dice) % 1);
     return true;
   },
-  /** A killed process finds its journal corrupt, or its disk empty. */
+  /** A killed process finds its journal corrupt, or its disk empty, and perhaps its counter's. */
   amnesia(cluster, victim, incident) {
     if (!allowAmnesia(cluster, victim) || !crashOrderer(cluster, victim, incident)) return false;
+    if (incident.dice < 0.1) victim.counter.loseState(incident.durationMs);
     if (incident.dice < 0.2) victim.storage.wipe();
     else victim.storage.disk.corrupt('journal/segment');
     return true;
@@ -163,6 +165,24 @@ const faultInjectors = {
   reconfigure: (cluster, _victim, { dice }) => reconfigure(cluster, dice),
   /** An administrator switches the fast path on or off. */
   switchFastPath,
+  /** An administrator changes the fault model. */
+  switchFaultModel: (cluster, _victim, { dice }) => switchFaultModel(cluster, dice),
+  /** The process of a counter ends at once, or in its next call, before or after the write. */
+  counterCrash(_cluster, { counter }, { durationMs, dice }) {
+    counter.crash(crashMoments[Math.floor(dice * crashMoments.length)]!, durationMs / 4);
+    return true;
+  },
+  /** A counter is suspended for a while. Calls wait. */
+  counterUnreachable(_cluster, { counter }, { durationMs }) {
+    counter.freeze(durationMs);
+    return true;
+  },
+  /** A counter finds its state damaged, while its orderer runs on. */
+  counterLost(cluster, victim, { durationMs }) {
+    if (!allowAmnesia(cluster, victim)) return false;
+    victim.counter.loseState(durationMs / 4);
+    return true;
+  },
 } satisfies Record<
   string,
   (cluster: SimulatedCluster, victim: SimulatedOrderer, incident: Incident) => boolean
@@ -242,9 +262,12 @@ function injectDiskFault(
   };
 }
 
-/** True if f + 1 other correct orderers have an intact copy of each block in [from, to). */
+/**
+ * True if enough other correct orderers have an intact copy of each block in [from, to): f + 1 with
+ * PBFT. With 2f + 1 orderers there may be no more than one besides those that may lose their disks.
+ */
 function canLoseBlocks(
-  { orderers }: SimulatedCluster,
+  { orderers, profile }: SimulatedCluster,
   victim: SimulatedOrderer,
   from: number,
   to: number,
@@ -255,7 +278,10 @@ function canLoseBlocks(
       if (!orderer.storage.blockTable.isIntact(number)) return false;
     return true;
   });
-  return from < to && holders.length > byzantineFaultModel(orderers.length).f;
+  const { faultModel, amnesiaMax } = profile;
+  const spareCopies =
+    faultModel === 'byzantine' ? faultModelOf(faultModel, orderers.length).f : amnesiaMax;
+  return from < to && holders.length > spareCopies;
 }
 
 /**

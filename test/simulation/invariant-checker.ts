@@ -10,6 +10,14 @@
  * keeps its place. The rules of votes are the protocol's (`VoteChecker`).
  */
 import { hash, type ReadBlock, readBlock, signerOf } from '../support/block-reader.ts';
+import {
+  type CheckedConfig,
+  type CheckedEpoch,
+  type CounterPosition,
+  quorumOf,
+  type VoteChecker,
+  type VoteContext,
+} from './vote-checker.ts';
 
 export type CheckerOptions = {
   readonly genesis: Uint8Array;
@@ -21,24 +29,18 @@ export type CheckerOptions = {
   readonly config: CheckedConfig;
 };
 
-/** The parts of a channel config that the checker needs. */
-export type CheckedConfig = {
-  /** IDs of the consenters, by position. */
-  readonly members: readonly number[];
-  readonly duplicateWindow: number;
-  readonly fastPath: boolean;
-  /** True if this orderer made the signature. */
-  readonly isSignedBy: (orderer: number, message: Uint8Array, signature: Uint8Array) => boolean;
+type VoteOptions = {
+  readonly createChecker: (context: VoteContext) => VoteChecker;
+  readonly areDurable: boolean;
+  /** Called once for each sequence, when the votes suffice to decide it. */
+  readonly onDecidable: () => void;
+  readonly countEvent: (event: string) => void;
 };
 
-/** A config, and the block and sequence after which it is in force. */
-type CheckedEpoch = CheckedConfig & {
-  readonly configHash: string;
-  readonly block: number;
-  readonly sequence: number;
+type ChainBlock = ReadBlock & {
+  readonly envelopeIds: readonly string[];
+  readonly bytes: Uint8Array;
 };
-
-type ChainBlock = ReadBlock & { readonly envelopeIds: readonly string[] };
 type SignedHeader = {
   readonly ordererId: number;
   readonly headerHash: string;
@@ -53,51 +55,15 @@ type ReportedPlace = {
   readonly time: number;
 };
 
-/** The rules of one protocol's votes. Like the rest of the checker, it parses the bytes itself. */
-export interface VoteChecker {
-  onRecordDurable(ordererId: number, epoch: string, record: DurableRecord): void;
-  /** These two are called for correct orderers only. */
-  onRegisterWritten(ordererId: number, epoch: string, bytes: Uint8Array): void;
-  onFrameSent(ordererId: number, epoch: string, kind: number, bytes: Uint8Array): void;
-}
-
-export type DurableRecord = {
-  readonly kind: number;
-  readonly sequence: number;
-  readonly view: number;
-  readonly bytes: Uint8Array;
-};
-
-/** What a `VoteChecker` learns from the rest of the checker, and tells it. */
-export type VoteContext = {
-  /** False in mode `memory`. */
-  readonly areVotesDurable: boolean;
-  /** Undefined if no ledger has the config block of the epoch. */
-  configOf(epoch: string): CheckedConfig | undefined;
-  quorumOf(members: readonly number[]): number;
-  isFaulty(ordererId: number): boolean;
-  /** True for the first statement at this position. A different second statement is a violation. */
-  isFirstStatement(ordererId: number, position: string, statement: string): boolean;
-  /** Reports a violation if the orderer may have lost its votes of this epoch. */
-  checkAmnesia(ordererId: number, epoch: string, statement: string): void;
-  /** The votes so far suffice to decide the sequence, so its block may be signed from now on. */
-  onDecidable(epoch: string, sequence: number): void;
-  reportViolation(ordererId: number, problem: string): void;
-};
-
 /** Kinds of journal records and of frames, as on disk and on the wire. */
 const epochRecordKinds = [9, 10];
 const blockSignatureFrame = 7;
-
-function quorumOf({ length: n }: readonly number[]): number {
-  return Math.ceil((n + Math.floor((n - 1) / 3) + 1) / 2);
-}
 
 export class InvariantChecker {
   readonly #options: CheckerOptions;
   readonly violations: string[] = [];
   readonly #chain: ChainBlock[] = [];
-  readonly #epochs: CheckedEpoch[];
+  readonly #epochs: CheckedEpoch[] = [];
   /** Configs of submitted config updates, by envelope hash. */
   readonly #configs = new Map<string, CheckedConfig>();
   /** The epoch of each orderer's journal. */
@@ -119,41 +85,54 @@ export class InvariantChecker {
   readonly #pendingPlaces = new Map<number, ReportedPlace[]>();
   /** IDs of the submitted envelopes, by hash. */
   readonly #submitted = new Map<string, string>();
-  readonly #votes: VoteChecker | undefined;
+  readonly #voteOptions: VoteOptions | undefined;
+  /** By epoch. */
+  readonly #voteCheckers = new Map<string, VoteChecker>();
   #time = 0;
 
   /** Without `votes`, only ledgers and clients are observed. */
-  constructor(
-    options: CheckerOptions,
-    votes?: {
-      readonly createChecker: (context: VoteContext) => VoteChecker;
-      readonly areDurable: boolean;
-      /** Called once for each sequence, when the votes suffice to decide it. */
-      readonly onDecidable: () => void;
-    },
-  ) {
+  constructor(options: CheckerOptions, votes?: VoteOptions) {
     this.#options = options;
+    this.#voteOptions = votes;
     const genesis = Buffer.from(options.genesis).toString('hex');
-    this.#epochs = [{ ...options.config, configHash: genesis, block: 0, sequence: 0 }];
+    this.#addEpoch({ ...options.config, configHash: genesis, block: 0, sequence: 0 });
     const perOrderer = <T>(createValue: () => T): T[] =>
       Array.from({ length: options.orderers }, createValue);
     this.#heights = perOrderer(() => 1);
     this.#journalEpochs = perOrderer(() => genesis);
-    this.#votes = votes?.createChecker({
+  }
+
+  #addEpoch(epoch: CheckedEpoch): void {
+    const index = this.#epochs.push(epoch) - 1;
+    const votes = this.#voteOptions;
+    const checker = votes?.createChecker({
+      epoch,
       areVotesDurable: votes.areDurable,
-      configOf: (epoch) => this.#epochs.find(({ configHash }) => configHash === epoch),
-      quorumOf,
       isFaulty: (ordererId) => this.#isFaulty(ordererId),
-      isFirstStatement: (...statement) => this.#isFirstStatement(...statement),
-      checkAmnesia: (...statement) => this.#checkAmnesia(...statement),
-      onDecidable: (epoch, sequence) => {
-        const position = `${epoch} ${sequence}`;
+      isFirstStatement: (ordererId, position, statement) =>
+        this.#isFirstStatement(ordererId, `${epoch.configHash} ${position}`, statement),
+      checkAmnesia: (ordererId, statement) => {
+        if (index < (this.#amnesiaEpochs.get(ordererId) ?? 0))
+          this.#reportViolation(ordererId, `${statement} sent after it may have lost its votes`);
+      },
+      onDecidable: (sequence) => {
+        const position = `${epoch.configHash} ${sequence}`;
         if (this.#decidableAt.has(position)) return;
         this.#decidableAt.set(position, ++this.#time);
         votes.onDecidable();
       },
+      countEvent: votes.countEvent,
       reportViolation: (ordererId, problem) => this.#reportViolation(ordererId, problem),
     });
+    if (checker !== undefined) this.#voteCheckers.set(epoch.configHash, checker);
+  }
+
+  /** An orderer enters an epoch only after its config block. */
+  #votesOf(ordererId: number, epoch: string): VoteChecker | undefined {
+    const checker = this.#voteCheckers.get(epoch);
+    if (checker === undefined && !this.#isFaulty(ordererId))
+      this.#reportViolation(ordererId, `took part in the unknown epoch ${epoch}`);
+    return checker;
   }
 
   /** Number of certified blocks, block 0 included. */
@@ -189,6 +168,19 @@ export class InvariantChecker {
     return (this.#epochs.at(-1) as CheckedEpoch).members;
   }
 
+  /** The quorum of the current config. */
+  get quorum(): number {
+    return quorumOf(this.#epochs.at(-1) as CheckedEpoch);
+  }
+
+  /** The blocks that were certified under each config. The last of them is the next config. */
+  blocksByEpoch(): { faultModel: string; blocks: Uint8Array[] }[] {
+    return this.#epochs.map(({ faultModel, block }, i) => ({
+      faultModel,
+      blocks: this.#chain.slice(block, this.#epochs[i + 1]?.block).map(({ bytes }) => bytes),
+    }));
+  }
+
   isCertified(envelopeId: string): boolean {
     return this.#blockNumbers.has(envelopeId);
   }
@@ -208,11 +200,13 @@ export class InvariantChecker {
 
   /** True if this orderer may have the signatures of a quorum for this block or one that links to it. */
   #couldCertify(ordererId: number, number: number): boolean {
-    const { members } = this;
-    return [...this.#pendingSignatures].some(([signedNumber, headers]) => {
+    const { members, quorum } = this;
+    // In `hybrid` its own signature and those of Byzantine orderers can be a quorum.
+    const candidates = [[number, []] as const, ...this.#pendingSignatures];
+    return candidates.some(([signedNumber, headers]) => {
       const senders = new Set([ordererId, ...headers.map((header) => header.ordererId)]);
       const signers = members.filter((member) => senders.has(member) || this.#isFaulty(member));
-      return signedNumber >= number && signers.length >= quorumOf(members);
+      return signedNumber >= number && signers.length >= quorum;
     });
   }
 
@@ -239,6 +233,11 @@ export class InvariantChecker {
     return this.#pendingPlaces.size;
   }
 
+  /** Number of blocks that a correct orderer has signed, and that no ledger has yet. */
+  get signedBlocks(): number {
+    return this.#pendingSignatures.size;
+  }
+
   // Ledgers.
 
   /** An orderer started and found a ledger of this height. */
@@ -252,13 +251,14 @@ export class InvariantChecker {
     this.#time++;
     if (this.#isFaulty(ordererId)) return;
     try {
-      this.#checkBlock(ordererId, readBlock(Buffer.from(bytes)));
+      this.#checkBlock(ordererId, bytes);
     } catch (error) {
       this.#reportViolation(ordererId, `appended an invalid block: ${(error as Error).message}`);
     }
   }
 
-  #checkBlock(ordererId: number, block: ReadBlock): void {
+  #checkBlock(ordererId: number, bytes: Uint8Array): void {
+    const block = readBlock(Buffer.from(bytes));
     const { number } = block;
     if (number !== this.#heights[ordererId]) {
       this.#reportViolation(
@@ -270,7 +270,7 @@ export class InvariantChecker {
     this.#heights[ordererId] = number + 1;
     this.#checkCertificate(ordererId, block);
     const known = this.#chain[number - 1];
-    if (known === undefined) this.#extendChain(ordererId, block);
+    if (known === undefined) this.#extendChain(ordererId, block, bytes);
     else if (known.content !== block.content)
       this.#reportViolation(ordererId, `forked at block ${number}`);
   }
@@ -284,7 +284,7 @@ export class InvariantChecker {
       if (isSignedBy(consenter, Buffer.concat([value, identifier, der]), signature))
         signers.add(consenter);
     }
-    if (signers.size < quorumOf(members) || signatures.length !== signers.size)
+    if (signers.size < quorumOf(epoch) || signatures.length !== signers.size)
       this.#reportViolation(
         ordererId,
         `block ${number} has ${signers.size} valid signatures of ${members.length}`,
@@ -292,7 +292,7 @@ export class InvariantChecker {
   }
 
   /** Adds a block to the chain. `ordererId` is the first orderer that has it. */
-  #extendChain(ordererId: number, block: ReadBlock): void {
+  #extendChain(ordererId: number, block: ReadBlock, bytes: Uint8Array): void {
     const { number } = block;
     const previousHash =
       this.#chain.at(-1)?.headerHash ?? Buffer.from(this.#options.genesis).toString('hex');
@@ -312,14 +312,14 @@ export class InvariantChecker {
         `block ${number} holds an envelope that no client submitted`,
       );
     this.#checkDuplicates(ordererId, number, envelopeIds);
-    const chainBlock = { ...block, envelopeIds };
+    const chainBlock = { ...block, envelopeIds, bytes };
     this.#chain.push(chainBlock);
     if (block.lastConfig === number) {
       const { headerHash: configHash, sequence, envelopes } = block;
       // A config block without a submitted update is an operator's restart, which keeps the
       // consenters.
       const config = this.#configs.get(hash(...envelopes)) ?? (this.#epochs.at(-1) as CheckedEpoch);
-      this.#epochs.push({ ...config, configHash, block: number, sequence });
+      this.#addEpoch({ ...config, configHash, block: number, sequence });
     }
     for (const signed of this.#pendingSignatures.get(number) ?? [])
       this.#checkSignedHeader(signed, block);
@@ -358,7 +358,12 @@ export class InvariantChecker {
     if (epochRecordKinds.includes(kind))
       this.#journalEpochs[ordererId] = readBlock(Buffer.from(bytes)).headerHash;
     const epoch = this.#journalEpochs[ordererId] as string;
-    this.#votes?.onRecordDurable(ordererId, epoch, { kind, sequence, view, bytes });
+    this.#votesOf(ordererId, epoch)?.onRecordDurable(ordererId, { kind, sequence, view, bytes });
+  }
+
+  /** The trusted counter of an orderer has written a position to its disk. */
+  onCounterWritten(ordererId: number, epoch: string, position: CounterPosition): void {
+    this.#votesOf(ordererId, epoch)?.onCounterWritten?.(ordererId, position);
   }
 
   /** An orderer may have lost everything that it sent so far. */
@@ -366,15 +371,16 @@ export class InvariantChecker {
     this.#amnesiaEpochs.set(ordererId, this.#epochs.length);
   }
 
-  #checkAmnesia(ordererId: number, epoch: string, problem: string): void {
-    const index = this.#epochs.findIndex(({ configHash }) => configHash === epoch);
-    if (index < (this.#amnesiaEpochs.get(ordererId) ?? 0))
-      this.#reportViolation(ordererId, `${problem} sent after it may have lost its votes`);
-  }
-
   /** An orderer writes a register of the vote board. */
   onRegisterWritten(ordererId: number, epoch: string, bytes: Uint8Array): void {
-    if (!this.#isFaulty(ordererId)) this.#votes?.onRegisterWritten(ordererId, epoch, bytes);
+    if (!this.#isFaulty(ordererId))
+      this.#votesOf(ordererId, epoch)?.onRegisterWritten?.(ordererId, bytes);
+  }
+
+  /** An orderer writes to the proposal ring. */
+  onProposalSent(ordererId: number, epoch: string, bytes: Uint8Array): void {
+    if (!this.#isFaulty(ordererId))
+      this.#votesOf(ordererId, epoch)?.onProposalSent?.(ordererId, bytes);
   }
 
   /** An orderer sends a frame. */
@@ -382,7 +388,7 @@ export class InvariantChecker {
     this.#time++;
     if (this.#isFaulty(ordererId)) return;
     if (kind === blockSignatureFrame) this.#checkBlockSignature(ordererId, Buffer.from(bytes));
-    else this.#votes?.onFrameSent(ordererId, epoch, kind, bytes);
+    else this.#votesOf(ordererId, epoch)?.onFrameSent(ordererId, kind, bytes);
   }
 
   /**

@@ -55,11 +55,17 @@ export class Keyring implements Crypto {
     this.#work = work;
   }
 
-  /** Returns the signer for a name. The same name gives the same key. */
-  signer(name: string): Signer {
+  /**
+   * Returns the signer for a name. The same name gives the same key. The layout of a counter's
+   * report needs signatures of the real length.
+   */
+  signer(name: string, hasRealLength = false): Signer {
     const secret = sha256(Buffer.from(name));
     const publicKeyPem = publicKeyOf(secret);
-    const sign = (message: Uint8Array): Uint8Array => sha256(secret, message);
+    const sign = (message: Uint8Array): Uint8Array => {
+      const digest = sha256(secret, message);
+      return hasRealLength ? Buffer.concat([digest, digest]) : digest;
+    };
     this.#keys.set(publicKeyPem, {
       algorithm,
       verify: (message, signature) => {

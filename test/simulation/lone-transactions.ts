@@ -1,5 +1,5 @@
 /**
- * One client that submits one transaction at a time to four orderers. No delay is random: messages
+ * One client that submits one transaction at a time to each orderer. No delay is random: messages
  * and the ledger take no time, and a durable write always the same. So the counts depend on no seed.
  */
 import { defaultSettings } from '../../ledger/config/settings.ts';
@@ -19,7 +19,7 @@ export type Answer = {
   readonly blocksBehind: readonly number[];
 };
 
-/** Starts four orderers with the default channel settings. */
+/** Starts orderers with the default channel settings: four, unless the options say otherwise. */
 export async function startWithFixedDelays(
   fastPath: boolean,
   options: SimulationOptions = {},
@@ -27,7 +27,7 @@ export async function startWithFixedDelays(
   const noDelays = { travelMs: 0, syncMs: 0, ledgerMs: 0, readMs: 0, checkMs: 0, wakeupLoss: 0 };
   const scenario = await Scenario.start({
     ...options,
-    profile: { ...noDelays, settings: { ...defaultSettings, fastPath } },
+    profile: { ...options.profile, ...noDelays, settings: { ...defaultSettings, fastPath } },
   });
   for (const { storage } of scenario.orderers) storage.syncMsMin = durableWriteMs;
   return scenario;
@@ -40,7 +40,7 @@ export async function startWarm(
   options?: SimulationOptions,
 ): Promise<Scenario> {
   const scenario = await startWithFixedDelays(fastPath, options);
-  await submitOneByOne(scenario, warmupTransactions, wait, [0, 1, 2, 3]);
+  await submitOneByOne(scenario, warmupTransactions, wait, [...scenario.orderers.keys()]);
   return scenario;
 }
 

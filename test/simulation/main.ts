@@ -5,18 +5,19 @@
 
 import { availableParallelism } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { printResult, replayArgumentsOf, runAll, shrinkAndSave } from './batch-run.ts';
+import { printResult, runAll, shrinkAndSave } from './batch-run.ts';
 import { isPlacement, type Placement } from './byzantine/placement.ts';
+import { type FaultModelChoice, faultModelChoices } from './fault-models.ts';
 import { type FaultProfileName, faultProfiles, type RunKind } from './fault-profiles.ts';
-import { defaultProtocol, protocols } from './protocols.ts';
 import { createCase, readCase, runCase, type SimulationCase } from './regression-case.ts';
+import { faultModelsFor, replayArgumentsOf, runOf } from './runs.ts';
 import { WorkerPool } from './worker-pool.ts';
 
 type CliOptions = {
   readonly seed?: bigint;
   readonly seeds?: readonly [bigint, bigint];
   readonly case?: string;
-  readonly protocol: string;
+  readonly faultModel: FaultModelChoice;
   readonly profile: FaultProfileName;
   readonly byzantine?: Placement;
   readonly liar?: Placement;
@@ -60,8 +61,12 @@ function parseJobs(text: string): number {
   return Math.min(count, availableParallelism());
 }
 
-function* runsOf(kind: RunKind, protocol: string, [first, last]: readonly [bigint, bigint]) {
-  for (let seed = first; seed <= last; seed++) yield { kind, seed, protocol };
+function* runsOf(
+  kind: RunKind,
+  choice: FaultModelChoice,
+  [first, last]: readonly [bigint, bigint],
+) {
+  for (let seed = first; seed <= last; seed++) yield runOf(kind, seed, choice);
 }
 
 async function runOne(
@@ -82,22 +87,24 @@ async function runOne(
 }
 
 async function run(options: CliOptions): Promise<boolean> {
-  const { seed, seeds, protocol } = options;
+  const { seed, seeds, faultModel } = options;
   const kind = options.byzantine ?? options.liar ?? options.profile;
   if (options.case !== undefined)
     return runOne(readCase(options.case), `--case ${options.case}`, options);
-  if (seed !== undefined)
-    return runOne(
-      createCase(seed, kind, protocol),
-      replayArgumentsOf({ kind, seed, protocol }),
-      options,
-    );
-  if (seeds !== undefined) return runAll(runsOf(kind, protocol, seeds), options.jobs);
+  if (faultModelsFor(kind, faultModel).length === 0)
+    return command.error(`There are no runs "${kind}" in the fault model ${faultModel}.`, {
+      exitCode: 2,
+    });
+  if (seed !== undefined) {
+    const one = runOf(kind, seed, faultModel);
+    return runOne(createCase(seed, kind, one.faultModel), replayArgumentsOf(one), options);
+  }
+  if (seeds !== undefined) return runAll(runsOf(kind, faultModel, seeds), options.jobs);
   return command.error('Missing option: --seed, --seeds or --case.', { exitCode: 2 });
 }
 
 const profileLines = Object.entries(faultProfiles).map(
-  ([name, { description }]) => `  ${name.padEnd(11)}${description}`,
+  ([name, { description }]) => `  ${name.padEnd(12)}${description}`,
 );
 const command = new Command('npm run sim --')
   .description(
@@ -111,9 +118,9 @@ const command = new Command('npm run sim --')
     ).argParser(parseSeedRange),
   )
   .addOption(
-    new Option('--protocol <name>', 'agreement protocol')
-      .choices(Object.keys(protocols))
-      .default(defaultProtocol),
+    new Option('--fault-model <name>', 'of block 0; mixed divides the seeds between the three')
+      .choices(faultModelChoices)
+      .default('byzantine'),
   )
   .option('--case <file>', 'execute a saved case')
   .addOption(

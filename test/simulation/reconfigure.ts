@@ -4,7 +4,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { computeEnvelopeId, encodeList, serializedIdentity } from '../../ledger/envelope.ts';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { type FaultModelName, faultModelNames, faultModelOf } from '../../ledger/fault-model.ts';
 import { consenterOf } from './keys.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 
@@ -37,10 +37,11 @@ const configChangers: readonly ConfigChanger[] = [
       findNonMember(cluster, consenters),
     );
   },
-  function remove({ profile }, { consenters }) {
+  function remove({ profile }, { consenters, faultModel: { name } }) {
     const remaining = consenters.slice(0, -1);
     const toleratesEnoughFaults =
-      byzantineFaultModel(remaining.length).f >= byzantineFaultModel(profile.n).f;
+      remaining.length > 0 &&
+      faultModelOf(name, remaining.length).f >= faultModelOf(name, profile.n).f;
     return toleratesEnoughFaults ? { consenters: remaining } : undefined;
   },
   function add(cluster, { consenters }) {
@@ -85,6 +86,42 @@ export function switchFastPath(cluster: SimulatedCluster): boolean {
   return submitChange(cluster, fastPath, 0);
 }
 
+/** Changes to another fault model that tolerates the faults of this run. */
+export function switchFaultModel(cluster: SimulatedCluster, dice: number): boolean {
+  const model: ConfigChanger = ({ faultyIds, profile }, { faultModel: { name, n } }) => {
+    const candidates = faultModelNames.filter((other) => {
+      const { f, b } = faultModelOf(other, n);
+      return other !== name && faultyIds.size <= b && faultyIds.size + profile.amnesiaMax <= f;
+    });
+    const faultModel = candidates[Math.floor(dice * candidates.length)];
+    return faultModel && { settings: { faultModel } };
+  };
+  return submitChange(cluster, model, dice);
+}
+
+export function submitFaultModel(cluster: SimulatedCluster, faultModel: FaultModelName): boolean {
+  const model: ConfigChanger = () => ({ settings: { faultModel } });
+  return submitChange(cluster, model, 0);
+}
+
+/**
+ * In `hybrid`, adds the counter of each consenter that has none. A change to `hybrid` lists the
+ * instances that the counters have at the moment.
+ */
+function withCounters(
+  cluster: SimulatedCluster,
+  config: ChannelConfig,
+  change: ConfigChange,
+): ConfigChange {
+  const { name } = config.faultModel;
+  if ((change.settings?.faultModel ?? name) !== 'hybrid') return change;
+  const consenters = (change.consenters ?? config.consenters).map((consenter) => {
+    const listed = config.consenters.find(({ id }) => name === 'hybrid' && id === consenter.id);
+    return { ...consenter, counter: listed?.counter ?? cluster.counters[consenter.id - 1]!.entry };
+  });
+  return { ...change, consenters };
+}
+
 /** Submits a config update to an orderer that knows the newest config. */
 function submitChange(cluster: SimulatedCluster, changer: ConfigChanger, dice: number): boolean {
   const { keys, client, checker, orderers, random } = cluster;
@@ -92,8 +129,9 @@ function submitChange(cluster: SimulatedCluster, changer: ConfigChanger, dice: n
     isCorrect && channel !== undefined ? [channel] : [],
   );
   const [channel] = channels.sort((a, b) => b.config.sequence - a.config.sequence);
-  const change = channel && changer(cluster, channel.config, dice);
-  if (channel === undefined || change === undefined) return false;
+  const drawn = channel && changer(cluster, channel.config, dice);
+  if (channel === undefined || drawn === undefined) return false;
+  const change = withCounters(cluster, channel.config, drawn);
   cluster.countEvent(`config: ${changer.name}`);
   const { epoch, config, admission } = channel;
   const identity = serializedIdentity('ClientMSP', client.publicKeyPem);

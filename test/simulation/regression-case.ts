@@ -5,10 +5,10 @@
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { root } from '../support/sources.ts';
 import { faultProfileOf, type RunKind } from './fault-profiles.ts';
 import { type InjectedBugName, injectedBugs } from './injected-bugs.ts';
-import { defaultProtocol } from './protocols.ts';
 import type { ProfileOverrides } from './run-profile.ts';
 import { SeededRandom } from './seeded-random.ts';
 import { type RunResult, simulate } from './simulate.ts';
@@ -27,10 +27,10 @@ export const regressionCasesFolder = join(root, 'test/simulation/cases');
 export function createCase(
   seed: bigint,
   kind: RunKind,
-  protocol = defaultProtocol,
+  faultModel: FaultModelName = 'byzantine',
 ): SimulationCase {
-  const overrides = faultProfileOf(kind).drawOverrides(new SeededRandom(seed, 'mix'), protocol);
-  return { seed, profile: { protocol, ...overrides } };
+  const overrides = faultProfileOf(kind).drawOverrides(new SeededRandom(seed, 'mix'), faultModel);
+  return { seed, profile: { faultModel, ...overrides } };
 }
 
 export function runCase(

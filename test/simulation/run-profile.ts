@@ -5,18 +5,18 @@
  */
 
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import { attacksOf } from './fault-models.ts';
 import { drawIncidents, type FaultRates, type Incident } from './faults.ts';
-import { protocolOf } from './protocols.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 export type RunProfile = {
-  /** A name in `protocols.ts`; the default protocol if absent. */
-  readonly protocol?: string;
+  /** That of block 0. */
+  readonly faultModel: FaultModelName;
   readonly n: number;
   /** Additional orderers that are not consenters at first. */
   readonly spares: number;
-  readonly settings: Partial<Omit<ChannelSettings, 'writers'>>;
+  readonly settings: Partial<Omit<ChannelSettings, 'writers' | 'faultModel'>>;
   readonly writers: 'anyone' | 'listed';
   readonly mode: 'sync' | 'memory';
   readonly byzantine: ReadonlyMap<number, string>;
@@ -45,6 +45,11 @@ export type RunProfile = {
   readonly rate: number;
   /** Duration of the fault phase, ms. */
   readonly safetyMs: number;
+  /**
+   * If present, no client submits after the fault phase until all ledgers are complete. With `power
+   * cut`, all orderers lose power before that.
+   */
+  readonly ending?: 'silence' | 'power cut';
 };
 
 /** Values that replace drawn ones. `faultRates`: the rates from which the incidents are drawn. */
@@ -63,16 +68,21 @@ export const quietProfile = {
   safetyMs: 800,
 } as const;
 
+/** Mostly three and five orderers, the sizes for which `hybrid` and `crash` are made. */
+const twoPhaseSizes = [3, 3, 3, 3, 3, 3, 5, 5, 5, 1, 2, 4];
+
 export function drawProfile(random: SeededRandom, overrides: ProfileOverrides = {}): RunProfile {
-  const size = random.pick([4, 4, 4, 4, 5, 7]);
-  const drawn = drawDefaults(random, overrides.n ?? size, overrides.protocol);
+  const { faultModel = 'byzantine' } = overrides;
+  const size = random.pick(faultModel === 'byzantine' ? [4, 4, 4, 4, 5, 7] : twoPhaseSizes);
+  const common = drawDefaults(random, overrides.n ?? size, faultModel);
+  const drawn = faultModel === 'byzantine' ? common : withTwoPhaseFaults(random, common);
   const { faultRates, ...profile } = { ...drawn, ...overrides };
   const incidents = overrides.incidents ?? drawIncidents(random, { ...profile, faultRates });
   const settings = { ...drawn.settings, fastPath: random.chance(0.7), ...overrides.settings };
   // Only a change of the consenters can use a spare orderer.
   const spares = incidents.some(({ fault }) => fault === 'reconfigure') ? 1 : 0;
   const amnesiaMax =
-    overrides.amnesiaMax ?? byzantineFaultModel(profile.n).f - profile.byzantine.size;
+    overrides.amnesiaMax ?? faultModelOf(faultModel, profile.n).f - profile.byzantine.size;
   return { spares, ...profile, settings, incidents, amnesiaMax };
 }
 
@@ -80,10 +90,10 @@ export function drawAttacks(
   random: SeededRandom,
   n: number,
   count: number,
-  protocol: string | undefined,
+  faultModel: FaultModelName,
 ): Map<number, string> {
   const first = random.below(n);
-  const names = Object.keys(protocolOf(protocol).attacks);
+  const names = Object.keys(attacksOf(faultModel));
   return new Map(
     Array.from({ length: count }, (_, i) => [(first + i) % n, random.pick(names)] as const),
   );
@@ -93,21 +103,38 @@ type DrawnProfile = Omit<RunProfile, 'incidents' | 'amnesiaMax' | 'spares'> & {
   readonly faultRates: FaultRates;
 };
 
-function drawDefaults(random: SeededRandom, n: number, protocol: string | undefined): DrawnProfile {
+/** Draws a rate up to `max` with this probability, and 0 otherwise: each fault is off in most runs. */
+function drawRate(random: SeededRandom, chance: number, max: number): number {
+  return random.chance(chance) ? random.between(0, max) : 0;
+}
+
+function withTwoPhaseFaults(random: SeededRandom, drawn: DrawnProfile): DrawnProfile {
+  const counterFaults = {
+    counterCrash: drawRate(random, 0.3, 0.1),
+    counterUnreachable: drawRate(random, 0.2, 0.05),
+    counterLost: drawRate(random, 0.2, 0.02),
+  };
+  const faultRates = {
+    ...drawn.faultRates,
+    powerCutAtDecision: drawRate(random, 0.15, 0.1),
+    restoredCopy: drawRate(random, 0.1, 0.02),
+    // A disk that lies makes its orderer Byzantine, which `crash` does not tolerate.
+    ...(drawn.faultModel === 'hybrid' ? counterFaults : { lyingDisk: 0 }),
+  };
+  return { ...drawn, faultRates, ending: random.chance(0.25) ? 'power cut' : 'silence' };
+}
+
+function drawDefaults(random: SeededRandom, n: number, faultModel: FaultModelName): DrawnProfile {
   const mode = random.chance(0.85) ? 'sync' : 'memory';
-  /**
-   * Draws a rate up to `max` with this probability, and 0 otherwise: each fault is off in most
-   * runs.
-   */
-  const maybeRate = (chance: number, max: number): number =>
-    random.chance(chance) ? random.between(0, max) : 0;
+  const maybeRate = (chance: number, max: number): number => drawRate(random, chance, max);
   const checkpointInterval = random.pick([4, 8, 16]);
   const batchEnvelopesMax = random.pick([3, 10, 50]);
   const blockEnvelopesMax = batchEnvelopesMax * random.pick([1, 2, 10]);
   return {
+    faultModel,
     n,
     mode,
-    byzantine: drawAttacks(random, n, random.below(byzantineFaultModel(n).f + 1), protocol),
+    byzantine: drawAttacks(random, n, random.below(faultModelOf(faultModel, n).b + 1), faultModel),
     writers: random.pick(['anyone', 'listed']),
     settings: {
       checkpointInterval,

@@ -6,10 +6,11 @@
 
 import { setImmediate } from 'node:timers/promises';
 import type { Channel } from '../../orderer/channel/channel.ts';
+import type { SharedState } from '../../orderer/consensus/shared/state.ts';
 import type { ConsensusStatus } from '../../orderer/consensus/status.ts';
 import { SimulatedClients } from './clients.ts';
 import type { ProfileOverrides } from './run-profile.ts';
-import { recover, type SimulationOptions } from './simulate.ts';
+import { recover, recoverWithoutClients, type SimulationOptions } from './simulate.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
 
@@ -68,7 +69,7 @@ export class Scenario {
     // Starting takes turns of the real event loop; virtual time must not run ahead of them.
     const isUp = ({ channel }: SimulatedOrderer): boolean =>
       channel !== undefined &&
-      scenario.cluster.protocol.ticksOf(channel.protocolState as never) > 1 &&
+      (channel.protocolState as SharedState).ticks > 1 &&
       !channel.consensus.isAwaitingPeerHistory;
     while (!scenario.orderers.every(isUp)) {
       await setImmediate();
@@ -151,6 +152,12 @@ export class Scenario {
   /** Ends all faults except Byzantine behaviour, and fails if the cluster does not recover. */
   async recover(): Promise<void> {
     await recover(this.cluster, this.clients);
+    this.#throwOnFailure();
+  }
+
+  /** The same without new envelopes: each block that was signed or reported must reach all ledgers. */
+  async recoverWithoutClients(): Promise<void> {
+    await recoverWithoutClients(this.cluster, this.clients);
     this.#throwOnFailure();
   }
 

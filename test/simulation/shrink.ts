@@ -2,7 +2,7 @@
  * Shrinks a failing run: removes everything without which the run still fails in the same way.
  * Large parts come first, such as half of the incidents; single incidents and delays come last.
  */
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
 import { failureKindOf, type SimulationCase } from './regression-case.ts';
 import { drawProfile, type RunProfile } from './run-profile.ts';
 import { SeededRandom } from './seeded-random.ts';
@@ -58,10 +58,13 @@ function simplifications(profile: RunProfile): RunProfile[] {
   const candidates = [
     ...sublistsOf(incidents).map((sublist) => withChange({ incidents: sublist })),
     ...sublistsOf([...byzantine]).map((sublist) => withChange({ byzantine: new Map(sublist) })),
-    ...[4, 7, 10].filter((fewer) => fewer < n).map((fewer) => withClusterSize(fewer, profile)),
+    ...(profile.faultModel === 'byzantine' ? [4, 7, 10] : [3, 5, 7])
+      .filter((fewer) => fewer < n)
+      .map((fewer) => withClusterSize(fewer, profile)),
     ...[safetyMs / 4, safetyMs / 2].map((ms) => withChange({ safetyMs: Math.ceil(ms) })),
     ...[rate / 4, rate / 2].map((lowerRate) => withChange({ rate: Math.ceil(lowerRate) })),
     withChange({ clocks: clocks.map(() => 0) }),
+    ...(profile.ending === 'power cut' ? [withChange({ ending: 'silence' })] : []),
     ...simplerValues.map((change) => withChange(change)),
   ];
   const original = serialize(profile);
@@ -93,12 +96,13 @@ function sublistsOf<T>(list: readonly T[]): T[][] {
 /** A smaller cluster. Faults and attacks of the removed orderers move to the remaining ones. */
 function withClusterSize(n: number, profile: RunProfile): RunProfile {
   const placements = [...profile.byzantine].map(([id, name]) => [id % n, name] as const);
-  const byzantine = new Map(placements.slice(0, byzantineFaultModel(n).f));
+  const { f, b } = faultModelOf(profile.faultModel, n);
+  const byzantine = new Map(placements.slice(0, b));
   return {
     ...profile,
     n,
     byzantine,
-    amnesiaMax: Math.min(profile.amnesiaMax, byzantineFaultModel(n).f - byzantine.size),
+    amnesiaMax: Math.min(profile.amnesiaMax, f - byzantine.size),
     incidents: profile.incidents.map((incident) => ({
       ...incident,
       ordererId: incident.ordererId % n,

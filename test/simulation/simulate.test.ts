@@ -1,4 +1,4 @@
-/** Whole orderers under random faults. `npm run sim -- --seed N` repeats one of these runs. */
+/** Whole orderers under random faults. `npm run sim -- --seed N --fault-model mixed` repeats one of these runs. */
 
 import t from 'tap';
 import type { Protocol } from '../../orderer/consensus/interface.ts';
@@ -6,7 +6,9 @@ import { FaultCoverage } from './fault-coverage.ts';
 import { faultProfiles } from './fault-profiles.ts';
 import { type InjectedBugName, injectedBugs } from './injected-bugs.ts';
 import { simulatedPbft } from './pbft/simulated-pbft.ts';
+import { createCase, runCase } from './regression-case.ts';
 import { quietProfile } from './run-profile.ts';
+import { runOf } from './runs.ts';
 import { simulate } from './simulate.ts';
 
 const seeds = Array.from({ length: 24 }, (_, i) => BigInt(i + 1));
@@ -14,17 +16,14 @@ const seeds = Array.from({ length: 24 }, (_, i) => BigInt(i + 1));
 t.test(
   'simulation: no invariant is violated under any fault, and the cluster recovers',
   async (t) => {
-    const coverage = new FaultCoverage();
+    const coverage = new FaultCoverage(faultProfiles.swarm.expectedEvents);
     for (const seed of seeds) {
-      const result = await simulate(seed);
-      t.strictSame(result.failures, [], `seed ${seed}`);
+      const { faultModel } = runOf('swarm', seed, 'mixed');
+      const result = await simulate(seed, { profile: { faultModel } });
+      t.strictSame(result.failures, [], `seed ${seed} in ${faultModel}`);
       coverage.add(result);
     }
-    t.strictSame(
-      coverage.missingEvents(faultProfiles.swarm.expectedEvents),
-      [],
-      'all expected events occurred',
-    );
+    t.strictSame(coverage.missingEvents(), [], 'all expected events occurred');
   },
 );
 
@@ -34,6 +33,9 @@ t.test('simulation: the same seed gives the same run', async (t) => {
     const [first, second] = [await simulate(seed), await simulate(seed)];
     t.equal(first.traceHash, second.traceHash, `seed ${seed}`);
   }
+  const hybridCase = createCase(1n, 'counters', 'hybrid');
+  const [first, second] = [await runCase(hybridCase), await runCase(hybridCase)];
+  t.equal(first.traceHash, second.traceHash, 'with counters');
 });
 
 t.test('simulation: overrides replace what the seed determines', async (t) => {

@@ -9,6 +9,7 @@ import type { Attack } from './byzantine/interceptor.ts';
 import { SimulatedClients } from './clients.ts';
 import { scheduleFaults } from './faults.ts';
 import type { InjectedBug } from './injected-bugs.ts';
+import { verifyReceipts } from './receipts.ts';
 import type { ProfileOverrides, RunProfile } from './run-profile.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
@@ -43,7 +44,7 @@ const idleFramesMax = 200;
 export type SimulationOptions = {
   /** Replaces parts of the profile that the seed determines. */
   readonly profile?: ProfileOverrides;
-  /** Replaces the protocol that the profile names. */
+  /** Replaces the protocol of the profile's fault model. */
   readonly protocol?: SimulatedProtocol;
   /** Receives every line of the trace. */
   readonly printLine?: (line: string) => void;
@@ -69,7 +70,11 @@ export async function simulate(seed: bigint, options: SimulationOptions = {}): P
     scheduleFaults(cluster);
     startWorkload(cluster, clients);
     await cluster.run(cluster.profile.safetyMs, () => cluster.checker.height > blocksMax);
+    const { ending, mode } = cluster.profile;
+    if (ending === 'power cut' && mode === 'sync') await cutPowerAfterDecision(cluster);
+    if (ending !== undefined) await recoverWithoutClients(cluster, clients);
     recoveryMs = await recover(cluster, clients);
+    if (cluster.failures.length === 0) verifyReceipts(cluster);
     for (const { channel } of cluster.orderers)
       if (channel?.consensus.fastDecisions) cluster.countEvent('orderer decided fast');
     if (cluster.failures.length === 0) await checkIdleTraffic(cluster);
@@ -89,6 +94,46 @@ export async function simulate(seed: bigint, options: SimulationOptions = {}): P
     envelopes,
     recoveryMs,
   };
+}
+
+/** Cuts the power of all orderers just after a decision, and starts them again. */
+async function cutPowerAfterDecision(cluster: SimulatedCluster): Promise<void> {
+  const { orderers, profile, random } = cluster;
+  let isDecided = false;
+  cluster.atNextDecision(() => {
+    isDecided = true;
+  });
+  await cluster.run(500, () => isDecided, 1);
+  await cluster.run(random.faults.between(0, 2 * profile.travelMs + profile.syncMs));
+  for (const orderer of orderers) orderer.kill(false);
+  for (const orderer of orderers) orderer.start();
+  cluster.countEvent('last power cut');
+}
+
+/**
+ * Ends all faults, and waits while no client submits. So no new proposal can carry earlier ones along:
+ * each block that was signed or reported must reach all ledgers by itself.
+ */
+export async function recoverWithoutClients(
+  cluster: SimulatedCluster,
+  clients: SimulatedClients,
+): Promise<void> {
+  cluster.endFaults();
+  // Starting orderers schedule their first events in promise callbacks.
+  await new Promise(process.nextTick);
+  const isComplete = (): boolean => cluster.checker.signedBlocks === 0 && hasWholeChain(cluster);
+  if (!(await cluster.run(recoveryTimeoutMs, isComplete)) && cluster.failures.length === 0)
+    cluster.addFailure(`without new transactions, ${describeStall(cluster, clients)}`);
+}
+
+/** True if each block that a client was told of is in the ledger of each correct orderer. */
+function hasWholeChain({ checker, orderers }: SimulatedCluster): boolean {
+  return (
+    checker.promisedBlocks === 0 &&
+    orderers.every(
+      ({ isCorrect, channel }) => !isCorrect || channel?.deliver.height === checker.height,
+    )
+  );
 }
 
 /**
@@ -114,8 +159,8 @@ export async function recover(
  */
 async function checkIdleTraffic(cluster: SimulatedCluster): Promise<void> {
   await checkTraffic(cluster, 'all orderers run');
-  const { members } = cluster.checker;
-  const minority = Math.ceil(members.length / 2);
+  const { members, quorum } = cluster.checker;
+  const minority = Math.min(Math.ceil(members.length / 2), quorum - 1);
   for (const [position, id] of [...members.entries()].reverse()) {
     const orderer = cluster.orderers[id] as SimulatedOrderer;
     orderer.stop(() => position < minority && orderer.start());
@@ -183,8 +228,7 @@ async function waitUntilRecovered(
       unserved.size === 0 &&
       clients.uncertifiedEnvelopes === 0 &&
       clients.pendingLists === 0 &&
-      cluster.checker.promisedBlocks === 0 &&
-      correctOrderers.every(({ channel }) => channel?.deliver.height === cluster.checker.height) &&
+      hasWholeChain(cluster) &&
       correctOrderers.every(({ storage }) => storage.isLedgerIntact) &&
       isInOneView(cluster) &&
       isIdle(cluster),

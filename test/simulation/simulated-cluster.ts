@@ -14,23 +14,25 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import type { CodecContext } from '../../orderer/consensus/interface.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
-import { codecContext, type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
+import { type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
 import { type Attack, Coalition } from './byzantine/interceptor.ts';
 import { EpochNetworks } from './epoch-networks.ts';
 import { EventQueue } from './event-queue.ts';
+import { protocolOf } from './fault-models.ts';
 import type { InjectedBug } from './injected-bugs.ts';
 import type { TransportObserver } from './intercepted-transport.ts';
-import { type CheckedConfig, InvariantChecker } from './invariant-checker.ts';
+import { InvariantChecker } from './invariant-checker.ts';
 import { consenterOf, Keyring } from './keys.ts';
-import { protocolOf } from './protocols.ts';
 import { drawProfile, type RunProfile } from './run-profile.ts';
 import { SeededRandom } from './seeded-random.ts';
 import type { SimulationOptions } from './simulate.ts';
+import { SimulatedCounter } from './simulated-counter.ts';
 import { SimulatedOrderer } from './simulated-orderer.ts';
 import type { SimulatedProtocol } from './simulated-protocol.ts';
+import type { CheckedConfig } from './vote-checker.ts';
 import { createWorkCounts } from './work-counts.ts';
 
 /** Random streams. The values seed the generators: changing one changes every run. */
@@ -42,6 +44,7 @@ const streams = {
   nonces: 'nonces',
   faults: 'troubles',
   clients: 'clients',
+  counters: 'counters',
 } as const;
 /** A banned peer may reconnect after this time. */
 const banMs = 300;
@@ -50,6 +53,7 @@ export class SimulatedCluster {
   readonly eventQueue = new EventQueue();
   readonly random: Readonly<Record<keyof typeof streams, SeededRandom>>;
   readonly profile: RunProfile;
+  /** That of block 0. */
   readonly protocol: SimulatedProtocol;
   readonly work = createWorkCounts();
   readonly keys = new Keyring(this.work);
@@ -58,7 +62,7 @@ export class SimulatedCluster {
   readonly genesisBlock: Uint8Array;
   readonly genesisHash: Uint8Array;
   readonly config: ChannelConfig;
-  readonly context: CodecContext;
+  readonly genesisEpoch: Epoch;
   readonly bulk: BulkOperations = makeReferenceBulk(this.keys.sha256);
   readonly checker: InvariantChecker;
   readonly epochNetworks: EpochNetworks;
@@ -66,6 +70,8 @@ export class SimulatedCluster {
   /** Byzantine orderers, and orderers that lost votes without noticing. */
   readonly faultyIds: Set<number>;
   readonly orderers: readonly SimulatedOrderer[];
+  /** By orderer. Only the fault model `hybrid` calls them. */
+  readonly counters: readonly SimulatedCounter[];
   /** Number of occurrences of each event. */
   readonly eventCounts = new Map<string, number>();
   /** Number of frames that each orderer sent to correct ones. */
@@ -94,26 +100,29 @@ export class SimulatedCluster {
     );
     this.random = Object.fromEntries(random) as SimulatedCluster['random'];
     this.profile = drawProfile(this.random.profile, profile);
-    this.protocol = protocol ?? protocolOf(this.profile.protocol);
-    const { n, settings, writers, mode, byzantine } = this.profile;
+    this.protocol = protocol ?? protocolOf(this.profile.faultModel);
+    const { faultModel, n, settings, writers, mode, byzantine } = this.profile;
     this.faultyIds = new Set([...byzantine.keys(), ...attacks.keys()]);
     const orderers = n + this.profile.spares;
     this.signers = Array.from({ length: orderers }, (_, id) => this.keys.signer(`orderer ${id}`));
+    this.counters = this.signers.map((_, id) => new SimulatedCounter(this, id));
     this.client = this.keys.signer('client');
     const creator = serializedIdentity('ClientMSP', this.client.publicKeyPem);
     this.genesisBlock = makeGenesis({
       channel: 'main',
-      consenters: this.signers.slice(0, n).map(consenterOf),
+      consenters: this.signers
+        .slice(0, n)
+        .map((signer, id) => ({ ...consenterOf(signer, id), counter: this.counters[id]!.entry })),
       writers: writers === 'anyone' ? writers : [creator],
       administrators: [creator],
-      settings,
+      settings: { ...settings, faultModel },
       timestampMs: 0,
       nonce: new Uint8Array(24),
     });
     const { config, hash } = readGenesis(this.keys, this.genesisBlock);
     this.config = config;
     this.genesisHash = hash;
-    this.context = codecContext(epochFromBlock(this.keys, this.genesisBlock), this.bulk);
+    this.genesisEpoch = epochFromBlock(this.keys, this.genesisBlock, () => this.protocol.protocol);
     this.checker = new InvariantChecker(
       {
         genesis: hash,
@@ -123,7 +132,9 @@ export class SimulatedCluster {
         config: this.checkedConfigOf(config.consenters, config.settings),
       },
       {
-        createChecker: this.protocol.createVoteChecker,
+        createChecker: (context) =>
+          this.protocolOf(context.epoch.faultModel).createVoteChecker(context),
+        countEvent: (event) => this.countEvent(event),
         areDurable: mode === 'sync',
         onDecidable: () => this.#decisionActions.shift()?.(),
       },
@@ -145,13 +156,18 @@ export class SimulatedCluster {
     this.orderers = Array.from({ length: orderers }, (_, id) => new SimulatedOrderer(this, id));
   }
 
+  protocolOf(faultModel: FaultModelName): SimulatedProtocol {
+    return faultModel === this.profile.faultModel ? this.protocol : protocolOf(faultModel);
+  }
+
   /** The parts of a channel config that the checker needs. */
   checkedConfigOf(
     consenters: readonly ConsenterEntry[],
-    { duplicateWindow, fastPath }: ChannelSettings,
+    { faultModel, duplicateWindow, fastPath }: ChannelSettings,
   ): CheckedConfig {
     return {
       members: consenters.map(({ id }) => id - 1),
+      faultModel,
       duplicateWindow,
       fastPath,
       isSignedBy: (orderer, message, signature) => {
@@ -239,6 +255,7 @@ export class SimulatedCluster {
       for (let peer = 0; peer < id; peer++) this.epochNetworks.connect(id, peer);
     for (const orderer of this.orderers) {
       orderer.thaw();
+      orderer.counter.endFaults();
       if (!orderer.isCorrect) continue;
       orderer.start();
       void orderer.scrub();
@@ -255,11 +272,15 @@ export class SimulatedCluster {
   observerFor(ordererId: number, { id, config }: Epoch): TransportObserver {
     const { checker } = this;
     const epoch = Buffer.from(id).toString('hex');
+    const protocol = this.protocolOf(config.faultModel.name);
     const ordererAt = (position: number): number => (config.consenters[position]?.id ?? 0) - 1;
     return {
       onPayload: (bytes) => this.trace(ordererId, 'payload', bytes),
       onByzantineAction: () => this.onByzantineAction(ordererId),
-      onProposal: (to, bytes) => this.trace(ordererId, `proposal to ${to}`, bytes),
+      onProposal: (to, bytes) => {
+        this.trace(ordererId, `proposal to ${to}`, bytes);
+        checker.onProposalSent(ordererId, epoch, bytes);
+      },
       onRegister: (to, bytes) => {
         this.trace(ordererId, `register to ${to}`, bytes);
         checker.onRegisterWritten(ordererId, epoch, bytes);
@@ -268,7 +289,7 @@ export class SimulatedCluster {
         this.trace(ordererId, `frame ${kind} to ${to}`, bytes);
         if (!this.faultyIds.has(ordererAt(to))) this.framesSent[ordererId]!++;
         checker.onFrameSent(ordererId, epoch, kind, bytes);
-        const event = frameEvents.get(kind) ?? this.protocol.frameEvents.get(kind);
+        const event = frameEvents.get(kind) ?? protocol.frameEvents.get(kind);
         if (event !== undefined) this.countEvent(event);
       },
       onBan: (position, reason) => {
@@ -288,6 +309,8 @@ export class SimulatedCluster {
     if (entry['message'] !== 'suspicion') return;
     const { what, orderer } = entry;
     this.countEvent(String(what));
+    // An orderer reports itself when it finds that it has lost its votes or its counter.
+    if (orderer === ordererId + 1 && this.orderers[ordererId]?.mayHaveAmnesia) return;
     if (typeof orderer === 'number')
       this.checker.onAccusation(ordererId, orderer - 1, String(what));
     else if (what === 'diverged') this.addFailure(`orderer ${ordererId} diverged`);

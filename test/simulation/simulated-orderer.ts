@@ -4,9 +4,11 @@
  */
 
 import { allocateColumns } from '../../ledger/bulk/bulk.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { isSameCounter } from '../../ledger/counters.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { Channel } from '../../orderer/channel/channel.ts';
-import type { Epoch } from '../../orderer/epoch/epoch.ts';
+import { codecContext, type Epoch } from '../../orderer/epoch/epoch.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
 import { type Environment, EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
@@ -16,6 +18,8 @@ import { type AttackSetup, createInterceptor, type Interceptor } from './byzanti
 import { InterceptedTransport } from './intercepted-transport.ts';
 import { createBlockVerifier, createSignatureVerifiers } from './signature-verification.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
+import type { SimulatedCounter } from './simulated-counter.ts';
+import type { AttackPlan, SimulatedProtocol } from './simulated-protocol.ts';
 import { type OpenedStorage, SimulatedStorage } from './simulated-storage.ts';
 
 const tickMs = 10;
@@ -35,9 +39,13 @@ class OverwritingBufferPool extends BufferPool {
 export class SimulatedOrderer {
   readonly id: number;
   readonly #cluster: SimulatedCluster;
-  readonly #interceptor: Interceptor | undefined;
-  readonly #paceTicks: number;
+  readonly #attackPlan: AttackPlan | undefined;
+  /** The epoch for which the interceptor was made. */
+  #attackedConfig: ChannelConfig | undefined;
+  #interceptor: Interceptor | undefined;
   storage: SimulatedStorage;
+  /** A process of its own on the same machine. */
+  readonly counter: SimulatedCounter;
   /** Undefined while the process is down or opens its files. */
   #process: RunningProcess | undefined;
   /** The transport of the newest epoch. Closed while the process is down. */
@@ -53,26 +61,49 @@ export class SimulatedOrderer {
     this.#cluster = cluster;
     this.id = id;
     this.storage = new SimulatedStorage(cluster, this);
-    const { profile, protocol, scriptedAttacks } = cluster;
-    const attackName = profile.byzantine.get(id);
-    const attackPlan = protocol.attacks[attackName ?? ''];
-    const attack = scriptedAttacks.get(id) ?? attackPlan?.attack;
-    this.#paceTicks = attackPlan?.paceTicks ?? 1;
-    this.#interceptor =
-      attack && createInterceptor(attack, protocol.conspire, this.#attackSetup(), profile.honestMs);
+    this.counter = cluster.counters[id]!;
+    const { profile, protocol, genesisEpoch } = cluster;
+    this.#attackPlan = protocol.attacks[profile.byzantine.get(id) ?? ''];
+    this.#prepareAttack(genesisEpoch);
   }
 
-  #attackSetup(): AttackSetup<never> {
-    const { eventQueue, context, config, bulk, signers, random, coalition } = this.#cluster;
+  /**
+   * Gives a Byzantine orderer its strategy for an epoch. In `hybrid` each epoch needs its own, because
+   * chains begin with its ID. One strategy continues through successive epochs of PBFT.
+   */
+  #prepareAttack(epoch: Epoch): void {
+    const { profile, scriptedAttacks, coalition } = this.#cluster;
+    const [{ config }, attacked] = [epoch, this.#attackedConfig];
+    const isPbftAgain = [config, attacked].every((each) => each?.faultModel.name === 'byzantine');
+    if (!coalition.members.has(this.id) || isPbftAgain || config.block === attacked?.block) return;
+    const protocol = this.#cluster.protocolOf(config.faultModel.name);
+    const attackPlan = protocol.attacks[profile.byzantine.get(this.id) ?? ''];
+    const attack = scriptedAttacks.get(this.id) ?? attackPlan?.attack ?? (() => ({}));
+    this.#attackedConfig = config;
+    this.#interceptor = createInterceptor(
+      attack,
+      this.#attackSetup(epoch, protocol),
+      profile.honestMs,
+    );
+  }
+
+  #attackSetup(epoch: Epoch, { protocol, forger }: SimulatedProtocol): AttackSetup<never> {
+    const { eventQueue, bulk, signers, random, coalition } = this.#cluster;
     return {
       self: this.id,
-      context,
-      settings: config.settings,
+      epoch,
+      context: codecContext(epoch, bulk),
+      forger,
+      settings: epoch.config.settings,
       bulk,
       signer: signers[this.id]!,
       random: random.byzantine,
       coalition,
-      getReplica: () => this.channel?.protocolState as never,
+      getReplica: () =>
+        (this.channel?.epoch.protocol === protocol
+          ? this.channel.protocolState
+          : undefined) as never,
+      callCounter: (call) => this.counter.callAtOnce(call),
       send: (to, message) => this.#transport?.inject(to, message),
       now: () => eventQueue.now,
       schedule: (delayMs, action) => this.schedule(delayMs, action),
@@ -141,6 +172,7 @@ export class SimulatedOrderer {
     if (this.isRunning) return;
     this.startCount++;
     this.isRunning = true;
+    this.counter.start();
     this.#openAndRun().catch((error) => this.#onFatalError(error));
   }
 
@@ -176,14 +208,17 @@ export class SimulatedOrderer {
       options: {
         incarnation,
         viewTimeoutTicks: 15,
-        paceTicks: this.#paceTicks,
+        paceTicks: this.#attackPlan?.paceTicks ?? 1,
         statusTicks: 10,
         tickMs,
         sealTicks: 1,
         gatheringMsMax: 10,
         poolBytesMax: profile.poolBytesMax,
       },
-      selectProtocol: () => cluster.protocol.protocol,
+      selectProtocol: ({ faultModel }) => cluster.protocolOf(faultModel.name).protocol,
+      counter: this.counter.connect(
+        (counter) => this.#interceptor?.wrapCounter(counter) ?? counter,
+      ),
       crypto: keys,
       bulk,
       rows: allocateColumns(1000),
@@ -239,7 +274,8 @@ export class SimulatedOrderer {
       new Promise((resolve, reject) => {
         this.schedule(2 * random.network.between(0, profile.travelMs), () => {
           const { store } = other.#process ?? {};
-          if (store === undefined) reject(new Error('orderer is down'));
+          if (store === undefined || this.#attackPlan?.isIgnoringChains)
+            reject(new Error('orderer is down'));
           else resolve(read(store));
         });
       });
@@ -265,6 +301,7 @@ export class SimulatedOrderer {
     const cluster = this.#cluster;
     const { injectedBug } = cluster;
     const { window } = epoch.config.settings;
+    this.#prepareAttack(epoch);
     this.#transport = new InterceptedTransport(
       cluster.epochNetworks.networkOf(epoch).network.createTransport(position),
       cluster.observerFor(this.id, epoch),
@@ -277,7 +314,7 @@ export class SimulatedOrderer {
   /** Ticks the channel: every tick while work is waiting, otherwise every tenth. */
   #runTick(epochs: EpochManager, tickCount: number, missedTicks: number): void {
     if (this.#process?.epochs !== epochs) return;
-    this.mayHaveAmnesia &&= epochs.channel.consensus.recovering;
+    this.#checkRecovery(epochs.channel);
     if (epochs.isBusy || tickCount % 10 === 0) {
       this.#transport?.poll();
       epochs.tick(missedTicks);
@@ -290,6 +327,19 @@ export class SimulatedOrderer {
     );
   }
 
+  /** A recovering orderer is one of the f faults. So it must have lost its votes or its counter. */
+  #checkRecovery({ config, consensus }: Channel): void {
+    const { recovering, self, counterFault = 'no cause is known' } = consensus;
+    if (recovering && self >= 0 && this.isCorrect && !this.mayHaveAmnesia)
+      this.#cluster.addFailure(
+        `orderer ${this.id} is recovering, but lost nothing: ${counterFault}`,
+      );
+    const listed = config.consenters.find(({ id }) => id === this.id + 1)?.counter;
+    // The orderer may not know yet that its counter has another instance.
+    this.mayHaveAmnesia &&=
+      recovering || (listed !== undefined && !isSameCounter(listed, this.counter.entry));
+  }
+
   // Control by the simulation.
 
   /** Kills the process, with or without a power loss of its machine. */
@@ -297,6 +347,7 @@ export class SimulatedOrderer {
     this.#detachProcess();
     this.isRunning = false;
     this.storage.crash(hasPower);
+    if (!hasPower) this.counter.kill();
   }
 
   /** Stops the process gracefully. `onStopped` is called when journal and ledger are closed. */
@@ -315,6 +366,7 @@ export class SimulatedOrderer {
   #detachProcess(): RunningProcess | undefined {
     const process = this.#process;
     this.#process = undefined;
+    this.counter.disconnect();
     void process?.epochs.close();
     return process;
   }

@@ -1,25 +1,21 @@
 /**
  * What the simulator needs of a protocol besides the shipped code: the rules of its votes, and the
- * strategies against it. `pbft/` has those of PBFT, and `protocols.ts` lists all.
+ * strategies against it. `pbft/` and `two-phase/` have one each, and `fault-models.ts` selects them.
  */
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { Protocol } from '../../orderer/consensus/interface.ts';
-import type { PeerId } from '../../orderer/transport/transport.ts';
-import type { Attack, AttackSetup, WireMessage } from './byzantine/interceptor.ts';
+import type { Attack, Forger } from './byzantine/interceptor.ts';
 import type { FaultRates } from './faults.ts';
-import type { VoteChecker, VoteContext } from './invariant-checker.ts';
+import type { VoteChecker, VoteContext } from './vote-checker.ts';
 
 export type SimulatedProtocol = {
   readonly protocol: Protocol;
   readonly createVoteChecker: (context: VoteContext) => VoteChecker;
   /** By permanent ID. */
   readonly attacks: Readonly<Record<string, AttackPlan>>;
-  /** How every Byzantine orderer changes a message in support of the others, whatever its strategy. */
-  readonly conspire: (setup: AttackSetup<never>, to: PeerId, message: WireMessage) => WireMessage;
+  readonly forger: Forger<never>;
   /** Names of events, by the kinds of frames that are sent only in exceptional situations. */
   readonly frameEvents: ReadonlyMap<number, string>;
-  /** The number of ticks that a replica has received. */
-  readonly ticksOf: (state: never) => number;
 };
 
 /**
@@ -35,6 +31,8 @@ export type AttackPlan = {
   readonly faultRates?: FaultRates;
   /** Channel settings without which it would make no difference. */
   readonly settings?: Partial<ChannelSettings>;
+  /** True if its channel cannot read the chains of others. */
+  readonly isIgnoringChains?: boolean;
   /** Ticks between two proposals of its own channel, unless no sequence is in flight. */
   readonly paceTicks?: number;
 };

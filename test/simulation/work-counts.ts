@@ -4,6 +4,7 @@ export const workKinds = [
   'turns',
   // Messages, once for each receiver.
   'batches',
+  /** Records in the proposal ring. The two-phase protocol sends its votes there, too. */
   'proposals',
   'registers',
   'frames',
@@ -17,6 +18,11 @@ export const workKinds = [
   /** Of batches, checkpoints and view changes. */
   'otherSignatures',
   'verifications',
+  /** Calls of trusted counters, and what these do for them. */
+  'counterCalls',
+  'counterWrites',
+  'counterSignatures',
+  'counterVerifications',
 ] as const;
 
 export type WorkKind = (typeof workKinds)[number];

@@ -1,26 +1,36 @@
 /**
- * Every third Byzantine strategy in one role. `npm run byzantine` runs all strategies in all roles.
+ * Every third Byzantine strategy in one role and fault model, and each that exists only in `hybrid`.
+ * `npm run byzantine` runs all strategies in all roles.
  */
 import t from 'tap';
-import { attacks } from '../pbft/attacks.ts';
+import { attacksOf } from '../fault-models.ts';
 import { createCase, runCase } from '../regression-case.ts';
+import { replayArgumentsOf } from '../runs.ts';
 import { type Placement, singleAttackPlacements } from './placement.ts';
 
 /** Some strategies do not find an opportunity in every run. */
 const seedsMax = 8;
 
-for (const [i, attackName] of Object.keys(attacks).entries()) {
-  if (i % 3 !== 0) continue;
-  const placements = singleAttackPlacements('pbft').filter((placement) =>
+const [pbftAttacks, hybridAttacks] = [attacksOf('byzantine'), attacksOf('hybrid')];
+
+for (const [i, attackName] of Object.keys({ ...pbftAttacks, ...hybridAttacks }).entries()) {
+  if (i % 3 !== 0 && attackName in pbftAttacks) continue;
+  const isHybrid = attackName in hybridAttacks && (i % 2 === 1 || !(attackName in pbftAttacks));
+  const faultModel = isHybrid ? 'hybrid' : 'byzantine';
+  const placements = singleAttackPlacements(faultModel).filter((placement) =>
     placement.startsWith(`${attackName}@`),
   );
-  const placement = placements[i % placements.length]!;
+  const kind = placements[i % placements.length]!;
   t.test(
-    `byzantine strategy ${placement}: no invariant is violated, and the cluster recovers`,
+    `byzantine strategy ${kind} in ${faultModel}: no invariant is violated, and the cluster recovers`,
     async (t) => {
       for (let seed = 1n; seed <= seedsMax; seed++) {
-        const { failures, eventCounts } = await runCase(createCase(seed, placement));
-        t.strictSame(failures, [], `npm run sim -- --seed ${seed} --byzantine ${placement}`);
+        const { failures, eventCounts } = await runCase(createCase(seed, kind, faultModel));
+        t.strictSame(
+          failures,
+          [],
+          `npm run sim -- ${replayArgumentsOf({ kind, seed, faultModel })}`,
+        );
         if (eventCounts.has(`${attackName} byzantine`)) return;
       }
       t.fail('the strategy found no opportunity');

@@ -1,23 +1,15 @@
 /** Attacks with batches: invalid signatures, late payload, reused batch IDs. */
 
-import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import type { Proposal, Reference, Sequence } from '../../../orderer/consensus/types.ts';
 import { toHex } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { envelopesOffset, signatureOf } from '../../../orderer/payload/batch.ts';
-import {
-  type AttackSetup,
-  encodeProposal,
-  encodeVote,
-  isActivePrimary,
-  viewTimeoutMs,
-} from '../pbft/messages.ts';
-import { forgeViewChanges } from '../pbft/view-changes.ts';
-import { delayVotes } from '../pbft/votes.ts';
 import { type PayloadMessage, resealBatch } from './forged-ids.ts';
-import { type AttackHooks, correctPeers, otherPeers, type WireMessage } from './interceptor.ts';
+import { type AttackHooks, broadcast, combineHooks, correctPeers } from './interceptor.ts';
+import { type AttackSetup, encodeAttestation, isActivePrimary, viewTimeoutMs } from './messages.ts';
 import { forgeProposals } from './proposals.ts';
 import { withholdPayload } from './selective-sending.ts';
+import { delayVotes } from './votes.ts';
 
 /**
  * Invalidates the signature of a batch. The digest does not cover the signature, and stays valid.
@@ -36,8 +28,7 @@ export function corruptBatchSignatures(setup: AttackSetup): AttackHooks {
     shouldDeliver(_from, message) {
       if (message.lane !== 'payload') return true;
       const { reference } = resealBatch(setup, message, {});
-      for (const peer of otherPeers(setup))
-        setup.send(peer, encodeVote(setup, { kind: 'attest', ...reference }));
+      broadcast(setup, encodeAttestation(setup, { kind: 'attest', ...reference }));
       return true;
     },
     transformSent(_to, message) {
@@ -61,7 +52,7 @@ export function voteForDroppedBatches(setup: AttackSetup): AttackHooks {
   const count = setup.settings.batchEnvelopesMax;
   return {
     transformSent(peer, message) {
-      if (message.lane === 'frame' && message.kind !== pbftFrameKinds.newView) return [];
+      if (message.lane === 'frame' && setup.forger.stepOf(setup, message) !== 'new-view') return [];
       if (message.lane !== 'payload')
         return delayedVotes.transformSent?.(peer, message) ?? [message];
       const { number } = resealBatch(setup, message, {}).reference;
@@ -73,24 +64,13 @@ export function voteForDroppedBatches(setup: AttackSetup): AttackHooks {
   };
 }
 
-/**
- * Sends badly signed batches to one peer only, and claims in each view-change that they were
- * prepared.
- */
-export function claimWithheldPrepared(setup: AttackSetup): AttackHooks {
-  const withheldPayload = withholdPayload(setup);
-  const forgedViewChanges = forgeViewChanges(setup, (message) => ({
-    ...message,
-    prepared: [...new Map(message.prePrepared.map((entry) => [entry.sequence, entry])).values()],
-  }));
-  return {
-    transformSent(peer, message) {
-      if (withheldPayload.transformSent?.(peer, message).length === 0) return [];
-      return message.lane === 'payload'
-        ? [withInvalidSignature(message)]
-        : (forgedViewChanges.transformSent?.(peer, message) ?? [message]);
-    },
-  };
+/** Sends its batches to one peer only, and with an invalid signature. */
+export function pushBadlySignedBatches(setup: AttackSetup): AttackHooks {
+  return combineHooks(withholdPayload(setup), {
+    transformSent: (_to, message) => [
+      message.lane === 'payload' ? withInvalidSignature(message) : message,
+    ],
+  });
 }
 
 /**
@@ -146,7 +126,10 @@ export function proposeUnavailableBatches(setup: AttackSetup): AttackHooks {
   });
   return {
     transformSent: (_to, message) =>
-      message.lane === 'proposal' && setup.getReplica()?.view === attackedView ? [] : [message],
+      setup.forger.stepOf(setup, message) === 'proposal' &&
+      setup.getReplica()?.view === attackedView
+        ? []
+        : [message],
     tick() {
       const replica = setup.getReplica();
       if (replica === undefined || replica.view === attackedView || !isActivePrimary(setup)) return;
@@ -160,11 +143,8 @@ export function proposeUnavailableBatches(setup: AttackSetup): AttackHooks {
         sequence <= replica.lowWatermark + context.window;
         sequence++
       ) {
-        const proposal = encodeProposal(
-          replica.view,
-          unavailableProposal(orderedBatch.reference, sequence),
-        );
-        for (const peer of otherPeers(setup)) setup.send(peer, proposal);
+        const proposal = unavailableProposal(orderedBatch.reference, sequence);
+        broadcast(setup, ...setup.forger.propose(setup, replica.view, proposal));
       }
     },
   };
@@ -180,16 +160,13 @@ export function releasePayloadLate(setup: AttackSetup): AttackHooks {
   let sinceMs = 0;
   const batchAt = (sequence: Sequence) =>
     resealBatch(setup, template!, { origin: setup.self, number: sequence });
-  const broadcast = (message: WireMessage): void => {
-    for (const peer of otherPeers(setup)) setup.send(peer, message);
-  };
   return {
     shouldDeliver(_from, message) {
       if (message.lane === 'payload') template ??= { ...message, bytes: message.bytes.slice() };
       return true;
     },
     transformSent: (_to, message) =>
-      message.lane === 'proposal' && template !== undefined ? [] : [message],
+      setup.forger.stepOf(setup, message) === 'proposal' && template !== undefined ? [] : [message],
     tick() {
       const replica = setup.getReplica();
       if (replica === undefined || template === undefined || !isActivePrimary(setup)) return;
@@ -199,10 +176,11 @@ export function releasePayloadLate(setup: AttackSetup): AttackHooks {
         for (let offset = 1; offset <= 2 * setup.settings.depth; offset++) {
           const sequence = decided + offset;
           const references = [batchAt(sequence).reference];
-          broadcast(encodeProposal(view, { content: 'batches', sequence, time: 0, references }));
+          const proposal = { content: 'batches', sequence, time: 0, references } as const;
+          broadcast(setup, ...setup.forger.propose(setup, view, proposal));
         }
       } else if (setup.now() - sinceMs > 0.7 * viewTimeoutMs(setup))
-        broadcast(batchAt(decided + 1));
+        broadcast(setup, batchAt(decided + 1));
     },
   };
 }

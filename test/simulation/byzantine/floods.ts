@@ -1,16 +1,9 @@
 /** Attacks by volume: valid messages that are all different and useless. */
 import type { Proposal } from '../../../orderer/consensus/types.ts';
 import { frameBytesMax } from '../../../orderer/transport/frames.ts';
-import {
-  type AttackSetup,
-  decodeProposal,
-  encodeControlMessage,
-  encodeProposal,
-  encodeSigned,
-  encodeVote,
-} from '../pbft/messages.ts';
 import { resealBatch } from './forged-ids.ts';
 import { type AttackHooks, otherPeers, type WireMessage } from './interceptor.ts';
+import { type AttackSetup, encodeAttestation, encodeCheckpoint } from './messages.ts';
 
 const messagesPerTick = 20;
 
@@ -18,7 +11,7 @@ const messagesPerTick = 20;
  * Sends votes, proposals, attestations, checkpoints and decisions for future views and sequences.
  */
 export function floodWithFutureMessages(setup: AttackSetup): AttackHooks {
-  const { random, context, self, settings } = setup;
+  const { random, context, self, settings, forger } = setup;
   const randomDigest = (): string => Buffer.from(random.bytes(32)).toString('hex');
   const randomMessage = (): WireMessage => {
     const replica = setup.getReplica();
@@ -26,12 +19,12 @@ export function floodWithFutureMessages(setup: AttackSetup): AttackHooks {
     const sequence = (replica?.decided ?? 0) + 1 + random.below(3 * context.window);
     switch (random.below(6)) {
       case 0:
-        return encodeVote(setup, { kind: 'prepare', view, sequence, digest: randomDigest() });
+        return forger.invent(setup, 'prepare', { view, sequence, digest: randomDigest() });
       case 1:
-        return encodeVote(setup, { kind: 'commit', view, sequence, digest: randomDigest() });
+        return forger.invent(setup, 'commit', { view, sequence, digest: randomDigest() });
       case 2: {
         const batchId = { origin: random.below(context.n), incarnation: 1, number: sequence };
-        return encodeVote(setup, { kind: 'attest', ...batchId, digest: randomDigest() });
+        return encodeAttestation(setup, { kind: 'attest', ...batchId, digest: randomDigest() });
       }
       case 3: {
         // Use a view whose primary this orderer is.
@@ -44,7 +37,7 @@ export function floodWithFutureMessages(setup: AttackSetup): AttackHooks {
           count: 1,
           bytes: 99,
         };
-        return encodeProposal(leadingView, {
+        return forger.encodeProposal(setup, leadingView, {
           content: 'batches',
           sequence,
           time: 0,
@@ -61,10 +54,10 @@ export function floodWithFutureMessages(setup: AttackSetup): AttackHooks {
           state,
           proof: '',
         };
-        return encodeSigned(setup, { kind: 'checkpoint', ...checkpointFields });
+        return encodeCheckpoint(setup, { kind: 'checkpoint', ...checkpointFields });
       }
       default:
-        return encodeControlMessage({ kind: 'decided', sequence, digest: randomDigest() });
+        return forger.invent(setup, 'decided', { view, sequence, digest: randomDigest() });
     }
   };
   return {
@@ -79,7 +72,7 @@ export function floodWithFutureMessages(setup: AttackSetup): AttackHooks {
  * Exceeds limits: envelopes per batch, references per proposal, bytes per frame, and length fields.
  */
 export function exceedLimits(setup: AttackSetup): AttackHooks {
-  const { random, settings } = setup;
+  const { random, settings, forger } = setup;
   const withTooManyReferences = ({ references, ...proposal }: Proposal): Proposal => ({
     ...proposal,
     references: Array.from(
@@ -96,9 +89,9 @@ export function exceedLimits(setup: AttackSetup): AttackHooks {
   return {
     transformSent(_to, message) {
       if (!random.chance(0.05)) return [message];
-      const prePrepare = decodeProposal(setup, message);
-      if (prePrepare !== undefined && prePrepare.proposal.references.length > 0)
-        return [encodeProposal(prePrepare.view, withTooManyReferences(prePrepare.proposal))];
+      const sent = forger.decodeProposal(setup, message);
+      if (sent !== undefined && sent.proposal.references.length > 0)
+        return [forger.encodeProposal(setup, sent.view, withTooManyReferences(sent.proposal))];
       if (message.lane === 'payload')
         return [resealBatch(setup, message, { count: settings.batchEnvelopesMax + 1 })];
       if (message.lane !== 'frame') return [message];

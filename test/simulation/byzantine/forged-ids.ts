@@ -7,15 +7,8 @@ import { signatureFrame } from '../../../orderer/blocks/signature-frames.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { type Batch, type BatchHeader, sealBatch } from '../../../orderer/payload/batch.ts';
-import {
-  type AttackSetup,
-  decodeControlMessage,
-  decodeProposal,
-  encodeControlMessage,
-  encodeProposal,
-  encodeSigned,
-} from '../pbft/messages.ts';
 import { type AttackHooks, otherPeers, type WireMessage } from './interceptor.ts';
+import { type AttackSetup, decodeShared, encodeShared } from './messages.ts';
 
 export type PayloadMessage = Extract<WireMessage, { lane: 'payload' }>;
 
@@ -76,26 +69,9 @@ function signatureAs(consenter: number, message: WireMessage): WireMessage {
   };
 }
 
-/** A request for the next view in the name of any replica. */
-function viewChangeAs(setup: AttackSetup, replicaId: number): WireMessage[] {
-  const replica = setup.getReplica();
-  if (replica === undefined) return [];
-  const { view, stableCheckpoint: checkpoint } = replica;
-  const emptyFields = { prepared: [], prePrepared: [], proof: '' };
-  return [
-    encodeSigned(setup, {
-      kind: 'view-change',
-      view: view + 1,
-      from: replicaId,
-      checkpoint,
-      ...emptyFields,
-    }),
-  ];
-}
-
 /** Sends batches, block signatures and view-changes in the name of a peer. */
 export function impersonatePeers(setup: AttackSetup): AttackHooks {
-  const { random } = setup;
+  const { random, forger } = setup;
   return {
     transformSent(_to, message) {
       if (!random.chance(0.1)) return [message];
@@ -105,41 +81,36 @@ export function impersonatePeers(setup: AttackSetup): AttackHooks {
       if (message.lane !== 'frame') return [message];
       if (message.kind === frameKinds.blockSignature)
         return [message, signatureAs(impersonated + 1, message)];
-      return [message, ...viewChangeAs(setup, impersonated)];
+      return [message, ...forger.requestViewAs(setup, impersonated)];
     },
   };
 }
 
 /** Uses replica indexes that do not exist, or one index twice. */
 export function useInvalidReplicaIds(setup: AttackSetup): AttackHooks {
-  const { random, context } = setup;
+  const { random, context, forger } = setup;
   const invalidId = context.n + random.pick([0, 1, 2 ** 20]);
   return {
     transformSent(_to, message) {
       if (!random.chance(0.1)) return [message];
-      const prePrepare = decodeProposal(setup, message);
-      if (prePrepare !== undefined) {
-        const { view, proposal } = prePrepare;
+      const sent = forger.decodeProposal(setup, message);
+      if (sent !== undefined) {
+        const { view, proposal } = sent;
         const references = proposal.references.map((reference) => ({
           ...reference,
           origin: invalidId,
         }));
-        return [encodeProposal(view, { ...proposal, references })];
+        return [forger.encodeProposal(setup, view, { ...proposal, references })];
       }
       if (message.lane !== 'frame') return [message];
       if (message.kind === frameKinds.blockSignature) return [signatureAs(invalidId + 1, message)];
-      const decoded = decodeControlMessage(setup, message);
-      if (decoded?.kind === 'new-view') {
-        const [first] = decoded.viewChanges;
-        return [
-          encodeSigned(setup, { ...decoded, viewChanges: decoded.viewChanges.map(() => first!) }),
-        ];
-      }
-      if (decoded?.kind !== 'stable-checkpoint')
-        return [message, ...viewChangeAs(setup, invalidId)];
+      const withOneVoter = forger.withOneVoter(setup, message);
+      if (withOneVoter !== undefined) return [withOneVoter];
+      const decoded = decodeShared(setup, message, 'stable-checkpoint');
+      if (decoded === undefined) return [message, ...forger.requestViewAs(setup, invalidId)];
       const { certificate } = decoded;
       const signatures = certificate.signatures.map(() => certificate.signatures[0]!);
-      return [encodeControlMessage({ ...decoded, certificate: { ...certificate, signatures } })];
+      return [encodeShared(setup, { ...decoded, certificate: { ...certificate, signatures } })];
     },
   };
 }

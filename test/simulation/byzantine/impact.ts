@@ -5,8 +5,8 @@
  */
 
 import { defaultSettings } from '../../../ledger/config/settings.ts';
+import type { FaultModelName } from '../../../ledger/fault-model.ts';
 import { SimulatedClients } from '../clients.ts';
-import { defaultProtocol } from '../protocols.ts';
 import type { ProfileOverrides } from '../run-profile.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import type { SimulatedOrderer } from '../simulated-orderer.ts';
@@ -21,7 +21,6 @@ const warmupMs = 500;
 
 /** Fast disks, a network without loss, and the default channel settings. */
 const defaultProfile: ProfileOverrides = {
-  n: 4,
   mode: 'sync',
   writers: 'anyone',
   settings: defaultSettings,
@@ -35,6 +34,9 @@ const defaultProfile: ProfileOverrides = {
   clocks: [0, 0, 0, 0],
   poolBytesMax: 2 ** 20,
 };
+
+/** The fewest orderers that tolerate a Byzantine one. */
+export const sizeOf = (faultModel: FaultModelName): number => (faultModel === 'byzantine' ? 4 : 3);
 
 export type ServiceQuality = {
   readonly envelopes: number;
@@ -52,10 +54,16 @@ export async function measureService(
   measuredMs: number,
   excludedIds: readonly number[],
   byzantine: ReadonlyMap<number, string> = new Map(),
-  protocol = defaultProtocol,
+  faultModel: FaultModelName = 'byzantine',
 ): Promise<ServiceQuality> {
   const cluster = new SimulatedCluster(1n, {
-    profile: { ...defaultProfile, protocol, byzantine, honestMs: warmupMs },
+    profile: {
+      ...defaultProfile,
+      faultModel,
+      n: sizeOf(faultModel),
+      byzantine,
+      honestMs: warmupMs,
+    },
   });
   const { eventQueue, orderers, checker } = cluster;
   const clients = new SimulatedClients(cluster);

@@ -2,18 +2,21 @@
  * `npm run byzantine` runs every Byzantine strategy in every role and prints one table row for
  * each. `--runs N` sets the number of runs of each, `--from SEED` the first seed, `--pairs N` adds
  * pairs of strategies, `--only B5,B6` selects strategies, `--costs` adds what each costs clients.
- * `--protocol` selects the protocol. The older names `npm run liars` and `--worlds` still work.
+ * `--fault-model` is `byzantine`, `hybrid`, or `mixed`, which divides the rows between the two.
+ * The older names `npm run liars` and `--worlds` still work.
  */
 
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { printResult, replayArgumentsOf } from '../batch-run.ts';
-import { defaultProtocol, protocolOf } from '../protocols.ts';
+import type { FaultModelName } from '../../../ledger/fault-model.ts';
+import { printResult } from '../batch-run.ts';
+import { attacksOf, parseFaultModelChoice } from '../fault-models.ts';
 import { createCase } from '../regression-case.ts';
+import { faultModelsFor, replayArgumentsOf } from '../runs.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import type { RunResult } from '../simulate.ts';
 import { WorkerPool } from '../worker-pool.ts';
-import { measureService } from './impact.ts';
+import { measureService, sizeOf } from './impact.ts';
 import { attacksByOrderer, type Placement, singleAttackPlacements } from './placement.ts';
 
 const { values } = parseArgs({
@@ -22,18 +25,20 @@ const { values } = parseArgs({
     worlds: { type: 'string', default: '1' },
     from: { type: 'string', default: '1' },
     pairs: { type: 'string', default: '0' },
-    protocol: { type: 'string', default: defaultProtocol },
+    'fault-model': { type: 'string', default: 'byzantine' },
     only: { type: 'string' },
     costs: { type: 'boolean', default: false },
   },
 });
-const { protocol } = values;
-const { attacks } = protocolOf(protocol);
+const models = faultModelsFor('byzantine', parseFaultModelChoice(values['fault-model']));
+if (models.length === 0) throw new RangeError('the fault model crash has no Byzantine orderers');
+
+type Row = { readonly placement: Placement; readonly faultModel: FaultModelName };
 
 const measuredMs = 2000;
 const extraSeedsMax = 30;
 
-/** Pairs that attack different parts of PBFT at once, such as views, votes and blocks. */
+/** Pairs that attack different parts of a protocol at once, such as views, votes and blocks. */
 const fixedPairs: readonly Placement[] = [
   'B1@primary+B20@backup',
   'B5@primary+B31@backup',
@@ -42,7 +47,8 @@ const fixedPairs: readonly Placement[] = [
 ];
 
 /** Pairs of any two strategies in random roles. The order is the same in each call. */
-function drawPairs(count: number): Placement[] {
+function drawPairs(count: number, faultModel: FaultModelName): Placement[] {
+  const attacks = attacksOf(faultModel);
   const random = new SeededRandom(1n, 'pairs');
   const names = Object.keys(attacks);
   const placeRandomly = (name: string): Placement =>
@@ -53,27 +59,42 @@ function drawPairs(count: number): Placement[] {
   const drawnPairs = allPairs
     .sort((a, b) => a.sortKey - b.sortKey)
     .map(({ one, other }): Placement => `${placeRandomly(one)}+${placeRandomly(other)}`);
-  return [...(protocol === 'pbft' ? fixedPairs : []), ...drawnPairs].slice(0, count);
+  return [...fixedPairs, ...drawnPairs].slice(0, count);
 }
 
 /**
  * Throughput relative to a cluster without Byzantine orderers, the longest wait, and the number of
  * views.
  */
-async function formatImpact(placement: Placement): Promise<string> {
-  const byzantine = attacksByOrderer(placement);
+async function formatImpact({ placement, faultModel }: Row): Promise<string> {
+  const byzantine = attacksByOrderer(placement, sizeOf(faultModel));
   const excludedIds = [...byzantine.keys()];
   const [baseline, attacked] = [
-    await measureService(measuredMs, excludedIds, undefined, protocol),
-    await measureService(measuredMs, excludedIds, byzantine, protocol),
+    await measureService(measuredMs, excludedIds, undefined, faultModel),
+    await measureService(measuredMs, excludedIds, byzantine, faultModel),
   ];
   const servedPercent = Math.round((100 * attacked.envelopes) / baseline.envelopes);
   return ` ${servedPercent} % | ${Math.round(attacked.longestWaitMs)} ms | ${attacked.views} |`;
 }
 
+/** Each placement once. One that applies in several of the fault models takes them in turn. */
+function selectRows(): Row[] {
+  const modelsByPlacement = new Map<Placement, FaultModelName[]>();
+  for (const model of models)
+    for (const placement of [
+      ...singleAttackPlacements(model),
+      ...drawPairs(Number(values.pairs), model),
+    ])
+      modelsByPlacement.set(placement, [...(modelsByPlacement.get(placement) ?? []), model]);
+  return [...modelsByPlacement].map(([placement, candidates], i) => ({
+    placement,
+    faultModel: candidates[i % candidates.length]!,
+  }));
+}
+
 const onlyNames = values.only?.split(',');
-const placements = [...singleAttackPlacements(protocol), ...drawPairs(Number(values.pairs))].filter(
-  (placement) =>
+const rows = selectRows().filter(
+  ({ placement }) =>
     onlyNames?.some((attackName) => placement.split(/[@+]/).includes(attackName)) ?? true,
 );
 const workers = new WorkerPool(availableParallelism());
@@ -86,9 +107,9 @@ const hasAttacked = ({ enabledEvents, eventCounts }: RunResult): boolean =>
  * Runs the requested number of seeds, and some more if the strategy found no opportunity in any of
  * them.
  */
-async function runPlacement(placement: Placement): Promise<RunResult[]> {
+async function runPlacement({ placement, faultModel }: Row): Promise<RunResult[]> {
   const runSeed = (i: number): Promise<RunResult> =>
-    workers.run(createCase(firstSeed + BigInt(i), placement, protocol));
+    workers.run(createCase(firstSeed + BigInt(i), placement, faultModel));
   const results = await Promise.all(
     Array.from({ length: seedsPerPlacement }, (_, i) => runSeed(i)),
   );
@@ -99,21 +120,19 @@ async function runPlacement(placement: Placement): Promise<RunResult[]> {
 
 let hasPassed = true;
 const costColumns = values.costs ? ' served | longest wait | views |' : '';
-console.log(`| strategy | runs | runs with attack | failed runs |${costColumns}`);
-const pendingRuns = placements.map((placement) => ({
-  placement,
-  pendingResults: runPlacement(placement),
-}));
-for (const { placement, pendingResults } of pendingRuns) {
+console.log(`| strategy | fault model | runs | runs with attack | failed runs |${costColumns}`);
+const pendingRuns = rows.map((row) => ({ row, pendingResults: runPlacement(row) }));
+for (const { row, pendingResults } of pendingRuns) {
+  const { placement, faultModel } = row;
   const results = await pendingResults;
   const failed = results.filter(({ failures }) => failures.length > 0);
   const attackedRuns = results.filter(hasAttacked).length;
-  const impactColumns = values.costs ? await formatImpact(placement) : '';
+  const impactColumns = values.costs ? await formatImpact(row) : '';
   console.log(
-    `| ${placement} | ${results.length} | ${attackedRuns} | ${failed.length} |${impactColumns}`,
+    `| ${placement} | ${faultModel} | ${results.length} | ${attackedRuns} | ${failed.length} |${impactColumns}`,
   );
   for (const result of failed)
-    printResult(result, replayArgumentsOf({ kind: placement, seed: result.seed, protocol }));
+    printResult(result, replayArgumentsOf({ kind: placement, seed: result.seed, faultModel }));
   hasPassed &&= failed.length === 0 && attackedRuns > 0;
 }
 workers.close();

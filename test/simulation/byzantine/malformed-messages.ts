@@ -1,15 +1,13 @@
 /** Attacks with malformed messages: corrupt bytes, replays, wrong numbers, invalid signatures. */
 
-import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import { ByteWriter } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import { signatureOf } from '../../../orderer/payload/batch.ts';
-import { allFrameKinds } from '../../support/pbft.ts';
-import { type AttackSetup, decodeControlMessage, encodeSigned } from '../pbft/messages.ts';
 import { type AttackHooks, otherPeers, type WireMessage } from './interceptor.ts';
+import { type AttackSetup, decodeShared, encodeCheckpoint, isVote } from './messages.ts';
 
 /** Flips a bit, truncates the message, appends bytes, or changes the frame kind. */
-export function corruptMessages({ random }: AttackSetup): AttackHooks {
+export function corruptMessages({ random, forger }: AttackSetup): AttackHooks {
   const flipBit = (bytes: Uint8Array): Uint8Array => {
     const copy = bytes.slice();
     const index = random.below(copy.length);
@@ -23,7 +21,7 @@ export function corruptMessages({ random }: AttackSetup): AttackHooks {
     if (corruption === 0 || lane === 'register' || lane === 'payload')
       return { ...message, bytes: flipBit(bytes) };
     if (corruption === 1 && lane === 'frame')
-      return { ...message, kind: random.pick(allFrameKinds) };
+      return { ...message, kind: random.pick(forger.frameKinds) };
     if (corruption === 2) return { ...message, bytes: bytes.slice(0, random.below(bytes.length)) };
     return { ...message, bytes: Buffer.concat([bytes, random.bytes(1 + random.below(40))]) };
   };
@@ -50,9 +48,9 @@ export function replayMessages(setup: AttackSetup): AttackHooks {
     },
     transformSent(_to, message) {
       record(message);
-      const decoded = decodeControlMessage(setup, message);
-      if (decoded?.kind !== 'checkpoint' || !random.chance(0.2)) return [message];
-      return [encodeSigned(otherChain, decoded), message];
+      const decoded = decodeShared(setup, message, 'checkpoint');
+      if (decoded === undefined || !random.chance(0.2)) return [message];
+      return [encodeCheckpoint(otherChain, decoded), message];
     },
     tick() {
       if (recorded.length === 0) return;
@@ -70,21 +68,14 @@ function smallNumberOffsets(bytes: Uint8Array): number[] {
   return offsets;
 }
 
-/** Frames that are signed as a whole, with the signature at the end. */
-const signedFrames = new Map<number, string>([
-  [pbftFrameKinds.checkpoint, 'checkpoint'],
-  [pbftFrameKinds.viewChange, 'view-change'],
-  [pbftFrameKinds.newView, 'new-view'],
-]);
-
 /** Changes bytes and signs the message again, so that only the content is wrong. */
 function tamperAndSign(
-  { context, signer }: AttackSetup,
+  { context, signer, forger }: AttackSetup,
   message: WireMessage,
   tamper: (bytes: Buffer) => void,
 ): WireMessage {
   const bytes = Buffer.from(message.bytes);
-  const kind = message.lane === 'frame' ? signedFrames.get(message.kind) : undefined;
+  const kind = message.lane === 'frame' ? forger.signedFrames.get(message.kind) : undefined;
   if (kind === undefined) {
     tamper(bytes);
     return { ...message, bytes };
@@ -149,7 +140,7 @@ export function sendExtremeNumbers(setup: AttackSetup): AttackHooks {
 
 /** Sends valid signatures to some peers, and to others signatures with one wrong bit. */
 export function sendInvalidSignatures(setup: AttackSetup): AttackHooks {
-  const { random, signer } = setup;
+  const { random, signer, forger } = setup;
   const signatureBytes = signer.sign(new Uint8Array(0)).length;
   const corruptSignature = (bytes: Uint8Array, end: number): Uint8Array => {
     const copy = bytes.slice();
@@ -168,8 +159,14 @@ export function sendInvalidSignatures(setup: AttackSetup): AttackHooks {
       }
       const isSigned =
         message.lane === 'frame' &&
-        (signedFrames.has(message.kind) || message.kind === frameKinds.blockSignature);
-      return [isSigned ? { ...message, bytes: corruptSignature(bytes, bytes.length) } : message];
+        (forger.signedFrames.has(message.kind) || message.kind === frameKinds.blockSignature);
+      // A counter's signature ends its report.
+      const isReport = message.lane === 'proposal' && isVote(setup, message);
+      return [
+        isSigned || isReport
+          ? { ...message, bytes: corruptSignature(bytes, bytes.length) }
+          : message,
+      ];
     },
   };
 }

@@ -1,7 +1,8 @@
 /** Simulation runs for one or two given Byzantine strategies, in given roles. */
 
+import { type FaultModelName, faultModelNames } from '../../../ledger/fault-model.ts';
+import { attacksOf } from '../fault-models.ts';
 import { drawIncidents } from '../faults.ts';
-import { protocolOf, protocols } from '../protocols.ts';
 import type { ProfileOverrides } from '../run-profile.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 import { type Role, roles } from '../simulated-protocol.ts';
@@ -13,24 +14,32 @@ function parsePlacement(placement: string): (readonly [string, Role])[] {
   return placement.split('+').map((part) => part.split('@') as unknown as readonly [string, Role]);
 }
 
-/** True if the text has the form of a placement, and some protocol has each strategy. */
+/** The fault models in which each strategy of a placement applies. */
+export function faultModelsOf(placement: string): FaultModelName[] {
+  const names = parsePlacement(placement).map(([attackName]) => attackName);
+  return faultModelNames.filter((model) =>
+    names.every((name) => Object.hasOwn(attacksOf(model), name)),
+  );
+}
+
+/** True if the text has the form of a placement, and applies in some fault model. */
 export function isPlacement(text: string): text is Placement {
-  const isKnown = (name: string) => Object.values(protocols).some(({ attacks }) => name in attacks);
   const placements = parsePlacement(text);
   return (
     placements.length <= 2 &&
-    placements.every(([attackName, role]) => isKnown(attackName) && roles.includes(role))
+    placements.every(([, role]) => roles.includes(role)) &&
+    faultModelsOf(text).length > 0
   );
 }
 
 /**
- * Assigns strategies to orderers. If two have the same role, the second one moves to the next
- * orderer.
+ * Assigns strategies to `n` orderers. If two have the same role, the second one moves to the next
+ * orderer. Among three orderers, the last has the roles `backup` and `origin`.
  */
-export function attacksByOrderer(placement: Placement): Map<number, string> {
+export function attacksByOrderer(placement: Placement, n = 4): Map<number, string> {
   const byzantine = new Map<number, string>();
   for (const [attackName, role] of parsePlacement(placement)) {
-    let ordererId = roles.indexOf(role);
+    let ordererId = Math.min(roles.indexOf(role), n - 1);
     while (byzantine.has(ordererId)) ordererId++;
     byzantine.set(ordererId, attackName);
   }
@@ -38,8 +47,8 @@ export function attacksByOrderer(placement: Placement): Map<number, string> {
 }
 
 /** Every strategy in every role that makes a difference for it. */
-export function singleAttackPlacements(protocol: string): Placement[] {
-  return Object.entries(protocolOf(protocol).attacks).flatMap(([attackName, { roles }]) =>
+export function singleAttackPlacements(faultModel: FaultModelName): Placement[] {
+  return Object.entries(attacksOf(faultModel)).flatMap(([attackName, { roles }]) =>
     roles.map((role): Placement => `${attackName}@${role}`),
   );
 }
@@ -48,14 +57,15 @@ export function singleAttackPlacements(protocol: string): Placement[] {
 export function profileFor(
   placement: Placement,
   random: SeededRandom,
-  protocol: string,
+  faultModel: FaultModelName,
 ): ProfileOverrides {
   const placements = parsePlacement(placement);
-  const n = placements.length > 1 ? 7 : random.pick([4, 4, 5, 7]);
+  const [sizeForPairs, sizes] = faultModel === 'byzantine' ? [7, [4, 4, 5, 7]] : [5, [3, 3, 3, 5]];
+  const n = placements.length > 1 ? sizeForPairs : random.pick(sizes);
   const safetyMs = 1000;
   const plans = placements.map(([attackName]) => {
-    const plan = protocolOf(protocol).attacks[attackName];
-    if (plan === undefined) throw new Error(`${protocol} has no strategy ${attackName}`);
+    const plan = attacksOf(faultModel)[attackName];
+    if (plan === undefined) throw new Error(`${faultModel} has no strategy ${attackName}`);
     return plan;
   });
   const neededFaultRates = plans.map(({ faultRates }) => faultRates);
@@ -71,7 +81,7 @@ export function profileFor(
   return {
     n,
     settings,
-    byzantine: attacksByOrderer(placement),
+    byzantine: attacksByOrderer(placement, n),
     honestMs,
     safetyMs,
     rate: 20,

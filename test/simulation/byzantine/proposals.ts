@@ -1,19 +1,10 @@
 /** Attacks of a primary: what it proposes, when, and to whom. */
 
-import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
-import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import { nullProposal } from '../../../orderer/consensus/shared/proposing.ts';
-import { proposalDigest } from '../../../orderer/consensus/shared/wire/proposals.ts';
 import type { Proposal, Reference } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
-import {
-  type AttackSetup,
-  decodeProposal,
-  encodeProposal,
-  isActivePrimary,
-  viewTimeoutMs,
-} from '../pbft/messages.ts';
-import { type AttackHooks, correctPeers, otherPeers } from './interceptor.ts';
+import { type AttackHooks, broadcast, correctPeers } from './interceptor.ts';
+import { type AttackSetup, isActivePrimary, viewTimeoutMs } from './messages.ts';
 
 /**
  * Replaces proposals of its channel by those that `forge` returns. Votes of all Byzantine orderers
@@ -23,15 +14,14 @@ export function forgeProposals(
   setup: AttackSetup,
   forge: (proposal: Proposal, to: PeerId) => Proposal,
 ): AttackHooks {
-  const { context, coalition } = setup;
+  const { forger, coalition } = setup;
   return {
     transformSent(to, message) {
-      const original = decodeProposal(setup, message);
+      const original = forger.decodeProposal(setup, message);
       if (original === undefined || coalition.members.has(to)) return [message];
       const proposal = forge(original.proposal, to);
       if (proposal === original.proposal) return [message];
-      coalition.recordForgery(to, original.digest, proposalDigest(context, proposal));
-      return [encodeProposal(original.view, proposal)];
+      return [forger.replaceProposal(setup, to, message, proposal)];
     },
   };
 }
@@ -77,7 +67,7 @@ export function varyProposalEncoding(setup: AttackSetup): AttackHooks {
   });
   return {
     transformSent(to, message) {
-      if (message.lane !== 'proposal' || !setup.random.chance(0.05))
+      if (setup.forger.stepOf(setup, message) !== 'proposal' || !setup.random.chance(0.05))
         return forgedProposals.transformSent?.(to, message) ?? [message];
       return [{ lane: 'proposal', bytes: Buffer.concat([message.bytes, new Uint8Array(1)]) }];
     },
@@ -85,13 +75,11 @@ export function varyProposalEncoding(setup: AttackSetup): AttackHooks {
 }
 
 /** Votes, but sends no proposals and no new-views. */
-export function neverPropose(): AttackHooks {
+export function neverPropose(setup: AttackSetup): AttackHooks {
   return {
     transformSent(_to, message) {
-      const isPrimaryMessage =
-        message.lane === 'proposal' ||
-        (message.lane === 'frame' && message.kind === pbftFrameKinds.newView);
-      return isPrimaryMessage ? [] : [message];
+      const step = setup.forger.stepOf(setup, message);
+      return step === 'proposal' || step === 'new-view' ? [] : [message];
     },
   };
 }
@@ -106,7 +94,7 @@ export function delayProposals(setup: AttackSetup): AttackHooks {
   let lastSendTime = 0;
   return {
     transformSent(to, message) {
-      const original = decodeProposal(setup, message);
+      const original = setup.forger.decodeProposal(setup, message);
       if (original === undefined) return [message];
       const position = `${original.view} ${original.proposal.sequence}`;
       if (!sendTimes.has(position)) {
@@ -128,11 +116,12 @@ export function delayProposals(setup: AttackSetup): AttackHooks {
 /** Drops batches and attestations of certain origins, so that its channel never proposes them. */
 function ignoreOrigins(setup: AttackSetup, isIgnored: (origin: PeerId) => boolean): AttackHooks {
   const { window } = setup.context;
+  const { sections } = setup.epoch.protocol.votes;
   return {
     shouldDeliver(from, message) {
       if (message.lane === 'payload') return !isIgnored(from);
-      const isAttestation = message.lane === 'register' && message.register >= 2 * window;
-      return !isAttestation || !isIgnored(Math.floor(message.register / window) - 2);
+      const isAttestation = message.lane === 'register' && message.register >= sections * window;
+      return !isAttestation || !isIgnored(Math.floor(message.register / window) - sections);
     },
   };
 }
@@ -166,8 +155,8 @@ function floodWithNullRequests(setup: AttackSetup): AttackHooks {
       const replica = setup.getReplica();
       if (replica === undefined || !isActivePrimary(setup)) return;
       for (let offset = 1; offset <= setup.settings.depth; offset++) {
-        const message = encodeProposal(replica.view, nullProposal(replica.decided + offset));
-        for (const peer of otherPeers(setup)) setup.send(peer, message);
+        const proposal = nullProposal(replica.decided + offset);
+        broadcast(setup, ...setup.forger.propose(setup, replica.view, proposal));
       }
     },
   };
@@ -178,19 +167,19 @@ export function proposeWrongSequences(setup: AttackSetup): AttackHooks {
   const { window } = setup.context;
   return {
     transformSent(_to, message) {
-      const original = decodeProposal(setup, message);
+      const original = setup.forger.decodeProposal(setup, message);
       if (original === undefined) return [message];
       const { view, proposal } = original;
       const offset = setup.random.pick([-window, -1, 0, 2, window - 1, window, 2 * window]);
       const sequence = Math.max(1, proposal.sequence + offset);
-      return [message, encodeProposal(view, { ...proposal, sequence })];
+      return [message, setup.forger.encodeProposal(setup, view, { ...proposal, sequence })];
     },
   };
 }
 
 /** Communicates with a quorum only. All other peers receive nothing. */
 export function isolateMinority(setup: AttackSetup): AttackHooks {
-  const { n } = setup.context;
-  const isolated = correctPeers(setup).slice(0, n - byzantineFaultModel(n).quorum);
+  const { n, quorum } = setup.epoch.config.faultModel;
+  const isolated = correctPeers(setup).slice(0, n - quorum);
   return { transformSent: (to, message) => (isolated.includes(to) ? [] : [message]) };
 }

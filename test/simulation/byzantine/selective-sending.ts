@@ -1,15 +1,12 @@
 /** Attacks by omission: valid messages that only some peers receive. */
-import { pbftFrameKinds } from '../../../orderer/consensus/pbft/wire/codec.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
-import { type AttackSetup, decodeVote } from '../pbft/messages.ts';
 import { type AttackHooks, otherPeers, type WireMessage } from './interceptor.ts';
+import { type AttackSetup, isFrame } from './messages.ts';
 
 /** The kind of a message, as far as a strategy may withhold it separately. */
 function messageKind(setup: AttackSetup, message: WireMessage): string {
-  if (message.lane === 'frame') return `frame ${message.kind}`;
-  return message.lane === 'register'
-    ? (decodeVote(setup, message)?.kind ?? 'attest')
-    : message.lane;
+  const other = message.lane === 'frame' ? `frame ${message.kind}` : message.lane;
+  return setup.forger.stepOf(setup, message) ?? other;
 }
 
 /** Withholds each kind of message from a fixed set of peers. */
@@ -30,11 +27,11 @@ export function sendSelectively(setup: AttackSetup): AttackHooks {
 /** Steps of the protocol that peers wait for. */
 const omittedSteps: readonly ((kind: string) => boolean)[] = [
   (kind) => kind === 'commit',
-  (kind) => kind === `frame ${pbftFrameKinds.newView}`,
+  (kind) => kind === 'new-view',
   (kind) => kind === `frame ${frameKinds.payloadResponse}` || kind === 'payload',
-  (kind) => kind === `frame ${pbftFrameKinds.checkpoint}`,
-  (kind) => kind === `frame ${pbftFrameKinds.viewChange}`,
-  (kind) => kind === `frame ${pbftFrameKinds.proposalResponse}`,
+  (kind) => kind === 'checkpoint',
+  (kind) => kind === 'view-change',
+  (kind) => kind === 'proposal-response',
   () => true,
 ];
 
@@ -53,9 +50,7 @@ export function withholdPayload(setup: AttackSetup): AttackHooks {
   const onlyReceiver = otherPeers(setup)[0];
   return {
     transformSent(to, message) {
-      const isPayload =
-        message.lane === 'payload' ||
-        (message.lane === 'frame' && message.kind === frameKinds.payloadResponse);
+      const isPayload = message.lane === 'payload' || isFrame(message, 'payloadResponse');
       return isPayload && to !== onlyReceiver ? [] : [message];
     },
   };

@@ -6,13 +6,8 @@ import {
 } from '../../../orderer/catch-up/peer-source.ts';
 import type { Checkpoint } from '../../../orderer/consensus/shared/message.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
-import {
-  type AttackSetup,
-  decodeControlMessage,
-  encodeControlMessage,
-  encodeSigned,
-} from '../pbft/messages.ts';
 import type { AttackHooks, WireMessage } from './interceptor.ts';
+import { type AttackSetup, decodeShared, encodeCheckpoint, encodeShared } from './messages.ts';
 
 /** Sends checkpoints with a wrong state, a wrong sequence, or invalid signatures. */
 export function forgeCheckpoints(setup: AttackSetup): AttackHooks {
@@ -22,11 +17,11 @@ export function forgeCheckpoints(setup: AttackSetup): AttackHooks {
     const { sequence, height, tip, state } = original;
     switch (random.below(4)) {
       case 0:
-        return encodeSigned(setup, { ...original, state: tip });
+        return encodeCheckpoint(setup, { ...original, state: tip });
       case 1:
-        return encodeSigned(setup, { ...original, sequence: sequence + interval });
+        return encodeCheckpoint(setup, { ...original, sequence: sequence + interval });
       case 2:
-        return encodeSigned(setup, {
+        return encodeCheckpoint(setup, {
           ...original,
           sequence: sequence + 1e6 * interval,
           height: height + 1e6,
@@ -37,7 +32,7 @@ export function forgeCheckpoints(setup: AttackSetup): AttackHooks {
           replica,
           proof: original.proof,
         }));
-        return encodeControlMessage({
+        return encodeShared(setup, {
           kind: 'stable-checkpoint',
           certificate: { ...checkpoint, signatures },
         });
@@ -46,8 +41,8 @@ export function forgeCheckpoints(setup: AttackSetup): AttackHooks {
   };
   return {
     transformSent(_to, message) {
-      const original = decodeControlMessage(setup, message);
-      return original?.kind === 'checkpoint' ? [forge(original)] : [message];
+      const original = decodeShared(setup, message, 'checkpoint');
+      return original ? [forge(original)] : [message];
     },
   };
 }

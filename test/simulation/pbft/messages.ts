@@ -3,7 +3,6 @@
 import type {
   Commit,
   NewView,
-  PrePrepare,
   Prepare,
   ViewChange,
 } from '../../../orderer/consensus/pbft/message.ts';
@@ -13,17 +12,10 @@ import {
   encodeFrame,
   type FrameMessage,
 } from '../../../orderer/consensus/pbft/wire/codec.ts';
-import {
-  decodePrePrepare,
-  encodePrePrepare,
-} from '../../../orderer/consensus/pbft/wire/pre-prepares.ts';
 import { signedBody } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
-import type { Checkpoint } from '../../../orderer/consensus/shared/message.ts';
 import { nullProposal } from '../../../orderer/consensus/shared/proposing.ts';
-import { primaryOf } from '../../../orderer/consensus/shared/state.ts';
-import { timeoutTicks } from '../../../orderer/consensus/shared/suspicion.ts';
 import { proposalDigest } from '../../../orderer/consensus/shared/wire/proposals.ts';
-import type { Digest, Proposal, View } from '../../../orderer/consensus/types.ts';
+import type { Digest } from '../../../orderer/consensus/types.ts';
 import { toHex } from '../../../orderer/encoding/bytes.ts';
 import {
   decodeRegister,
@@ -40,19 +32,6 @@ import type {
 
 export type AttackSetup = AnyAttackSetup<Replica>;
 export type Attack = AnyAttack<Replica>;
-
-/** True if this orderer is the primary of an active view. */
-export function isActivePrimary({ self, getReplica }: AttackSetup): boolean {
-  const replica = getReplica();
-  if (replica === undefined || replica.view !== replica.requestedView) return false;
-  return primaryOf(replica, replica.view) === self;
-}
-
-/** Time after which peers suspect a primary, as estimated by its own replica. */
-export function viewTimeoutMs({ getReplica }: AttackSetup): number {
-  const replica = getReplica();
-  return replica === undefined ? 0 : 10 * timeoutTicks(replica);
-}
 
 /** The digest of the null proposal, which every replica knows for each sequence. */
 export function nullRequestDigest({ context }: AttackSetup, sequence: number): Digest {
@@ -80,18 +59,6 @@ export function decodeVote(
   return vote?.kind === 'attest' ? undefined : vote;
 }
 
-export function encodeProposal(view: View, proposal: Proposal): WireMessage {
-  const prePrepare = { kind: 'pre-prepare', view, proposal, digest: '' } as const;
-  return { lane: 'proposal', bytes: encodePrePrepare(prePrepare) };
-}
-
-export function decodeProposal(
-  { context }: AttackSetup,
-  message: WireMessage,
-): PrePrepare | undefined {
-  return message.lane === 'proposal' ? decodePrePrepare(context, message.bytes) : undefined;
-}
-
 export function encodeControlMessage(message: FrameMessage): WireMessage {
   return { lane: 'frame', ...encodeFrame(message) };
 }
@@ -106,7 +73,7 @@ export function decodeControlMessage(
 /** Signs with its own key. Signatures for other replicas are not valid. */
 export function encodeSigned(
   { context, signer }: Pick<AttackSetup, 'context' | 'signer'>,
-  message: Checkpoint | ViewChange | NewView,
+  message: ViewChange | NewView,
 ): WireMessage {
   return encodeControlMessage({
     ...message,

@@ -5,13 +5,17 @@
 
 import type { Entry, NewView, ViewChange } from '../../../orderer/consensus/pbft/message.ts';
 import { viewChangeDigest } from '../../../orderer/consensus/pbft/wire/signed-messages.ts';
-import type { Status } from '../../../orderer/consensus/shared/message.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
-import { type AttackHooks, otherPeers, type WireMessage } from '../byzantine/interceptor.ts';
+import { pushBadlySignedBatches } from '../byzantine/batches.ts';
+import {
+  type AttackHooks,
+  combineHooks,
+  otherPeers,
+  type WireMessage,
+} from '../byzantine/interceptor.ts';
 import {
   type AttackSetup,
   decodeControlMessage,
-  encodeControlMessage,
   encodeSigned,
   nullRequestDigest,
 } from './messages.ts';
@@ -121,46 +125,11 @@ function withForgedViewChange(setup: AttackSetup, decoded: NewView): readonly Wi
   return [encodeSigned(setup, emptyViewChange), encodeSigned(setup, { ...decoded, viewChanges })];
 }
 
-/** Changes the status messages of its channel. */
-function forgeStatus(
-  setup: AttackSetup,
-  forge: (status: Status, to: PeerId) => Partial<Status>,
-): AttackHooks {
-  return {
-    transformSent(to, message) {
-      const decoded = decodeControlMessage(setup, message);
-      return decoded?.kind === 'status'
-        ? [encodeControlMessage({ ...decoded, ...forge(decoded, to) })]
-        : [message];
-    },
-  };
-}
-
-/** Reports a suspicion of every primary. */
-export function suspectEveryPrimary(setup: AttackSetup): AttackHooks {
-  return forgeStatus(setup, ({ requestedView }) => ({ suspectedView: requestedView }));
-}
-
-/** Reports a different view to each peer. */
-export function reportDifferentViews(setup: AttackSetup): AttackHooks {
-  const { random } = setup;
-  return forgeStatus(setup, (status) => {
-    const view = Math.max(0, status.view + random.below(5) - 2);
-    const requestedView = view + random.below(3);
-    return { view, requestedView, suspectedView: requestedView - random.below(2) };
-  });
-}
-
-/** Claims to be far ahead, and sometimes retracts that. */
-export function overstateProgress(setup: AttackSetup): AttackHooks {
-  const overstatement = setup.random.pick([setup.context.window, 1e6, 2 ** 52]);
-  return forgeStatus(setup, ({ accepted, decided, certified, stable }) => {
-    const excess = setup.random.chance(0.5) ? overstatement : 0;
-    return {
-      accepted: accepted + excess,
-      decided: decided + excess,
-      certified: certified + excess,
-      stable: stable + excess,
-    };
-  });
+/** Sends badly signed batches to one peer only, and claims in each view-change that they were prepared. */
+export function claimWithheldPrepared(setup: AttackSetup): AttackHooks {
+  const forgedViewChanges = forgeViewChanges(setup, (message) => ({
+    ...message,
+    prepared: [...new Map(message.prePrepared.map((entry) => [entry.sequence, entry])).values()],
+  }));
+  return combineHooks(pushBadlySignedBatches(setup), forgedViewChanges);
 }

@@ -1,18 +1,8 @@
-/** Attacks with votes and block signatures: for what, when, and to whom they are sent. */
-import { signedBytes } from '../../../ledger/certificate.ts';
-import { signatureFrame } from '../../../orderer/blocks/signature-frames.ts';
+/** Attacks with the votes of PBFT: for what, and to whom they are sent. */
 import type { Commit, Prepare } from '../../../orderer/consensus/pbft/message.ts';
 import type { Digest } from '../../../orderer/consensus/types.ts';
-import { ByteReader } from '../../../orderer/encoding/bytes.ts';
-import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
 import type { AttackHooks } from '../byzantine/interceptor.ts';
-import {
-  type AttackSetup,
-  decodeVote,
-  encodeVote,
-  nullRequestDigest,
-  viewTimeoutMs,
-} from './messages.ts';
+import { type AttackSetup, decodeVote, encodeVote, nullRequestDigest } from './messages.ts';
 
 type Vote = Prepare | Commit;
 
@@ -78,51 +68,6 @@ export function voteForMinority(setup: AttackSetup): AttackHooks {
         chosenDigests.get(position) ?? candidates.reduce((a, b) => (count(b) < count(a) ? b : a));
       chosenDigests.set(position, digest);
       return [encodeVote(setup, { ...original, digest })];
-    },
-  };
-}
-
-/** Sends votes just before the view times out. */
-export function delayVotes(setup: AttackSetup): AttackHooks {
-  return {
-    transformSent(to, message) {
-      if (message.lane !== 'register') return [message];
-      setup.schedule(0.9 * viewTimeoutMs(setup), () => setup.send(to, message));
-      return [];
-    },
-  };
-}
-
-/** Follows the protocol, but signs no blocks. */
-export function withholdBlockSignatures(): AttackHooks {
-  return {
-    transformSent: (_to, message) =>
-      message.lane === 'frame' && message.kind === frameKinds.blockSignature ? [] : [message],
-  };
-}
-
-/** Signs conflicting blocks with one number for the two halves of the peers. */
-export function equivocateBlockSignatures({ signer }: AttackSetup): AttackHooks {
-  return {
-    transformSent(to, message) {
-      const isSignature = message.lane === 'frame' && message.kind === frameKinds.blockSignature;
-      if (!isSignature || to % 2 === 0) return [message];
-      const reader = new ByteReader(message.bytes);
-      const [number] = [reader.u64(), reader.u8()];
-      const [identifier, , metadataValue, header] = [0, 1, 2, 3].map(() =>
-        reader.lengthPrefixed(message.bytes.length),
-      ) as [Uint8Array, Uint8Array, Uint8Array, Uint8Array];
-      // The last bytes of a header belong to the data hash.
-      const forgedHeader = header.slice();
-      forgedHeader.fill(0xff, -8);
-      const signature = signer.sign(signedBytes(metadataValue, identifier, forgedHeader));
-      const blockSignature = { identifierHeader: identifier, signature };
-      const bytes = signatureFrame(
-        { number, metadataValue, headerDer: forgedHeader },
-        blockSignature,
-        false,
-      );
-      return [{ ...message, bytes }];
     },
   };
 }

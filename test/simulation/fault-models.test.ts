@@ -1,0 +1,146 @@
+/** Whole orderers in the fault models `hybrid` and `crash`, and changes between all three models. */
+import t from 'tap';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { verifyReceipts } from './receipts.ts';
+import { reconfigure, submitFaultModel } from './reconfigure.ts';
+import { Scenario } from './scenario.ts';
+import { stayInOldEpoch } from './two-phase/splits.ts';
+
+const twoPhaseModels = ['hybrid', 'crash'] as const;
+
+const start = (faultModel: FaultModelName, n = 3): Promise<Scenario> =>
+  Scenario.start({ profile: { faultModel, n } });
+
+const countOf = ({ cluster }: Scenario, event: string): number =>
+  cluster.eventCounts.get(event) ?? 0;
+
+async function order(scenario: Scenario, ordererId: number): Promise<void> {
+  scenario.submit(ordererId);
+  await scenario.advance(1);
+  await scenario.waitUntilCertified();
+}
+
+t.test(
+  'fault models: each changes to each other under load, and old receipts stay valid',
+  async (t) => {
+    const scenario = await start('byzantine', 5);
+    const changes = ['hybrid', 'crash', 'byzantine', 'crash', 'hybrid', 'byzantine'] as const;
+    for (const faultModel of changes) {
+      submitFaultModel(scenario.cluster, faultModel);
+      for (let i = 0; i < 20; i++) {
+        scenario.submit(i % 5, 2);
+        await scenario.advance(2);
+      }
+      await scenario.waitUntil(`${faultModel} is in force`, () =>
+        scenario.orderers.every(({ channel }) => channel?.config.faultModel.name === faultModel),
+      );
+      await order(scenario, 0);
+    }
+    await scenario.recover();
+    verifyReceipts(scenario.cluster);
+    t.strictSame(scenario.cluster.failures, []);
+    t.ok(countOf(scenario, 'receipt verified') > changes.length);
+  },
+);
+
+for (const faultModel of twoPhaseModels) {
+  t.test(
+    `${faultModel}: five orderers order without the first two primaries, and not without three`,
+    async (t) => {
+      const scenario = await start(faultModel, 5);
+      for (const id of [0, 1]) scenario.orderers[id]!.kill(false);
+      await order(scenario, 4);
+      scenario.orderers[2]!.kill(false);
+      const { height } = scenario;
+      await scenario.advance(200);
+      scenario.submit(4);
+      await scenario.advance(1000);
+      t.equal(scenario.clients.uncertifiedEnvelopes, 1);
+      await scenario.recover();
+      t.ok(scenario.height > height);
+    },
+  );
+}
+
+t.test(
+  'hybrid: the chain of the last vote stays in the journal until the counter has moved on',
+  async (t) => {
+    const scenario = await start('hybrid');
+    const { cluster, orderers } = scenario;
+    await order(scenario, 0);
+    // Orderer 0 alone votes for its proposal, and the next view orders another one in its place.
+    for (const peer of [1, 2]) cluster.epochNetworks.disconnect(0, peer);
+    scenario.submit(0);
+    await scenario.advance(50);
+    scenario.submit(1);
+    await scenario.waitUntil('the next view has begun', () => scenario.replicaOf(2).view > 0, 1);
+    orderers[2]!.kill();
+    // It journals the other chain, and loses power before its counter has voted for that.
+    orderers[0]!.counter.freeze(500);
+    cluster.epochNetworks.connect(0, 1);
+    await scenario.advance(400);
+    orderers[0]!.kill(false);
+    await scenario.recover();
+    t.equal(countOf(scenario, 'counter renewed'), 0);
+  },
+);
+
+t.test(
+  'hybrid: an idle orderer finds the next epoch, while a Byzantine one stays with it in the old one (B51)',
+  async (t) => {
+    const scenario = await Scenario.start({
+      profile: { faultModel: 'hybrid', n: 3, byzantine: new Map([[1, 'B51']]) },
+      attacks: new Map([[1, (setup) => stayInOldEpoch(setup, 2)]]),
+    });
+    const { cluster } = scenario;
+    cluster.stallLink(0, 2, 60_000);
+    reconfigure(cluster, 0);
+    await scenario.waitUntil(
+      'orderer 0 is in the next epoch',
+      () => scenario.channelOf(0).config.block > 0,
+    );
+    t.equal(scenario.channelOf(2).config.block, 0);
+    await scenario.recoverWithoutClients();
+    await scenario.recover();
+    t.strictSame(
+      [0, 1, 2].map((id) => scenario.channelOf(id).config.block),
+      [1, 0, 1],
+    );
+  },
+);
+
+for (const faultModel of twoPhaseModels) {
+  t.test(
+    `${faultModel}: an orderer whose disk returns to an earlier state votes again only in a new epoch`,
+    async (t) => {
+      const scenario = await start(faultModel);
+      const [primary, restored] = [scenario.orderers[0]!, scenario.orderers[1]!];
+      await order(scenario, 0);
+      const restore = restored.storage.snapshot();
+      // Only the primary and the restored orderer know of these votes, and neither has signed a block.
+      scenario.cluster.epochNetworks.disconnect(0, 2);
+      scenario.cluster.epochNetworks.disconnect(1, 2);
+      scenario.submit(0);
+      await scenario.waitUntil(
+        'the primary has decided',
+        () => primary.channel!.consensus.decided === 2,
+        0.1,
+      );
+      scenario.cluster.faultyIds.add(1);
+      restored.kill();
+      restore('image');
+      restored.start();
+      await scenario.waitUntil(
+        'it is recovering',
+        () => restored.channel?.consensus.recovering === true,
+      );
+      // From here on it is held to all invariants again.
+      scenario.cluster.faultyIds.delete(1);
+      scenario.cluster.checker.onAmnesia(1);
+      restored.mayHaveAmnesia = true;
+      await scenario.recover();
+      await scenario.waitUntil('it has recovered', () => !restored.mayHaveAmnesia);
+      t.ok(scenario.channelOf(1).config.block > 0);
+    },
+  );
+}

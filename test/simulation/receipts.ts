@@ -1,0 +1,30 @@
+/**
+ * Verifies receipts of a finished run with the shipped verifier: of the first and the last block of
+ * each epoch. A receipt must stay valid under the config of its block, whatever configs follow.
+ */
+import { parseBlock } from '../../ledger/block.ts';
+import { toHex } from '../../ledger/text.ts';
+import { makeReceipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
+import type { SimulatedCluster } from './simulated-cluster.ts';
+
+export function verifyReceipts(cluster: SimulatedCluster): void {
+  const { keys, checker, config, genesisBlock } = cluster;
+  const genesisHash = toHex(cluster.genesisHash);
+  const configBlocks: Uint8Array[] = [];
+  for (const { faultModel, blocks } of checker.blocksByEpoch()) {
+    for (const blockBytes of new Set([...blocks.slice(0, 1), ...blocks.slice(-1)])) {
+      const source = { channel: config.channel, genesisHash, blockBytes, index: 0, configBlocks };
+      const verdict = verifyReceipt(keys, makeReceipt(keys, source), genesisBlock);
+      if (verdict.ok && verdict.faultModel.name === faultModel)
+        cluster.countEvent('receipt verified');
+      else {
+        const why = verdict.ok
+          ? `it names the fault model ${verdict.faultModel.name}`
+          : verdict.why;
+        const number = parseBlock(blockBytes)?.header.number;
+        cluster.addFailure(`the receipt of block ${number} in ${faultModel} is wrong: ${why}`);
+      }
+    }
+    configBlocks.push(...blocks.slice(-1));
+  }
+}
