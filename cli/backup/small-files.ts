@@ -29,9 +29,9 @@ const wanted: Readonly<Record<Contents['kind'], Partial<Record<FileEntry['base']
     network: /^(fabric-network\.json|organizations)$|\.block$/,
   },
 };
-/** What running orderers and peers write into those folders. It must not come back with a restore. */
+/** What running orderers, counters and peers write into those folders. It must not come back with a restore. */
 const state =
-  /^(ledger|journal|channels|mark|tip|boot|evidence|production|pid|log|joining|restart\.block|replaced-\d+|\..*)$|\.(old|new|aside|unfinished)$/;
+  /^(counter|ledger|journal|channels|mark|tip|boot|evidence|production|pid|log|joining|restart\.block|replaced-\d+|\..*)$|\.(old|new|aside|unfinished)$/;
 /** Larger files are no settings or keys. */
 const fileBytesMax = 16 << 20;
 
