@@ -3,6 +3,7 @@
  * administrator, or from the config in force: a subverted orderer could report one that it holds itself.
  * An instance may come from the orderer, because a wrong one keeps only that orderer from voting.
  */
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
@@ -21,6 +22,8 @@ const connectionTimeoutMs = 5_000;
 export type NamedCounters = ReadonlyMap<number, CounterEntry>;
 
 type Orderer = Pick<Responder, 'id' | 'url'>;
+
+export const isHybrid = ({ faultModel }: ChannelConfig): boolean => faultModel.name === 'hybrid';
 
 export const hasSameKey = (a: CounterEntry | undefined, b: CounterEntry | undefined): boolean =>
   a !== undefined && b !== undefined && equalBytes(a.key, b.key);
@@ -61,7 +64,7 @@ export function withNamedCounters(
   if (missing.length === 0) return next;
   throw new Failure(
     'usage',
-    `The fault model hybrid needs a counter for each orderer. Create and start one on the machines of the orderers ${missing.join(', ')}, as docs/fault-models.md shows. Then add what \`verbatim counter create\` has printed: ${missing.map((id) => `--counter ${id}=<key>:<instance>`).join(' ')}`,
+    `The fault model hybrid needs a counter for each orderer. Create and start one on the machines of the orderers ${missing.join(', ')}, as docs/counter.md shows. Then add what \`verbatim counter create\` has printed: ${missing.map((id) => `--counter ${id}=<key>:<instance>`).join(' ')}`,
   );
 }
 

@@ -81,10 +81,11 @@ async function findQuorumProblem(
 }
 
 /** Version 0.1 reports neither `role` nor `notReady`. */
-function isVoting({ connected, role, notReady = [] }: MemberJson): boolean {
+function isVoting({ connected, role, lacksCounter, notReady = [] }: MemberJson): boolean {
   // Without a quorum every member has this sentence, which says nothing about the member itself.
   const reasons = notReady.filter((reason) => !/quorum/.test(reason));
-  return connected && role !== 'recovering' && role !== 'changing' && reasons.length === 0;
+  const hasRole = role !== 'recovering' && role !== 'changing';
+  return connected && hasRole && !lacksCounter && reasons.length === 0;
 }
 
 /**

@@ -5,7 +5,7 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { defaultSettings } from '../../ledger/config/settings.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { findConsenter, type Survey } from '../channel/administration.ts';
-import { requireRunningCounter } from '../channel/counters.ts';
+import { isHybrid, requireRunningCounter } from '../channel/counters.ts';
 import {
   fetchConfigs,
   fetchFurtherChannels,
@@ -96,7 +96,7 @@ async function chooseCounter(
   id: number,
   typed: CounterEntry | undefined,
 ): Promise<CounterEntry | undefined> {
-  const hybrid = configs.find(({ faultModel }) => faultModel.name === 'hybrid');
+  const hybrid = configs.find(isHybrid);
   if (hybrid === undefined) {
     if (typed === undefined) return undefined;
     throw new Failure('usage', '--counter is for the fault model hybrid, which no channel has.');
@@ -106,7 +106,7 @@ async function chooseCounter(
   if (counter !== undefined) return counter;
   throw new Failure(
     'usage',
-    `Orderer ${id} needs a counter for channel "${hybrid.channel}". Create and start one on its machine, as docs/fault-models.md shows. Then add what \`verbatim counter create\` has printed: --counter <key>:<instance>`,
+    `Orderer ${id} needs a counter for channel "${hybrid.channel}". Create and start one on its machine, as docs/counter.md shows. Then add what \`verbatim counter create\` has printed: --counter <key>:<instance>`,
   );
 }
 

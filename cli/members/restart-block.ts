@@ -10,6 +10,7 @@ import { toHex } from '../../ledger/text.ts';
 import type { Administration } from '../channel/administration.ts';
 import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
 import {
+  isHybrid,
   type NamedCounters,
   nameCounters,
   withNamedCounters,
@@ -79,7 +80,7 @@ export async function createRestartBlock(
     next = { ...next, ...replaceMember(next, member.id, member) } as typeof config;
   const { writers } = next;
   let consenters: readonly ConsenterEntry[] = next.consenters;
-  if (config.faultModel.name === 'hybrid') {
+  if (isHybrid(config)) {
     const named = withNamedCounters(consenters, await nameCounters(local, config, counters));
     consenters = await withRunningCounters(named, survivors);
   }
@@ -120,7 +121,7 @@ export async function listInstances(
   config: ChannelConfig,
   joined: readonly Survivor[],
 ): Promise<void> {
-  if (config.faultModel.name !== 'hybrid') return;
+  if (!isHybrid(config)) return;
   if ((await findRestartNumber(joined, config.faultModel.quorum)) !== 1) return;
   const { signer } = findAdministrator(config, administration.adminKey);
   const block = await createRestartBlock(administration, joined, 1, []);

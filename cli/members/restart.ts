@@ -13,6 +13,7 @@ import {
 } from '../channel/administration.ts';
 import { findAdministrator } from '../channel/config-change.ts';
 import {
+  isHybrid,
   type NamedCounters,
   nameCounters,
   withNamedCounters,
@@ -76,6 +77,11 @@ export async function restartNetwork(
   requireKeys(survey, survivors);
   const running = survey.responders.map(({ id }) => id).filter((id) => lost.includes(id));
   console.error(describeRisks(stopped, lost, running));
+  const kept = configs.some(isHybrid) ? lost.filter((id) => !named.has(id)) : [];
+  if (kept.length > 0)
+    console.error(
+      `The orderers ${kept.join(', ')} keep the counters that the config lists. If those are lost, too, name new ones with --counter.`,
+    );
   if (isDryRun) return 'The channel was not changed.';
 
   const joining: JoiningOrderer[] = [];
@@ -140,7 +146,7 @@ async function requireCounters(
   survivors: readonly Survivor[],
   typed: NamedCounters | undefined,
 ): Promise<NamedCounters> {
-  const hybrid = configs.find(({ faultModel }) => faultModel.name === 'hybrid');
+  const hybrid = configs.find(isHybrid);
   if (hybrid === undefined) {
     if (typed === undefined) return new Map();
     throw new Failure('usage', '--counter is for the fault model hybrid, which no channel has.');

@@ -85,14 +85,14 @@ export async function fetchChannelState(
   const why = notReadyReasons(health);
   if (health === undefined) return { state: 'unreachable', why };
   if (health.status === 'pass') return { state: 'ready', why, height };
-  const { history, consenter, counter } = health.checks;
+  const { history, consenter, counter, recovering } = health.checks;
   let deadEnd: string | undefined;
   if (isJoining && consenter?.status === 'fail')
     deadEnd = `Orderer ${id} is not in the channel config yet, because \`verbatim network replace ${id}\` was interrupted. Run it again.`;
   if (history?.status === 'fail')
     deadEnd = `Orderer ${id} takes no part in the order: ${history.hint}.`;
   return {
-    state: 'not ready',
+    state: recovering?.status === 'fail' ? 'recovering' : 'not ready',
     why,
     height,
     deadEnd,
@@ -131,7 +131,7 @@ export async function fetchNetworkState(
   }
   return {
     ...first,
-    ...(reasons.length > 0 && { state: 'not ready' }),
+    ...(reasons.length > 0 && first.state === 'ready' && { state: 'not ready' }),
     why: [first.why, ...reasons].filter(Boolean).join(', '),
     height: others.reduce((sum, { height }) => sum + Number(height), first.height ?? 0),
   };

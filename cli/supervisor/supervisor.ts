@@ -230,6 +230,14 @@ export class Supervisor {
       await Promise.all(open.map((id) => poll(id).catch((error) => failures.set(id, error))));
       // Without a quorum the others never become ready.
       if (waiting.size === 0 || !this.hasQuorum(ids, failures)) return reached;
+      // Only a quorum of the others can begin the epoch in which a recovering orderer votes again.
+      const recovering = [...waiting].filter(([, { state }]) => state === 'recovering');
+      const { n, quorum } = faultModelIn(this.network);
+      if (failures.size > 0 && n - failures.size - recovering.length < quorum) {
+        for (const [id, state] of recovering)
+          failures.set(id, new Failure('failed', describeState(id, state)));
+        return reached;
+      }
       // The restart that a standstill calls for needs an answer of each orderer that runs.
       const areListening = [...waiting.values()].every(({ state }) => state !== 'unreachable');
       const standstill = areListening ? findStandstill(waiting) : undefined;
@@ -237,7 +245,7 @@ export class Supervisor {
         for (const id of waiting.keys()) failures.set(id, new Failure('failed', standstill));
         return reached;
       }
-      const isOrdering = reached.size >= faultModelIn(this.network).quorum;
+      const isOrdering = reached.size >= quorum;
       if (isOrdering && areListening && performance.now() > lateAt) {
         for (const [id, state] of waiting) console.error(describeState(id, state));
         return reached;

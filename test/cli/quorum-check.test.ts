@@ -21,6 +21,7 @@ t.test('quorum check: a member that is connected but does not vote does not coun
     { connected: false },
     { role: 'recovering' },
     { role: 'changing' },
+    { lacksCounter: true },
     { notReady: ['It lags behind: its height is 3 of 90.'] },
   ];
   for (const cause of causes) t.strictSame(findVoters([responder(1, { 4: cause })]), [1, 2, 3]);
