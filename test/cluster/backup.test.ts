@@ -1,17 +1,22 @@
-/** Backups of a running orderer under load, and a network that continues after all were restored. */
+/** Backups of a running orderer under load, and a network that continues after all were restored, with counters. */
 
-import { rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { startBenchNetwork } from '../../bench/rest/network.ts';
-import { apiUrl, ordererHome } from '../../cli/network/home.ts';
+import { apiUrl, counterHome, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
-const own = await startBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });
+const own = await startBenchNetwork({
+  writers: 'anyone',
+  durability: 'sync',
+  faultModel: 'hybrid',
+  keep: false,
+});
 t.teardown(() => own.close());
 const { network } = own;
 const client = new Client({ orderers: network.orderers.map((id) => apiUrl(network, id)) });
@@ -46,7 +51,7 @@ t.test('restore: one orderer that has lost its folder votes again by itself', as
 
 t.test('restore: after all were restored, nothing is ordered before the restart', async (t) => {
   await supervise(network).stop();
-  t.match(await run('restore', file, '--orderer', '1', '2', '3', '4'), {
+  t.match(await run('restore', file, '--orderer', '1', '2', '3'), {
     code: 0,
     stdout: /goes on for \d+ blocks after the backup.*verbatim network restart/s,
   });
@@ -54,5 +59,15 @@ t.test('restore: after all were restored, nothing is ordered before the restart'
   const unknown = await fetch(`${apiUrl(network, 1)}/v1/blocks/999999`);
   t.equal(unknown.status, 503, 'no orderer can tell which blocks were certified');
   t.match(await run('network', 'restart'), { code: 0 });
+  await auditNetwork(network, [...before, await submit()]);
+});
+
+t.test('restore: a backup has no counter, so a lost network continues with new ones', async (t) => {
+  await supervise(network).stop();
+  for (const name of readdirSync(network.home))
+    rmSync(join(network.home, name), { recursive: true });
+  t.match(await run('restore', file), { code: 0 });
+  t.notOk(network.orderers.some((id) => existsSync(counterHome(network.home, id))));
+  t.match(await run('network', 'restart'), { code: 0, stderr: /Created counter 3/ });
   await auditNetwork(network, [...before, await submit()]);
 });

@@ -8,7 +8,7 @@ import { connectClient } from '../coordination/service.ts';
 import { commandLine, verbatim } from '../support/command-line.ts';
 import { until } from '../support/test-api.ts';
 
-const service = await startNetwork(t);
+const service = await startNetwork(t, 'crash');
 const flags = ['--min-session-timeout', '2000'];
 const [first, second] = await Promise.all([
   service.startGateway(flags),

@@ -30,7 +30,7 @@ const jaas = `Server { ${module} user_kafka="schön" user_solr="grün"; };
   Wrong { ${module} username="kafka" password="guess"; };`;
 writeFileSync(jaasFile, jaas);
 
-const network = await startNetwork(t);
+const network = await startNetwork(t, 'hybrid');
 const variables = {
   VERBATIM_GATEWAY_SASL_USERS: jaasFile,
   VERBATIM_GATEWAY_OPERATIONS_LISTEN: '127.0.0.1:0',

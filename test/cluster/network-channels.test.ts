@@ -1,4 +1,4 @@
-/** `verbatim network channels`, and changes of the members in a network with two channels. */
+/** `verbatim network channels`, and changes of the members in a hybrid network with two channels. */
 import { copyFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,6 +12,7 @@ import {
   channelFile,
   channelUrl,
   clientsFile,
+  counterHome,
   openNetwork,
   ordererHome,
 } from '../../cli/network/home.ts';
@@ -48,7 +49,7 @@ async function requireMembers(t: Test, ids: readonly number[]): Promise<void> {
 }
 
 t.test('channels add: creates a channel, and joins an orderer that was down', async (t) => {
-  await succeed(t, 'network init --access clients');
+  await succeed(t, 'network init --access clients --fault-model hybrid');
   // As in a network of an earlier version, the command line lacks the role administrator.
   rmSync(clientsFile(home));
   await createOwnClients(home);
@@ -58,18 +59,18 @@ t.test('channels add: creates a channel, and joins an orderer that was down', as
   await succeed(t, 'network up');
   t.match(await run('network channels add Trade'), { code: 2, stderr: /lowercase letters/ });
   const supervisor = supervise(openNetwork(home));
-  await supervisor.stop([4]);
+  await supervisor.stop([3]);
   t.match(await run('network channels add trade'), {
     code: 4,
-    stdout: /"trade" is ready at the orderers 1, 2, 3\./,
-    stderr: /Orderer 4 does not respond/,
+    stdout: /"trade" is ready at the orderers 1, 2\./,
+    stderr: /Orderer 3 does not respond/,
   });
   t.match(await run('network channels remove trade --yes'), { code: 4, stderr: /Nothing was/ });
   const genesis = readFileSync(channelFile(home, 'trade'));
-  await supervisor.launch([4]);
-  while ((await supervisor.state(4)).state !== 'not joined') await sleep(50);
-  t.match(await run('network status'), { code: 1, stdout: /^4 .*channel trade: not joined/m });
-  t.match(await succeed(t, 'network channels add trade'), 'orderers 1, 2, 3, 4.');
+  await supervisor.launch([3]);
+  while ((await supervisor.state(3)).state !== 'not joined') await sleep(50);
+  t.match(await run('network status'), { code: 1, stdout: /^3 .*channel trade: not joined/m });
+  t.match(await succeed(t, 'network channels add trade'), 'orderers 1, 2, 3.');
   t.strictSame(readFileSync(channelFile(home, 'trade')), genesis);
   t.match(JSON.parse(await succeed(t, 'network channels list --json')), [
     { name: 'main' },
@@ -100,12 +101,13 @@ t.test('members: each change covers all channels', async (t) => {
   await succeed(t, 'network add');
   await succeed(t, 'network rekey 2');
   await succeed(t, 'network remove 1');
-  await requireMembers(t, [2, 3, 4, 5]);
+  await requireMembers(t, [2, 3, 4]);
 
   await supervise(openNetwork(home)).stop([3, 4]);
   for (const id of [3, 4]) rmSync(ordererHome(home, id), { recursive: true });
+  rmSync(counterHome(home, 4), { recursive: true });
   t.match(await succeed(t, 'network restart --replace 3 4'), /block \d+ of channel "trade", block/);
-  await requireMembers(t, [2, 3, 4, 5]);
+  await requireMembers(t, [2, 3, 4]);
   await succeed(t, 'submit --channel trade', 'after the restart');
   await succeed(t, 'verify chain --channel trade');
 });
@@ -120,6 +122,7 @@ t.test('channels remove: deletes only with --yes, and frees the name', async (t)
   t.notOk(existsSync(channelFile(home, 'trade')));
   t.notOk(existsSync(join(ordererHome(home, 2), 'channels/trade')));
   // Its block 0 has the members of today, whose config is verified across the restart block.
+  // The counters have opened later epochs under this name, so it begins with a restart.
   await succeed(t, 'network channels add trade --writers anyone');
-  await requireMembers(t, [2, 3, 4, 5]);
+  await requireMembers(t, [2, 3, 4]);
 });

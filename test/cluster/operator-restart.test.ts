@@ -11,15 +11,20 @@ import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { verbatim } from '../support/command-line.ts';
 
-const own = await startBenchNetwork({ writers: 'anyone', durability: 'memory', keep: false });
+const own = await startBenchNetwork({
+  writers: 'anyone',
+  durability: 'memory',
+  faultModel: 'crash',
+  keep: false,
+});
 t.teardown(() => own.close());
 const { network } = own;
 const client = new Client({ orderers: network.orderers.map((id) => apiUrl(network, id)) });
 const restart = () => verbatim(['network', 'restart'], { VERBATIM_HOME: network.home });
 
 t.test('stop: an orderer that is stopped during its start loses no votes', async (t) => {
-  await supervise(network).stop([4]);
-  const args = [ordererProgram, '--home', ordererHome(network.home, 4)];
+  await supervise(network).stop([3]);
+  const args = [ordererProgram, '--home', ordererHome(network.home, 3)];
   const starting = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   await once(starting.stdout, 'data');
   starting.kill();

@@ -1,4 +1,4 @@
-/** All four orderers prune. Clients, an orderer that was down and a new one go on without the blocks. */
+/** All three orderers of a crash-tolerant channel prune. Clients, an orderer that was down and a new one go on without the blocks. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +13,12 @@ import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verbatim } from '../support/command-line.ts';
 
-const own = await createBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });
+const own = await createBenchNetwork({
+  writers: 'listed',
+  durability: 'sync',
+  faultModel: 'crash',
+  keep: false,
+});
 t.teardown(() => own.close());
 const { network } = own;
 const { home, channel, orderers } = network;
@@ -25,7 +30,7 @@ for (const id of orderers) {
 const trust = { crypto: nodeCrypto, genesis: readFileSync(genesisFile(home)) };
 const clientOf = (...ids: readonly number[]) =>
   new Client({ orderers: ids.map((id) => apiUrl(network, id)), trust });
-const client = clientOf(1, 2, 3);
+const client = clientOf(1, 2);
 const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: home });
 const sign = createEnvelopeSigner({ key: keyFile(home, 'client'), msp: clientMsp, channel });
 const oldestAt = async (id: number) => Number((await clientOf(id).chain()).oldest);
@@ -54,13 +59,13 @@ await run(
   'batchEnvelopesMax=10',
 );
 await submit(3);
-await supervise(network).stop([4]);
+await supervise(network).stop([3]);
 await submit(30);
 // Each start begins a segment.
-await Promise.all([1, 2, 3].map((id) => supervise(network).stop([id])));
-await start(1, 2, 3);
+await Promise.all([1, 2].map((id) => supervise(network).stop([id])));
+await start(1, 2);
 const recent = await submit(50);
-for (const id of [1, 2, 3]) while ((await oldestAt(id)) === 0) await sleep(20);
+for (const id of [1, 2]) while ((await oldestAt(id)) === 0) await sleep(20);
 const oldest = await oldestAt(1);
 
 t.test('pruning: clients are told which blocks are gone, and verify the others', async (t) => {
@@ -94,18 +99,18 @@ t.test('pruning: the channel cannot come to need the blocks again', async (t) =>
 });
 
 t.test('pruning: an orderer that was down skips the blocks, and votes', async (t) => {
-  await start(4);
-  t.ok((await oldestAt(4)) > 30);
-  await supervise(network).stop([3]);
-  t.match(await clientOf(4).submit(sign(Buffer.from('with 4'))), { status: 'certified' });
-  t.match(await clientOf(4).submit(recent.at(-1)!), { duplicate: true });
+  await start(3);
+  t.ok((await oldestAt(3)) > 30);
+  await supervise(network).stop([2]);
+  t.match(await clientOf(3).submit(sign(Buffer.from('with 3'))), { status: 'certified' });
+  t.match(await clientOf(3).submit(recent.at(-1)!), { duplicate: true });
 });
 
 t.test('pruning: a new orderer begins at the oldest block of the others', async (t) => {
-  t.match(await run('network', 'replace', '3'), { code: 0 });
-  t.ok((await oldestAt(3)) > 30);
+  t.match(await run('network', 'replace', '2'), { code: 0 });
+  t.ok((await oldestAt(2)) > 30);
   await supervise(network).stop([1]);
-  const { id } = await clientOf(3).submit(sign(Buffer.from('with 3')));
-  t.match(await clientOf(3).receipt(id), { members: { blocks: { length: 2 } } });
+  const { id } = await clientOf(2).submit(sign(Buffer.from('with 2')));
+  t.match(await clientOf(2).receipt(id), { members: { blocks: { length: 2 } } });
   t.match(await run('scrub'), { code: 0 });
 });

@@ -1,3 +1,3 @@
 import { networkSuite } from '../conformance/network.ts';
 
-networkSuite('tcp');
+networkSuite('tcp', 'hybrid');

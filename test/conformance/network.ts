@@ -1,4 +1,4 @@
-/** End-to-end test of four orderer processes that are connected by a given transport provider. */
+/** End-to-end test of orderer processes that are connected by a given transport provider. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
@@ -12,6 +12,7 @@ import { supervise } from '../../cli/network/orderers.ts';
 import { exitCodes, Failure } from '../../cli/terminal/failure.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { isCertified } from '../cluster/client-load.ts';
 
 /** Repeats the work after a timeout: an emulated machine may be too slow for the usual limits. */
@@ -25,14 +26,15 @@ async function retryOnTimeout<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-export function networkSuite(provider: Provider): void {
+export function networkSuite(provider: Provider, faultModel: FaultModelName): void {
   t.test(
-    `${provider} network: transactions are certified while the primary is killed and restarted`,
+    `${provider} network, ${faultModel}: transactions are certified while the primary is killed and restarted`,
     async (t) => {
       const ownNetwork = await createBenchNetwork({
         writers: 'listed',
         durability: 'sync',
         provider,
+        faultModel,
         keep: false,
       });
       t.teardown(() => ownNetwork.close());

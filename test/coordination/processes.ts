@@ -1,4 +1,4 @@
-/** Four orderers and their gateways, as the processes that users start. */
+/** Orderers and their gateways, as the processes that users start. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import type { Test } from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { type Network, openNetwork } from '../../cli/network/home.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { type CommandResult, commandLine, verbatim } from '../support/command-line.ts';
 
 export type GatewayProcess = {
@@ -32,7 +33,10 @@ export type ServiceProcesses = {
 };
 
 /** All processes end after the test. */
-export async function startNetwork(t: Test): Promise<ServiceProcesses> {
+export async function startNetwork(
+  t: Test,
+  faultModel: FaultModelName = 'byzantine',
+): Promise<ServiceProcesses> {
   const folder = await mkdtemp(join(tmpdir(), 'verbatim-'));
   const environment = {
     VERBATIM_HOME: join(folder, 'home'),
@@ -45,7 +49,7 @@ export async function startNetwork(t: Test): Promise<ServiceProcesses> {
     await run('network', 'down');
     await rm(folder, { recursive: true, force: true });
   });
-  const { code, stderr } = await run('network', 'up');
+  const { code, stderr } = await run('network', 'up', '--fault-model', faultModel);
   if (code !== 0) throw new Error(`the network has not started: ${stderr}`);
   const startGateway: ServiceProcesses['startGateway'] = async (
     args = [],

@@ -2,4 +2,4 @@ import { networkSuite } from '../conformance/network.ts';
 
 // An emulated machine is slow: a correct primary must not be replaced for that.
 process.env['VERBATIM_VIEW_TIMEOUT_MS'] = '10000';
-networkSuite('verbs');
+networkSuite('verbs', 'crash');
