@@ -12,7 +12,7 @@ import { watchLaggingPeers } from '../shared/null-requests.ts';
 import { applySharedInput, passTime, type Tick } from '../shared/progress.ts';
 import { mayProposeEarly } from '../shared/proposing.ts';
 import { checkForRollback, onChainsChecked } from '../shared/rollback-check.ts';
-import { findSlot } from '../shared/state.ts';
+import { findSlot, type Peer } from '../shared/state.ts';
 import { onStatus, sendStatus } from '../shared/status.ts';
 import {
   countSuspicions,
@@ -116,11 +116,14 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
     case 'stable-checkpoint':
       onCheckpointCertificate(state, message.certificate, out);
       return;
-    case 'status':
+    case 'status': {
+      const peer = state.peers[from] as Peer;
+      peer.requestedView = Math.max(peer.requestedView, message.requestedView);
       retransmit(state, from, onStatus(state, from, message, out), message, out);
       beginVoting(state, out);
       startViewChange(state, countSuspicions(state), out);
       return;
+    }
     case 'view-change':
       if (!onViewChange(state, message, out)) return;
       startViewChange(state, countSuspicions(state), out);

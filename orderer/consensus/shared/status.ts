@@ -70,7 +70,6 @@ export function onStatus(
   peer.status = status;
   // Earlier versions report the clock 0 until their first tick.
   peer.clockOffset = status.clock === 0 ? 0 : status.clock - state.clock;
-  peer.requestedView = Math.max(peer.requestedView, status.requestedView);
   peer.suspectedView = status.suspectedView;
   if (state.ticks - peer.checkedAt < state.config.statusTicks) return undefined;
   const { checkedStatus } = peer;

@@ -58,6 +58,7 @@ export function onProposal(
     config.trace?.('proposal not accepted', { reason, replica: from, view, sequence });
     return;
   }
+  if (sequence <= state.decided) return;
   if (slot.proposedView === view) {
     if (slot.proposedHead !== head)
       out.push({ kind: 'report', fault: { code: 'equivocation', replica: from, view, sequence } });

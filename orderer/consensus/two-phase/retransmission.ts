@@ -3,13 +3,16 @@
 import type { Report } from '../../../counter/interface.ts';
 import { compareVotes } from '../../../counter/report.ts';
 import type { Status } from '../shared/message.ts';
+import { isViewActive } from '../shared/state.ts';
 import { missingCheckpoints } from '../shared/status.ts';
+import type { ReplicaId } from '../types.ts';
 import type { Message } from './message.ts';
 import type { Replica } from './state.ts';
 
 /** `previous`: its status of one interval ago. */
 export function* missingMessages(
   state: Replica,
+  to: ReplicaId,
   previous: Status,
   status: Status,
 ): Generator<Message> {
@@ -23,6 +26,13 @@ export function* missingMessages(
     isStuck && votedView >= status.view && sequence > Math.max(status.decided, proof.sequence);
   const lacksOwn = own.view > (status.lastReceived[config.self]?.view ?? 0) || isUndecided(own);
   if (lacksOwn) yield { kind: 'report', report: own };
+  // A Byzantine replica may have helped only this one to go from view to view. The reports that took it
+  // there let the other replica join at once, instead of waiting for the timeout of each view.
+  for (const report of isViewActive(state) ? [] : state.reports) {
+    const isOfThird = report !== own && report.replica !== to;
+    if (isOfThird && Math.min(report.view, state.requestedView) > status.requestedView)
+      yield { kind: 'report', report };
+  }
   // Not `state.highest`, which may stand for a proposal.
   const highest = state.reports.reduce((a, b) => (compareVotes(b, a) > 0 ? b : a), own);
   const lacksHighest = highest.votedView > status.view || isUndecided(highest);

@@ -25,6 +25,7 @@ import type { ReplicaId, View } from '../types.ts';
 import { isBlockedByConfig, onReady } from './completeness.ts';
 import { callCounter, onCounterAnswered } from './counter-calls.ts';
 import { emitDecisions, hasConflictingDecision } from './deciding.ts';
+import { explainStandstill } from './explain.ts';
 import type { Effect, Input, Message } from './message.ts';
 import { journalNewestProposal, onProposal, propose } from './proposals.ts';
 import { onProof, onReport } from './reports.ts';
@@ -108,7 +109,9 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
       return;
     case 'status': {
       const previous = onStatus(state, from, message, out);
-      for (const missing of previous === undefined ? [] : missingMessages(state, previous, message))
+      for (const missing of previous === undefined
+        ? []
+        : missingMessages(state, from, previous, message))
         out.push({ kind: 'send', to: from, message: missing });
       checkForRollback(state, state.own.view, out);
       leaveView(state, countSuspicions(state));
@@ -140,6 +143,7 @@ function onTick(state: Replica, tick: Tick, out: Effect[]): void {
   leaveView(state, countSuspicions(state));
   leaveView(state, watchViewChange(state));
   requestStateTransfer(state, out);
+  if (state.ticks - state.lastStatusAt >= state.config.statusTicks) explainStandstill(state);
   forgetMissing(state);
   if (state.ticks % state.config.statusTicks === 0 && hasConflictingDecision(state))
     out.push({

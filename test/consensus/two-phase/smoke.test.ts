@@ -26,6 +26,8 @@ class Cluster {
   readonly ordered = new Set<number>();
   readonly effects: [replica: number, effect: Effect][] = [];
   readonly replicas: (Replica | undefined)[] = [];
+  /** True while all messages between replicas are lost. */
+  isPartitioned = false;
   readonly #name: 'crash' | 'hybrid';
   readonly #context: CodecContext;
   readonly #epoch: CounterEpoch;
@@ -89,6 +91,13 @@ class Cluster {
       this.#runAll({ kind: 'tick', clock: 1, missedTicks: 0, connected });
   }
 
+  /** The Byzantine host of a counter leaves a view, and tells only one replica. */
+  leaveSecretly(from: number, to: number, view: number): void {
+    const answer = this.#counters[from]!.call({ kind: 'leave', view });
+    if (answer.kind !== 'report') throw new Error('the counter refused to leave');
+    this.#inputs.push([to, { kind: 'message', from, message: answer }]);
+  }
+
   #runAll(input: Input): void {
     for (const replica of this.replicas.keys()) this.#inputs.push([replica, input]);
     for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
@@ -128,6 +137,7 @@ class Cluster {
   }
 
   #send(from: number, to: number, sent: Message): void {
+    if (this.isPartitioned) return;
     const { laneOf, encodeProposal, decodeProposal, encodeFrame, decodeFrame } = twoPhase.messages;
     const frame = laneOf(sent) === 'frame' ? encodeFrame(sent) : undefined;
     const message = frame
@@ -179,5 +189,22 @@ t.test(
     const vote = ['persist proof', 'persist link', 'persist vote', 'send report', 'decide'];
     t.strictSame(effectsOf(0), ['early proposal', ...vote]);
     t.strictSame(effectsOf(1), vote);
+  },
+);
+
+t.test(
+  'two-phase, hybrid: a replica joins one that a Byzantine replica took many views ahead',
+  async (t) => {
+    const cluster = new Cluster('hybrid', 3);
+    cluster.replicas[2] = undefined;
+    cluster.isPartitioned = true;
+    cluster.leaveSecretly(2, 1, 1000);
+    cluster.submit(1);
+    cluster.tick(5000);
+    t.ok(cluster.replicas[1]!.requestedView > 10);
+    cluster.isPartitioned = false;
+    // The timeouts of two views, which have doubled up to their limit.
+    cluster.tick(2 * 64 * config.viewTimeoutTicks);
+    t.equal(cluster.ordered.size, 1);
   },
 );
