@@ -27,7 +27,12 @@ for (const format of releasedFormats) {
     };
     t.teardown(() => verbatim(['network', 'down'], environment));
 
-    t.match(await run('network up'), /^Ready: 1, 2, 3, 4, 5$/m);
+    const { orderers, faultModel } = JSON.parse(await readFile(join(home, 'network.json'), 'utf8'));
+    if (faultModel === 'hybrid') {
+      // A counter never continues from a copy of its state.
+      t.match(await verbatim(['network', 'up'], environment), { stderr: /network restart/ });
+      t.match(await run('network restart'), `continues with block ${contents.blocks.length},`);
+    } else t.match(await run('network up'), new RegExp(`^Ready: ${orderers.join(', ')}$`, 'm'));
     const base = Number(environment.VERBATIM_BASE_PORT);
     const token = await readFile(join(home, 'client/token'), 'utf8').catch(() => '');
     const headers = token === '' ? {} : { authorization: `Bearer ${token.trim()}` };
@@ -40,9 +45,9 @@ for (const format of releasedFormats) {
     };
     await checkChain(`http://127.0.0.1:${base}`, contents);
 
-    const next = contents.blocks.length;
+    const next = contents.blocks.length + (faultModel === 'hybrid' ? 1 : 0);
     t.match(await run('submit', 'new'), new RegExp(`block ${next}, index 0`));
-    for (let port = base; port < base + 5; port++)
+    for (let port = base; port < base + orderers.length; port++)
       await run(`verify chain --from localhost:${port}`);
 
     for (const [name, chain] of Object.entries(contents.channels ?? {})) {
