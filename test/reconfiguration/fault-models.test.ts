@@ -224,8 +224,11 @@ t.test('fault models: a change needs all versions and the own counter to fit', a
   t.match(await update(0, toHybrid), { code: 'config-invalid', why: /whose counter is/ });
   socket.listen(listed);
   t.strictSame(socket.calls, [], 'no other model calls the counter');
+  const { registerCount } = at(0).channel.epoch.board;
   t.match(await update(0, toHybrid), { status: 'certified' });
   await network.whenInEpoch(1);
+  const { board } = at(0).channel.epoch;
+  t.equal(board.registerCount, registerCount, 'so an earlier version learns why it is refused');
   t.match(await network.submit(1), { status: 'certified' });
   const kinds: number[] = [];
   cluster.crash(2).journal.reopen(({ kind }) => kinds.push(kind));

@@ -58,13 +58,17 @@ function noRegisters(): never {
   throw new Error('the two-phase protocol has no vote registers');
 }
 
-/** A report does not fit into a register. So the vote board has only the sections of attestations. */
+/**
+ * A report does not fit into a register, so the sections of votes stay empty. The board has them
+ * nevertheless, as in PBFT: an earlier version takes the channel for a `byzantine` one, and with another
+ * number of registers its handshake would fail before the versions are compared, without a reason.
+ */
 export const voteCodec: VoteCodec<Message> = {
-  sections: 0,
+  sections: 2,
   registerBytes: 48,
   indexOf: noRegisters,
   encode: noRegisters,
-  decode: noRegisters,
+  decode: () => undefined,
 };
 
 function encodeForRing(message: RingMessage): Uint8Array {
