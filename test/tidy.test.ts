@@ -98,6 +98,17 @@ t.test('coordination: the state machine depends on no clock, locale or randomnes
   );
 });
 
+t.test('counter: the rules depend on no clock, locale or randomness', async (t) => {
+  const pure = all.filter(({ path }) =>
+    fits(path, ['counter/', '!counter/client', '!counter/process/']),
+  );
+  t.ok(pure.length > 0);
+  t.strictSame(
+    pure.flatMap((source) => matchingLines(source, [...nondeterministic, /\b(Buffer|crypto)\b/])),
+    [],
+  );
+});
+
 t.test('files: every source file is imported or started', async (t) => {
   const imported = new Set([
     ...entries,

@@ -1,4 +1,7 @@
-/** The hashes, signatures and random bytes of the counter's process, from Node alone. */
+/**
+ * The hashes, signatures and random bytes of the counter's process, from Node alone. libsodium would sign and
+ * verify in half the time, but a subverted package of the orderer would then run in its counter, too.
+ */
 import {
   createHash,
   createPublicKey,

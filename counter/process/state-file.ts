@@ -38,6 +38,7 @@ export const channelsMax = 2000;
 export const stateFileName = 'state';
 const label = 'verbatim/counter-state/1';
 const sectorBytes = 512;
+const sectorsPerPage = 8;
 const contentBytes = sectorBytes - digestBytes;
 const fileBytes = (1 + channelsMax) * sectorBytes;
 /** Longer than a step of the clock that gives files their times. */
@@ -152,7 +153,9 @@ export async function writeState(
     const sectors = Array.from({ length: 1 + channelsMax }, (_, index) =>
       sectorOf(index, contents[index] ?? new Uint8Array(0)),
     );
-    writeFileSync(file, Buffer.concat(sectors));
+    // One large write would make large pages in Linux's cache, which double the CPU time of each sync.
+    for (let first = 0; first < sectors.length; first += sectorsPerPage)
+      writeFileSync(file, Buffer.concat(sectors.slice(first, first + sectorsPerPage)));
     fsyncSync(file);
     renameSync(unfinished, join(folder, stateFileName));
     syncFolder(folder);
