@@ -16,7 +16,7 @@ import { assert } from '../shared/invariants.ts';
 import { beginRecovering } from '../shared/rollback-check.ts';
 import { isChainJournalled, journalChain } from './journalling.ts';
 import type { Effect } from './message.ts';
-import { recordReport } from './reports.ts';
+import { highestKnownSequence, recordReport } from './reports.ts';
 import type { Replica } from './state.ts';
 import { findNextCall } from './voting.ts';
 
@@ -59,6 +59,7 @@ export function onCounterAnswered(state: Replica, answer: CounterAnswer, out: Ef
   if (state.recovering) return;
   state.counterFault = findCounterFault(state, answer, call.vote);
   if (state.counterFault === undefined && answer.kind === 'report') {
+    if (!state.isCounterRead) state.accepted = Math.max(state.decided, highestKnownSequence(state));
     state.isCounterRead = true;
     onOwnReport(state, answer.report, call.type === 'lead', out);
     return;

@@ -47,14 +47,19 @@ export function onProposal(
     out.push({ kind: 'report', fault: { code: 'bad-proposal', replica: from, view, sequence } });
     return;
   }
+  // Only a report begins a view: a replica must be able to prove to others that it has begun.
+  if (view !== state.view) {
+    const reason = 'it is of another view';
+    config.trace?.('proposal not accepted', { reason, replica: from, view, sequence });
+    return;
+  }
   // In `crash` a primary proposes one chain in its view, even across a restart. So backups may accept
   // the proposal like its vote. It is never counted as one: the primary may not have it on disk.
   if (config.localCounter !== undefined)
     recordVote(state, { replica: from, view, votedView: view, sequence, head, signature: '' });
-  const slot = view === state.view ? getOrCreateSlot(state, sequence) : undefined;
+  const slot = getOrCreateSlot(state, sequence);
   if (slot === undefined) {
-    const reason =
-      view === state.view ? 'its sequence is outside the window' : 'it is of another view';
+    const reason = 'its sequence is outside the window';
     config.trace?.('proposal not accepted', { reason, replica: from, view, sequence });
     return;
   }

@@ -7,7 +7,7 @@ import type { CounterVote, Report } from '../../../counter/interface.ts';
 import { compareVotes } from '../../../counter/report.ts';
 import { isInWindow, type Peer } from '../shared/state.ts';
 import { beginView } from '../shared/views.ts';
-import type { ReplicaId } from '../types.ts';
+import type { ReplicaId, Sequence } from '../types.ts';
 import { findGap } from './completeness.ts';
 import { adoptProof, countVotes, proofOf } from './deciding.ts';
 import { getOrCreateSlot, removeAbandonedLinks } from './links.ts';
@@ -111,14 +111,14 @@ export function recordVote(state: Replica, report: Report): void {
   if (report.votedView > state.view) enterView(state, report);
 }
 
+/** The end of the view's chain. It is limited to the window, because it may be a mere claim. */
+export function highestKnownSequence({ highest, lowWatermark, config }: Replica): Sequence {
+  return Math.min(highest.sequence, lowWatermark + config.window);
+}
+
 /** A replica that has requested a higher view enters this one too. It follows, and does not vote. */
 function enterView(state: Replica, vote: CounterVote): void {
-  // The sequence is only the primary's claim until its chain is complete.
-  beginView(
-    state,
-    vote.votedView,
-    Math.min(vote.sequence, state.lowWatermark + state.config.window),
-  );
+  beginView(state, vote.votedView, highestKnownSequence(state));
   // A primary proposes only in a view that it has begun since its start (`counter-calls.ts`).
   state.restoredView = state.view;
   state.unvoted = [];

@@ -65,6 +65,9 @@ export function restore(config: CoreConfig, id: Digest, start: Start<CoreRecord>
     if (report.replica !== config.self) recordReport(state, report);
   // Proposals in this view may have been sent without a record: do not propose there again.
   state.restoredView = state.view;
+  // Until the counter has answered, any link in the journal may have its vote, and a certified block.
+  if (!state.isCounterRead && !state.recovering)
+    state.accepted = Math.max(state.accepted, state.lastVoted);
   // In `hybrid` the answer of the counter is sent instead.
   state.shouldResend = state.isCounterRead && !state.recovering;
   return state;

@@ -6,11 +6,23 @@ import type { Status } from '../shared/message.ts';
 import { isViewActive } from '../shared/state.ts';
 import { missingCheckpoints } from '../shared/status.ts';
 import type { ReplicaId } from '../types.ts';
-import type { Message } from './message.ts';
+import type { Effect, Message } from './message.ts';
 import type { Replica } from './state.ts';
 
-/** `previous`: its status of one interval ago. */
-export function* missingMessages(
+/** `previous`: as `onStatus` returned it. */
+export function retransmit(
+  state: Replica,
+  to: ReplicaId,
+  previous: Status | undefined,
+  status: Status,
+  out: Effect[],
+): void {
+  if (previous === undefined) return;
+  for (const message of missingMessages(state, to, previous, status))
+    out.push({ kind: 'send', to, message });
+}
+
+function* missingMessages(
   state: Replica,
   to: ReplicaId,
   previous: Status,

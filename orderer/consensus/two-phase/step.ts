@@ -30,7 +30,7 @@ import type { Effect, Input, Message } from './message.ts';
 import { journalNewestProposal, onProposal, propose } from './proposals.ts';
 import { onProof, onReport } from './reports.ts';
 import { forgetMissing, onLink, onLinkRequest, requestMissing } from './requests.ts';
-import { missingMessages } from './retransmission.ts';
+import { retransmit } from './retransmission.ts';
 import type { Replica } from './state.ts';
 
 /** Changes the state by one input. Execute the effects in the order given (see `effect.ts`). */
@@ -107,16 +107,11 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
     case 'stable-checkpoint':
       onCheckpointCertificate(state, message.certificate, out);
       return;
-    case 'status': {
-      const previous = onStatus(state, from, message, out);
-      for (const missing of previous === undefined
-        ? []
-        : missingMessages(state, from, previous, message))
-        out.push({ kind: 'send', to: from, message: missing });
+    case 'status':
+      retransmit(state, from, onStatus(state, from, message, out), message, out);
       checkForRollback(state, state.own.view, out);
       leaveView(state, countSuspicions(state));
       return;
-    }
     default:
       unreachable(message);
   }

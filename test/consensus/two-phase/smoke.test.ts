@@ -208,3 +208,21 @@ t.test(
     t.equal(cluster.ordered.size, 1);
   },
 );
+
+t.test(
+  'two-phase, hybrid: before its counter answers, a restarted replica counts its links as accepted',
+  async (t) => {
+    const cluster = new Cluster('hybrid', 3);
+    cluster.submit(1);
+    cluster.submit(2);
+    cluster.start(1);
+    t.equal(twoPhase.status(cluster.replicas[1]!).accepted, 2);
+  },
+);
+
+t.test('two-phase, crash: a proposal does not begin a view', async (t) => {
+  const replica = new Cluster('crash', 3).replicas[2]!;
+  const link = replica.config.linkOf(id, { content: 'null', sequence: 1, time: 0, references: [] });
+  step(replica, { kind: 'message', from: 1, message: { kind: 'proposal', view: 1, link } });
+  t.equal(replica.view, 0);
+});
