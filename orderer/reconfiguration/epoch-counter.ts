@@ -126,7 +126,7 @@ export class EpochCounter implements ReplicaCounter {
     else if (this.#refusal === 'other-instance') this.#lose(otherInstance);
     else if (this.#refusal === 'old-epoch')
       this.#lose(
-        'the counter has opened a later epoch, so the folder of the orderer is an old copy',
+        'the counter has opened a later epoch: the folder of the orderer is an old copy, or an earlier channel had this name',
       );
   }
 

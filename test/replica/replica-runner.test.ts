@@ -77,3 +77,41 @@ t.test('runner: a decision waits until the records before it are durable', async
   for (const onDurable of writes) onDurable();
   t.strictSame(events, ['persist', 'decide']);
 });
+
+t.test('runner: the counter is called behind the records, and not after the epoch', async (t) => {
+  const events: string[] = [];
+  const writes: (() => void)[] = [];
+  const effects = [{ kind: 'persist', record: {} }, { kind: 'call-counter' }];
+  const step = (_: unknown, { kind }: { kind: string }) => {
+    events.push(kind);
+    return kind === 'certified' ? effects : [];
+  };
+  let answer = (): void => {};
+  const dependencies = {
+    protocol: { ...pbft, step },
+    context: { n: 3 },
+    board: new VoteBoard(pbft.votes, 3, config.window),
+    journal: { whenDurable: (onDurable: () => void) => writes.push(onDurable) },
+    counter: {
+      call(_: unknown, done: () => void) {
+        events.push('call');
+        answer = done;
+      },
+    },
+    port: { persist() {}, turn() {} },
+  } as unknown as ConstructorParameters<typeof ReplicaRunner>[2];
+  const runner = new ReplicaRunner(undefined, 1, dependencies);
+  const beginCall = (): void => {
+    runner.input({ kind: 'certified', sequence: 0 });
+    runner.turn();
+  };
+  beginCall();
+  t.strictSame(events, ['certified']);
+  writes.shift()!();
+  answer();
+  t.strictSame(events.splice(0), ['certified', 'call', 'counter-answered']);
+  beginCall();
+  runner.close();
+  writes.shift()!();
+  t.strictSame(events, ['certified']);
+});
