@@ -57,22 +57,27 @@ export function broadcastStream(
   });
 }
 
-/** Reports the number of transactions in each new block. Resolves when the stream is open. */
+/**
+ * Reports the number of transactions in each new block. Resolves to true when the stream is open, and to
+ * false if the orderer is unavailable, as Fabric's Raft orderers are until they have a leader.
+ */
 export function deliver(
   connection: GrpcConnection,
   envelopes: Envelopes,
   onBlock: (count: number) => void,
-): Promise<void> {
+): Promise<boolean> {
   return new Promise((resolve) => {
     let isOpen = false;
     const call = connection.call('Deliver', (response) => {
       const block = getBytes(response, proto.DeliverResponse.block);
-      if (block.length === 0)
-        throw new Error(
-          `Deliver ended with status ${getUint(response, proto.DeliverResponse.status)}`,
-        );
+      const status = getUint(response, proto.DeliverResponse.status);
+      if (status === 503 && !isOpen) {
+        call.cancel();
+        return resolve(false);
+      }
+      if (block.length === 0) throw new Error(`Deliver ended with status ${status}`);
       // The first block is the newest one that existed before.
-      if (!isOpen) resolve();
+      if (!isOpen) resolve(true);
       else
         onBlock(getRepeatedBytes(getBytes(block, proto.Block.data), proto.BlockData.data).length);
       isOpen = true;

@@ -82,11 +82,13 @@ export function openLoad({ network, size, presignedCount }: Plan, results: Resul
     async start(kind: LoadKind) {
       const all = network.orderers.map(connect);
       connections = [...all, connect(1)];
-      await deliver(connections.at(-1)!, envelopes, (count) => {
+      const onDelivery = (count: number): void => {
         results.transactions += count;
         delivered += count;
         onBlock();
-      });
+      };
+      const isOpen = () => deliver(connections.at(-1)!, envelopes, onDelivery);
+      await waitUntil('Deliver is unavailable', isOpen, orderTimeoutMs);
       if (kind === loadKinds[0]) {
         envelopes.restart();
         delivered = 0;
