@@ -38,6 +38,7 @@ const longTests = [
   'cluster/dashboard',
   'cluster/disk-damage',
   'cluster/fabric',
+  'cluster/fabric-fault-models',
   'cluster/fabric-restart',
   'cluster/fault-models',
   'cluster/four-hosts',

@@ -133,7 +133,7 @@ function ordererGroup(options: ChannelOptions): ConfigGroup {
       ChannelRestrictions: empty,
       ConsensusType: encodeMessage('ConsensusType', {
         type,
-        metadata: withFastPath(metadata, fastPath && faultModel === 'byzantine'),
+        metadata: withFastPath(metadata, fastPath),
       }),
       ...(isBft && {
         Orderers: encodeMessage('Orderers', { consenterMapping: consenters }),

@@ -22,5 +22,5 @@ export async function prepareCounter(
 /** For orderers on other machines: a line that follows the advice to start them, if they have counters. */
 export function counterAdvice({ home, orderers }: FabricNetwork): string {
   if (!orderers.some((id) => hasCounter(counterFolder(home, id)))) return '';
-  return '\nThe subfolder `counter` of an orderer has its trusted counter. Copy it, too, and start it there with `verbatim counter run --home`, as another user (docs/fault-models.md).';
+  return '\nThe subfolder `counter` of an orderer has its trusted counter. Copy it, too, and start it there with `verbatim counter run --home`, as another user (docs/counter.md). Never start a second copy of it.';
 }

@@ -6,35 +6,40 @@ import { counterFolder, ordererFolder } from '../../cli/fabric/home.ts';
 import { createCounter } from '../../counter/process/folder.ts';
 import { startNetwork } from '../fabric/support/cli-network.ts';
 
-t.test('fabric network: continues with a majority, and outlasts the loss of counters', async (t) => {
-  const { home, run, fabric, submit, fetchChain, findRejections } = await startNetwork(
-    t,
-    ...['--fault-model', 'crash'],
-  );
-  t.match(await run('fabric', 'orderer', 'fault-model', 'hybrid'), {
-    code: 0,
-    stdout: /hybrid. It tolerates 1 of 3/,
-  });
-  await fabric('kill', '1');
-  t.match(await submit(2), /^block \d+$/);
-  t.match(await fabric('status'), { stdout: /Fault model: hybrid.*user of their orderer.*2, 3/s });
-  t.match(await run('fabric', 'orderer', 'fault-model', 'crash'), {
-    code: 1,
-    stderr: /has not reported its state/,
-  });
+t.test(
+  'fabric network: continues with a majority, and outlasts the loss of counters',
+  async (t) => {
+    const { home, run, fabric, submit, fetchChain, findRejections } = await startNetwork(
+      t,
+      ...['--fault-model', 'crash'],
+    );
+    t.match(await run('fabric', 'orderer', 'fault-model', 'hybrid'), {
+      code: 0,
+      stdout: /hybrid. It tolerates 1 of 3/,
+    });
+    await fabric('kill', '1');
+    t.match(await submit(2), /^block \d+$/);
+    t.match(await fabric('status'), {
+      stdout: /Fault model: hybrid.*user of their orderer.*2, 3/s,
+    });
+    t.match(await run('fabric', 'orderer', 'fault-model', 'crash'), {
+      code: 1,
+      stderr: /has not reported its state/,
+    });
 
-  // The counter of orderer 2 is a copy afterwards, and that of orderer 3 has another key.
-  await fabric('down');
-  const moved = ordererFolder(home, 2);
-  execFileSync('cp', ['-a', moved, `${moved}.copy`]);
-  rmSync(moved, { recursive: true });
-  renameSync(`${moved}.copy`, moved);
-  rmSync(counterFolder(home, 3), { recursive: true });
-  const { key, instance } = await createCounter(counterFolder(home, 3));
-  const option = `--counter 3=${key}:${instance}`;
-  t.match(await fabric('restart'), { code: 1, stderr: `add ${option}` });
-  t.match(await fabric('restart', ...option.split(' ')), { code: 0, stdout: /orders again/ });
-  await fabric('kill', '1');
-  t.match(await submit(3), /^block \d+$/);
-  t.strictSame(findRejections(await fetchChain(3), 'v3'), []);
-});
+    // The counter of orderer 2 is a copy afterwards, and that of orderer 3 has another key.
+    await fabric('down');
+    const moved = ordererFolder(home, 2);
+    execFileSync('cp', ['-a', moved, `${moved}.copy`]);
+    rmSync(moved, { recursive: true });
+    renameSync(`${moved}.copy`, moved);
+    rmSync(counterFolder(home, 3), { recursive: true });
+    const { key, instance } = await createCounter(counterFolder(home, 3));
+    const option = `--counter 3=${key}:${instance}`;
+    t.match(await fabric('restart'), { code: 1, stderr: `add ${option}` });
+    t.match(await fabric('restart', ...option.split(' ')), { code: 0, stdout: /orders again/ });
+    await fabric('kill', '1');
+    t.match(await submit(3), /^block \d+$/);
+    t.strictSame(findRejections(await fetchChain(3), 'v3'), []);
+  },
+);

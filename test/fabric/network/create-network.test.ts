@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } 
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { listSmallFiles } from '../../../cli/backup/small-files.ts';
 import { addOrderer } from '../../../cli/fabric/change-orderers.ts';
 import {
   createFabricNetwork,
@@ -168,4 +169,15 @@ t.test('replace: an interruption does not cost the saved folder of the old order
   mkdirSync(ledgerOf(folder), { recursive: true });
   keepOldFolder(folder);
   t.notOk(existsSync(join(ledgerOf(`${folder}.old`), 'blocks')), 'a later orderer takes its place');
+});
+
+t.test('fabric network: five hybrid orderers get a Raft channel, and counters', async (t) => {
+  const { home, config } = await create(t, { orderers: [1, 2, 3, 4, 5], faultModel: 'hybrid' });
+  t.match(config, { consensus: { type: 'etcdraft' }, faultModel: { name: 'hybrid', quorum: 3 } });
+  const saved = listSmallFiles('fabric', { network: home }).map(({ path }) => path);
+  t.ok(saved.some((path) => path.endsWith('orderer5.example.com/orderer.yaml')));
+  t.notOk(
+    saved.some((path) => path.includes('/counter/')),
+    'a backup has no counter',
+  );
 });
