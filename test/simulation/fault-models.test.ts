@@ -144,3 +144,17 @@ for (const faultModel of twoPhaseModels) {
     },
   );
 }
+
+for (const faultModel of twoPhaseModels) {
+  t.test(`${faultModel}: a restarted orderer journals each decision whose block it may sign`, async (t) => {
+    const scenario = await start(faultModel);
+    const [, silent, restarted] = scenario.orderers;
+    restarted!.kill();
+    await order(scenario, 0);
+    // The check for an old copy waits for this orderer.
+    silent!.kill();
+    restarted!.start();
+    await scenario.waitUntil('it has decided', () => restarted!.channel?.consensus.decided === 1, 1);
+    t.equal(scenario.replicaOf(2).lastJournalled, 1, 'so the next start finds no forgotten block');
+  });
+}

@@ -105,6 +105,9 @@ function emitDecision(state: Replica, out: Effect[]): boolean {
 function findObstacle(state: Replica, link: HeldLink): string | undefined {
   if (!continuesDecisions(state, link.previous)) return 'it contradicts the last decision';
   if (!hasPayload(state, link)) return 'batches are missing';
+  // Its block would be signed without a record, and the next start would take the journal for an old copy.
+  if (state.isAwaitingPeerHistory && link.proposal.sequence > state.lastVoted)
+    return 'it is not known yet whether the journal is an old copy';
   return isBlockedByConfig(state, link.proposal.sequence) ? reasons.config : undefined;
 }
 
