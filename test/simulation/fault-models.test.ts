@@ -1,6 +1,7 @@
 /** Whole orderers in the fault models `hybrid` and `crash`, and changes between all three models. */
 import t from 'tap';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import type { SharedState } from '../../orderer/consensus/shared/state.ts';
 import { verifyReceipts } from './receipts.ts';
 import { reconfigure, submitFaultModel } from './reconfigure.ts';
 import { Scenario } from './scenario.ts';
@@ -146,15 +147,56 @@ for (const faultModel of twoPhaseModels) {
 }
 
 for (const faultModel of twoPhaseModels) {
-  t.test(`${faultModel}: a restarted orderer journals each decision whose block it may sign`, async (t) => {
-    const scenario = await start(faultModel);
-    const [, silent, restarted] = scenario.orderers;
-    restarted!.kill();
-    await order(scenario, 0);
-    // The check for an old copy waits for this orderer.
-    silent!.kill();
-    restarted!.start();
-    await scenario.waitUntil('it has decided', () => restarted!.channel?.consensus.decided === 1, 1);
-    t.equal(scenario.replicaOf(2).lastJournalled, 1, 'so the next start finds no forgotten block');
-  });
+  t.test(
+    `${faultModel}: a restarted orderer journals each decision whose block it may sign`,
+    async (t) => {
+      const scenario = await start(faultModel);
+      const [, silent, restarted] = scenario.orderers;
+      restarted!.kill();
+      await order(scenario, 0);
+      // The check for an old copy waits for this orderer.
+      silent!.kill();
+      restarted!.start();
+      await scenario.waitUntil(
+        'it has decided',
+        () => (restarted!.channel?.consensus.decided ?? 0) > 0,
+        1,
+      );
+      const { decided, lastJournalled } = scenario.replicaOf(2);
+      t.ok(lastJournalled >= decided, 'so the next start finds no forgotten block');
+    },
+  );
 }
+
+for (const faultModel of twoPhaseModels) {
+  t.test(
+    `${faultModel}: a primary whose clock is ahead orders with one backup, and not at its own time`,
+    async (t) => {
+      const scenario = await Scenario.start({
+        profile: { faultModel, n: 3, clocks: [0, 700_000, 0] },
+      });
+      // After their restart, the two have never heard the clock of orderer 0.
+      for (const orderer of scenario.orderers) orderer.kill();
+      for (const orderer of scenario.orderers.slice(1)) orderer.start();
+      await scenario.waitUntil('the two vote', () =>
+        [1, 2].every(
+          (id) => scenario.orderers[id]!.channel?.consensus.isAwaitingPeerHistory === false,
+        ),
+      );
+      await order(scenario, 2);
+      const { agreedTime, clock, view } = scenario.channelOf(2).protocolState as SharedState;
+      t.equal(view, 1);
+      t.ok(agreedTime <= clock);
+    },
+  );
+}
+
+t.test('crash: a backup whose clock is behind votes when the quorum needs it', async (t) => {
+  const scenario = await Scenario.start({
+    profile: { faultModel: 'crash', n: 3, clocks: [0, 0, -700_000] },
+  });
+  await order(scenario, 0);
+  scenario.orderers[1]!.kill();
+  await order(scenario, 0);
+  t.equal(scenario.height, 3);
+});

@@ -68,6 +68,8 @@ export const quietProfile = {
   safetyMs: 800,
 } as const;
 
+/** Of a clock that is not wrong. */
+const clockOffsetMsMax = 1000;
 /** Mostly three and five orderers, the sizes for which `hybrid` and `crash` are made. */
 const twoPhaseSizes = [3, 3, 3, 3, 3, 3, 5, 5, 5, 1, 2, 4];
 
@@ -83,7 +85,20 @@ export function drawProfile(random: SeededRandom, overrides: ProfileOverrides = 
   const spares = incidents.some(({ fault }) => fault === 'reconfigure') ? 1 : 0;
   const amnesiaMax =
     overrides.amnesiaMax ?? faultModelOf(faultModel, profile.n).f - profile.byzantine.size;
-  return { spares, ...profile, settings, incidents, amnesiaMax };
+  const complete = { spares, ...profile, settings, incidents, amnesiaMax };
+  const mayBeHybrid =
+    faultModel === 'hybrid' || incidents.some(({ fault }) => fault === 'switchFaultModel');
+  return mayBeHybrid && overrides.clocks === undefined ? withClocksAsFaults(complete) : complete;
+}
+
+/** In `hybrid` a wrong clock is one of the f faults. So a run has either those, or the other ones. */
+function withClocksAsFaults(profile: RunProfile): RunProfile {
+  const { clocks, byzantine } = profile;
+  const rightClocks = clocks.map((offset) => Math.abs(offset) % clockOffsetMsMax);
+  if (byzantine.size > 0) return { ...profile, clocks: rightClocks };
+  return clocks.some((offset, id) => offset !== rightClocks[id])
+    ? { ...profile, amnesiaMax: 0 }
+    : profile;
 }
 
 export function drawAttacks(
@@ -173,7 +188,7 @@ function drawDefaults(random: SeededRandom, n: number, faultModel: FaultModelNam
     ringLoss: maybeRate(0.2, 0.1),
     wakeupLoss: 0.01,
     clocks: Array.from({ length: n }, () =>
-      random.chance(0.1) ? random.between(-1e6, 1e6) : random.between(0, 1000),
+      random.chance(0.1) ? random.between(-1e6, 1e6) : random.between(0, clockOffsetMsMax),
     ),
     poolBytesMax: random.pick([2 ** 14, 2 ** 20]),
     rate: random.pick([5, 20, 50]),

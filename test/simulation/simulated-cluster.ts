@@ -313,7 +313,8 @@ export class SimulatedCluster {
     if (orderer === ordererId + 1 && this.orderers[ordererId]?.mayHaveAmnesia) return;
     if (typeof orderer === 'number')
       this.checker.onAccusation(ordererId, orderer - 1, String(what));
-    else if (what === 'diverged') this.addFailure(`orderer ${ordererId} diverged`);
+    else if (what === 'diverged' && !this.coalition.members.has(ordererId))
+      this.addFailure(`orderer ${ordererId} diverged`);
   }
 }
 

@@ -55,18 +55,28 @@ export function hasRoom(state: SharedState): boolean {
   return state.uncertifiedBytes < state.config.uncertifiedBytesMax;
 }
 
-/** False if the time of the proposal is too far ahead of this replica's clock. */
+/**
+ * False if the time of the proposal is too far ahead of this replica's clock. In `crash` the primary is
+ * trusted to follow `proposalTime`, so that a backup whose clock is behind still votes.
+ */
 export function hasValidTime(state: SharedState, { time }: Proposal): boolean {
+  if (state.config.name === 'crash') return true;
   return time <= Math.max(state.clock + clockAheadMsMax, state.agreedTime);
 }
 
 /**
  * The maximum of the agreed time and the (f+1)-th lowest clock. It is within the range of the
  * clocks of correct replicas, even if our own clock is wrong and f others are Byzantine
- * (pbft/protocol.md §10).
+ * (pbft/protocol.md §10). With 2f+1 replicas, a single silent one would add its weight to our own
+ * clock. So there, the lowest clock that is known stands for each replica that has reported none.
  */
-function proposalTime({ agreedTime, clock, peers, weakQuorum }: SharedState): number {
-  const clocks = peers.map(({ clockOffset }) => clock + clockOffset);
+function proposalTime({ agreedTime, clock, peers, weakQuorum, config }: SharedState): number {
+  let unknownOffset = 0;
+  if (config.name !== 'byzantine')
+    for (const { clockOffset } of peers) unknownOffset = Math.min(unknownOffset, clockOffset);
+  const clocks = peers.map(({ status, clockOffset }, replica) =>
+    status === undefined && replica !== config.self ? clock + unknownOffset : clock + clockOffset,
+  );
   return Math.max(agreedTime, nthHighest(clocks, clocks.length - weakQuorum + 1));
 }
 
