@@ -1,4 +1,5 @@
 /** The command `verbatim bench timeline`. `rest/timeline/` has the measurement. */
+import { Failure } from '../cli/terminal/failure.ts';
 import { subcommand } from './harness/subcommand.ts';
 import {
   conditionsOf,
@@ -20,6 +21,11 @@ export const timelineCommand = subcommand('timeline', {
   examples: ['verbatim bench timeline --wait decided', 'verbatim bench timeline --fast-path false'],
   measure(options: Options) {
     const { size, wait, warmup, duration } = options;
+    if (options.faultModel !== 'byzantine' || (options.orderers ?? 4) < 4)
+      throw new Failure(
+        'usage',
+        'The time line follows the steps of PBFT. It needs the fault model byzantine, and at least four orderers.',
+      );
     const load = { envelopeBytes: size, perRequest: 1, connections: 1, rate: null, wait };
     return measureTimeline(
       { ...conditionsOf(options), ...load },

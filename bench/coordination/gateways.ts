@@ -11,7 +11,7 @@ import {
   waitUntil,
 } from '../harness/servers.ts';
 import { ownBuild } from '../rest/build.ts';
-import { type BenchNetwork, ordererPids, startBenchNetwork } from '../rest/network.ts';
+import { type BenchNetwork, serverPids, startBenchNetwork } from '../rest/network.ts';
 
 /** With `orderers`, it is ours, and its last process is the gateway. Otherwise it is ZooKeeper. */
 export type CoordinationService = RunningService & { readonly orderers?: BenchNetwork };
@@ -28,7 +28,7 @@ export async function startWithGateway(faultModel: FaultModelName): Promise<Coor
   const { close } = orderers;
   try {
     const { port, pid } = await startGateway(orderers, 1);
-    return { ports: [port], pids: [...ordererPids(orderers), pid], orderers, close };
+    return { ports: [port], pids: [...serverPids(orderers.network), pid], orderers, close };
   } catch (error) {
     await close();
     throw error;

@@ -4,7 +4,7 @@ import { signalPid } from '../../cli/machine/processes.ts';
 import type { Network } from '../../cli/network/home.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
 import type { StartedService } from '../harness/contest.ts';
-import { clientOf, ordererPids } from './network.ts';
+import { clientOf, serverPids } from './network.ts';
 
 export const faults = ['none', 'down', 'slow'] as const;
 export type Fault = (typeof faults)[number];
@@ -19,11 +19,11 @@ type FaultyNetwork = Pick<StartedService, 'pids' | 'runTurn'> & {
 
 export async function applyFault(network: Network, fault: Fault): Promise<FaultyNetwork> {
   const { orderers } = network;
-  const pids = ordererPids({ network });
+  const pids = serverPids(network);
   if (fault === 'none') return { healthy: network, pids };
   // The orderer before the primary is the last one that view changes would make the primary.
   const index = orderers.indexOf(await fetchPrimary(network)) - 1;
-  const [victim, pid] = [orderers.at(index)!, pids.at(index)!];
+  const [victim, pid] = [orderers.at(index)!, pids.slice(0, orderers.length).at(index)!];
   const healthy = { ...network, orderers: orderers.filter((id) => id !== victim) };
   if (fault === 'down') {
     signalPid(pid, 'SIGKILL');

@@ -5,7 +5,7 @@ import type { Timing } from '../harness/measure.ts';
 import type { Line, Text } from '../harness/report.ts';
 import { ownBuild, runNetworkCommand } from './build.ts';
 import { type Conditions, describeRun } from './conditions.ts';
-import { type BenchNetwork, ordererPids } from './network.ts';
+import { type BenchNetwork, serverPids } from './network.ts';
 
 export async function measureIdleNetwork(
   { network, start }: BenchNetwork,
@@ -14,7 +14,7 @@ export async function measureIdleNetwork(
   channels = 0,
 ) {
   const host: ChannelHost = {
-    pids: () => ordererPids({ network }),
+    pids: () => serverPids(network),
     addChannel: (name) => runNetworkCommand(ownBuild, network, ['channels', 'add', name]),
     start,
     stop: (ids) => supervise(network).stop(ids),

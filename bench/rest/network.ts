@@ -2,7 +2,7 @@
 import { Client } from '../../api/client/client.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { initNetwork, type NetworkOptions } from '../../cli/network/create-network.ts';
-import { apiUrl, type Network, ordererHome } from '../../cli/network/home.ts';
+import { apiUrl, counterHome, type Network, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import type { LaunchOptions } from '../../cli/supervisor/supervisor.ts';
 import { requirePid } from '../harness/servers.ts';
@@ -109,6 +109,18 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
 /** Process IDs of all orderers. Throws a Failure if one has exited. */
 export const ordererPids = ({ network }: Pick<BenchNetwork, 'network'>): number[] =>
   network.orderers.map((id) => requirePid(`Orderer ${id}`, ordererHome(network.home, id)));
+
+/** Process IDs of the trusted counters, in the fault model `hybrid`. Throws like `ordererPids`. */
+export const counterPids = ({ faultModel, orderers, home }: Network): number[] =>
+  faultModel === 'hybrid'
+    ? orderers.map((id) => requirePid(`Counter ${id}`, counterHome(home, id)))
+    : [];
+
+/** The processes whose CPU time counts: the orderers, and after them their counters. */
+export const serverPids = (network: Network): number[] => [
+  ...ordererPids({ network }),
+  ...counterPids(network),
+];
 
 export const clientOf = (network: Network, id: number): Client =>
   new Client({ orderers: [apiUrl(network, id)] });

@@ -5,10 +5,11 @@ import { Failure } from '../../cli/terminal/failure.ts';
 import { type Measurement, measurePlans, type Timing } from '../harness/measure.ts';
 import { formatCount, type Line, showProgress, type Text } from '../harness/report.ts';
 import type { Turn } from '../harness/request-load.ts';
+import { startClock } from '../harness/usage.ts';
 import { type HardwareBaseline, measureBaseline } from './baseline.ts';
 import { describeRun, type Run } from './conditions.ts';
 import { planSubmissions, verifiablePerSecond } from './load.ts';
-import { clientOf, ordererPids } from './network.ts';
+import { clientOf, counterPids, ordererPids, serverPids } from './network.ts';
 import {
   type CpuProfile,
   readProfile,
@@ -21,6 +22,8 @@ type ChainMeasurement = Measurement & {
   readonly blocks: number;
   /** Including sequences that made no block. */
   readonly sequences: number;
+  /** The part of `cpuMicros` that the trusted counters used. */
+  readonly counterCpuMicros?: number;
   readonly profile?: CpuProfile | undefined;
 };
 
@@ -36,18 +39,23 @@ export async function measureThroughput(
   const [client, pids] = [clientOf(network, 1), ordererPids({ network })];
   const heights: number[] = [];
   const clocks: ThreadClocks[] = [];
+  const readCounters = startClock(counterPids(network));
+  const counterMicros: number[] = [];
   const onBoundary = async (): Promise<void> => {
     heights.push(Number((await client.chain()).height));
+    counterMicros.push(readCounters().cpuMicros);
     clocks.push(readThreadClocks(isProfiled ? pids : []));
   };
   const variant: Turn = { seconds: timing.warmupSeconds + timing.seconds };
-  const options = { ...timing, name: 'verbatim', pids, variant, onBoundary };
+  const options = { ...timing, name: 'verbatim', pids: serverPids(network), variant, onBoundary };
   const measurement = await measurePlans(planSubmissions(network, run), options);
   showProgress('Counting the ordered transactions …');
   const ordered = await countOrdered(network, heights[0]!, heights[1]!);
   if (isProfiled) await supervise(network).stop();
   const profile = isProfiled ? readProfile(network.home, clocks[0]!, clocks[1]!) : undefined;
-  return createThroughputReport(run, baseline, { ...measurement, ...ordered, profile });
+  const counterCpuMicros = counterMicros[1]! - counterMicros[0]!;
+  const all = { ...measurement, ...ordered, counterCpuMicros, profile };
+  return createThroughputReport(run, baseline, all);
 }
 
 async function countOrdered(network: Network, fromHeight: number, toHeight: number) {
@@ -62,13 +70,13 @@ async function countOrdered(network: Network, fromHeight: number, toHeight: numb
   return { transactions, blocks: toHeight - fromHeight, sequences: lastSequence - firstSequence };
 }
 
-/** CPU times are those of all orderers together. Throws a Failure if no transaction was ordered. */
+/** CPU times are those of all orderers and counters together. Throws a Failure if no transaction was ordered. */
 export function createThroughputReport(
   run: Run,
   baseline: HardwareBaseline,
   measurement: ChainMeasurement,
 ) {
-  const { seconds, transactions, latencies, profile } = measurement;
+  const { seconds, transactions, latencies, profile, counterCpuMicros } = measurement;
   if (transactions === 0)
     throw new Failure(
       'timeout',
@@ -92,6 +100,7 @@ export function createThroughputReport(
     sequencesPerSecond: measurement.sequences / seconds,
     envelopesPerBlock: transactions / measurement.blocks,
     cpuMicrosPerTransaction,
+    ...(counterCpuMicros && { counterCpuMicrosPerTransaction: counterCpuMicros / transactions }),
     loadCpuMicrosPerTransaction: measurement.loadCpuMicros / transactions,
     ...baseline,
     floorMultiple: cpuMicrosPerTransaction / baseline.floorMicrosPerTransaction,
@@ -126,6 +135,8 @@ export function describeThroughput(report: ReturnType<typeof createThroughputRep
     ['memory', `${report.rssMiB} MiB in the largest orderer; ${growth}`],
     ['disk', `${report.durableWriteMs} ms per durable write of 4 KiB`],
   ];
+  const counters = report.counterCpuMicrosPerTransaction;
+  if (counters) lines.push(['counters', `${counters} µs per transaction of that CPU time`]);
   if (share !== null) {
     const reached = `the throughput is ${formatCount(100 * share)} % of what the cores could verify`;
     lines.push(['signatures', `${report.verifyMicros} µs to verify one; ${reached}`]);
