@@ -43,6 +43,15 @@ export async function listCounters(
   return consenters.map((member, index) => (isNew(index) ? running[index]! : member));
 }
 
+/** Lines about the counters that a change within `hybrid` has replaced. */
+export function describeNewCounters(before: ChannelConfig, after: ChannelConfig): string[] {
+  return after.consenters.flatMap(({ id, counter }) => {
+    const previous = before.consenters.find((member) => member.id === id)?.counter;
+    const isReplaced = previous && counter && !hasSameKey(previous, counter);
+    return isReplaced ? [`The config lists a new counter for orderer ${id}.`] : [];
+  });
+}
+
 /** What the channel tolerated before a change of its fault model, and what it tolerates after it. */
 export function describeModelChange(before: FaultModel, after: FaultModel): string {
   const line = (label: string, model: FaultModel): string =>

@@ -1,7 +1,8 @@
 /** `verbatim network settings`: shows and changes the settings of the channel. */
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
 import type { ConfigChange } from '../../ledger/config/update.ts';
-import { type FaultModel, faultModelNames } from '../../ledger/fault-model.ts';
+import { faultModelNames } from '../../ledger/fault-model.ts';
 import {
   type Administration,
   accessTo,
@@ -10,7 +11,7 @@ import {
 } from '../channel/administration.ts';
 import { type ChannelAccess, changeConfig, fetchConfig } from '../channel/config-change.ts';
 import type { NamedCounters } from '../channel/counters.ts';
-import { describeModelChange, listCounters } from '../channel/fault-model.ts';
+import { describeModelChange, describeNewCounters, listCounters } from '../channel/fault-model.ts';
 import { fetchLastListedConfig, writersAfterAnyone } from '../channel/writers.ts';
 import { recordMembers } from '../members/addresses.ts';
 import { unverifiedSettings } from '../network/create-network.ts';
@@ -50,8 +51,9 @@ export const settingsCommand = channelCommand('settings')
       assignments.length > 0 ? await administer(flags.key, change) : {};
     const config = await readConfig(flags);
     printTable(Object.entries(config.settings).map(([name, value]) => ({ name, value })));
-    if (before !== undefined && before.name !== config.faultModel.name)
-      console.log(`\n${describeModelChange(before, config.faultModel)}`);
+    if (before !== undefined && before.faultModel.name !== config.faultModel.name)
+      console.log(`\n${describeModelChange(before.faultModel, config.faultModel)}`);
+    for (const line of before ? describeNewCounters(before, config) : []) console.log(line);
     if (config.settings.writers === 'anyone') console.log(`\n${anyoneWarning}`);
     else if (writersNote !== undefined) {
       console.log(`\n${writersNote}`);
@@ -76,7 +78,7 @@ export function withFittingBatches(
 }
 
 type Changed = {
-  readonly before: FaultModel;
+  readonly before: ChannelConfig;
   /** Where the writers come from, if they are listed after the change and were not before. */
   readonly writersNote: string | undefined;
 };
@@ -86,11 +88,12 @@ async function changeSettings(
   requested: Partial<ChannelSettings>,
   counters: NamedCounters | undefined,
 ): Promise<Changed> {
-  const { faultModel: before, settings: previous } = await fetchConfig(access.urls);
-  const { faultModel = before.name } = requested;
+  const before = await fetchConfig(access.urls);
+  const previous = before.settings;
+  const { faultModel = previous.faultModel } = requested;
   if (requested.pruning === 'allowed') await requirePruningSupport(access);
   if (requested.fastPath && !previous.fastPath) await requireSupport(access, 'fastPath');
-  if (faultModel !== 'byzantine' && before.name === 'byzantine')
+  if (faultModel !== 'byzantine' && previous.faultModel === 'byzantine')
     await requireSupport(access, 'faultModel');
   const lastListed =
     requested.writers === 'listed' ? await fetchLastListedConfig(access.urls) : undefined;

@@ -56,13 +56,11 @@ function requireStayingQuorum({ consenters, faultModel }: ChannelConfig, id: num
   const staying = consenters.filter((consenter) => consenter.id !== id).length;
   const { quorum } = faultModelOf(faultModel.name, staying + 1);
   if (staying >= quorum) return;
-  const advice =
-    consenters.length === 1
-      ? 'A single orderer is for development: create another network for more.'
-      : 'Run `verbatim network add` first.';
   throw new Failure(
     'failed',
-    `The channel has too few orderers for this change: those that stay as they are must be a quorum of ${quorum}. ${advice}`,
+    consenters.length === 1
+      ? 'The members of a channel with a single orderer cannot be changed: it is for development. Create another network.'
+      : `The orderers that stay as they are would be no quorum of ${quorum}. Run \`verbatim network add\` first.`,
   );
 }
 

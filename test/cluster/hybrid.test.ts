@@ -76,7 +76,7 @@ t.test('hybrid: a counter that has lost its key is replaced by the administrator
   rmSync(counter(3), { recursive: true });
   await load.waitForProgress();
   t.match(await run('network up'), { code: 1, stderr: /counter 3 is missing.*faultModel=hybrid/ });
-  await succeed(t, 'network settings faultModel=hybrid');
+  t.match(await succeed(t, 'network settings faultModel=hybrid'), 'new counter for orderer 3');
   await recover();
   t.strictNotSame((await listedCounter(3)).key, before.key);
 });
