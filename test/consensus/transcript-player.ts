@@ -32,7 +32,7 @@ import { startViewChange } from '../../orderer/consensus/pbft/view-change.ts';
 import type { Digest, Reference, ReplicaId, Sequence } from '../../orderer/consensus/types.ts';
 import { type ChainPoint, SimulatedChain } from './core-simulation/simulated-chain.ts';
 import { digests, reference } from './readable-digests.ts';
-import { describe, describeRecord, parseEntries, parseMessage } from './transcript-text.ts';
+import { describe, describeRecord, parseEntries, parseMessage } from './pbft-text.ts';
 
 const defaultSettings = {
   n: 4,

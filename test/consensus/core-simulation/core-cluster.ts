@@ -14,7 +14,7 @@ import type {
   ReplicaId,
   Sequence,
 } from '../../../orderer/consensus/types.ts';
-import { type ByzantineStrategy, twin } from './byzantine-strategies.ts';
+import { type ByzantineStrategy, twin } from './pbft-strategies.ts';
 import { CoreChecker } from './core-checker.ts';
 import { Random } from './random.ts';
 import { SimulatedChain } from './simulated-chain.ts';

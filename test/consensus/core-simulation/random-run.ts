@@ -13,7 +13,7 @@ import {
   forgingViewChanges,
   strategies,
   twin,
-} from './byzantine-strategies.ts';
+} from './pbft-strategies.ts';
 import { type Settings, SimulatedCoreCluster } from './core-cluster.ts';
 import { Random } from './random.ts';
 import type { SimulatedReplica } from './simulated-replica.ts';
