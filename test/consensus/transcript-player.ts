@@ -31,8 +31,8 @@ import { step } from '../../orderer/consensus/pbft/step.ts';
 import { startViewChange } from '../../orderer/consensus/pbft/view-change.ts';
 import type { Digest, Reference, ReplicaId, Sequence } from '../../orderer/consensus/types.ts';
 import { type ChainPoint, SimulatedChain } from './core-simulation/simulated-chain.ts';
-import { digests, reference } from './readable-digests.ts';
 import { describe, describeRecord, parseEntries, parseMessage } from './pbft-text.ts';
+import { digests, reference } from './readable-digests.ts';
 
 const defaultSettings = {
   n: 4,

@@ -2,6 +2,7 @@
  * `random-simulations.js core|orderers SECONDS` runs random simulations until one fails or the CPU
  * time is used up.
  */
+import { fastPbft, slowPbft } from '../consensus/core-simulation/pbft-strategies.ts';
 import {
   playRandomRun as playCore,
   playViewChangeRun,
@@ -17,9 +18,9 @@ const profileNames = Object.keys(faultProfiles).filter(
 
 for (let seed = 1; !isOver(); seed++) {
   if (target === 'core') {
-    for (const fastPath of [false, true]) {
-      playCore(seed, fastPath);
-      playViewChangeRun(seed, fastPath);
+    for (const variant of [slowPbft, fastPbft]) {
+      playCore(seed, variant);
+      playViewChangeRun(seed, variant);
     }
     continue;
   }

@@ -3,10 +3,10 @@
  * network that delays and loses messages, crashes with a restart from durable records, and
  * submitted batches. `random-run.ts` uses it.
  */
-import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
-import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
-import type { Input } from '../../../orderer/consensus/pbft/effect.ts';
-import type { Message } from '../../../orderer/consensus/pbft/message.ts';
+import { type FaultModel, faultModelOf } from '../../../ledger/fault-model.ts';
+import type { ReplicaConfig } from '../../../orderer/consensus/config.ts';
+import type { Tagged } from '../../../orderer/consensus/interface.ts';
+import type { Checkpoint } from '../../../orderer/consensus/shared/message.ts';
 import type {
   CheckpointCertificate,
   Digest,
@@ -14,12 +14,12 @@ import type {
   ReplicaId,
   Sequence,
 } from '../../../orderer/consensus/types.ts';
-import { type ByzantineStrategy, twin } from './pbft-strategies.ts';
+import { type ByzantineStrategy, silent, twin } from './byzantine-strategy.ts';
 import { CoreChecker } from './core-checker.ts';
 import { Random } from './random.ts';
-import { SimulatedChain } from './simulated-chain.ts';
-import { SimulatedCrypto } from './simulated-crypto.ts';
+import { digestOfText, SimulatedChain } from './simulated-chain.ts';
 import { SimulatedReplica } from './simulated-replica.ts';
+import type { CoreDriver, Variant } from './variant.ts';
 
 export type Settings = {
   readonly n: number;
@@ -28,47 +28,48 @@ export type Settings = {
   readonly checkpointInterval: number;
   readonly depth: number;
   readonly viewTimeoutTicks: number;
-  readonly fastPath?: boolean;
+  readonly variant: Variant;
   readonly byzantine: ReadonlyMap<ReplicaId, ByzantineStrategy>;
 };
 
-export class SimulatedCoreCluster {
+export class SimulatedCoreCluster<Driver extends CoreDriver = CoreDriver> {
   readonly random: Random;
   readonly chain = new SimulatedChain();
-  readonly crypto: SimulatedCrypto;
+  readonly model: FaultModel;
+  readonly driver: Driver;
   readonly checker: CoreChecker;
   readonly replicas: readonly SimulatedReplica[];
   /** All replicas, and the second processes of twins. */
   readonly processes: readonly SimulatedReplica[];
   readonly byzantine: ReadonlyMap<ReplicaId, ByzantineStrategy>;
   readonly batches: Reference[] = [];
+  /** The batches that contain a config. None of them takes effect. */
+  readonly configs = new Set<Digest>();
   now = 0;
+  /** True once the faults have ended, except those of Byzantine replicas. */
+  isHealed = false;
   /** Maximum delay of a message, ms. */
   delayMax = 3;
   lossProbability = 0;
+  /** Of a crash between a durable write and the counter's call, or between the call and its answer. */
+  callCrashProbability = 0;
   /** Broken links, as `from to`. */
   readonly brokenLinks = new Set<string>();
   /** Messages that are dropped, as `kind from to`. */
   readonly droppedKinds = new Set<string>();
-  /** Called with every input of a core, for recording. */
-  onInput: (replica: ReplicaId, input: Input) => void = () => undefined;
-  /** All proposals so far, by sequence. Byzantine replicas choose from these. */
-  readonly proposedDigests = new Map<Sequence, Digest[]>();
-  readonly #sentMessages = new Map<ReplicaId, Message[]>();
+  readonly #sentMessages = new Map<ReplicaId, Tagged[]>();
   readonly #scheduledActions = new Map<number, (() => void)[]>();
 
   constructor(settings: Settings) {
     const { n, seed, window, checkpointInterval, depth, viewTimeoutTicks, byzantine } = settings;
     this.random = new Random(seed);
     this.byzantine = byzantine;
-    this.crypto = new SimulatedCrypto(n, byzantineFaultModel(n).quorum);
-    const { fastPath = false } = settings;
-    this.checker = new CoreChecker(
-      new Set(byzantine.keys()),
-      fastPath ? n - byzantine.size : undefined,
-    );
-    const common: Omit<CoreConfig, 'self'> = {
-      ...byzantineFaultModel(n),
+    const { model, fastPath, createDriver } = settings.variant;
+    this.model = faultModelOf(model, n);
+    this.checker = new CoreChecker(new Set(byzantine.keys()));
+    this.driver = createDriver(this.model, this.checker) as Driver;
+    const common: Omit<ReplicaConfig, 'self'> = {
+      ...this.model,
       window,
       checkpointInterval,
       depth,
@@ -80,7 +81,6 @@ export class SimulatedCoreCluster {
       paceTicks: 1,
       statusTicks: 10,
       fastPath,
-      digests: this.crypto,
     };
     this.replicas = Array.from(
       { length: n },
@@ -129,39 +129,37 @@ export class SimulatedCoreCluster {
     return isUp && !this.brokenLinks.has(`${a} ${b}`) && !this.brokenLinks.has(`${b} ${a}`);
   }
 
-  send(process: SimulatedReplica, to: ReplicaId, message: Message): void {
+  send(process: SimulatedReplica, to: ReplicaId, message: Tagged): void {
     const { id: from, side } = process;
-    this.checker.onSend(from, message, process.durableRecords);
     const strategy = this.byzantine.get(from);
-    const messages =
-      strategy === undefined ? [message] : strategy.rewrite(this, from, to, message, side);
-    for (const forged of messages) {
-      if (forged.kind === 'pre-prepare')
-        this.recordProposal(forged.proposal.sequence, forged.digest);
-      this.#transmit(from, to, forged);
+    if (strategy === undefined) this.#checkSend(process, message);
+    for (const sent of strategy?.rewrite(this, from, to, message, side) ?? [message]) {
+      this.driver.observe(sent);
+      this.#transmit(from, to, sent);
     }
   }
 
-  recordProposal(sequence: Sequence, digest: Digest): void {
-    const digests = this.proposedDigests.get(sequence) ?? [];
-    if (!digests.includes(digest)) digests.push(digest);
-    this.proposedDigests.set(sequence, digests);
+  #checkSend({ id, durableRecords }: SimulatedReplica, message: Tagged): void {
+    this.driver.checkSend(id, message, durableRecords);
+    if (message.kind !== 'checkpoint') return;
+    const { sequence, state } = message as Checkpoint;
+    this.checker.checkSentOnce(id, `checkpoint ${sequence}`, state);
   }
 
   /** Messages that a Byzantine replica has stored to send again. */
-  sentBy(byzantine: ReplicaId): Message[] {
+  sentBy(byzantine: ReplicaId): Tagged[] {
     const sent = this.#sentMessages.get(byzantine) ?? [];
     this.#sentMessages.set(byzantine, sent);
     return sent;
   }
 
-  #transmit(from: ReplicaId, to: ReplicaId, message: Message): void {
+  #transmit(from: ReplicaId, to: ReplicaId, message: Tagged): void {
     const isLost =
       this.brokenLinks.has(`${from} ${to}`) ||
       this.droppedKinds.has(`${message.kind} ${from} ${to}`);
     if (isLost || this.random.chance(this.lossProbability)) return;
     this.#deliver(to, this.random.below(this.delayMax) + 1, () => {
-      if (!this.crypto.isAuthentic(from, message)) return;
+      if (!this.driver.isAuthentic(from, message)) return;
       for (const process of this.processes) {
         if (process.id === to) process.input({ kind: 'message', from, message });
       }
@@ -178,16 +176,21 @@ export class SimulatedCoreCluster {
   }
 
   /** Seals a batch at this origin and pushes it to the replicas that `reach` selects. */
-  submit(origin: ReplicaId, reach: (replica: ReplicaId) => boolean = () => true): void {
+  submit(
+    origin: ReplicaId,
+    reach: (replica: ReplicaId) => boolean = () => true,
+    isConfig = false,
+  ): void {
     const own = this.batches.filter((batch) => batch.origin === origin);
     const number = own.length + 1;
-    const digest = `${origin}/${number}`;
+    const digest = digestOfText(`${origin}/${number}`);
     // A correct origin keeps within W numbers of its oldest unordered batch.
     const { core, point, config } = this.replicas[origin] as SimulatedReplica;
     const oldest = own.find((batch) => !point.ordered.has(batch.digest))?.number ?? number;
     if (core === undefined || number - oldest >= config.window) return;
     const reference = { origin, incarnation: 1, number, digest, count: 10, bytes: 100 };
     this.batches.push(reference);
+    if (isConfig) this.configs.add(digest);
     for (const process of this.processes) {
       const { id } = process;
       if (!reach(id) || (id !== origin && this.random.chance(this.lossProbability))) continue;
@@ -220,13 +223,20 @@ export class SimulatedCoreCluster {
     );
   }
 
-  /** The highest sequence that a connected quorum, this replica included, has assembled. */
+  /**
+   * The highest sequence that a connected quorum, this replica included, has assembled. Byzantine
+   * replicas sign blocks for half of the replicas, until the other faults end.
+   */
   builtInReach(replica: ReplicaId): Sequence {
+    const signs = (id: ReplicaId): boolean => {
+      const strategy = this.byzantine.get(id);
+      return strategy === undefined || (strategy !== silent && !this.isHealed && replica % 2 === 0);
+    };
     const built = this.replicas
-      .filter(({ id }) => id === replica || (this.isLinked(replica, id) && !this.byzantine.has(id)))
+      .filter(({ id }) => id === replica || (this.isLinked(replica, id) && signs(id)))
       .map(({ core }) => core?.assembled ?? 0)
       .sort((a, b) => b - a);
-    const { quorum } = byzantineFaultModel(this.replicas.length);
+    const { quorum } = this.model;
     return Math.min(this.replicas[replica]?.core?.assembled ?? 0, built[quorum - 1] ?? 0);
   }
 

@@ -1,37 +1,18 @@
-/**
- * Strategies of Byzantine replicas. Such a replica runs a real core, and its strategy rewrites the
- * messages that leave. It can sign any message as itself, and none as another replica.
- */
+/** The strategies of Byzantine replicas in PBFT. */
 import type { Message, NewView, ViewChange } from '../../../orderer/consensus/pbft/message.ts';
-import type { Proposal, ReplicaId } from '../../../orderer/consensus/types.ts';
+import type { Proposal } from '../../../orderer/consensus/types.ts';
+import { type ByzantineStrategy, silent, stale, stopping, twin } from './byzantine-strategy.ts';
 import type { SimulatedCoreCluster } from './core-cluster.ts';
+import { PbftDriver } from './pbft-driver.ts';
+import type { Variant } from './variant.ts';
 
-export type ByzantineStrategy = {
-  readonly name: string;
-  /** The messages to send instead of `message`. `side`: which of two twin processes sends. */
-  rewrite(
-    cluster: SimulatedCoreCluster,
-    from: ReplicaId,
-    to: ReplicaId,
-    message: Message,
-    side: 0 | 1,
-  ): readonly Message[];
-};
-
-export const silent: ByzantineStrategy = { name: 'silent', rewrite: () => [] };
-
-/**
- * Two correct processes with one identity: each receives everything and sends to half the replicas.
- */
-export const twin: ByzantineStrategy = {
-  name: 'twins',
-  rewrite: (_cluster, _from, to, message, side) => (to % 2 === side ? [message] : []),
-};
+type Strategy = ByzantineStrategy<PbftDriver, Message>;
+type Cluster = SimulatedCoreCluster<PbftDriver>;
 
 /** As primary, proposes batches that no other replica has, or only one. */
-const withholding: ByzantineStrategy = {
+const withholding: Strategy = {
   name: 'withholding',
-  rewrite({ crypto, replicas }, from, _to, message) {
+  rewrite({ driver: { crypto }, replicas }, from, _to, message) {
     if (message.kind !== 'pre-prepare' || message.proposal.sequence % 3 !== 0) return [message];
     const { proposal } = message;
     // Its next batch will have the same number.
@@ -52,9 +33,9 @@ function conflictingProposal(proposal: Proposal): Proposal {
 }
 
 /** As primary, sends different proposals to the two halves of the replicas. */
-export const equivocating: ByzantineStrategy = {
+const equivocating: Strategy = {
   name: 'equivocating',
-  rewrite({ crypto }, _from, to, message) {
+  rewrite({ driver: { crypto } }, _from, to, message) {
     if (to % 2 === 0) return [message];
     if (message.kind === 'pre-prepare') {
       const proposal = conflictingProposal(message.proposal);
@@ -65,12 +46,12 @@ export const equivocating: ByzantineStrategy = {
 };
 
 /** Votes for random known proposals, and claims to have decided them. */
-export const doubleVoting: ByzantineStrategy = {
+const doubleVoting: Strategy = {
   name: 'double-voting',
   rewrite(cluster, from, to, message) {
     const rewritten = equivocating.rewrite(cluster, from, to, message, 0)[0] ?? message;
     if (rewritten.kind !== 'prepare' && rewritten.kind !== 'commit') return [rewritten];
-    const digests = cluster.proposedDigests.get(rewritten.sequence) ?? [];
+    const digests = cluster.driver.proposedDigests.get(rewritten.sequence) ?? [];
     const digest = cluster.random.pick([rewritten.digest, ...digests]);
     const { view, sequence } = rewritten;
     return [
@@ -82,10 +63,13 @@ export const doubleVoting: ByzantineStrategy = {
 };
 
 /** Forges P and Q in its view-changes, and the choices in its new-views. */
-export const forgingViewChanges: ByzantineStrategy = {
+const forgingViewChanges: Strategy = {
   name: 'forging view changes',
   rewrite(cluster, from, to, message) {
-    const { random, crypto } = cluster;
+    const {
+      random,
+      driver: { crypto },
+    } = cluster;
     if (message.kind === 'view-change' && message.from === from) {
       return [crypto.sign(from, forgeViewChange(cluster, message))];
     }
@@ -97,7 +81,7 @@ export const forgingViewChanges: ByzantineStrategy = {
 };
 
 function forgeViewChange(
-  { random, proposedDigests }: SimulatedCoreCluster,
+  { random, driver: { proposedDigests } }: Cluster,
   message: ViewChange,
 ): ViewChange {
   const hidden = {
@@ -118,37 +102,20 @@ function forgeViewChange(
   return { ...message, prepared: entries, prePrepared: entries };
 }
 
-function forgeNewView(cluster: SimulatedCoreCluster, message: NewView): NewView {
-  const { random, proposedDigests, crypto } = cluster;
+function forgeNewView({ random, driver }: Cluster, message: NewView): NewView {
+  const { proposedDigests, crypto } = driver;
   const isAllNull = random.chance(0.5);
   const choices = message.choices.map(({ sequence, digest }) => {
     const nullRequest = crypto.proposal({ content: 'null', sequence, time: 0, references: [] });
-    cluster.recordProposal(sequence, nullRequest);
+    driver.recordProposal(sequence, nullRequest);
     const others = [digest, nullRequest, ...(proposedDigests.get(sequence) ?? [])];
     return { sequence, digest: isAllNull ? nullRequest : random.pick(others) };
   });
   return { ...message, choices: random.chance(0.2) ? choices.slice(0, -1) : choices };
 }
 
-/** Sends old messages again, and sometimes nothing. */
-export const stale: ByzantineStrategy = {
-  name: 'stale',
-  rewrite(cluster, from, to, message) {
-    const { random } = cluster;
-    const sent = cluster.sentBy(from);
-    if (sent.length < 200) sent.push(message);
-    else sent[random.below(200)] = message;
-    if (random.chance(0.2)) return [];
-    const status = message.kind === 'status' && {
-      ...message,
-      decided: random.below(message.decided + 1),
-    };
-    return [...(to % 2 === 0 ? [message] : []), ...(status ? [status] : []), random.pick(sent)];
-  },
-};
-
 /** Gives its PREPARE to one replica only, which may decide fast, and denies the vote afterwards. */
-export const favouring: ByzantineStrategy = {
+const favouring: Strategy = {
   name: 'favouring',
   rewrite(cluster, from, to, message) {
     if (message.kind === 'commit' || message.kind === 'decided') return [];
@@ -161,11 +128,21 @@ export const favouring: ByzantineStrategy = {
   },
 };
 
-export const strategies: readonly ByzantineStrategy[] = [
-  silent,
-  withholding,
-  equivocating,
-  doubleVoting,
-  forgingViewChanges,
-  stale,
-];
+function pbftVariant(fastPath: boolean): Variant {
+  const forFastPath = fastPath ? [favouring, favouring] : [];
+  const conflicting = [equivocating, doubleVoting, forgingViewChanges, ...forFastPath];
+  return {
+    name: fastPath ? 'PBFT with the fast path' : 'PBFT',
+    model: 'byzantine',
+    fastPath,
+    sizes: [4, 4, 5, 6, 7],
+    strategies: [silent, stopping, withholding, stale, ...conflicting],
+    viewChangeStrategies: [twin, forgingViewChanges, ...conflicting],
+    orderKinds: ['pre-prepare', 'prepare', 'commit', 'decided'],
+    otherKinds: ['view-change', 'new-view'],
+    createDriver: (model, checker) => new PbftDriver(model, checker, fastPath),
+  };
+}
+
+export const slowPbft = pbftVariant(false);
+export const fastPbft = pbftVariant(true);

@@ -3,20 +3,13 @@
  * is checked, then a fault-free phase, in which the correct replicas must order everything within a
  * time limit.
  */
-import { byzantineFaultModel } from '../../../ledger/fault-model.ts';
+import { faultModelOf } from '../../../ledger/fault-model.ts';
 import type { ReplicaId } from '../../../orderer/consensus/types.ts';
-import {
-  type ByzantineStrategy,
-  doubleVoting,
-  equivocating,
-  favouring,
-  forgingViewChanges,
-  strategies,
-  twin,
-} from './pbft-strategies.ts';
+import type { ByzantineStrategy } from './byzantine-strategy.ts';
 import { type Settings, SimulatedCoreCluster } from './core-cluster.ts';
 import { Random } from './random.ts';
 import type { SimulatedReplica } from './simulated-replica.ts';
+import type { Variant } from './variant.ts';
 
 export type Outcome = {
   readonly decisions: number;
@@ -28,29 +21,30 @@ export type Outcome = {
   readonly settledMs: number;
 };
 
-type FaultScenario = (cluster: SimulatedCoreCluster, random: Random) => void;
+type FaultScenario = (cluster: SimulatedCoreCluster, random: Random, variant: Variant) => void;
 
 /** A run with all kinds of faults. Throws if a check fails; the message contains the seed. */
-export function playRandomRun(seed: number, fastPath = false): Outcome {
+export function playRandomRun(seed: number, variant: Variant): Outcome {
   const random = new Random(seed ^ 0x5eed);
-  const n = random.pick([4, 4, 5, 6, 7]);
-  const byzantineCount = random.below(byzantineFaultModel(n).f + 1);
+  const n = random.pick(variant.sizes);
+  const { f } = faultModelOf(variant.model, n);
+  const byzantineCount = random.below(f + 1);
   // A replica that forgot its votes counts as one of the f faulty ones.
-  const hasAmnesia = random.chance(0.3) && byzantineCount < byzantineFaultModel(n).f;
-  return run({ seed, n, fastPath }, random, byzantineCount, strategies, (cluster) =>
-    injectFaults(cluster, random, hasAmnesia),
+  const hasAmnesia = random.chance(0.3) && byzantineCount < f;
+  return run({ seed, n, variant }, random, byzantineCount, variant.strategies, (cluster) =>
+    injectFaults(cluster, random, variant, hasAmnesia),
   );
 }
 
 /** A short run about view changes: votes reach only some replicas, and one replica is Byzantine. */
-export function playViewChangeRun(seed: number, fastPath = false): Outcome {
+export function playViewChangeRun(seed: number, variant: Variant): Outcome {
   const random = new Random(seed ^ 0xd0e1);
-  const strategies = [twin, equivocating, doubleVoting, forgingViewChanges, forgingViewChanges];
-  return run({ seed, n: 4, fastPath }, random, 1, strategies, voteLossRounds);
+  const { sizes, viewChangeStrategies } = variant;
+  return run({ seed, n: sizes[0], variant }, random, 1, viewChangeStrategies, voteLossRounds);
 }
 
 function run(
-  { seed, n, fastPath }: Required<Pick<Settings, 'seed' | 'n' | 'fastPath'>>,
+  { seed, n, variant }: Pick<Settings, 'seed' | 'n' | 'variant'>,
   random: Random,
   byzantineCount: number,
   strategies: readonly ByzantineStrategy[],
@@ -59,12 +53,11 @@ function run(
   const checkpointInterval = random.pick([2, 4, 8]);
   const byzantine = new Map<ReplicaId, ByzantineStrategy>();
   const first = random.below(n);
-  const choices = fastPath ? [...strategies, favouring, favouring] : strategies;
-  for (let i = 0; i < byzantineCount; i++) byzantine.set((first + i) % n, random.pick(choices));
+  for (let i = 0; i < byzantineCount; i++) byzantine.set((first + i) % n, random.pick(strategies));
   const cluster = new SimulatedCoreCluster({
     n,
     seed,
-    fastPath,
+    variant,
     window: checkpointInterval * random.pick([2, 4]),
     checkpointInterval,
     depth: random.pick([1, 4, 16]),
@@ -74,16 +67,16 @@ function run(
   let settledMs: number;
   try {
     for (const { id } of cluster.replicas) cluster.start(id);
-    scenario(cluster, random);
+    scenario(cluster, random, variant);
     healNetwork(cluster);
-    settledMs = runUntilSettled(cluster);
+    settledMs = runUntilSettled(cluster, random.chance(0.5));
   } catch (error) {
-    throw new Error(`seed ${seed}: ${(error as Error).message}`, { cause: error });
+    throw new Error(`${variant.name}, seed ${seed}: ${(error as Error).message}`, { cause: error });
   }
   return {
     decisions: cluster.checker.decisions,
     fastDecisions: cluster.correct.reduce(
-      (sum, { core }) => sum + (core?.fastPath.decisions ?? 0),
+      (sum, { core }) => sum + cluster.driver.protocol.status(core!).fastDecisions,
       0,
     ),
     views: Math.max(...cluster.correct.map(({ core }) => core?.view ?? 0)),
@@ -91,9 +84,6 @@ function run(
     settledMs,
   };
 }
-
-const votes = ['pre-prepare', 'prepare', 'commit', 'decided'];
-const kinds = [...votes, 'view-change', 'new-view'];
 
 function dropMessages(
   { replicas, droppedKinds }: SimulatedCoreCluster,
@@ -109,18 +99,25 @@ function dropMessages(
   }
 }
 
-function voteLossRounds(cluster: SimulatedCoreCluster, random: Random): void {
+function voteLossRounds(cluster: SimulatedCoreCluster, random: Random, variant: Variant): void {
+  const { orderKinds, otherKinds } = variant;
   for (let round = 1 + random.below(6); round > 0; round--) {
     cluster.droppedKinds.clear();
-    dropMessages(cluster, random, votes, random.pick([0.2, 0.5]));
-    dropMessages(cluster, random, kinds, random.pick([0, 0, 0.2]));
+    dropMessages(cluster, random, orderKinds, random.pick([0.2, 0.5]));
+    dropMessages(cluster, random, [...orderKinds, ...otherKinds], random.pick([0, 0, 0.2]));
     if (random.chance(0.8)) cluster.submit(random.below(cluster.replicas.length));
     cluster.run(20 + random.below(200));
   }
 }
 
-/** Delays, losses, partitions, pauses and crashes, while batches are submitted. */
-function injectFaults(cluster: SimulatedCoreCluster, random: Random, hasAmnesia: boolean): void {
+/** Delays, losses, partitions, pauses, crashes and power cuts, while batches are submitted. */
+function injectFaults(
+  cluster: SimulatedCoreCluster,
+  random: Random,
+  variant: Variant,
+  hasAmnesia: boolean,
+): void {
+  const kinds = [...variant.orderKinds, ...variant.otherKinds];
   const { replicas } = cluster;
   const amnesiac = hasAmnesia ? cluster.correct[0] : undefined;
   cluster.delayMax = random.pick([1, 5, 20, 60]);
@@ -131,11 +128,15 @@ function injectFaults(cluster: SimulatedCoreCluster, random: Random, hasAmnesia:
   ];
   const dropProbability = random.pick([0, 0.1, 0.3]);
   const pauseProbability = random.pick([0, 0, 0.05]);
+  const powerCutProbability = random.pick([0, 0, 0.02]);
+  const configProbability = random.pick([0, 0, 0.2]);
+  cluster.callCrashProbability = random.pick([0, 0, 0.03]);
   for (let i = random.below(150); i > 0; i--) {
     if (random.chance(0.5)) {
       const some = random.chance(0.1) ? random.below(replicas.length) : replicas.length;
       const origin = random.below(replicas.length);
-      cluster.submit(origin, (replica) => replica === origin || replica < some);
+      const reach = (replica: ReplicaId): boolean => replica === origin || replica < some;
+      cluster.submit(origin, reach, random.chance(configProbability));
     }
     for (const { id, core } of replicas) {
       if (core !== undefined && random.chance(crashProbability)) {
@@ -158,6 +159,8 @@ function injectFaults(cluster: SimulatedCoreCluster, random: Random, hasAmnesia:
       }
     } else if (random.chance(0.05)) cluster.brokenLinks.clear();
     cluster.run(random.below(20) + 1);
+    if (random.chance(i === 1 ? 0.2 : powerCutProbability))
+      for (const replica of replicas) replica.crash();
   }
 }
 
@@ -165,16 +168,22 @@ function healNetwork(cluster: SimulatedCoreCluster): void {
   cluster.brokenLinks.clear();
   cluster.droppedKinds.clear();
   cluster.lossProbability = 0;
+  cluster.callCrashProbability = 0;
+  cluster.isHealed = true;
   cluster.delayMax = 3;
   for (const replica of cluster.replicas) replica.pausedUntil = 0;
   for (const { id, core } of cluster.replicas) if (core === undefined) cluster.start(id);
 }
 
-/** Runs until all correct replicas have ordered all their batches and reached the same sequence. */
-function runUntilSettled(cluster: SimulatedCoreCluster): number {
+/**
+ * Runs until all correct replicas have ordered all their batches, and have all decisions that any of
+ * them ever had. `isIdle`: no new batch helps them to it.
+ */
+function runUntilSettled(cluster: SimulatedCoreCluster, isIdle: boolean): number {
   const startedAt = cluster.now;
   const budgetMs = 60_000;
-  for (const { id } of cluster.correct) cluster.submit(id);
+  const isEmpty = cluster.checker.lastDecided === 0;
+  if (!isIdle || isEmpty) for (const { id } of cluster.correct) cluster.submit(id);
   // Let the batches arrive first: before that, nothing is left to order.
   cluster.run(10);
   const isDone = (): boolean => {
@@ -182,6 +191,7 @@ function runUntilSettled(cluster: SimulatedCoreCluster): number {
     return cluster.correct.every(
       ({ point, payloads }) =>
         point.sequence === first?.point.sequence &&
+        point.sequence >= cluster.checker.lastDecided &&
         [...payloads.keys()].every((digest) => point.ordered.has(digest)),
     );
   };

@@ -23,16 +23,28 @@ export type ChainStep = {
   readonly obsolete: readonly Reference[];
 };
 
+/** A digest that contains this text of at most 32 bytes. Digests are in the order of their texts. */
+export const digestOfText = (text: string): Digest =>
+  Buffer.from(text).toString('hex').padEnd(64, '0');
+
+export const textOfDigest = (digest: Digest): string =>
+  Buffer.from(digest, 'hex').toString().replace(/\0+$/, '');
+
+const start = {
+  sequence: 0,
+  height: 1,
+  tip: digestOfText('genesis'),
+  state: digestOfText('genesis'),
+};
+export const genesisCertificate: CheckpointCertificate = { ...start, signatures: [] };
+
 export class SimulatedChain {
   readonly genesis: ChainPoint = {
-    sequence: 0,
-    height: 1,
-    tip: 'genesis',
-    state: 'genesis',
+    ...start,
     ordered: new Set(),
     tops: new Map(),
   };
-  readonly #points = new Map([['genesis', this.genesis]]);
+  readonly #points = new Map([[start.state, this.genesis]]);
   readonly #steps = new Map<string, ChainStep>();
 
   /** The point with this state digest; undefined if no replica reached it. */
@@ -41,8 +53,7 @@ export class SimulatedChain {
   }
 
   append(from: ChainPoint, digest: Digest, proposal: Proposal): ChainStep {
-    const tip = `${from.sequence + 1}:${digest}`;
-    const key = `${from.state} ${tip}`;
+    const key = `${from.state} ${digest}`;
     const existing = this.#steps.get(key);
     if (existing !== undefined) return existing;
     const unique = new Map(proposal.references.map((reference) => [reference.digest, reference]));
@@ -51,11 +62,12 @@ export class SimulatedChain {
     for (const { origin, number } of effective) {
       tops.set(origin, Math.max(number, tops.get(origin) ?? 0));
     }
+    const state = digestOfText(`s${this.#points.size}`);
     const point = {
       sequence: from.sequence + 1,
       height: from.height + (effective.length > 0 ? 1 : 0),
-      tip,
-      state: `s${this.#points.size}`,
+      tip: state,
+      state,
       ordered: new Set([...from.ordered, ...effective.map(({ digest }) => digest)]),
       tops,
     };

@@ -11,6 +11,7 @@ import type {
   Proposal,
   ReplicaId,
 } from '../../../orderer/consensus/types.ts';
+import { genesisCertificate } from './simulated-chain.ts';
 
 export type SignedMessage = Checkpoint | ViewChange | NewView;
 
@@ -53,7 +54,6 @@ export class SimulatedCrypto implements Digests {
     return `${signer} ${this.#shortName('m', JSON.stringify({ ...message, proof: '' }))}`;
   }
 
-  /** The checks that `consenter` makes before a message reaches the core. */
   isAuthentic(from: ReplicaId, message: Message): boolean {
     switch (message.kind) {
       case 'checkpoint':
@@ -73,7 +73,7 @@ export class SimulatedCrypto implements Digests {
   }
 
   isValidCertificate({ signatures, ...point }: CheckpointCertificate): boolean {
-    if (point.sequence === 0) return point.tip === 'genesis';
+    if (point.sequence === 0) return point.tip === genesisCertificate.tip;
     const claim: Checkpoint = { kind: 'checkpoint', ...point, proof: '' };
     const signers = signatures.filter(
       ({ replica, proof }) => proof === this.#proof(replica, claim),

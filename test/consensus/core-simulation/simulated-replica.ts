@@ -4,13 +4,13 @@
  * `effect.ts` requires, and loses everything that is not durable in a crash.
  */
 
-import type { CoreConfig } from '../../../orderer/consensus/pbft/config.ts';
-import type { CoreRecord, Effect, Input } from '../../../orderer/consensus/pbft/effect.ts';
-import type { Message } from '../../../orderer/consensus/pbft/message.ts';
-import { restore, retainedRecords } from '../../../orderer/consensus/pbft/restore.ts';
-import type { Replica } from '../../../orderer/consensus/pbft/state.ts';
-import { step } from '../../../orderer/consensus/pbft/step.ts';
+import type { CounterCall } from '../../../counter/interface.ts';
+import type { ReplicaConfig } from '../../../orderer/consensus/config.ts';
+import type { CommonRecord, Effect as ProtocolEffect } from '../../../orderer/consensus/effect.ts';
+import type { Input as ProtocolInput } from '../../../orderer/consensus/input.ts';
+import type { Tagged } from '../../../orderer/consensus/interface.ts';
 import { isIdle } from '../../../orderer/consensus/shared/progress.ts';
+import type { SharedState } from '../../../orderer/consensus/shared/state.ts';
 import type {
   CheckpointCertificate,
   Digest,
@@ -21,6 +21,9 @@ import type {
 import type { SimulatedCoreCluster } from './core-cluster.ts';
 import type { ChainPoint } from './simulated-chain.ts';
 
+type Effect = ProtocolEffect<Tagged, Tagged>;
+type Input = ProtocolInput<Tagged>;
+
 const tickMs = 10;
 const idleTickMs = 100;
 
@@ -28,13 +31,13 @@ export class SimulatedReplica {
   readonly id: ReplicaId;
   /** 1 for the second of two processes that share one identity. */
   readonly side: 0 | 1;
-  readonly config: CoreConfig;
+  readonly config: ReplicaConfig;
   readonly #cluster: SimulatedCoreCluster;
   /** Undefined while the process is down. */
-  core: Replica | undefined;
+  core: SharedState | undefined;
   /** Counts starts, to ignore actions that were scheduled before a crash. */
   #incarnation = 0;
-  #records: CoreRecord[] = [];
+  #records: Tagged[] = [];
   #durableCount = 0;
   #isSyncing = false;
   /** Effects that wait for the journal until this number of records is durable. */
@@ -52,7 +55,7 @@ export class SimulatedReplica {
   /** Until this time the process is suspended: it receives no ticks and no messages. */
   pausedUntil = 0;
 
-  constructor(cluster: SimulatedCoreCluster, config: CoreConfig, side: 0 | 1 = 0) {
+  constructor(cluster: SimulatedCoreCluster, config: ReplicaConfig, side: 0 | 1 = 0) {
     this.#cluster = cluster;
     this.side = side;
     this.id = config.self;
@@ -60,7 +63,7 @@ export class SimulatedReplica {
     this.point = cluster.chain.genesis;
   }
 
-  get durableRecords(): readonly CoreRecord[] {
+  get durableRecords(): readonly Tagged[] {
     return this.#records.slice(0, this.#durableCount);
   }
 
@@ -70,14 +73,13 @@ export class SimulatedReplica {
     this.#queue = [];
     this.#isSyncing = false;
     this.#missingPayloads.clear();
-    const { chain } = this.#cluster;
-    const genesis = { ...chain.genesis, signatures: [] };
-    this.core = restore(this.config, this.#records, { certificate: genesis });
+    const { chain, driver } = this.#cluster;
+    this.core = driver.restore(this.config, this.#records);
     this.point = chain.at(this.core.stableCheckpoint.state) ?? chain.genesis;
     this.#certifiedSequence = this.core.lowWatermark;
     this.#lastTickAt = this.#cluster.now - this.#cluster.random.below(tickMs);
     for (const reference of this.payloads.values()) {
-      if (!this.point.ordered.has(reference.digest)) this.input({ kind: 'ready', reference });
+      if (!this.point.ordered.has(reference.digest)) this.#notifyReady(reference);
     }
   }
 
@@ -130,17 +132,21 @@ export class SimulatedReplica {
       return;
     this.payloads.set(reference.digest, reference);
     this.#missingPayloads.delete(reference.digest);
-    if (this.core !== undefined) this.input({ kind: 'ready', reference });
+    if (this.core !== undefined) this.#notifyReady(reference);
+  }
+
+  #notifyReady(reference: Reference): void {
+    this.input({ kind: 'ready', reference, isConfig: this.#cluster.configs.has(reference.digest) });
   }
 
   input(input: Input): void {
+    const { driver } = this.#cluster;
     const inputs = [input];
     for (let next = inputs.shift(); next !== undefined; next = inputs.shift()) {
       if (this.core === undefined) return;
-      this.#cluster.onInput(this.id, next);
-      for (const effect of step(this.core, next)) {
+      for (const effect of driver.protocol.step(this.core, next)) {
         if (effect.kind === 'sign') {
-          const message = this.#cluster.crypto.sign(this.id, effect.message);
+          const message = driver.sign(this.id, effect.message);
           inputs.push({ kind: 'message', from: this.id, message });
         } else this.#onEffect(effect);
       }
@@ -165,7 +171,8 @@ export class SimulatedReplica {
   }
 
   #isViewChangePending(): boolean {
-    return this.#records.slice(this.#durableCount).some(({ kind }) => kind === 'view');
+    const { records } = this.#cluster.driver.protocol;
+    return this.#records.slice(this.#durableCount).some((record) => records.changesView(record));
   }
 
   /** One sync at a time. Records that are written meanwhile wait for the next one. */
@@ -194,15 +201,14 @@ export class SimulatedReplica {
   /** Removes records up to the last stable checkpoint, as the real journal does. */
   #trim(): void {
     if (this.core === undefined) return;
-    const stable = this.#records.findLast(({ kind }) => kind === 'stable');
+    const { driver } = this.#cluster;
+    const stable = this.#records.findLast(({ kind }) => kind === 'stable') as
+      | CommonRecord
+      | undefined;
     if (stable?.kind !== 'stable') return;
     const { sequence } = stable.certificate;
-    const kept = this.#records.filter(
-      (record) =>
-        (record.kind === 'prepared' && record.sequence > sequence) ||
-        (record.kind === 'pre-prepared' && record.proposal.sequence > sequence),
-    );
-    this.#records = [stable, ...kept, ...retainedRecords(this.core)];
+    const kept = this.#records.filter((record) => (driver.sequenceOf(record) ?? 0) > sequence);
+    this.#records = [stable, ...kept, ...driver.protocol.retainedRecords(this.core)];
     this.#durableCount = this.#records.length;
     this.#queue = this.#queue.map(({ effect }) => ({ recordCount: 0, effect }));
   }
@@ -239,6 +245,9 @@ export class SimulatedReplica {
         this.#schedule(0, () => this.input(input as Input));
         return;
       }
+      case 'call-counter':
+        this.#callCounter(effect.call);
+        return;
       case 'catch-up':
         this.#transferState(effect.certificate);
         return;
@@ -250,7 +259,19 @@ export class SimulatedReplica {
     }
   }
 
-  #send(to: ReplicaId, message: Message): void {
+  #callCounter(call: CounterCall): void {
+    const { random, driver } = this.#cluster;
+    const unlessCrashed = (action: () => void): void => {
+      if (random.chance(this.#cluster.callCrashProbability)) this.crash();
+      else this.#schedule(random.below(3), action);
+    };
+    unlessCrashed(() => {
+      const answer = driver.callCounter!(this.id, call);
+      unlessCrashed(() => this.input({ kind: 'counter-answered', answer }));
+    });
+  }
+
+  #send(to: ReplicaId, message: Tagged): void {
     this.#cluster.send(this, to, message);
   }
 
