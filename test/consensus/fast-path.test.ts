@@ -1,5 +1,6 @@
 /** When replicas hold their COMMITs, over many sequences. The transcripts show single ones. */
 import t from 'tap';
+import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { isIdle } from '../../orderer/consensus/shared/progress.ts';
 import { timeoutTicks } from '../../orderer/consensus/shared/suspicion.ts';
 import { TranscriptPlayer } from './transcript-player.ts';
@@ -7,8 +8,8 @@ import { TranscriptPlayer } from './transcript-player.ts';
 /** Replica 3 is the one that may be late. */
 const others = [0, 1, 2];
 
-function startCluster(settings = ''): TranscriptPlayer {
-  const player = new TranscriptPlayer();
+function startCluster(settings = ''): TranscriptPlayer<Replica> {
+  const player = new TranscriptPlayer<Replica>();
   player.run(`cluster fastPath=1 statusTicks=1000 ${settings}`.trim());
   return player;
 }
@@ -17,7 +18,7 @@ function startCluster(settings = ''): TranscriptPlayer {
  * Orders one batch. If `isLate`, the PREPARE of replica 3 arrives after all other messages and after
  * up to `ticksMax` ticks. Returns the ticks that the decision took, and the records of COMMITs.
  */
-function order(player: TranscriptPlayer, sequence: number, isLate = false, ticksMax = 10) {
+function order(player: TranscriptPlayer<Replica>, sequence: number, isLate = false, ticksMax = 10) {
   const commands = [...(isLate ? ['drop all 3 → all'] : []), `ready all a/${sequence}`, 'settle'];
   const lines = commands.flatMap((command) => player.run(command));
   let ticks = 0;

@@ -19,13 +19,17 @@ export function proposalOf(digest: Digest): Proposal {
   return { content, sequence: Number(sequence), time: 0, references };
 }
 
+export const batchName = ({ origin, number }: Reference): string =>
+  `${'abcdefghijklmnopqrstuvwxyz'[origin]}/${number}`;
+
+/** `1 [a/1 b/1]`, `2 config [c/1]`. Without the time, which is constant where these are used. */
+export function proposalText({ sequence, content, references }: Proposal): string {
+  if (content === 'null') return `${sequence} null`;
+  return `${sequence} ${content === 'config' ? 'config ' : ''}[${references.map(batchName).join(' ')}]`;
+}
+
 export const digests: Digests = {
-  /** `1 [a/1 b/1]`, `2 config [c/1]`. Without the time, which is constant where these are used. */
-  proposal({ sequence, content, references }) {
-    const names = references.map(({ digest }) => digest).join(' ');
-    if (content === 'null') return `${sequence} null`;
-    return `${sequence} ${content === 'config' ? 'config ' : ''}[${names}]`;
-  },
+  proposal: proposalText,
   viewChange: (message) => JSON.stringify({ ...message, proof: '' }),
 };
 

@@ -3,7 +3,7 @@
  * transcript has blocks of commands, a line `----`, and the expected output. Messages arrive in the
  * order in which they were sent, so the output is always the same.
  *
- *   cluster n=4 window=8       begins a run with new replicas. Defaults are below; `fastPath=1`
+ *   cluster n=4 window=8       begins a run with new replicas. Defaults are below; `fastPath=1`, `model=crash`
  *   ready 1 2 b/3              batch b/3 becomes ready at replicas 1 and 2
  *   config all c/1             the same for a batch that contains a config
  *   reject c/1                 this config will not take effect
@@ -12,29 +12,32 @@
  *   drop commit 0 → 1 2        drops these messages from now on; `drop all 0 → all`
  *   heal                       ends all drops
  *   stop 0                     stops a replica
+ *   subvert 0                  stops its core, but it stays connected, and the script acts for it
  *   start 0                    restarts it from its journal
  *   stall 0                    its disk hangs: what follows a record waits, and `start` loses both
+ *   stall 0 counter            its calls do not reach the counter, and `start` loses them
  *   leave 1 2                  these replicas request the next view, as if a quorum suspected
  *   forget 0                   restarts it without its journal
  *   rollback 0 3               restarts it from the first three records of its journal
- *   send 0 → 2: prepare 0/1 [b/1]   sends a forged message; `view-change 1: P nothing; Q 0/1 [b/1]`
- *   claim 3 prepared 2/1 [b/1]      replica 3 forges P and Q in its next view-changes; `claim 3 nothing`
- *   choose 1 null              replica 1 forges the choices of its next new-views
+ *   send 0 → 2: MESSAGE        sends a forged message. The dialects have its syntax, and further commands
  *   show decide by             from now on, shows only lines with one of these words; `show all`
  */
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
-import type { CoreRecord, Effect, Input } from '../../orderer/consensus/pbft/effect.ts';
-import type { Message, NewView, ViewChange } from '../../orderer/consensus/pbft/message.ts';
-import { restore } from '../../orderer/consensus/pbft/restore.ts';
-import type { Replica } from '../../orderer/consensus/pbft/state.ts';
-import { step } from '../../orderer/consensus/pbft/step.ts';
-import { startViewChange } from '../../orderer/consensus/pbft/view-change.ts';
-import type { Digest, Reference, ReplicaId, Sequence } from '../../orderer/consensus/types.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import type { Effect as ProtocolEffect } from '../../orderer/consensus/effect.ts';
+import type { Input as ProtocolInput } from '../../orderer/consensus/input.ts';
+import type { Tagged } from '../../orderer/consensus/interface.ts';
+import type { SharedState } from '../../orderer/consensus/shared/state.ts';
+import type { Decision, Reference, ReplicaId, Sequence } from '../../orderer/consensus/types.ts';
 import { type ChainPoint, SimulatedChain } from './core-simulation/simulated-chain.ts';
-import { describe, describeRecord, parseEntries, parseMessage } from './pbft-text.ts';
-import { digests, reference } from './readable-digests.ts';
+import { PbftDialect } from './pbft-dialect.ts';
+import { batchName, proposalText } from './readable-digests.ts';
+import type { Dialect } from './transcript-dialect.ts';
+
+type Effect = ProtocolEffect<Tagged, Tagged>;
+type Input = ProtocolInput<Tagged>;
 
 const defaultSettings = {
+  model: 'byzantine' as FaultModelName,
   n: 4,
   window: 8,
   checkpointInterval: 4,
@@ -47,30 +50,32 @@ const defaultSettings = {
 };
 
 type PlayedReplica = {
-  core: Replica | undefined;
-  records: CoreRecord[];
+  core: SharedState | undefined;
+  records: Tagged[];
   /** `writing`: the disk hangs, and a record waits for it. */
   disk: 'working' | 'stalled' | 'writing';
+  isCounterStalled: boolean;
+  isSubverted: boolean;
   point: ChainPoint;
-  readonly ready: Map<Digest, Reference>;
+  /** By name. */
+  readonly ready: Map<string, Reference>;
 };
 
-export class TranscriptPlayer {
+export class TranscriptPlayer<State extends SharedState = SharedState> {
   #settings = defaultSettings;
+  #dialect: Dialect = new PbftDialect();
   readonly #chain = new SimulatedChain();
   #replicas: PlayedReplica[] = [];
   #inbox: { readonly to: ReplicaId; readonly input: Input }[] = [];
   /** As `kind from to`. */
   readonly #droppedMessages = new Set<string>();
-  readonly #forgedClaims = new Map<ReplicaId, string>();
-  readonly #forgedChoices = new Map<ReplicaId, string>();
-  /** Batches that contain a config; and those of them that will not take effect. */
-  readonly #configs = new Set<Digest>();
-  readonly #rejectedConfigs = new Set<Digest>();
+  /** The names of batches that contain a config; and of those that will not take effect. */
+  readonly #configs = new Set<string>();
+  readonly #rejectedConfigs = new Set<string>();
   #output: string[] = [];
   #outputFilter: readonly string[] = ['all'];
   /** To detect a fork. */
-  readonly #decided = new Map<Sequence, Digest>();
+  readonly #decided = new Map<Sequence, string>();
 
   /** Runs one command; returns the output lines. */
   run(command: string): readonly string[] {
@@ -82,10 +87,10 @@ export class TranscriptPlayer {
     );
   }
 
-  coreOf(id: ReplicaId): Replica {
+  coreOf(id: ReplicaId): State {
     const { core } = this.#replica(id);
     if (core === undefined) throw new Error(`replica ${id} is stopped`);
-    return core;
+    return core as State;
   }
 
   #runCommand(command: string): void {
@@ -121,11 +126,16 @@ export class TranscriptPlayer {
       case 'stop':
         this.#replica(words[0]).core = undefined;
         break;
+      case 'subvert':
+        Object.assign(this.#replica(words[0]), { core: undefined, isSubverted: true });
+        break;
       case 'stall':
-        this.#replica(words[0]).disk = 'stalled';
+        if (words[1] === 'counter') this.#replica(words[0]).isCounterStalled = true;
+        else this.#replica(words[0]).disk = 'stalled';
         break;
       case 'leave':
-        for (const id of this.#ids(words)) this.#leave(id);
+        for (const id of this.#ids(words))
+          for (const effect of this.#dialect.leave(this.coreOf(id))) this.#effect(id, effect);
         break;
       case 'forget':
         this.#replica(words[0]).records = [{ kind: 'recovering' }];
@@ -143,17 +153,14 @@ export class TranscriptPlayer {
       case 'send':
         this.#sendForged(rest);
         break;
-      case 'claim':
-        this.#forgedClaims.set(Number(words[0]), words.slice(2).join(' '));
-        break;
-      case 'choose':
-        this.#forgedChoices.set(Number(words[0]), words.slice(1).join(' '));
-        break;
       case 'show':
         this.#outputFilter = words;
         break;
-      default:
-        throw new Error(`unknown command: ${command}`);
+      default: {
+        const output = this.#dialect.run(verb, words);
+        if (output === undefined) throw new Error(`unknown command: ${command}`);
+        this.#output.push(...output);
+      }
     }
   }
 
@@ -166,8 +173,9 @@ export class TranscriptPlayer {
   #cluster(words: readonly string[]): void {
     const overrides = words
       .map((word) => word.split('='))
-      .map(([name, value]) => [name, Number(value)]);
+      .map(([name, value]) => [name, name === 'model' ? value : Number(value)]);
     this.#settings = { ...defaultSettings, ...Object.fromEntries(overrides) };
+    this.#dialect = new PbftDialect();
     this.#inbox = [];
     this.#droppedMessages.clear();
     this.#decided.clear();
@@ -175,6 +183,8 @@ export class TranscriptPlayer {
       core: undefined,
       records: [],
       disk: 'working',
+      isCounterStalled: false,
+      isSubverted: false,
       point: this.#chain.genesis,
       ready: new Map(),
     }));
@@ -189,17 +199,16 @@ export class TranscriptPlayer {
     const replica = this.#replica(self);
     const config = {
       ...this.#settings,
-      ...byzantineFaultModel(this.#settings.n),
+      ...faultModelOf(this.#settings.model, this.#settings.n),
       self,
       fastPath: this.#settings.fastPath === 1,
       blockEnvelopesMax: 100,
       blockBytesMax: 100,
       uncertifiedBytesMax: 100,
-      digests,
     };
-    const genesis = { ...this.#chain.genesis, signatures: [] };
     replica.disk = 'working';
-    replica.core = restore(config, replica.records, { certificate: genesis });
+    replica.isCounterStalled = false;
+    replica.core = this.#dialect.restore(config, replica.records);
     replica.point = this.#chain.at(replica.core.stableCheckpoint.state) ?? this.#chain.genesis;
     for (const reference of replica.ready.values()) this.#notifyReady(self, reference);
   }
@@ -210,14 +219,15 @@ export class TranscriptPlayer {
     const ids = words.filter((word) => !word.includes('/'));
     for (const name of names) {
       for (const id of this.#ids(ids)) {
-        this.#replica(id).ready.set(name, reference(name));
-        this.#notifyReady(id, reference(name));
+        const reference = this.#dialect.reference(name);
+        this.#replica(id).ready.set(name, reference);
+        this.#notifyReady(id, reference);
       }
     }
   }
 
   #notifyReady(id: ReplicaId, reference: Reference): void {
-    const isConfig = this.#configs.has(reference.digest);
+    const isConfig = this.#configs.has(batchName(reference));
     this.#input(id, { kind: 'ready', reference, isConfig });
   }
 
@@ -239,24 +249,19 @@ export class TranscriptPlayer {
   }
 
   #tick(): void {
-    const connected = this.#replicas.map(({ core }) => core !== undefined);
+    const connected = this.#replicas.map(
+      ({ core, isSubverted }) => isSubverted || core !== undefined,
+    );
     this.#replicas.forEach((_, id) => {
       this.#input(id, { kind: 'tick', clock: 0, missedTicks: 0, connected });
     });
     this.#settle();
   }
 
-  #leave(id: ReplicaId): void {
-    const core = this.coreOf(id);
-    const effects: Effect[] = [];
-    startViewChange(core, core.requestedView + 1, effects);
-    for (const effect of effects) this.#effect(id, effect);
-  }
-
   #input(id: ReplicaId, input: Input): void {
     const { core } = this.#replica(id);
     if (core === undefined) return;
-    for (const effect of step(core, input)) this.#effect(id, effect);
+    for (const effect of this.#dialect.step(core, input)) this.#effect(id, effect);
   }
 
   #effect(id: ReplicaId, effect: Effect): void {
@@ -264,13 +269,13 @@ export class TranscriptPlayer {
     if (disk === 'writing' && !(effect.kind === 'multicast' && effect.early)) return;
     if (disk === 'stalled' && effect.kind === 'persist') {
       this.#replica(id).disk = 'writing';
-      this.#output.push(`${id}: begin to persist ${describeRecord(effect.record)}`);
+      this.#output.push(`${id}: begin to persist ${this.#dialect.describeRecord(effect.record)}`);
       return;
     }
     switch (effect.kind) {
       case 'persist':
         this.#replica(id).records.push(effect.record);
-        this.#output.push(`${id}: persist ${describeRecord(effect.record)}`);
+        this.#output.push(`${id}: persist ${this.#dialect.describeRecord(effect.record)}`);
         return;
       case 'send':
         this.#send(id, [effect.to], effect.message, `${effect.to}`);
@@ -278,36 +283,27 @@ export class TranscriptPlayer {
       case 'multicast':
         this.#send(id, this.#others(id), effect.message, 'all');
         return;
-      case 'sign':
-        this.#sign(id, effect.message);
-        return;
-      case 'decide': {
-        const { sequence, digest, proposal } = effect;
-        this.#output.push(`${id}: decide ${digest}`);
-        const previous = this.#decided.get(sequence) ?? digest;
-        if (previous !== digest) throw new Error(`fork: decided ${digest} and ${previous}`);
-        this.#decided.set(sequence, digest);
-        const replica = this.#replica(id);
-        const { point, effective, obsolete } = this.#chain.append(replica.point, digest, proposal);
-        replica.point = point;
-        const { height, tip, state } = point;
-        const isEpochEnd =
-          proposal.content === 'config' &&
-          !effective.some((configBatch) => this.#rejectedConfigs.has(configBatch.digest));
-        if (isEpochEnd) this.#output.push(`${id}: the epoch ends`);
-        const result = { sequence, height, tip, state, effective, obsolete };
-        this.#inbox.push({
-          to: id,
-          input: { kind: 'assembled', ...result, isEpochEnd },
-        });
-        this.#inbox.push({ to: id, input: { kind: 'certified', sequence } });
+      case 'sign': {
+        const { message, isForged } = this.#dialect.sign(id, effect.message);
+        if (isForged) this.#send(id, this.#others(id), message, 'all');
+        else this.#input(id, { kind: 'message', from: id, message });
         return;
       }
+      case 'call-counter': {
+        if (this.#replica(id).isCounterStalled) return;
+        const { answer, text } = this.#dialect.callCounter!(id, effect.call);
+        this.#output.push(`${id}: call ${text}`);
+        this.#inbox.push({ to: id, input: { kind: 'counter-answered', answer } });
+        return;
+      }
+      case 'decide':
+        this.#decide(id, effect);
+        return;
       case 'fetch': {
-        const names = effect.references.map(({ digest }) => digest).join(' ');
+        const names = effect.references.map(batchName).join(' ');
         this.#output.push(`${id}: fetch ${names} from ${effect.from.join(' ')}`);
         for (const reference of effect.references)
-          if (this.#replica(id).ready.has(reference.digest))
+          if (this.#replica(id).ready.has(batchName(reference)))
             this.#inbox.push({ to: id, input: { kind: 'ready', reference } });
         return;
       }
@@ -328,12 +324,31 @@ export class TranscriptPlayer {
     }
   }
 
+  #decide(id: ReplicaId, { sequence, digest, proposal }: Decision): void {
+    const text = proposalText(proposal);
+    this.#output.push(`${id}: decide ${text}`);
+    const previous = this.#decided.get(sequence) ?? text;
+    if (previous !== text) throw new Error(`fork: decided ${text} and ${previous}`);
+    this.#decided.set(sequence, text);
+    const replica = this.#replica(id);
+    const { point, effective, obsolete } = this.#chain.append(replica.point, digest, proposal);
+    replica.point = point;
+    const { height, tip, state } = point;
+    const isEpochEnd =
+      proposal.content === 'config' &&
+      !effective.some((configBatch) => this.#rejectedConfigs.has(batchName(configBatch)));
+    if (isEpochEnd) this.#output.push(`${id}: the epoch ends`);
+    const result = { sequence, height, tip, state, effective, obsolete };
+    this.#inbox.push({ to: id, input: { kind: 'assembled', ...result, isEpochEnd } });
+    this.#inbox.push({ to: id, input: { kind: 'certified', sequence } });
+  }
+
   #others(id: ReplicaId): ReplicaId[] {
     return this.#replicas.map((_, other) => other).filter((other) => other !== id);
   }
 
-  #send(from: ReplicaId, to: readonly ReplicaId[], message: Message, name: string): void {
-    const text = describe(message);
+  #send(from: ReplicaId, to: readonly ReplicaId[], message: Tagged, name: string): void {
+    const text = this.#dialect.describe(message);
     const why = message.kind === 'status' ? ` (${this.#replicas[from]?.core?.suspicionCause})` : '';
     if (text !== undefined) this.#output.push(`${from} → ${name}: ${text}${why}`);
     for (const other of to) {
@@ -344,33 +359,10 @@ export class TranscriptPlayer {
     }
   }
 
-  /** Signs a message of the core, or a forged one if a command said so. */
-  #sign(id: ReplicaId, message: Extract<Effect, { kind: 'sign' }>['message']): void {
-    const forged = this.#forge(id, message);
-    const signed = { ...(forged ?? message), proof: 'signed' };
-    // The core would not enter a view with a forged new-view.
-    if (forged?.kind === 'new-view') this.#send(id, this.#others(id), signed, 'all');
-    else this.#input(id, { kind: 'message', from: id, message: signed });
-  }
-
-  #forge(id: ReplicaId, message: Message): ViewChange | NewView | undefined {
-    const [claim, choice] = [this.#forgedClaims.get(id), this.#forgedChoices.get(id)];
-    if (message.kind === 'view-change' && claim !== undefined) {
-      const entries = parseEntries(claim);
-      return { ...message, prepared: entries, prePrepared: entries };
-    }
-    if (message.kind !== 'new-view' || choice === undefined) return undefined;
-    const choices = message.choices.map(({ sequence }) => ({
-      sequence,
-      digest: `${sequence} ${choice}`,
-    }));
-    return { ...message, choices };
-  }
-
   /** `0 → 2: prepare 0/1 [b/1]`. */
   #sendForged(words: string): void {
     const [, from, to, text = ''] = /^(\d) → ([^:]*): (.*)$/.exec(words) ?? [];
-    const message = parseMessage(text, Number(from), { ...this.#chain.genesis, signatures: [] });
+    const message = this.#dialect.parseMessage(text, Number(from));
     this.#send(Number(from), this.#ids((to ?? '').split(' ')), message, to ?? '');
   }
 }
