@@ -44,6 +44,9 @@ export function applySharedInput(state: SharedState, input: SharedInput, out: Ou
   }
 }
 
+/** More than this between two ticks means that the process was suspended, or that its clock was set. */
+const clockStepMsMax = 1000;
+
 /** Returns the ticks that have passed: 1 plus the missed ones. */
 export function passTime(state: SharedState, tick: Tick): number {
   const { clock, missedTicks, connected, diskTicks = 0 } = tick;
@@ -52,11 +55,15 @@ export function passTime(state: SharedState, tick: Tick): number {
   // how long work takes.
   const ticksPassed = 1 + Math.min(missedTicks, state.config.viewTimeoutTicks);
   state.elapsedTicks += ticksPassed;
+  const hasClockJumped = clock - state.clock > clockStepMsMax;
   state.clock = clock;
   for (let replica = 0; replica < state.config.n; replica++) {
     const peer = state.peers[replica] as Peer;
     peer.connected = connected[replica] === true;
     peer.wasConnected ||= peer.connected;
+    // An offset from the clock before the jump would put the next proposal ahead of all clocks.
+    if (hasClockJumped && peer.status !== undefined && peer.status.clock > 0)
+      peer.clockOffset = peer.status.clock - clock;
   }
   const { timers } = state;
   timers.diskTimeout = Math.max(diskWritesPerDecision * diskTicks, timers.diskTimeout - 1);
