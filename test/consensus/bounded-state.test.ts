@@ -3,7 +3,7 @@ import t from 'tap';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Message } from '../../orderer/consensus/pbft/message.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
-import { batch, config, genesis } from './fixtures.ts';
+import { batch, config, countValues, genesis } from './fixtures.ts';
 
 const byzantine = 3;
 
@@ -60,13 +60,6 @@ t.test('proposal requests: the number of answers per status interval is limited'
     step(state, { kind: 'tick', clock: 0, missedTicks: 0, connected: [true, true, true, true] });
   t.equal(count(), config.checkpointInterval, 'again in the next status interval');
 });
-
-/** The number of values reachable from this one. */
-function countValues(value: unknown): number {
-  if (typeof value !== 'object' || value === null) return 1;
-  const children = value instanceof Map || value instanceof Set ? [...value] : Object.values(value);
-  return children.reduce((sum: number, child) => sum + countValues(child), 1);
-}
 
 t.test('state: messages of a Byzantine replica take bounded memory (M44)', async (t) => {
   const kinds = byzantineMessages(1).map(({ kind }) => kind);

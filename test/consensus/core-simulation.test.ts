@@ -1,27 +1,36 @@
 /**
- * Random simulations of the consensus core with Byzantine replicas. A failure contains the seed to
+ * Random simulations of the cores of both protocols, with Byzantine replicas. A failure contains the seed to
  * repeat it.
  */
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { fastPbft, slowPbft } from './core-simulation/pbft-strategies.ts';
 import { type Outcome, playRandomRun, playViewChangeRun } from './core-simulation/random-run.ts';
+import { crash, hybrid } from './core-simulation/two-phase-strategies.ts';
 import type { Variant } from './core-simulation/variant.ts';
 
-const seeds = Array.from({ length: 200 }, (_, i) => i + 1);
+/** The seeds are divided between the protocols. */
+const seedCounts = [
+  [slowPbft, 100],
+  [fastPbft, 70],
+  [hybrid, 100],
+  [crash, 70],
+] as const;
 
-/** Plays all seeds without the fast path, and half of them with it. */
-function playAll(
-  t: { ok(value: unknown): boolean },
-  play: (seed: number, variant: Variant) => Outcome,
-): void {
-  const slow = seeds.map((seed) => play(seed, slowPbft));
-  const fast = seeds.slice(0, seeds.length / 2).map((seed) => play(seed, fastPbft));
-  t.ok(slow.every(({ fastDecisions }) => fastDecisions === 0));
-  t.ok(fast.some(({ fastDecisions, views }) => fastDecisions > 0 && views > 1));
-  const outcomes = [...slow, ...fast];
-  t.ok(outcomes.some(({ byzantine }) => byzantine.length > 0));
-  t.ok(outcomes.some(({ views }) => views > 1));
-  t.ok(outcomes.every(({ decisions }) => decisions > 0));
+function playAll(t: Test, play: (seed: number, variant: Variant) => Outcome): void {
+  for (const [variant, length] of seedCounts) {
+    const { name, fastPath } = variant;
+    const outcomes = Array.from({ length }, (_, index) => play(index + 1, variant));
+    t.equal(
+      outcomes.some(({ fastDecisions }) => fastDecisions > 0),
+      fastPath,
+      name,
+    );
+    t.ok(
+      outcomes.some(({ fastDecisions, views }) => views > 1 && (fastDecisions > 0 || !fastPath)),
+    );
+    t.ok(outcomes.some(({ byzantine }) => byzantine.length > 0));
+    t.ok(outcomes.every(({ decisions }) => decisions > 0));
+  }
 }
 
 t.test(

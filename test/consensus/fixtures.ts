@@ -1,7 +1,7 @@
 /** Configuration and messages for unit tests of one replica among four. */
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import type { Effect } from '../../orderer/consensus/effect.ts';
 import type { CoreConfig } from '../../orderer/consensus/pbft/config.ts';
-import type { Effect } from '../../orderer/consensus/pbft/effect.ts';
 import type { Status } from '../../orderer/consensus/shared/message.ts';
 import type {
   CheckpointCertificate,
@@ -54,6 +54,15 @@ export function batch(origin: number, number: number): Reference {
   return { origin, incarnation: 1, number, digest: `${origin}/${number}`, count: 1, bytes: 1 };
 }
 
-export function reportedFaults(effects: readonly Effect[]): FaultReport['code'][] {
+export function reportedFaults(
+  effects: readonly Effect<unknown, unknown>[],
+): FaultReport['code'][] {
   return effects.flatMap((effect) => (effect.kind === 'report' ? [effect.fault.code] : []));
+}
+
+/** The number of values reachable from this one. */
+export function countValues(value: unknown): number {
+  if (typeof value !== 'object' || value === null) return 1;
+  const children = value instanceof Map || value instanceof Set ? [...value] : Object.values(value);
+  return children.reduce((sum: number, child) => sum + countValues(child), 1);
 }

@@ -8,6 +8,7 @@
 import type { ReplicaConfig } from '../../orderer/consensus/config.ts';
 import type { CoreRecord, Effect } from '../../orderer/consensus/pbft/effect.ts';
 import type { Message, NewView, ViewChange } from '../../orderer/consensus/pbft/message.ts';
+import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { restore } from '../../orderer/consensus/pbft/restore.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
@@ -21,6 +22,7 @@ import type { Dialect } from './transcript-dialect.ts';
 
 export class PbftDialect implements Dialect<Replica, Message, CoreRecord> {
   readonly step = step;
+  readonly records = pbft.records;
   readonly reference = reference;
   readonly describe = describe;
   readonly describeRecord = describeRecord;

@@ -3,6 +3,7 @@ import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
 import type { Entry, Message, ViewChange } from '../../orderer/consensus/pbft/message.ts';
 import type { CheckpointCertificate, ReplicaId } from '../../orderer/consensus/types.ts';
 import { proposalOf } from './readable-digests.ts';
+import { describeShared } from './transcript-dialect.ts';
 
 export function describe(message: Message): string | undefined {
   switch (message.kind) {
@@ -14,10 +15,6 @@ export function describe(message: Message): string | undefined {
     case 'proposal-request':
     case 'proposal-response':
       return `${message.kind} ${message.digest}`;
-    case 'checkpoint':
-      return `checkpoint ${message.sequence}`;
-    case 'stable-checkpoint':
-      return `stable-checkpoint ${message.certificate.sequence}`;
     case 'view-change': {
       const list = (entries: ViewChange['prepared']): string =>
         entries.map(({ view, digest }) => `${view}/${digest}`).join(', ') || 'nothing';
@@ -31,12 +28,8 @@ export function describe(message: Message): string | undefined {
     }
     case 'view-change-request':
       return `view-change-request of ${message.replica}`;
-    case 'status': {
-      // Frequent, so only suspicions are shown.
-      const { view, requestedView, suspectedView } = message;
-      if (requestedView > view) return undefined;
-      return suspectedView >= view ? `status: suspects view ${view}` : undefined;
-    }
+    default:
+      return describeShared(message);
   }
 }
 

@@ -32,6 +32,7 @@ import { type ChainPoint, SimulatedChain } from './core-simulation/simulated-cha
 import { PbftDialect } from './pbft-dialect.ts';
 import { batchName, proposalText } from './readable-digests.ts';
 import type { Dialect } from './transcript-dialect.ts';
+import { TwoPhaseDialect } from './two-phase-dialect.ts';
 
 type Effect = ProtocolEffect<Tagged, Tagged>;
 type Input = ProtocolInput<Tagged>;
@@ -52,8 +53,8 @@ const defaultSettings = {
 type PlayedReplica = {
   core: SharedState | undefined;
   records: Tagged[];
-  /** `writing`: the disk hangs, and a record waits for it. */
-  disk: 'working' | 'stalled' | 'writing';
+  /** `writing`: the disk hangs, and a record waits for it. Not even a proposal overtakes that of a view. */
+  disk: 'working' | 'stalled' | 'writing' | 'writing a view';
   isCounterStalled: boolean;
   isSubverted: boolean;
   point: ChainPoint;
@@ -175,7 +176,8 @@ export class TranscriptPlayer<State extends SharedState = SharedState> {
       .map((word) => word.split('='))
       .map(([name, value]) => [name, name === 'model' ? value : Number(value)]);
     this.#settings = { ...defaultSettings, ...Object.fromEntries(overrides) };
-    this.#dialect = new PbftDialect();
+    const isPbft = this.#settings.model === 'byzantine';
+    this.#dialect = isPbft ? new PbftDialect() : new TwoPhaseDialect(this.#settings);
     this.#inbox = [];
     this.#droppedMessages.clear();
     this.#decided.clear();
@@ -191,8 +193,9 @@ export class TranscriptPlayer<State extends SharedState = SharedState> {
     this.#replicas.forEach((_, id) => {
       this.#start(id);
     });
-    // All replicas see each other connected.
+    // All replicas see each other connected, and read their counters.
     this.#tick();
+    this.#output = [];
   }
 
   #start(self: ReplicaId): void {
@@ -266,9 +269,11 @@ export class TranscriptPlayer<State extends SharedState = SharedState> {
 
   #effect(id: ReplicaId, effect: Effect): void {
     const { disk } = this.#replica(id);
+    if (disk === 'writing a view') return;
     if (disk === 'writing' && !(effect.kind === 'multicast' && effect.early)) return;
     if (disk === 'stalled' && effect.kind === 'persist') {
-      this.#replica(id).disk = 'writing';
+      const changesView = this.#dialect.records.changesView(effect.record);
+      this.#replica(id).disk = changesView ? 'writing a view' : 'writing';
       this.#output.push(`${id}: begin to persist ${this.#dialect.describeRecord(effect.record)}`);
       return;
     }
@@ -348,7 +353,7 @@ export class TranscriptPlayer<State extends SharedState = SharedState> {
   }
 
   #send(from: ReplicaId, to: readonly ReplicaId[], message: Tagged, name: string): void {
-    const text = this.#dialect.describe(message);
+    const text = this.#dialect.describe(message, from);
     const why = message.kind === 'status' ? ` (${this.#replicas[from]?.core?.suspicionCause})` : '';
     if (text !== undefined) this.#output.push(`${from} → ${name}: ${text}${why}`);
     for (const other of to) {

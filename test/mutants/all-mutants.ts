@@ -9,6 +9,9 @@ import { omittedRules } from './omitted-rules.ts';
 import { apiRights } from './rights-api.ts';
 import { coordinationRights } from './rights-coordination.ts';
 import { fabricRights } from './rights-fabric.ts';
+import { twoPhaseForks } from './two-phase-forks.ts';
+import { twoPhaseRules } from './two-phase-rules.ts';
+import { twoPhaseStalls } from './two-phase-stalls.ts';
 
 export const allMutants: readonly Mutant[] = [
   ...knownBugs,
@@ -19,6 +22,9 @@ export const allMutants: readonly Mutant[] = [
   ...apiRights,
   ...fastPathBugs,
   ...counterBugs,
+  ...twoPhaseForks,
+  ...twoPhaseStalls,
+  ...twoPhaseRules,
 ];
 
 /** The top-level folder of its file. */

@@ -17,8 +17,9 @@ function test(name: string, cpuSecondsMax = 60): Check {
 }
 
 /** Runs random simulations for some CPU-seconds. */
-function randomSimulations(target: 'core' | 'orderers', seconds: number): Check {
-  const args = [target, String(seconds)];
+function randomSimulations(target: 'core' | 'orderers', seconds: number, file: string): Check {
+  const isOfTwoPhase = /^(counter|orderer\/consensus\/two-phase)\//.test(file);
+  const args = [target, String(seconds), ...(isOfTwoPhase ? ['hybrid', 'crash'] : ['byzantine'])];
   const program = 'test/mutants/random-simulations.js';
   return { name: `simulations of ${target}`, program, args, cpuSecondsMax: seconds + 60 };
 }
@@ -32,11 +33,13 @@ function testsIn(folder: string): Check[] {
 /**
  * The most effective tests come first, the slowest last. Simulations run longer than in their test.
  */
-function coreChecks(): Check[] {
+function coreChecks(file: string): Check[] {
   const [first, last] = [test('consensus/transcripts'), test('consensus/lockstep')];
+  const random = [randomSimulations('core', 30, file), test('twins/twins')];
+  if (file.includes('/two-phase/')) return [first, ...testsIn('consensus/two-phase'), ...random];
   const ordered = [first.name, last.name, 'consensus/core-simulation'];
   const others = testsIn('consensus').filter(({ name }) => !ordered.includes(name));
-  return [first, ...others, last, randomSimulations('core', 30), test('twins/twins')];
+  return [first, ...others, last, ...random];
 }
 
 /** Tests in the folder that corresponds to the file's. A test with the same name comes first. */
@@ -68,6 +71,6 @@ export function checksFor(mutant: Mutant): readonly Check[] {
   if (tests !== undefined) return tests.map((name) => test(name));
   // These tests take seconds. They hang if a check that stops a peer is missing.
   if (isNative(mutant)) return addonTests(file).map((name) => test(name, 20));
-  const checks = file.startsWith('orderer/consensus/') ? coreChecks() : relatedTests(file);
-  return [...checks, randomSimulations('orderers', 60)];
+  const checks = file.startsWith('orderer/consensus/') ? coreChecks(file) : relatedTests(file);
+  return [...checks, randomSimulations('orderers', 60, file)];
 }

@@ -28,9 +28,9 @@ async function verifyCheck(
 ): Promise<void> {
   const { name, program, args, cpuSecondsMax } = check;
   if (verifiedChecks.has(name)) return;
-  const [target] = args;
+  const [target, , ...models] = args;
   // Run random simulations for as long as it took to detect the mutant.
-  const checkArgs = target === undefined ? [] : [target, String(Math.ceil(cpuSeconds))];
+  const checkArgs = target === undefined ? [] : [target, String(Math.ceil(cpuSeconds)), ...models];
   const { hasPassed, output } = await sandbox.run(program, checkArgs, cpuSecondsMax);
   if (!hasPassed) throw new Error(`${name} fails without a mutant:\n${output}`);
   if (target === undefined) verifiedChecks.add(name);

@@ -1,30 +1,32 @@
 /**
- * `random-simulations.js core|orderers SECONDS` runs random simulations until one fails or the CPU
- * time is used up.
+ * `random-simulations.js core|orderers SECONDS MODEL…` runs random simulations in these fault models,
+ * until one fails or the CPU time is used up.
  */
+import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { fastPbft, slowPbft } from '../consensus/core-simulation/pbft-strategies.ts';
-import {
-  playRandomRun as playCore,
-  playViewChangeRun,
-} from '../consensus/core-simulation/random-run.ts';
-import { type FaultProfileName, faultProfiles } from '../simulation/fault-profiles.ts';
+import { playRandomRun, playViewChangeRun } from '../consensus/core-simulation/random-run.ts';
+import { crash, hybrid } from '../consensus/core-simulation/two-phase-strategies.ts';
 import { createCase, runCase } from '../simulation/regression-case.ts';
+import { replayArgumentsOf, runsForMutants } from '../simulation/runs.ts';
 
-const [target, seconds] = process.argv.slice(2);
+const [target, seconds, ...names] = process.argv.slice(2);
+const models = names as FaultModelName[];
 const isOver = (): boolean => process.cpuUsage().user > Number(seconds) * 1e6;
-const profileNames = Object.keys(faultProfiles).filter(
-  (name) => name !== 'large',
-) as FaultProfileName[];
 
-for (let seed = 1; !isOver(); seed++) {
-  if (target === 'core') {
-    for (const variant of [slowPbft, fastPbft]) {
-      playCore(seed, variant);
+if (target === 'core') {
+  const variants = [slowPbft, fastPbft, hybrid, crash].filter(({ model }) =>
+    models.includes(model),
+  );
+  for (let seed = 1; !isOver(); seed++) {
+    for (const variant of variants) {
+      playRandomRun(seed, variant);
       playViewChangeRun(seed, variant);
     }
-    continue;
   }
-  const profile = profileNames[seed % profileNames.length] as FaultProfileName;
-  const { failures } = await runCase(createCase(BigInt(seed), profile));
-  if (failures.length > 0) throw new Error(`seed ${seed} (${profile}): ${failures[0]}`);
+} else {
+  for (const run of runsForMutants(models)) {
+    if (isOver()) break;
+    const { failures } = await runCase(createCase(run.seed, run.kind, run.faultModel));
+    if (failures.length > 0) throw new Error(`${replayArgumentsOf(run)}: ${failures[0]}`);
+  }
 }

@@ -26,13 +26,14 @@ export class Explorer {
 
   constructor(setup: Setup) {
     this.#start = createCluster(setup);
-    const { protocol, identities, cores } = this.#start;
-    const { quorum } = protocol.status(cores[0]).faultModel;
+    const { identities, cores, journals } = this.#start;
+    const { quorum } = cores[0]!;
     this.#unpartitioned = 'a'.repeat(identities.length);
-    this.#choices = partitions(identities).flatMap((groups): Round[] => [
+    const deliveries = partitions(identities).flatMap((groups): Round[] => [
       { kind: 'votes', groups },
       ...(canChangeView(identities, groups, quorum) ? [{ kind: 'change', groups } as const] : []),
     ]);
+    this.#choices = journals === undefined ? deliveries : [...deliveries, ...restarts(identities)];
   }
 
   /** Runs all schedules with this number of rounds; returns how many there are. */
@@ -49,8 +50,7 @@ export class Explorer {
     const countByPattern = new Map<string, number>();
     let schedules = 0;
     for (const round of this.#choices) {
-      const pattern =
-        round.kind === 'votes' ? deliveryPattern(cluster, round.groups) : round.groups;
+      const pattern = `${round.kind} ${round.kind === 'votes' ? deliveryPattern(cluster, round.groups) : round.groups}`;
       let count = countByPattern.get(pattern);
       if (count === undefined) {
         const next = deepCopy(cluster);
@@ -106,7 +106,7 @@ function formatSchedule(schedule: readonly Round[]): string {
 export function parseSchedule(text: string): Round[] {
   return text.split(', ').map((round) => {
     const [kind, groups = ''] = round.split(' ');
-    return { kind: kind === 'change' ? kind : 'votes', groups };
+    return { kind: kind === 'change' || kind === 'restart' ? kind : 'votes', groups };
   });
 }
 
@@ -115,6 +115,14 @@ function partitions({ length }: Identities): string[] {
   return Array.from({ length: 2 ** (length - 1) }, (_, bits) =>
     Array.from({ length }, (_, process) => ((bits >> process) & 1 ? 'b' : 'a')).join(''),
   );
+}
+
+/** A restart of each single process, and a power cut of all. */
+function restarts(identities: Identities): Round[] {
+  const single = identities.map((id) =>
+    identities.map((other) => (other === id ? 'b' : 'a')).join(''),
+  );
+  return [...single, 'b'.repeat(identities.length)].map((groups) => ({ kind: 'restart', groups }));
 }
 
 /** True if one group contains a quorum. */

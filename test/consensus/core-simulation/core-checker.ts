@@ -54,7 +54,9 @@ export class CoreChecker {
 
   onReport(reporter: ReplicaId, { code, replica }: FaultReport): void {
     if (this.byzantine.has(reporter)) return;
-    if (code === 'diverged') this.fail(reporter, 'diverged');
+    // Such a fault names no replica, because it needs more than the fault model allows.
+    if (code === 'diverged' || (code.startsWith('conflicting') && replica === undefined))
+      this.fail(reporter, code);
     const isFalseReport = replica !== undefined && !this.byzantine.has(replica);
     if (isFalseReport) this.fail(reporter, `reports correct replica ${replica}: ${code}`);
   }

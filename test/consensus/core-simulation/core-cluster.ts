@@ -107,7 +107,6 @@ export class SimulatedCoreCluster<Driver extends CoreDriver = CoreDriver> {
 
   start(replica: ReplicaId): void {
     for (const process of this.processes) if (process.id === replica) process.start();
-    this.checker.onStart(replica, this.replicas[replica]?.core?.lowWatermark ?? 0);
   }
 
   /** Advances time; stops early when `isDone`. Returns false if it never was. */

@@ -73,8 +73,9 @@ export class SimulatedReplica {
     this.#queue = [];
     this.#isSyncing = false;
     this.#missingPayloads.clear();
-    const { chain, driver } = this.#cluster;
+    const { chain, checker, driver } = this.#cluster;
     this.core = driver.restore(this.config, this.#records);
+    checker.onStart(this.id, this.core.lowWatermark);
     this.point = chain.at(this.core.stableCheckpoint.state) ?? chain.genesis;
     this.#certifiedSequence = this.core.lowWatermark;
     this.#lastTickAt = this.#cluster.now - this.#cluster.random.below(tickMs);
