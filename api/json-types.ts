@@ -228,7 +228,7 @@ export const warning = object({
 });
 
 export type FaultModelJson = ValueOf<typeof faultModel>;
-const faultModel = object({
+export const faultModel = object({
   name: enumOf(...faultModelNames),
   n: described(uint, 'The number of orderers.'),
   f: described(uint, 'How many of them may be faulty.'),

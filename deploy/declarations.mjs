@@ -37,6 +37,10 @@ export function joinDeclarations(folder, entry, target) {
   for (const text of exports) addUsed(entry, text);
   const body = [...used.values()].map(({ comment, text }) => comment + text);
   const content = `${[header, ...body, exports.join('\n')].join('\n\n')}\n`;
+  const [, hidden] = content.match(/ValueOf<typeof (\w+)>/) ?? [];
+  if (hidden !== undefined) {
+    throw new Error(`A public type is derived from the schema ${hidden}, which must be exported.`);
+  }
   if (existsSync(target) && readFileSync(target, 'utf8') === content) return;
   writeFileSync(target, content);
 }

@@ -335,7 +335,7 @@ type Digest = string;
 /** Evidence as JSON. Bytes are in base64. */
 type Evidence = {
     readonly version: 1;
-    /** ID of the consenter that signed both statements. */
+    /** ID of the consenter that signed both statements, or whose counter did. */
     readonly consenter: number;
     readonly kind: StatementKind;
     readonly statements: readonly {
@@ -350,7 +350,7 @@ type Evidence = {
     };
 };
 
-type StatementKind = keyof typeof subjectBytes | 'block';
+type StatementKind = keyof typeof subjectBytes | 'block' | 'report';
 
 /**
  * Length of the subject of each kind of statement, in bytes: what the statement is about. The rest
@@ -439,6 +439,20 @@ type ClusterJson = {
     readonly n: number;
     readonly f: number;
     readonly quorum: number;
+    /** The fault model in force. Earlier versions, which know only `byzantine`, omit it. */
+    readonly faultModel?: {
+        readonly name: 'byzantine' | 'hybrid' | 'crash';
+        /** The number of orderers. */
+        readonly n: number;
+        /** How many of them may be faulty. */
+        readonly f: number;
+        /** How many of the faulty ones may be Byzantine. */
+        readonly b: number;
+        /** How many of them decide, and certify a block. */
+        readonly quorum: number;
+        /** Sentences that say which faults the channel tolerates. */
+        readonly tolerance: string;
+    };
     readonly view: string;
     readonly primary: number;
     readonly role: 'primary' | 'backup' | 'changing' | 'recovering' | 'following';
@@ -446,7 +460,7 @@ type ClusterJson = {
     readonly transactionsPerSecond: number;
     readonly provider: string;
     readonly durability: 'sync' | 'memory';
-    /** The channel setting: one round of votes decides when all orderers vote alike. Earlier versions, which do not know it, omit it. */
+    /** The channel setting: one round of votes decides when all orderers vote alike. It has an effect only in the fault model `byzantine`. Earlier versions, which do not know it, omit it. */
     readonly fastPath?: boolean;
     readonly members: readonly MemberJson[];
     /** The disk of the ledger. Absent if it cannot be read. */
@@ -458,6 +472,18 @@ type ClusterJson = {
     readonly certificateExpires?: string;
     /** Equal at orderers that have the same clients. Present if `api.access` is `clients`. */
     readonly clientsDigest?: string;
+    /** The trusted counter of this orderer, if the fault model is `hybrid` or it is reachable. */
+    readonly counter?: {
+        readonly isReachable: boolean;
+        /** Its Ed25519 key, in hex. */
+        readonly key?: string;
+        /** Its present instance for this channel, in hex. */
+        readonly instance?: string;
+        /** True if it runs as the user of the orderer, and so is no protection against a subverted one. */
+        readonly isSameUser?: boolean;
+        /** Why the orderer cannot reach it, or cannot vote with it. */
+        readonly problem?: string;
+    };
     readonly warnings?: readonly WarningJson[];
 };
 
@@ -484,6 +510,8 @@ type MemberJson = {
     }[];
     /** True if it is the primary, and this orderer suspects it. */
     readonly isSuspected: boolean;
+    /** True if it does not vote because it cannot use its trusted counter. Otherwise absent. */
+    readonly lacksCounter?: boolean;
     /** Why it is not ready, as far as this orderer can see. */
     readonly notReady: readonly string[];
 };
@@ -557,6 +585,20 @@ type ProblemJson = {
     readonly detail: string;
     readonly instance: string;
     readonly [extension: string]: unknown;
+};
+
+type FaultModelJson = {
+    readonly name: 'byzantine' | 'hybrid' | 'crash';
+    /** The number of orderers. */
+    readonly n: number;
+    /** How many of them may be faulty. */
+    readonly f: number;
+    /** How many of the faulty ones may be Byzantine. */
+    readonly b: number;
+    /** How many of them decide, and certify a block. */
+    readonly quorum: number;
+    /** Sentences that say which faults the channel tolerates. */
+    readonly tolerance: string;
 };
 
 /**
@@ -810,11 +852,37 @@ declare const nodeCrypto: Crypto;
  */
 declare function signerFromPem(pem: string): Signer;
 
+type FaultModel = {
+    readonly name: FaultModelName;
+    /** The number of consenters. */
+    readonly n: number;
+    /** The maximum number of faulty consenters. Among f + 1, at least one works. */
+    readonly f: number;
+    /** The maximum number of Byzantine ones among the f. Among b + 1, at least one tells the truth. */
+    readonly b: number;
+    /** The number of consenters whose votes decide a sequence, and whose signatures certify a block. */
+    readonly quorum: number;
+};
+
+/**
+ * `byzantine`: a faulty consenter may do anything. `hybrid`: so may its orderer, but not its trusted
+ * counter. `crash`: it may only stop.
+ */
+type FaultModelName = (typeof faultModelNames)[number];
+
+/**
+ * How many consenters may be faulty, in what way, and how many must agree. This is the only place that
+ * derives these numbers. Code that has a channel's config reads `ChannelConfig.faultModel`.
+ */
+declare const faultModelNames: readonly ['byzantine', 'hybrid', 'crash'];
+
 type ReceiptVerdict = {
     readonly ok: true;
     readonly signatures: number;
     readonly quorum: number;
     readonly n: number;
+    /** The one under which the block was ordered. It says which faults the receipt withstands. */
+    readonly faultModel: FaultModel;
     readonly block: BlockNumber;
     readonly index: number;
     /**
@@ -899,6 +967,8 @@ type Consenter = {
     readonly creator?: Uint8Array | undefined;
     /** The newest restart that it requested. */
     readonly lastRestart?: Restart | undefined;
+    /** Its trusted counter, with the instance in force. Only in the fault model `hybrid`. */
+    readonly counter?: CounterEntry | undefined;
 };
 
 /**
@@ -911,17 +981,11 @@ type Restart = {
     readonly timeMs: number;
 };
 
-/**
- * How many consenters may be faulty, and how many must agree. This is the only place that derives
- * these numbers. Code that has a channel's config reads `ChannelConfig.faultModel`.
- */
-type FaultModel = {
-    /** The number of consenters. */
-    readonly n: number;
-    /** The maximum number of faulty consenters. Among f + 1, at least one is correct. */
-    readonly f: number;
-    /** The number of consenters whose votes decide a sequence, and whose signatures certify a block. */
-    readonly quorum: number;
+type CounterEntry = {
+    /** The raw Ed25519 key that verifies its reports. */
+    readonly key: Uint8Array;
+    /** Drawn by the counter, and again whenever it may have lost its state. */
+    readonly instance: Uint8Array;
 };
 
 type ChannelSettings = {
@@ -953,7 +1017,7 @@ type ChannelSettings = {
      * within this window.
      */
     readonly duplicateWindow: number;
-    /** Which orderers validate the envelopes of a batch: at least f+1 of them, or all. */
+    /** Which orderers validate the envelopes of a batch: at least b+1 of them, or all. */
     readonly verify: 'weak-quorum' | 'all';
     /** Whether anyone may write, or only the identities that the config lists. */
     readonly writers: 'anyone' | 'listed';
@@ -964,9 +1028,12 @@ type ChannelSettings = {
     readonly pruning: 'forbidden' | 'allowed';
     /**
      * True if one round of votes decides when all orderers vote alike. The view change must preserve
-     * such decisions, so only orderers that know this setting may take part.
+     * such decisions, so only orderers that know this setting may take part. It has no effect unless
+     * the fault model is `byzantine`.
      */
     readonly fastPath: boolean;
+    /** The faults that the channel tolerates. They determine its protocol and its quorum. */
+    readonly faultModel: FaultModelName;
 };
 
 /**
@@ -987,12 +1054,13 @@ export type { ClientOptions };
 export type { Fetch };
 export { ProblemError };
 export type { TransactionQuery };
-export type { BlockJson, ChainJson, ClusterJson, HeaderEventJson, HeaderJson, ItemJson, ListedTransactionJson, ProblemJson, TransactionJson };
+export type { BlockJson, ChainJson, ClusterJson, FaultModelJson, HeaderEventJson, HeaderJson, ItemJson, ListedTransactionJson, ProblemJson, TransactionJson };
 export { CoordinationClient };
 export type { CoordinationOptions, CreateOptions, Lock, NodeChange, TransactionPart, WatchOptions };
 export { CoordinationError };
 export type { AclEntry, Stat };
 export { generateSigner, nodeCrypto as defaultCrypto, signerFromPem };
 export type { Crypto, PublicKey, Signer };
+export type { FaultModel };
 export type { Receipt, ReceiptVerdict };
 export { verifyReceipt };
