@@ -2,6 +2,7 @@
 import t from 'tap';
 import { createOrderers, hostOf, metricsPort } from './orderers.ts';
 import {
+  counterSeries,
   dashboardQueries,
   findMissing,
   isForGateways,
@@ -49,8 +50,6 @@ t.test('alerts and dashboard: an orderer has every metric, label and value in th
   await until(async () => (await scrape()).status === 200);
   const { body } = await scrape();
   for (const line of faultSeries) t.match(body, `# TYPE ${line.split('{')[0]} `);
-  // It exists only in the fault model `hybrid`, where `compose.test.ts` queries it.
-  const counterSeries = 'verbatim_counter_reachable';
   const series = [...body.match(/^verbatim_\S+/gm)!, ...faultSeries, counterSeries];
 
   const uses = [

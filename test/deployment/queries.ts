@@ -48,3 +48,6 @@ export function findMissing(expr: string, text: string, series: readonly string[
 }
 
 export const isForGateways = ({ alert }: Alert): boolean => alert.includes('Gateway');
+
+/** It exists only in the fault model `hybrid`, where `compose.test.ts` queries it. */
+export const counterSeries = 'verbatim_counter_reachable';

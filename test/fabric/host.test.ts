@@ -20,7 +20,7 @@ import { parseOrganisations } from '../../cli/fabric/options.ts';
 import { portsOf } from '../../cli/fabric/orderers.ts';
 import { ParticipationClient, readAdminTls } from '../../cli/fabric/participation.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { findMissing, isForGateways, readAlerts } from '../deployment/queries.ts';
+import { counterSeries, findMissing, isForGateways, readAlerts } from '../deployment/queries.ts';
 import { until } from '../deployment/tools.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -95,7 +95,7 @@ t.test('Fabric’s orderer: has roles, the metrics of the alerts, and a drain ti
   });
   t.match(metrics, `verbatim_check_passes{channel="${channel}",check="quorum"} 0`);
   t.match(metrics, `ledger_blockchain_height{channel="${channel}"} 1`);
-  const series = [...metrics.match(/^verbatim_\S+/gm)!, ...faultSeries];
+  const series = [...metrics.match(/^verbatim_\S+/gm)!, ...faultSeries, counterSeries];
   for (const { expr, annotations } of readAlerts().filter((alert) => !isForGateways(alert)))
     t.strictSame(findMissing(expr, annotations.summary, series), [], expr);
 

@@ -19,7 +19,7 @@ const renamed = {
   RaftOptions: orderer.etcdraft.Options,
   BftOptions: orderer.smartbft.Options,
 };
-const notFabric = /^(MapEntry|Timestamp|HealthCheck.*|ConsenterMetadata|Restart)$/;
+const notFabric = /^(MapEntry|Timestamp|HealthCheck.*|ConsenterMetadata|Restart|Counter)$/;
 
 /** The generated getter of a field passes the field's number to the protobuf runtime. */
 function generatedNumber(message: string, field: string): number {
