@@ -251,6 +251,7 @@ export function certify(cluster: Cluster): void {
     );
   const { quorum } = cores[0] as SharedState;
   const certified = [...builtSequences.values()].sort((a, b) => b - a)[quorum - 1] as number;
-  for (const process of identities.keys())
-    applyInput(cluster, process, { kind: 'certified', sequence: certified });
+  // A process whose decision still waits for its journal has no block to certify.
+  for (const [process, { sequence }] of points.entries())
+    applyInput(cluster, process, { kind: 'certified', sequence: Math.min(certified, sequence) });
 }
