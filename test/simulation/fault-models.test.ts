@@ -146,11 +146,12 @@ for (const faultModel of twoPhaseModels) {
   );
 }
 
-for (const faultModel of twoPhaseModels) {
+for (const faultModel of [...twoPhaseModels, 'byzantine'] as const) {
   t.test(
     `${faultModel}: a restarted orderer journals each decision whose block it may sign`,
     async (t) => {
-      const scenario = await start(faultModel);
+      const n = faultModel === 'byzantine' ? 4 : 3;
+      const scenario = await Scenario.start({ profile: { faultModel, n } });
       const [, silent, restarted] = scenario.orderers;
       restarted!.kill();
       await order(scenario, 0);

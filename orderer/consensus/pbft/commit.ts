@@ -92,7 +92,7 @@ export function emitDecisions(state: Replica, out: Effect[]): void {
   }
 }
 
-/** Returns false if the decision has to wait for its proposal, its payload or a config. */
+/** Returns false if the decision has to wait: for its proposal, its payload, a config, or after a start. */
 function emitDecision(state: Replica, slot: Slot, digest: Digest, out: Effect[]): boolean {
   const { sequence } = slot;
   const proposal = findProposal(state, slot, digest);
@@ -108,10 +108,12 @@ function emitDecision(state: Replica, slot: Slot, digest: Digest, out: Effect[])
     });
     return false;
   }
-  recordDecision(state, slot, proposal);
   const isRecorded = sequence <= Math.max(state.lastVoted, state.lastLearned);
-  // While it is unknown whether this replica is an old copy, the record would hide that.
-  if (!isRecorded && !isNonVoting(state)) {
+  // While it is unknown whether this replica is an old copy, a record would hide that. Without a record,
+  // the next start would find the signed block and take the journal for an old copy. So the decision waits.
+  if (!isRecorded && state.isAwaitingPeerHistory) return false;
+  recordDecision(state, slot, proposal);
+  if (!isRecorded && !state.recovering) {
     state.lastLearned = sequence;
     out.push({ kind: 'persist', record: { kind: 'learned', sequence } });
   }

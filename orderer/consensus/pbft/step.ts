@@ -22,7 +22,7 @@ import {
 } from '../shared/suspicion.ts';
 import type { ReplicaId } from '../types.ts';
 import { advance, advanceFrom, onVote } from './advance.ts';
-import { onDecided } from './commit.ts';
+import { emitDecisions, onDecided } from './commit.ts';
 import {
   onProposalRequest,
   onProposalResponse,
@@ -142,11 +142,15 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
   }
 }
 
-/** After a start: votes as soon as it is certain that this replica has forgotten no votes. */
+/**
+ * After a start: votes as soon as it is certain that this replica has forgotten no votes. If it has, it
+ * only emits the decisions that have waited for the check.
+ */
 function beginVoting(state: Replica, out: Effect[]): void {
-  if (!checkForRollback(state, state.requestedView, out)) return;
-  advanceFrom(state, state.lowWatermark + 1, out);
-  draftNewView(state, out);
+  if (checkForRollback(state, state.requestedView, out)) {
+    advanceFrom(state, state.lowWatermark + 1, out);
+    draftNewView(state, out);
+  } else if (state.recovering) emitDecisions(state, out);
 }
 
 function onTick(state: Replica, tick: Tick, out: Effect[]): void {
