@@ -243,13 +243,17 @@ const counter = object(
     isReachable: bool,
     key: described(text, 'Its Ed25519 key, in hex.'),
     instance: described(text, 'Its present instance for this channel, in hex.'),
+    isPending: described(
+      bool,
+      'True for the moment in which it opens an epoch or is renewed, so that the instance may still change.',
+    ),
     isSameUser: described(
       bool,
       'True if it runs as the user of the orderer, and so is no protection against a subverted one.',
     ),
     problem: described(text, 'Why the orderer cannot reach it, or cannot vote with it.'),
   },
-  ['key', 'instance', 'isSameUser', 'problem'],
+  ['key', 'instance', 'isPending', 'isSameUser', 'problem'],
 );
 
 /** Earlier versions have neither `disk` nor `warnings`. */

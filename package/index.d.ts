@@ -479,6 +479,8 @@ type ClusterJson = {
         readonly key?: string;
         /** Its present instance for this channel, in hex. */
         readonly instance?: string;
+        /** True for the moment in which it opens an epoch or is renewed, so that the instance may still change. */
+        readonly isPending?: boolean;
         /** True if it runs as the user of the orderer, and so is no protection against a subverted one. */
         readonly isSameUser?: boolean;
         /** Why the orderer cannot reach it, or cannot vote with it. */

@@ -117,6 +117,7 @@ async function fetchCounter(url: string): Promise<CounterEntry | string> {
       ? report.installation
       : await fetchCluster(url).catch(() => undefined);
   if (source === undefined) return 'it does not respond';
+  if (source.counter?.isPending) return 'it is opening an epoch, or drawing a new instance';
   const { isReachable, key, instance, problem = 'it reports none' } = source.counter ?? {};
   return (isReachable && parseCounter(`${key}:${instance}`)) || String(problem).replace(/\.$/, '');
 }

@@ -22,6 +22,11 @@ export function chooseCounters(
     const expected = named.get(id) ?? inForce;
     const state = states.find(({ consenter }) => consenter === id);
     if (state === undefined) return expected;
+    if (state.counter?.isPending)
+      throw new Failure(
+        'failed',
+        `The counter of consenter ${id} is opening an epoch, or drawing a new instance. Run the same command again.`,
+      );
     const running = runningCounter(state);
     if (running === undefined)
       throw new Failure('failed', `Consenter ${id} cannot vote: ${state.counter?.problem}.`);

@@ -6,6 +6,7 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { approveRestart, operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
 import { toHex } from '../../ledger/text.ts';
 import type { Administration } from '../channel/administration.ts';
 import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
@@ -122,7 +123,14 @@ export async function listInstances(
   joined: readonly Survivor[],
 ): Promise<void> {
   if (!isHybrid(config)) return;
-  if ((await findRestartNumber(joined, config.faultModel.quorum)) !== 1) return;
+  // The health of the orderers cannot tell: they may count on a counter that has not answered yet.
+  const running = await withRunningCounters(config.consenters, joined);
+  const voters = running.filter(
+    ({ id, counter }, position) =>
+      joined.some((orderer) => orderer.id === id) &&
+      equalBytes(counter!.instance, config.consenters[position]!.counter!.instance),
+  );
+  if (voters.length >= config.faultModel.quorum) return;
   const { signer } = findAdministrator(config, administration.adminKey);
   const block = await createRestartBlock(administration, joined, 1, []);
   if (await handOver(joined, signer, block)) return;

@@ -2,7 +2,8 @@
 import type { CounterJson } from '../../api/json-types.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
 
-export function counterStatus({ counter, counterProblem }: EpochManager): CounterJson {
+export function counterStatus(epochs: EpochManager): CounterJson {
+  const { counter, counterProblem, isCounterPending } = epochs;
   const { status } = counter;
   if (status.kind === 'unreachable') return { isReachable: false, problem: status.cause };
   const { key, instance, userId } = status.identity;
@@ -10,6 +11,7 @@ export function counterStatus({ counter, counterProblem }: EpochManager): Counte
     isReachable: true,
     key,
     instance,
+    ...(isCounterPending && { isPending: true }),
     isSameUser: userId !== undefined && userId === process.getuid?.(),
     ...(counterProblem !== undefined && { problem: counterProblem }),
   };

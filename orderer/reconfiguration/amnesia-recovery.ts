@@ -66,7 +66,7 @@ export class AmnesiaRecovery {
     if (pool.uncertifiedBatches.some(({ hasConfig }) => hasConfig)) return;
     const id = epoch.config.consenters.find(isSelf)?.id;
     if (id === undefined) return;
-    if (counter !== undefined && !(counter.hasListedKey && this.#hasNewInstance(channel))) return;
+    if (counter !== undefined && !(counter.hasListedKey && this.hasNewInstance(channel))) return;
     this.#requestedAtMs = now;
     this.#nonce ??= random(nonceBytes);
     const options = { timestampMs: now, nonce: random(nonceBytes) };
@@ -82,7 +82,7 @@ export class AmnesiaRecovery {
    */
   renewCounter(channel: Channel, epochCounter: EpochCounter, why: string): void {
     const { counter, log } = this.#dependencies;
-    if (!epochCounter.hasListedKey || this.#hasNewInstance(channel)) return;
+    if (!epochCounter.hasListedKey || this.hasNewInstance(channel)) return;
     if (!epochCounter.isLost && !hasReportedQuorum(channel)) return;
     counter.call({ kind: 'renew' }, (answer) => {
       if (answer.kind !== 'identity') return;
@@ -93,7 +93,7 @@ export class AmnesiaRecovery {
   }
 
   /** True if the nonce is the present instance of the counter, and this epoch does not list it. */
-  #hasNewInstance({ config }: Channel): boolean {
+  hasNewInstance({ config }: Channel): boolean {
     const instance = this.#dependencies.counter.identity?.instance;
     return this.#nonce !== undefined && toHex(this.#nonce) === instance && !this.isGranted(config);
   }

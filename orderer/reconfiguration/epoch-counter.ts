@@ -70,6 +70,11 @@ export class EpochCounter implements ReplicaCounter {
     return this.#lossCause !== undefined;
   }
 
+  /** True until the listed counter has said whether it can continue this epoch. */
+  get isUnanswered(): boolean {
+    return this.#phase !== 'open' && !this.isLost && this.#refusal === undefined;
+  }
+
   /** True if the counter is reachable, and has the key that the config lists. */
   get hasListedKey(): boolean {
     return this.#dependencies.counter.identity?.key === this.#listed.key;

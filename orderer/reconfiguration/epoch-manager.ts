@@ -321,6 +321,20 @@ export class EpochManager {
     return this.#epochCounter?.problem ?? this.channel.consensus.counterFault;
   }
 
+  /**
+   * True while the instance of the counter may be about to change: a lost counter is renewed at the next
+   * tick. A restart block that listed the present instance would not let this orderer vote.
+   */
+  get isCounterPending(): boolean {
+    const epochCounter = this.#epochCounter;
+    if (epochCounter === undefined || this.restart.isAnnounced) return false;
+    // A reachable counter has no identity while it is drawing a new instance.
+    if (this.counter.identity === undefined) return this.counter.status.kind === 'reachable';
+    if (!epochCounter.hasListedKey) return false;
+    if (epochCounter.isLost) return !this.#amnesiaRecovery.hasNewInstance(this.channel);
+    return epochCounter.isUnanswered;
+  }
+
   /** The running epoch. Available once `start` has created it. */
   get channel(): Channel {
     assert(this.#channel !== undefined, 'the first epoch has been started');

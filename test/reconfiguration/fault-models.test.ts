@@ -1,10 +1,12 @@
 /** Orderers in the fault models `crash` and `hybrid` lose journals and counters, in one process. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { approveRestart, operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { counterStatus } from '../../orderer/api-adapter/counter-status.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { collectMetrics } from '../../orderer/api-adapter/prometheus-metrics.ts';
 import { readinessChecks } from '../../orderer/api-adapter/readiness-checks.ts';
@@ -143,6 +145,22 @@ t.test('hybrid: a counter that lost its state is renewed and listed again', asyn
   t.match(network.logged(0, 'counter renewed'), /another instance than the config lists/);
   t.same(network.at(1).channel.config.consenters, network.withPresentCounters());
   await network.expectOrderWithout(1);
+});
+
+t.test('hybrid: the status marks an instance that is about to be renewed', async (t) => {
+  const network = await startCluster(t, 'hybrid');
+  const statusOf = (self: number) => counterStatus(network.at(self).epochs);
+  // Without a quorum, an administrator's restart block lists what the status shows.
+  for (const self of [1, 2]) network.cluster.crash(self);
+  t.notOk(statusOf(0).isPending);
+  network.loseCounterState(0);
+  const settled = new Set<string | undefined>();
+  for (let turnsAfter = 0; turnsAfter < 10; await nextTurn()) {
+    const { instance, isPending } = statusOf(0);
+    if (network.at(0).channel.consensus.recovering && !isPending) settled.add(instance);
+    if (network.logged(0, 'counter renewed') !== undefined) turnsAfter++;
+  }
+  t.strictSame([...settled], [statusOf(0).instance]);
 });
 
 t.test(
