@@ -164,7 +164,8 @@ export class OwnBatches {
     for (const reference of references) {
       if (reference.origin !== self || reference.incarnation !== incarnation) continue;
       const pending = this.#pool.getByNumber(reference.number);
-      if (pending !== undefined) batches.push(pending);
+      // A batch that is named twice must not be completed twice.
+      if (pending !== undefined && !batches.includes(pending)) batches.push(pending);
     }
     return batches;
   }

@@ -331,10 +331,11 @@ export class Stages {
   #onAssembled(assembled: AssembledSequence): AwaitedStages {
     const { sequence, height, tip, state, effective, rejection, isEpochEnd } = assembled;
     const awaited = this.ownBatches.onDecided(effective, assembled.hasDuplicates, assembled.block);
+    if (rejection !== undefined) this.ownBatches.onRejected(assembled.obsolete, rejection);
+    // A batch that is stored here and was proposed without effect is in both lists.
     const dropped = assembled.obsolete.concat(this.payload.onOrdered(effective));
     if (dropped.length > 0) {
       this.payload.settle(dropped, sequence);
-      if (rejection !== undefined) this.ownBatches.onRejected(dropped, rejection);
       this.ownBatches.onWithdrawn(dropped);
       this.#batchTimer.onDropped(dropped);
     }

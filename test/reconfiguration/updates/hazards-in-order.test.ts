@@ -25,7 +25,7 @@ async function start(
 }
 
 /** Lets an orderer send a config to the others without any check, as a Byzantine one or an earlier version would. */
-function propose(network: FabricCluster, self: number, plan: Plan): void {
+function propose(network: FabricCluster, self: number, plan: Plan, base = network.configAt(self)) {
   const { channel } = network.orderer(self);
   const { admission } = channel;
   // The only call that passes its dependencies to admission.
@@ -34,8 +34,8 @@ function propose(network: FabricCluster, self: number, plan: Plan): void {
   const [dependencies] = resume.calls[0]!.args as Parameters<typeof admission.resume>;
   resume.restore();
   admission.resume({ ...dependencies, validateConfig: () => undefined });
-  const list = encodeList([wrapPlan(network.configAt(self), plan, machines[self])]);
-  void admission.submit(list, { wait: 'admitted', timeoutMs: 0 });
+  const list = encodeList([wrapPlan(base, plan, machines[self])]);
+  return admission.submit(list, { wait: 'admitted', timeoutMs: 0 });
 }
 
 t.test('hazard: a config that one of four orderers proposes is not ordered', async (t) => {
@@ -49,7 +49,7 @@ t.test('hazard: a config that one of four orderers proposes is not ordered', asy
       const { self, message, reason } = entry as { self: number; message: string; reason: string };
       if (message === 'config not valid' && reason === 'hazard') refusals.add(self);
     });
-    propose(network, origin, withConsenter(plan, 2, rsa));
+    void propose(network, origin, withConsenter(plan, 2, rsa));
     await until(() => refusals.size >= 3 || network.configAt(1).sequence > 0);
     for (const self of [1, origin]) t.equal(await network.transact(self), undefined, role);
     t.equal(network.configAt(1).sequence, 0, role);
@@ -61,7 +61,7 @@ t.test('hazard: a chain with an RSA consenter opens, verifies, and is mended', a
   // Three orderers tolerate no Byzantine one, and so trust each other's checks.
   const plan = planOf('raft', 3);
   const network = await start(t, plan, [0, 1, 2]);
-  propose(network, 0, withConsenter(plan, 2, rsa));
+  void propose(network, 0, withConsenter(plan, 2, rsa));
   await network.untilSequence(0, 1);
   for (const self of [0, 1]) await network.cluster.start(self, network.cluster.crash(self));
   await network.untilSequence(0, 1);
@@ -80,6 +80,19 @@ t.test('hazard: a chain with an RSA consenter opens, verifies, and is mended', a
     error: undefined,
     configBlocks: { length: 1 },
   });
+});
+
+t.test('order: a config that is invalid at its place is rejected by its origin', async (t) => {
+  const plan = planOf('raft', 3);
+  const network = await start(t, plan, [0, 1, 2]);
+  const outdated = network.configAt(0);
+  t.match(await network.update(0, planOf('raft', 2)), { status: 200 });
+  const result = await propose(network, 0, planOf('raft', 2), outdated);
+  const { pending } = result!.runs[0]!;
+  await until(() => pending.progress === 'certified');
+  t.strictSame([...pending.rejections.values()], ['config-outdated']);
+  t.equal(await network.transact(0), undefined, 'the origin goes on');
+  t.equal(network.configAt(0).sequence, 1);
 });
 
 t.test('quorum: a change of the consenters counts those that run', async (t) => {
