@@ -14,6 +14,7 @@ import {
   isHybrid,
   type NamedCounters,
   nameCounters,
+  requireRunningCounter,
   withNamedCounters,
   withRunningCounters,
 } from '../channel/counters.ts';
@@ -123,21 +124,33 @@ export async function listInstances(
   joined: readonly Survivor[],
 ): Promise<void> {
   if (!isHybrid(config)) return;
+  const { quorum } = config.faultModel;
   // The health of the orderers cannot tell: they may count on a counter that has not answered yet.
-  const running = await withRunningCounters(config.consenters, joined);
-  const voters = running.filter(
-    ({ id, counter }, position) =>
-      joined.some((orderer) => orderer.id === id) &&
-      equalBytes(counter!.instance, config.consenters[position]!.counter!.instance),
-  );
-  if (voters.length >= config.faultModel.quorum) return;
+  const reports = await Promise.all(joined.map((orderer) => checkInstance(config, orderer)));
+  if (reports.filter((report) => report === 'listed').length >= quorum) return;
+  const usable = joined.filter((_, index) => reports[index] !== 'unusable');
+  if (usable.length < quorum) {
+    const unusable = joined.filter((orderer) => !usable.includes(orderer)).map(({ id }) => id);
+    throw new Failure(
+      'failed',
+      `Channel "${config.channel}" was created, and cannot order: the orderers ${unusable.join(', ')} do not reach the counters that it lists. \`verbatim network status\` shows the cause.`,
+    );
+  }
   const { signer } = findAdministrator(config, administration.adminKey);
-  const block = await createRestartBlock(administration, joined, 1, []);
+  const block = await createRestartBlock(administration, usable, 1, []);
   if (await handOver(joined, signer, block)) return;
   throw new Failure(
     'failed',
     `Channel "${config.channel}" was created, and its counters have other instances than it lists. Run \`verbatim network restart\` with a token that has the role operator.`,
   );
+}
+
+/** Whether the counter of an orderer has the instance that the config lists. A faulty one stops no command. */
+async function checkInstance({ consenters }: ChannelConfig, orderer: Survivor) {
+  const listed = consenters.find(({ id }) => id === orderer.id)?.counter;
+  const running = listed && (await requireRunningCounter(orderer, listed).catch(() => undefined));
+  if (listed === undefined || running === undefined) return 'unusable';
+  return equalBytes(running.instance, listed.instance) ? 'listed' : 'other';
 }
 
 async function postBlock({ id, url }: Survivor, query: string, body: Uint8Array): Promise<void> {

@@ -1,9 +1,14 @@
 /** What the command line allows and refuses in each fault model, without running orderers. */
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
+import type { Administration } from '../../cli/channel/administration.ts';
 import { requireRemovable } from '../../cli/machine/orderer-ids.ts';
 import { replaceMember } from '../../cli/members/consenter-change.ts';
+import { listInstances } from '../../cli/members/restart-block.ts';
 import { counterHome, readGenesisFile } from '../../cli/network/home.ts';
 import { countersOption } from '../../cli/terminal/output.ts';
 import { readCounter } from '../../counter/process/folder.ts';
@@ -53,6 +58,30 @@ t.test(
     t.strictSame(counterAfter(other), other);
   },
 );
+
+t.test('channels add: needs the listed counters of a quorum, and not of all', async (t) => {
+  const config = channelConfig(nodeCrypto, readGenesisFile(home));
+  // The path begins with the number of the orderer whose counter is reported.
+  const server = createServer(({ url = '' }, response) => {
+    const [, owner, , route] = url.split('/');
+    const [key, instance] = formatCounter(config.consenters[Number(owner) - 1]!.counter!).split(
+      ':',
+    );
+    response.writeHead(route === 'cluster' ? 200 : 404, { 'content-type': 'application/json' });
+    response.end(JSON.stringify({ counter: { isReachable: true, key, instance } }));
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.teardown(() => server.close().closeAllConnections());
+  const { port } = server.address() as AddressInfo;
+  const withCountersOf = (...owners: number[]) =>
+    listInstances(
+      {} as Administration,
+      config,
+      owners.map((owner, index) => ({ id: index + 1, url: `http://127.0.0.1:${port}/${owner}` })),
+    );
+  await t.resolves(withCountersOf(1, 2, 1));
+  await t.rejects(withCountersOf(1, 1, 1), /was created, and cannot order: the orderers 2, 3 do/);
+});
 
 t.test(
   'members: the last fault that a channel tolerates is not given up by a removal',
