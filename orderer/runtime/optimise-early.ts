@@ -3,9 +3,7 @@
  * a server runs once for each block, so that by default it would run unoptimised for minutes under
  * light load.
  *
- * V8 optimises a function that has used up its *budget* of executed bytecode a number of times. By
- * default it also copies functions of up to 460 bytes into each caller. That takes most of its time,
- * and makes more code than the caches hold, so only the smallest are copied here.
+ * V8 optimises a function that has used up its *budget* of executed bytecode a number of times.
  *
  * The flags hold for all threads. They are those of Node 20: later versions keep their defaults.
  */
@@ -17,7 +15,6 @@ let isEarly = false;
 function setFlags(budgetsPerFunction: number): void {
   if (!hasFlags) return;
   setFlagsFromString('--interrupt-budget=1500');
-  setFlagsFromString('--max-inlined-bytecode-size=60');
   setFlagsFromString(`--ticks-before-optimization=${budgetsPerFunction}`);
 }
 
