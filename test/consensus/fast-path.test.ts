@@ -68,6 +68,15 @@ for (const ticksMax of [1, 2]) {
   );
 }
 
+t.test('fast path: holds resume within 128 sequences after a long time of delays', async (t) => {
+  const player = startCluster();
+  for (const sequence of sequences(600)) {
+    const { isFaster, pausedTo } = player.coreOf(0).fastPath;
+    order(player, sequence, isFaster && sequence > pausedTo && sequence % 16 !== 0, 2);
+  }
+  t.ok(player.coreOf(0).fastPath.pausedTo <= 600 + 128);
+});
+
 t.test('fast path: ticks that fall into a fifth of the holds cause no pause', async (t) => {
   const player = startCluster();
   for (const sequence of sequences(100)) order(player, sequence, sequence % 5 === 0, 1);

@@ -25,7 +25,8 @@ const raceInterval = 16;
 const decayInterval = 2;
 /** From this number of late ticks on, each starts a pause of 2^lateTicks sequences without holds. */
 const lateTicksToPause = 4;
-const lateTicksMax = 10;
+/** Longer pauses would outlast the burst of load that caused them by thousands of sequences. */
+const lateTicksMax = 7;
 
 /** Decides if the number of `prepares` that equal this replica's own is n. True if it did. */
 export function decideFast(state: Replica, slot: Slot, own: Vote, prepares: number): boolean {
