@@ -5,8 +5,11 @@
  *
  * So after a decision an orderer waits until as many of its clients have returned as usually do, and
  * the primary until as many envelopes are ready as were just ordered or waiting. Neither waits longer
- * than three times the duration of the last sequence. A single client never waits.
+ * than three times the duration of the last sequence. Clients return together, so an orderer also stops
+ * waiting when most are back and no more follow: the others have gone elsewhere. A single client never
+ * waits.
  */
+import { recordShortfall, recordTurnout, type Turnout } from '../consensus/turnout.ts';
 import type { Reference, ReplicaId } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
 
@@ -19,6 +22,7 @@ export type GatheringPort = {
 
 /** The state at the moment at which a sequence is assembled, and no other one is in flight. */
 type AfterAssembly = {
+  readonly sequence: number;
   /** The batches of that sequence. */
   readonly effective: readonly Reference[];
   /** Envelopes in the open batch. */
@@ -32,6 +36,9 @@ export type GatheringOptions = { readonly self: ReplicaId; readonly gatheringMsM
 
 /** The longest wait, in durations of the last sequence. A client's next request takes one or two. */
 const waitSequencesMax = 3;
+/** The longest wait for a further client once most have returned, in the same unit. */
+const gapSequencesMax = 0.5;
+const mostClientsShare = 0.75;
 /** Timers are no finer than this. The primary waits that much longer, for the batches sealed last. */
 const timerStepMs = 1;
 
@@ -46,8 +53,14 @@ export class Gathering {
   #lastOwnOrdered = 0;
   /** The open batch waits until it has this many envelopes. */
   #awaitedCount = 0;
-  #isOpen = false;
-  #cancelTimer: (() => void) | undefined;
+  readonly #turnout: Turnout = { largest: 0, limitedTo: 0 };
+  /** Envelopes in the open batch when it was last seen. */
+  #seenCount = 0;
+  /** When the wait of the open batch ends at the latest. Undefined while no clients are awaited. */
+  #endMs: number | undefined;
+  #gapMsMax = 0;
+  #cancelBatchTimer: (() => void) | undefined;
+  #cancelProposalTimer: (() => void) | undefined;
 
   constructor(
     { self, gatheringMsMax = 0 }: GatheringOptions,
@@ -62,15 +75,34 @@ export class Gathering {
 
   /** True while the primary may still wait, so that a further batch would join the next sequence. */
   get isOpen(): boolean {
-    return this.#isOpen;
+    return this.#endMs !== undefined && this.#timers.nowMs() < this.#endMs + timerStepMs;
   }
 
-  /** True if an open batch with this many envelopes is to wait for more. */
+  /** True if an open batch with this many envelopes is to wait for more. `onBatchDue` ends that. */
   holds(count: number): boolean {
-    return count < this.#awaitedCount;
+    if (count >= this.#awaitedCount || this.#endMs === undefined) return false;
+    const isNearlyComplete =
+      count > this.#seenCount && count >= Math.floor(mostClientsShare * this.#awaitedCount);
+    this.#seenCount = count;
+    if (!isNearlyComplete && this.#cancelBatchTimer !== undefined) return true;
+    const leftMs = Math.floor(this.#endMs - this.#timers.nowMs());
+    if (leftMs < timerStepMs) return false;
+    this.#cancelBatchTimer?.();
+    const waitMs = isNearlyComplete ? Math.min(leftMs, this.#gapMsMax) : leftMs;
+    this.#cancelBatchTimer = this.#timers.after(waitMs, this.#onBatchDue);
+    return true;
   }
 
-  onSealed(): void {
+  readonly #onBatchDue = (): void => {
+    recordShortfall(this.#turnout, this.#sequence);
+    this.endHold();
+    this.#port.onBatchDue();
+  };
+
+  /** The open batch waits no longer. Call it when that is sealed. */
+  endHold(): void {
+    this.#cancelBatchTimer?.();
+    this.#cancelBatchTimer = undefined;
     this.#awaitedCount = 0;
   }
 
@@ -82,7 +114,7 @@ export class Gathering {
     this.close();
   }
 
-  onAssembled({ effective, open, hasWaitingBatches, primary }: AfterAssembly): void {
+  onAssembled({ sequence, effective, open, hasWaitingBatches, primary }: AfterAssembly): void {
     let ordered = 0;
     let ownOrdered = 0;
     for (const { origin, count } of effective) {
@@ -94,33 +126,34 @@ export class Gathering {
     // Clients may choose another orderer for each request: expect the smaller of the last two counts.
     const returning = Math.min(ownOrdered, this.#lastOwnOrdered);
     this.#lastOwnOrdered = ownOrdered;
+    const awaitedMax = recordTurnout(this.#turnout, sequence, ownOrdered);
     this.close();
     if (ordered + open <= 1 && !hasWaitingBatches) return;
     const isPrimary = primary === this.#self;
-    const sequenceMs = startMs === undefined ? 0 : this.#timers.nowMs() - startMs;
+    const nowMs = this.#timers.nowMs();
+    const sequenceMs = nowMs - (startMs ?? nowMs);
     const waitMs = Math.floor(Math.min(waitSequencesMax * sequenceMs, this.#waitMsMax));
     if (waitMs < timerStepMs) {
       if (isPrimary) this.#port.onProposalDue();
       return;
     }
-    this.#isOpen = true;
-    this.#awaitedCount = open + returning;
-    this.#cancelTimer = this.#timers.after(waitMs, () => this.#onBatchDue(isPrimary));
+    this.#endMs = nowMs + waitMs;
+    this.#gapMsMax = Math.ceil(gapSequencesMax * sequenceMs);
+    this.#awaitedCount = Math.min(open + returning, awaitedMax);
+    this.#seenCount = open;
+    if (isPrimary)
+      this.#cancelProposalTimer = this.#timers.after(waitMs + timerStepMs, this.#onProposalDue);
   }
 
-  #onBatchDue(isPrimary: boolean): void {
-    this.#awaitedCount = 0;
-    this.#cancelTimer = this.#timers.after(timerStepMs, () => {
-      this.close();
-      if (isPrimary) this.#port.onProposalDue();
-    });
-    this.#port.onBatchDue();
-  }
+  readonly #onProposalDue = (): void => {
+    this.close();
+    this.#port.onProposalDue();
+  };
 
   close(): void {
-    this.#cancelTimer?.();
-    this.#cancelTimer = undefined;
-    this.#awaitedCount = 0;
-    this.#isOpen = false;
+    this.endHold();
+    this.#cancelProposalTimer?.();
+    this.#cancelProposalTimer = undefined;
+    this.#endMs = undefined;
   }
 }

@@ -24,7 +24,7 @@ export type OwnBatchesOptions = {
   readonly undecidedBatchesMax: number;
 };
 
-type GatheringView = Pick<Gathering, 'isOpen' | 'holds' | 'onSealed'>;
+type GatheringView = Pick<Gathering, 'isOpen' | 'holds' | 'endHold'>;
 
 export type SealReason = 'full' | 'idle' | 'age' | 'wait';
 
@@ -94,7 +94,7 @@ export class OwnBatches {
     const oldest = this.#pool.oldestUndecided ?? this.#nextNumber;
     if (this.#nextNumber - oldest >= this.#options.undecidedBatchesMax) return false;
     const batch = this.#createBatch(this.#nextNumber++, this.#pool.unsealedBatch());
-    this.#gathering.onSealed();
+    this.#gathering.endHold();
     this.#broadcast(batch, this.#pool.markSealed(batch));
     return true;
   }
@@ -164,8 +164,7 @@ export class OwnBatches {
     for (const reference of references) {
       if (reference.origin !== self || reference.incarnation !== incarnation) continue;
       const pending = this.#pool.getByNumber(reference.number);
-      // A batch that is named twice must not be completed twice.
-      if (pending !== undefined && !batches.includes(pending)) batches.push(pending);
+      if (pending !== undefined) batches.push(pending);
     }
     return batches;
   }

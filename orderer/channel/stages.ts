@@ -353,6 +353,7 @@ export class Stages {
     });
     if (this.consensus.accepted === sequence) {
       this.gathering.onAssembled({
+        sequence,
         effective,
         open: this.pool.openBatch.count,
         hasWaitingBatches: this.payload.hasUnorderedBatches,

@@ -94,6 +94,7 @@ export function initialSharedState<Config extends ReplicaConfig, Slot extends Sh
     nullRequestsTo: 0,
     proposedAt: 0,
     awaitedEnvelopes: 0,
+    turnout: { largest: 0, limitedTo: 0 },
     lastStatus: undefined,
     lastStatusAt: 0,
     shouldResend: false,

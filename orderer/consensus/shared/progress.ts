@@ -1,6 +1,7 @@
 /** What every protocol does with time, with a decision, and with the results that follow one. */
 
 import type { Input } from '../input.ts';
+import { recordShortfall } from '../turnout.ts';
 import type { Proposal } from '../types.ts';
 import { dropBatches } from './batch-pool.ts';
 import { onCaughtUp } from './catch-up.ts';
@@ -29,6 +30,7 @@ export function applySharedInput(state: SharedState, input: SharedInput, out: Ou
       return;
     case 'proposal-due':
       state.awaitedEnvelopes = 0;
+      recordShortfall(state.turnout, state.decided);
       return;
     case 'abstain':
       beginRecovering(state, out);

@@ -9,6 +9,7 @@
  */
 
 import type { ReplicaConfig } from '../config.ts';
+import { recordTurnout } from '../turnout.ts';
 import type { Proposal, Reference, Sequence } from '../types.ts';
 import { countFreeEnvelopes, fitsInBlock, hasFreeBatches, selectBatches } from './batch-pool.ts';
 import { nthHighest } from './quorum.ts';
@@ -94,10 +95,12 @@ function countEnvelopes(references: readonly Reference[]): number {
 }
 
 /** Call at each decision: its clients are about to be answered, and may submit again. */
-export function awaitReturningClients(state: SharedState, { references }: Proposal): void {
-  const { config, view } = state;
-  if (config.isGathering === true && primaryOf(state, view) === config.self)
-    state.awaitedEnvelopes = countEnvelopes(references) + countFreeEnvelopes(state);
+export function awaitReturningClients(state: SharedState, proposal: Proposal): void {
+  const { config, view, turnout } = state;
+  if (config.isGathering !== true || primaryOf(state, view) !== config.self) return;
+  const ordered = countEnvelopes(proposal.references);
+  const awaitedMax = recordTurnout(turnout, proposal.sequence, ordered);
+  state.awaitedEnvelopes = Math.min(ordered + countFreeEnvelopes(state), awaitedMax);
 }
 
 function nextProposal(state: SharedState, sequence: Sequence): Proposal | undefined {

@@ -4,6 +4,7 @@
  */
 
 import type { ReplicaConfig } from '../config.ts';
+import type { Turnout } from '../turnout.ts';
 import type {
   CheckpointCertificate,
   Digest,
@@ -93,6 +94,7 @@ export type SharedState<Slot extends SharedSlot = SharedSlot> = {
   proposedAt: number;
   /** The primary's next proposal waits for this many envelopes, unless the pace interval is over. */
   awaitedEnvelopes: number;
+  readonly turnout: Turnout;
   /** The last status sent, and the tick. */
   lastStatus: Status | undefined;
   lastStatusAt: number;
