@@ -52,6 +52,7 @@ export class BatchStore {
   readonly #lowestPeerSequence: () => number;
   readonly #byDigest = new Map<Digest, StoredBatch>();
   readonly #waiting = new Set<StoredBatch>();
+  readonly #unordered = new Set<StoredBatch>();
   readonly #waitingBytes: number[];
   readonly #waitingBatches: number[];
   /** Oldest first. */
@@ -115,6 +116,7 @@ export class BatchStore {
     const { digest, origin } = batch.reference;
     this.#byDigest.set(digest, stored);
     this.#waiting.add(stored);
+    this.#unordered.add(stored);
     this.#waitingBytes[origin] = this.waitingBytes(origin) + batch.buffer.length;
     this.#waitingBatches[origin] = (this.#waitingBatches[origin] as number) + 1;
     return stored;
@@ -123,6 +125,19 @@ export class BatchStore {
   /** Batches that are not settled, in the order of their arrival. */
   get waiting(): ReadonlySet<StoredBatch> {
     return this.#waiting;
+  }
+
+  /** The waiting batches that have not taken effect. Under load, most others wait for signatures. */
+  get unordered(): ReadonlySet<StoredBatch> {
+    return this.#unordered;
+  }
+
+  /** The batch took effect in a decided sequence. */
+  markOrdered(digest: Digest): void {
+    const stored = this.#byDigest.get(digest);
+    if (stored === undefined) return;
+    stored.isOrdered = true;
+    this.#unordered.delete(stored);
   }
 
   /**
@@ -158,6 +173,7 @@ export class BatchStore {
   clear(): void {
     for (const stored of this.#byDigest.values()) this.#delete(stored);
     this.#waiting.clear();
+    this.#unordered.clear();
     this.#settled.length = 0;
   }
 
@@ -177,6 +193,7 @@ export class BatchStore {
   #removeWaiting(stored: StoredBatch): boolean {
     const { reference, buffer } = stored.batch;
     if (!this.#waiting.delete(stored)) return false;
+    this.#unordered.delete(stored);
     const { origin } = reference;
     this.#waitingBytes[origin] = this.waitingBytes(origin) - buffer.length;
     this.#waitingBatches[origin] = (this.#waitingBatches[origin] as number) - 1;

@@ -98,8 +98,7 @@ export class PayloadStage {
   }
 
   get hasUnorderedBatches(): boolean {
-    for (const { isOrdered } of this.#store.waiting) if (!isOrdered) return true;
-    return false;
+    return this.#store.unordered.size > 0;
   }
 
   /** Journals an own batch, sends it to all orderers and reports it as ready. */
@@ -189,12 +188,10 @@ export class PayloadStage {
    * These batches took effect in a decided sequence. Returns others that can no longer take effect.
    */
   onOrdered(references: readonly Reference[]): Reference[] {
-    for (const reference of references) {
-      const stored = this.#store.get(reference.digest);
-      if (stored !== undefined) stored.isOrdered = true;
-      this.#resetFollowers(reference);
-    }
-    return this.#filterObsolete(({ isOrdered }) => !isOrdered);
+    for (const { digest } of references) this.#store.markOrdered(digest);
+    if (!this.hasUnorderedBatches) return [];
+    for (const reference of references) this.#resetFollowers(reference);
+    return this.#filterObsolete(this.#store.unordered);
   }
 
   /**
@@ -202,7 +199,7 @@ export class PayloadStage {
    * they are not attested again yet.
    */
   #resetFollowers({ origin, incarnation, number }: Reference): void {
-    for (const stored of this.#store.waiting) {
+    for (const stored of this.#store.unordered) {
       const { reference } = stored.batch;
       const isFollower =
         reference.origin === origin &&
@@ -225,15 +222,14 @@ export class PayloadStage {
 
   /** Batches that can no longer take effect after a state transfer. */
   findObsolete(): Reference[] {
-    return this.#filterObsolete(() => true);
+    return this.#filterObsolete(this.#store.waiting);
   }
 
-  #filterObsolete(predicate: (stored: StoredBatch) => boolean): Reference[] {
+  #filterObsolete(batches: Iterable<StoredBatch>): Reference[] {
     const obsolete: Reference[] = [];
-    for (const stored of this.#store.waiting) {
+    for (const stored of batches) {
       const { reference } = stored.batch;
-      if (predicate(stored) && !this.#dependencies.port.canTakeEffect(reference))
-        obsolete.push(reference);
+      if (!this.#dependencies.port.canTakeEffect(reference)) obsolete.push(reference);
     }
     return obsolete;
   }
