@@ -167,7 +167,7 @@ export interface Device {
   /** Writes one of this side's registers in the memory of each recipient. */
   writeRegister(to: Recipients, registerIndex: number, bytes: Uint8Array): void;
   /**
-   * Appends one record, the concatenation of `parts`, to a ring at each recipient. Bit i of the
+   * Appends one record to a ring at each recipient. Bit i of the
    * result is set if the ring of the i-th one had room. `hash2`: SHA-256 of the bytes after `split`,
    * if the caller has it. With a wrong one, the peers end their connections. If bit i of
    * `silentMask` is set, the i-th recipient is not woken for the record (`tcp` wakes it anyway).
@@ -175,7 +175,7 @@ export interface Device {
   pushRecord(
     to: Recipients,
     ring: RingId,
-    parts: readonly Uint8Array[],
+    bytes: Uint8Array,
     split: number,
     word1: number,
     word2: number,

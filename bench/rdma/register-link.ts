@@ -93,7 +93,7 @@ export function openRegisterLink(
               device.writeRegister(firstConnection, registerIndex, body);
             },
             sendBatch: () =>
-              device.pushRecord(firstConnection, rings.payload, [batch], 0, 0, 0) !== 0,
+              device.pushRecord(firstConnection, rings.payload, batch, 0, 0, 0) !== 0,
             sendGarbage() {
               device.write(firstConnection, token, board.offset, randomBytes(registerCount * 64));
               garbageWrites += 5 * registerCount;

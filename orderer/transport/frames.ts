@@ -57,6 +57,7 @@ export class FrameWriter {
 
   /** Writes parts until the ring is full. Returns the rest, or undefined if all was written. */
   #writeParts(kind: number, total: number, bytes: Uint8Array): Uint8Array | undefined {
+    if (bytes.length <= partBytesMax) return this.#write(kind, total, bytes) ? undefined : bytes;
     let offset = 0;
     do {
       const part = bytes.subarray(offset, offset + partBytesMax);

@@ -124,7 +124,7 @@ class RdmaTransport implements Transport {
     const sentMask = this.#device!.pushRecord(
       to,
       rings.payload,
-      parts,
+      parts.length === 1 ? parts[0]! : Buffer.concat(parts),
       split,
       0,
       0,
@@ -193,7 +193,7 @@ class RdmaTransport implements Transport {
   #push(to: Recipients, ring: RingId, bytes: Uint8Array, word1: number, word2: number): number {
     if (this.#others.connectedMask === 0) return 0;
     this.#needsFlush = true;
-    return this.#device!.pushRecord(to, ring, [bytes], 0, word1, word2);
+    return this.#device!.pushRecord(to, ring, bytes, 0, word1, word2);
   }
 
   flush(): void {

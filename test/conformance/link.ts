@@ -220,7 +220,7 @@ export function linkSuite(provider: string, makeAddress: () => string): void {
       const { device } = owner.recorder;
       const peers = Int32Array.of(owner.peer, other.owner.peer);
       const record = Buffer.alloc(2 << 20);
-      const push = (): number => device.pushRecord(peers, rings.payload, [record], 0, 0, 0);
+      const push = (): number => device.pushRecord(peers, rings.payload, record, 0, 0, 0);
       t.strictSame([push(), push(), push(), push()], [3, 3, 3, 0]);
       const body = Buffer.alloc(48);
       body.writeBigUInt64LE(BigInt(3 * ((2 << 20) + 64)));
@@ -371,8 +371,7 @@ export function linkSuite(provider: string, makeAddress: () => string): void {
     const proposal = Buffer.alloc(10 << 10);
     for (let register = 0; register < count; register += 1) {
       if (register === 500)
-        for (let i = 0; i < 30; i += 1)
-          device.pushRecord(peer, rings.proposal, [proposal], 0, 0, 0);
+        for (let i = 0; i < 30; i += 1) device.pushRecord(peer, rings.proposal, proposal, 0, 0, 0);
       device.writeRegister(peer, register, Buffer.alloc(48, `register ${register}`));
     }
     device.flush();

@@ -210,7 +210,7 @@ export function pendingConnectionSuite(provider: Provider): void {
       );
 
       // A part of a frame whose total length is above the limit.
-      device.pushRecord(member.peer, rings.control, [Buffer.of(1)], 0, 6, 2 ** 32 - 1);
+      device.pushRecord(member.peer, rings.control, Buffer.of(1), 0, 6, 2 ** 32 - 1);
       device.flush();
       await second.recorder.next('down');
       t.equal(second.transport.counters()['offences.0'], 1);

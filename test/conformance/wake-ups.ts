@@ -75,11 +75,11 @@ export function wakeUpSuite(provider: string, makeAddress: () => string): void {
       const fromPrimary = await link(reader, primary, address);
       const fromOrigin = await link(reader, origin, address);
       for (let round = 1; round <= 4; round += 1) {
-        origin.device.pushRecord(fromOrigin, rings.payload, [Buffer.of(1)], 0, 0, 0, undefined, 1);
+        origin.device.pushRecord(fromOrigin, rings.payload, Buffer.of(1), 0, 0, 0, undefined, 1);
         origin.device.flush();
         // Blocks the loop, so that both records have arrived when it looks.
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
-        primary.device.pushRecord(fromPrimary, rings.proposal, [Buffer.of(2)], 0, 0, 0);
+        primary.device.pushRecord(fromPrimary, rings.proposal, Buffer.of(2), 0, 0, 0);
         primary.device.flush();
         await reader.until(() => reader.records.length === 2 * round);
         t.strictSame(

@@ -35,7 +35,7 @@ const push = (): number =>
   second.device.pushRecord(
     connection.initiator.peer,
     rings.payload,
-    [Buffer.alloc(1 << 20)],
+    Buffer.alloc(1 << 20),
     0,
     0,
     0,

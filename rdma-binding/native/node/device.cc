@@ -161,20 +161,14 @@ class Device final {
   }
 
   /** Bit i of the result is set if the ring of the i-th peer had room. */
-  uint32_t pushRecord(Call& call, const Recipients& to, uint32_t ringId, Napi::Value partArray,
+  uint32_t pushRecord(Call& call, const Recipients& to, uint32_t ringId, Bytes bytes,
                       uint32_t split, uint32_t word1, uint32_t word2, Napi::Value hash2) {
-    const Napi::Env env = call.env();
     const uint32_t silentMask = call.hasMore() ? call.next<uint32_t>() : 0;
     if (!call.good()) return 0;
-    const auto parts = partArray.As<Napi::Array>();
-    std::vector<Bytes> spans;
-    size_t length = 0;
-    for (uint32_t i = 0, count = parts.Length(); i < count; ++i) {
-      spans.push_back(bytesOf(parts.Get(i).UnwrapOr(env.Undefined())));
-      length += spans.back().size();
-    }
+    const size_t length = bytes.size();
     if (ringId >= ringCount || length > recordBytesMax(ringId) || split > length) return 0;
-    RecordContent content{spans, static_cast<uint32_t>(length), split, {word1, word2}, {}, {}};
+    RecordContent content{
+        {&bytes, 1}, static_cast<uint32_t>(length), split, {word1, word2}, {}, {}};
     hash(content, bytesOf(hash2));
     uint32_t pushed = 0;
     // Silent records first: a peer that is awake may at once refer the others to them.
