@@ -29,8 +29,9 @@ type NativeTable = EnvelopeIdTable & {
     data: Uint8Array,
     envelopeIds: Uint8Array,
     dataHash: Uint8Array,
+    sizes: Uint32Array,
     ...parts: readonly Uint8Array[]
-  ): { readonly count: number; readonly bytes: number };
+  ): void;
 };
 
 /**
@@ -102,6 +103,8 @@ type Addon = {
 
 /** Passing a new array to the addon takes longer than hashing a short input. */
 const lastDigest = new Uint8Array(32);
+/** The number of envelopes and of bytes in the block that was assembled last. */
+const lastSizes = new Uint32Array(2);
 
 /** Loads the native implementation. Returns the reason as a string if that fails. */
 export function nativeBulk(): BulkOperations | string {
@@ -131,10 +134,11 @@ export function nativeBulk(): BulkOperations | string {
       const parts: Uint8Array[] = [];
       for (const batch of batches)
         parts.push(batch.lengths, batch.envelopes, batch.envelopeIds, batch.envelopesHash);
-      const { count, bytes } = seen.assemble(block >>> 0, memory, envelopeIds, dataHash, ...parts);
+      seen.assemble(block >>> 0, memory, envelopeIds, dataHash, lastSizes, ...parts);
+      const count = lastSizes[0]!;
       return {
         count,
-        data: memory.subarray(0, bytes),
+        data: memory.subarray(0, lastSizes[1]),
         dataHash,
         envelopeIds: count === rowsMax ? envelopeIds : envelopeIds.subarray(0, 32 * count),
       };

@@ -123,9 +123,10 @@ struct TableWrap {
 
   void remove(Rows rows) { table->remove(rows.envelopeIds); }
 
-  /// Further arguments: the four fields of each batch. Returns { count, bytes }.
-  Napi::Value assemble(Call& call, uint32_t block, std::span<uint8_t> data,
-                       std::span<uint8_t> envelopeIds, Digest dataHash) {
+  /// Further arguments: the four fields of each batch. `sizes` gets the number of envelopes and of
+  /// bytes in the block: returning an object takes longer than assembling a small block.
+  void assemble(Call& call, uint32_t block, std::span<uint8_t> data, std::span<uint8_t> envelopeIds,
+                Digest dataHash, std::span<uint32_t, 2> sizes) {
     std::vector<EncodedBatch> batches;
     size_t rows = 0;
     size_t bytes = 0;
@@ -140,13 +141,12 @@ struct TableWrap {
     }
     call.require(data.size() >= bytes, "`allocate` returned less memory than requested");
     call.require(envelopeIds.size() >= rows * envelopeIdBytes, "no room for envelope IDs");
-    if (!call.good()) return {};
+    call.require(bytes <= UINT32_MAX, "the batches exceed 4 GiB");
+    if (!call.good()) return;
     AssembledBlock assembled{data.data(), envelopeIds.data(), dataHash.data()};
-    if (!call.require(bulk::assemble(batches, *table, block, assembled), tableFull)) return {};
-    Napi::Object result = Napi::Object::New(call.env());
-    result.Set("count", assembled.count);
-    result.Set("bytes", static_cast<double>(assembled.bytes));
-    return result;
+    if (!call.require(bulk::assemble(batches, *table, block, assembled), tableFull)) return;
+    sizes[0] = assembled.count;
+    sizes[1] = static_cast<uint32_t>(assembled.bytes);
   }
 
   static constexpr const char* tableFull = "the envelope ID table is full";
