@@ -5,11 +5,15 @@
  * and delay the transaction that is under way meanwhile. Under steady load that work is therefore
  * done once in several ticks, for all blocks together. The first block after a pause waits for one
  * tick only.
+ *
+ * The intervals follow the wall clock. A decision needs all or most orderers, so one common pause
+ * delays fewer decisions than a pause of each.
  */
 
 export type SigningPaceOptions = {
   readonly window: number;
   readonly viewTimeoutTicks: number;
+  readonly tickMs: number;
 };
 
 const intervalTicksMax = 5;
@@ -21,11 +25,14 @@ export class SigningPace {
   readonly #intervalTicks: number;
   /** Far below the window, which moves only when its blocks are certified. */
   readonly #waitingBlocksMax: number;
-  #ticksLeft = 0;
+  readonly #tickMs: number;
+  /** The number of the last interval in which blocks were signed. */
+  #signedInterval: number | undefined;
   #waitingBlocks = 0;
   #waitingBytes = 0;
 
-  constructor({ window, viewTimeoutTicks }: SigningPaceOptions) {
+  constructor({ window, viewTimeoutTicks, tickMs }: SigningPaceOptions) {
+    this.#tickMs = tickMs;
     this.#intervalTicks = Math.min(intervalTicksMax, Math.floor(viewTimeoutTicks / 3));
     this.#waitingBlocksMax = window / 8;
   }
@@ -37,17 +44,18 @@ export class SigningPace {
 
   /** Ends the present interval: the next tick signs what waits. */
   endInterval(): void {
-    this.#ticksLeft = 0;
+    this.#signedInterval = undefined;
   }
 
   /** Call at each tick. True if the waiting blocks are to be signed. */
-  tick(ticksPassed: number): boolean {
-    this.#ticksLeft = Math.max(0, this.#ticksLeft - ticksPassed);
+  tick(clockMs: number): boolean {
     if (this.#waitingBlocks === 0) return false;
-    // Only the time starts an interval, so that the orderers sign at the same ticks.
-    if (this.#ticksLeft === 0) this.#ticksLeft = this.#intervalTicks;
-    else if (this.#waitingBlocks < this.#waitingBlocksMax && this.#waitingBytes < waitingBytesMax)
-      return false;
+    // Rounded, because a timer can expire a little early.
+    const interval = Math.floor(Math.round(clockMs / this.#tickMs) / this.#intervalTicks);
+    const isFull =
+      this.#waitingBlocks >= this.#waitingBlocksMax || this.#waitingBytes >= waitingBytesMax;
+    if (interval === this.#signedInterval && !isFull) return false;
+    this.#signedInterval = interval;
     this.#waitingBlocks = 0;
     this.#waitingBytes = 0;
     return true;

@@ -290,10 +290,11 @@ export class Channel implements Receiver {
       (_, peer) => peer === this.consensus.self || transport.isConnected(peer),
     );
     const diskTicks = Math.floor(journal.waitMs / this.#tickMs);
+    const clockMs = clock();
     const lacksCounter = counter?.problem !== undefined;
     replica.input({
       kind: 'tick',
-      clock: clock(),
+      clock: clockMs,
       missedTicks,
       connected,
       diskTicks,
@@ -301,9 +302,9 @@ export class Channel implements Receiver {
     });
     payload.tick();
     catchUp.tick();
-    peers.equivocationDetector.tick();
     if (this.deliver.hasReaders) blocks.certification.demand.onReader();
-    blocks.certification.tick(1 + missedTicks);
+    blocks.certification.tick(clockMs);
+    peers.equivocationDetector.tick(blocks.certification.signer.isBusy);
     pool.openBatch.ageTicks++;
     this.admission.tick();
     this.#stages.advanceStatistics();

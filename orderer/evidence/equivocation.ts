@@ -30,8 +30,8 @@ const framesPerTickMax = 4;
 const signatureChecksPerTickMax = 32;
 const statementBytesMax = 2 ** 20;
 const signatureBytesMax = 128;
-/** Statements that may wait for the next tick. */
-const postponedMax = 64;
+/** Statements that may wait for a tick. */
+const postponedMax = 256;
 
 type PostponedStatement = {
   readonly signer: ReplicaId;
@@ -84,15 +84,16 @@ export class EquivocationDetector {
     this.#framesReceived = keys.map(() => 0);
   }
 
-  tick(): void {
+  /** `isPauseAhead`: blocks will be signed at one of the next ticks, and statements wait for that one. */
+  tick(isPauseAhead = false): void {
     this.#framesReceived.fill(0);
     this.#contested.clear();
     this.#signatureChecks = 0;
-    this.#observePostponed();
+    if (!isPauseAhead) this.#observePostponed();
   }
 
   /**
-   * Observes a statement by the next tick, together with others, so that no transaction waits for it.
+   * Observes a statement at a later tick, together with others, so that no transaction waits for it.
    * `encode` returns the signed bytes then. The caller must not reuse the memory of `signature`.
    */
   observeLater(signer: ReplicaId, encode: () => Uint8Array, signature: Uint8Array): void {

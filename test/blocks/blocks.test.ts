@@ -60,6 +60,7 @@ function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage
   return new BlocksStage(
     {
       self: 0,
+      tickMs: 10,
       viewTimeoutTicks: 15,
       ...byzantineFaultModel(n),
       window,

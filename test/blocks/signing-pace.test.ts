@@ -4,10 +4,10 @@ import { SigningPace } from '../../orderer/blocks/signing-pace.ts';
 
 /** The ticks, of twelve, that sign if each follows this number of blocks of this size. */
 function signingTicks(blocks: number, bytes: number, viewTimeoutTicks = 15): number[] {
-  const pace = new SigningPace({ window: 256, viewTimeoutTicks });
-  return [...Array(12).keys()].filter(() => {
+  const pace = new SigningPace({ window: 256, viewTimeoutTicks, tickMs: 10 });
+  return [...Array(12).keys()].filter((tick) => {
     for (let block = 0; block < blocks; block++) pace.onBlock(bytes);
-    return pace.tick(1);
+    return pace.tick(10 * tick);
   });
 }
 
@@ -22,13 +22,14 @@ t.test('signing pace: many or large blocks do not wait for the end of the interv
   t.equal(signingTicks(1, 256 * 1024).length, 12);
 });
 
-t.test('signing pace: missed ticks and a config block shorten the interval', async (t) => {
-  const pace = new SigningPace({ window: 256, viewTimeoutTicks: 15 });
-  const signsAfterBlock = (ticksPassed: number): boolean => {
+t.test('signing pace: intervals follow the clock, and a config block ends one', async (t) => {
+  const pace = new SigningPace({ window: 256, viewTimeoutTicks: 15, tickMs: 10 });
+  const signsAfterBlock = (clockMs: number): boolean => {
     pace.onBlock(300);
-    return pace.tick(ticksPassed);
+    return pace.tick(clockMs);
   };
-  t.same([1, 3, 2, 1].map(signsAfterBlock), [true, false, true, false]);
+  t.same([1030, 1040, 1049, 1060, 1090, 1120, 1130].filter(signsAfterBlock), [1030, 1049, 1120]);
+  t.ok(signsAfterBlock(500), 'after the clock was set back');
   pace.endInterval();
-  t.ok(signsAfterBlock(1));
+  t.ok(signsAfterBlock(510));
 });

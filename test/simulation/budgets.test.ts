@@ -27,7 +27,7 @@ const cases = [
 // biome-ignore format: the formatter would remove the alignment of the table's columns
 const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   //                    certified  decided  fast path off  one down  hybrid  crash
-  turns:                [    27.8,    24.8,          42.7,     26.1,   19.5,  16.5],
+  turns:                [    28.0,    25.0,          42.7,     26.1,   19.5,  16.5],
   batches:              [     3.0,     3.0,           3.0,      2.0,    2.0,   2.0],
   proposals:            [     3.0,     3.0,           3.0,      2.0,    8.0,   8.0],
   registers:            [    12.8,    12.8,          24.0,     12.0,    0.0,   0.0],
