@@ -36,6 +36,8 @@ export class Channel implements Receiver {
   readonly #stages: Stages;
   readonly #dependencies: ChannelDependencies;
   readonly #tickMs: number;
+  /** A tick that is this late shows that the process was suspended, and not merely busy. */
+  readonly #suspensionTicksMin: number;
   /** By peer: its last status before its connection ended. */
   readonly #outdatedStatuses: (PeerStatus | undefined)[] = [];
   #isTurnScheduled = false;
@@ -60,6 +62,7 @@ export class Channel implements Receiver {
     this.#stages = new Stages(options, dependencies, port, recovered, previousStages);
     this.#dependencies = dependencies;
     this.#tickMs = options.tickMs;
+    this.#suspensionTicksMin = options.viewTimeoutTicks / 2;
     this.epoch = dependencies.epoch;
     this.config = dependencies.epoch.config;
     this.genesis = dependencies.genesis;
@@ -289,6 +292,8 @@ export class Channel implements Receiver {
     const connected = this.config.consenters.map(
       (_, peer) => peer === this.consensus.self || transport.isConnected(peer),
     );
+    // A slow disk lengthens the view timeout. A suspension during a write would do so for minutes.
+    if (missedTicks >= this.#suspensionTicksMin) journal.discountPause(missedTicks * this.#tickMs);
     const diskTicks = Math.floor(journal.waitMs / this.#tickMs);
     const clockMs = clock();
     const lacksCounter = counter?.problem !== undefined;

@@ -88,6 +88,11 @@ export class JournalWriter implements Journal {
     return this.#writing === undefined ? lastMs : Math.max(lastMs, now - this.#writeStartedAt);
   }
 
+  discountPause(ms: number): void {
+    this.#writeStartedAt = Math.min(this.#writeStartedAt + ms, this.#options.clock());
+    this.#lastWrite.durationMs = Math.max(0, this.#lastWrite.durationMs - ms);
+  }
+
   statistics(): { readonly bytes: number; readonly syncMicros: number; readonly groups: number } {
     const sorted = this.#durations.toSorted((a, b) => a - b);
     const syncMicros = Math.round(1000 * (sorted[sorted.length >> 1] ?? 0));

@@ -47,6 +47,8 @@ export interface Journal {
    * last one if that was longer and ended no longer ago than it took. 0 if there is none.
    */
   readonly waitMs: number;
+  /** The process was just suspended for this long, which `waitMs` must not blame on the disk. */
+  discountPause(ms: number): void;
   /** Bytes held, median duration of a durable write in µs, and number of groups written. */
   statistics(): { readonly bytes: number; readonly syncMicros: number; readonly groups: number };
   close(): Promise<void>;

@@ -202,6 +202,7 @@ export class SimulatedStorage {
         });
       },
       trim: (sequence) => journal.trim(sequence),
+      discountPause: (ms) => journal.discountPause(ms),
       get waitMs() {
         return journal.waitMs;
       },

@@ -26,3 +26,18 @@ t.test('slow disks: a primary whose disk alone is slow is replaced', async (t) =
   scenario.orderers[0]!.storage.syncMsMin = 0;
   await scenario.recover();
 });
+
+t.test('slow disks: a suspension during a write does not delay the next failover', async (t) => {
+  const scenario = await Scenario.start({ profile: { faultModel: 'crash', n: 3 } });
+  const [primary, backup] = scenario.orderers;
+  backup!.storage.syncMsMin = 20;
+  scenario.submit(0);
+  await scenario.advance(10);
+  backup!.freeze(3_000);
+  await scenario.advance(3_100);
+  // Of three orderers, both backups must suspect the primary.
+  primary!.freeze(60_000);
+  scenario.submit(2);
+  await scenario.advance(3_000);
+  t.equal(scenario.view, 1);
+});

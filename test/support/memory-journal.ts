@@ -88,6 +88,7 @@ function open(disk: Disk, options: MemoryJournalOptions): MemoryJournal {
       if (mode === 'memory') appended = appended.filter((record) => record.sequence > sequence);
     },
     waitMs: 0,
+    discountPause() {},
     statistics: () => ({
       bytes: disk.records.reduce((sum, record) => sum + record.bytes.length, 0),
       syncMicros: 0,
