@@ -70,5 +70,8 @@ t.test(
     const forged = valid.signatures.map(({ replica }) => ({ replica, proof: 'ab'.repeat(64) }));
     // A replica that accepted these would forward them, and be banned for it.
     t.notOk(authenticator.verifyCertificate({ ...valid, signatures: forged }));
+    t.notOk(authenticator.verifyCertificate({ ...valid, height: 6 }), 'nor another checkpoint');
+    const moved = valid.signatures.map(({ replica, proof }) => ({ replica: replica + 1, proof }));
+    t.notOk(authenticator.verifyCertificate({ ...valid, signatures: moved }), 'nor other signers');
   },
 );

@@ -4,18 +4,23 @@ import { fromHex, toHex } from '../../../encoding/bytes.ts';
 import type { Authenticator, AuthenticatorDependencies } from '../../interface.ts';
 import type { ChainPoint, CheckpointCertificate, ReplicaId } from '../../types.ts';
 import type { Checkpoint, SharedMessage } from '../message.ts';
-import { beginSignedBody, encodeCertificate, writeCheckpointBody } from './checkpoints.ts';
+import { beginSignedBody, writeCheckpointBody } from './checkpoints.ts';
 
-/** Size of the cache of valid certificates. Each verification checks a quorum of signatures. */
-const verifiedCertificatesMax = 64;
+/**
+ * Valid signatures of checkpoints that are remembered for each replica. The n view-changes of one view
+ * carry different quorums of the same n signatures, which would otherwise take n² verifications.
+ */
+const verifiedSignaturesMax = 8;
 
 /** Messages of other kinds cost no signature, and pass. */
 export class CheckpointAuthenticator implements Authenticator<SharedMessage> {
   readonly #dependencies: AuthenticatorDependencies;
-  readonly #verifiedCertificates = new Set<string>();
+  /** By replica, oldest first: the signed bytes with their signature, in hex. */
+  readonly #verified: readonly string[][];
 
   constructor(dependencies: AuthenticatorDependencies) {
     this.#dependencies = dependencies;
+    this.#verified = dependencies.keys.map(() => []);
   }
 
   sign(message: Checkpoint): Checkpoint {
@@ -46,22 +51,26 @@ export class CheckpointAuthenticator implements Authenticator<SharedMessage> {
     if (sequence === epochStart.sequence) {
       return height === epochStart.height && tip === epochStart.tip && state === epochStart.state;
     }
-    // The key covers the signatures. Otherwise a cached checkpoint would admit invalid ones, and a
-    // replica that forwards these is treated as faulty.
-    const key = toHex(encodeCertificate(certificate));
-    if (this.#verifiedCertificates.has(key)) return true;
     const body = this.#signedBytes(certificate);
     let validCount = 0;
     let lastReplica = -1;
     for (const { replica, proof } of signatures) {
       if (replica <= lastReplica) return false;
       lastReplica = replica;
-      if (this.isValidSignature(replica, body, proof)) validCount++;
+      if (this.#isValidInCertificate(replica, body, proof)) validCount++;
     }
-    if (validCount < quorum) return false;
-    if (this.#verifiedCertificates.size >= verifiedCertificatesMax)
-      this.#verifiedCertificates.clear();
-    this.#verifiedCertificates.add(key);
+    return validCount >= quorum;
+  }
+
+  #isValidInCertificate(signer: ReplicaId, body: Uint8Array, proof: string): boolean {
+    const verified = this.#verified[signer];
+    if (verified === undefined) return false;
+    // The key covers the signature. Otherwise a cached checkpoint would admit invalid ones, and a
+    // replica that forwards these is treated as faulty.
+    const key = `${toHex(body)} ${proof}`;
+    if (verified.includes(key)) return true;
+    if (!this.isValidSignature(signer, body, proof)) return false;
+    if (verified.push(key) > verifiedSignaturesMax) verified.shift();
     return true;
   }
 
