@@ -169,8 +169,12 @@ export interface Ed25519Tables {
   readonly tableBytes: number;
   /** Fills a new array of `tableBytes`. False unless `point` is the canonical encoding of a point. */
   fill(table: Uint8Array, point: Uint8Array): boolean;
-  /** True if `sum` is the canonical encoding of a·P + b·Q, where `p` and `q` are their tables. */
-  isSum(sum: Uint8Array, a: Uint8Array, p: Uint8Array, b: Uint8Array, q: Uint8Array): boolean;
+  /**
+   * Checks up to 32 equations of 96 bytes, sum ‖ a ‖ b, one for each table in `qs`. Bit i of the result is
+   * set if the i-th sum is the canonical encoding of a·P + b·Q. They share one inversion, which is a quarter
+   * of the work for a single one, and the result of each is the same as alone.
+   */
+  checkSums(equations: Uint8Array, p: Uint8Array, ...qs: readonly Uint8Array[]): number;
   /** Writes SHA-512 of the concatenated parts, modulo the order of the base point. */
   hashToFactor(factor: Uint8Array, ...parts: readonly Uint8Array[]): void;
 }

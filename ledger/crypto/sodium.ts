@@ -63,7 +63,7 @@ const certificates: CertificateCrypto = {
     if (key?.algorithm === 'p256') return p256Verifier?.key(bytes, key) ?? key;
     if (sodium === undefined || key?.algorithm !== 'ed25519') return key;
     const plainKey = sodiumPublicKey(sodium, Uint8Array.from(bytes));
-    return ed25519Key(ed25519TableKeys?.key(bytes, plainKey) ?? plainKey);
+    return ed25519TableKeys?.key(bytes, plainKey) ?? ed25519Key(plainKey);
   },
 };
 
@@ -84,7 +84,10 @@ export function verifySignatures(
   messages: readonly Uint8Array[],
   signatures: readonly Uint8Array[],
 ): Uint8Array {
-  if (p256Verifier !== undefined) return p256Verifier.verifyAll(keys, messages, signatures);
+  const verifier = keys.some(({ algorithm }) => algorithm === 'p256')
+    ? p256Verifier
+    : ed25519TableKeys;
+  if (verifier !== undefined) return verifier.verifyAll(keys, messages, signatures);
   return Uint8Array.from(keys, (key, row) =>
     key.verify(messages[row]!, signatures[row]!) ? 1 : 0,
   );

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 
 #include "field25519.h"
 
@@ -61,12 +62,26 @@ inline std::optional<Point> decodePoint(Encoded bytes) {
   return Point{x, y, one, x * y};
 }
 
-/// RFC 8032, section 5.1.2.
-inline Encoded encodePoint(const Point& point) {
-  const Number inverse = invert(point.z);
+/// RFC 8032, section 5.1.2. `inverse` is that of the point's z.
+inline Encoded encodePoint(const Point& point, const Number& inverse) {
   Encoded bytes = encode(point.y * inverse);
   if (isOdd(point.x * inverse)) bytes[31] |= 0x80;
   return bytes;
+}
+
+/// Writes the inverse of each point's z, with one inversion for all. No point of the curve has z = 0,
+/// so none can spoil the result for another.
+inline void invertAll(std::span<const Point> points, Number* inverses) {
+  Number product = one;
+  for (size_t i = 0; i < points.size(); i++) {
+    inverses[i] = product;  // of the z before i
+    product = product * points[i].z;
+  }
+  Number inverse = invert(product);
+  for (size_t i = points.size(); i-- > 0;) {
+    inverses[i] = inverses[i] * inverse;
+    inverse = inverse * points[i].z;
+  }
 }
 
 /// A factor has one digit for each byte, from −127 to 128.
@@ -80,18 +95,11 @@ struct Table {
 
 /// Fills the row with 0 · P, 1 · P and so on. Returns 256 · P.
 inline Term fillRow(Term (&row)[digitMax + 1], const Term& point) {
-  // One inversion serves all points: products[i] is that of the z of the points before i.
   Point points[digitMax + 1] = {neutral};
-  Number products[digitMax + 1] = {one};
-  for (int i = 1; i <= digitMax; i++) {
-    points[i] = add(points[i - 1], point);
-    products[i] = products[i - 1] * points[i - 1].z;
-  }
-  Number inverse = invert(products[digitMax] * points[digitMax].z);
-  for (int i = digitMax; i >= 0; i--) {
-    row[i] = toTerm(points[i], inverse * products[i]);
-    inverse = inverse * points[i].z;
-  }
+  for (int i = 1; i <= digitMax; i++) points[i] = add(points[i - 1], point);
+  Number inverses[digitMax + 1];
+  invertAll(points, inverses);
+  for (int i = 0; i <= digitMax; i++) row[i] = toTerm(points[i], inverses[i]);
   const Point next = add(points[digitMax], row[digitMax]);
   return toTerm(next, invert(next.z));
 }

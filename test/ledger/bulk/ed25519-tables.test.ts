@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { Point } from '@noble/ed25519';
 import t from 'tap';
 import { Ed25519TableKeys } from '../../../ledger/crypto/ed25519-table-keys.ts';
-import { generateSigner } from '../../../ledger/crypto/node.ts';
+import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { PublicKey } from '../../../ledger/crypto-interface.ts';
 import { parsePublicKey } from '../../../ledger/public-key.ts';
 import { fromHex } from '../../../ledger/text.ts';
@@ -39,6 +39,10 @@ function tableOf(point: Uint8Array): Uint8Array | undefined {
   return tables.fill(table, point) ? table : undefined;
 }
 
+function holds(sum: Uint8Array, a: Uint8Array, p: Uint8Array, b: Uint8Array, q: Uint8Array) {
+  return tables.checkSums(Buffer.concat([sum, a, b]), p, q) === 1;
+}
+
 /** Values of y at the borders of limbs and of the field, among them the points of small order. */
 const borders = [0n, 2n ** 51n, 2n ** 102n, 2n ** 153n, 2n ** 204n, 2n ** 254n, prime];
 const edgeValues = borders
@@ -65,18 +69,18 @@ t.test('Ed25519 tables: sums are those of noble, for points of any order', async
     const [pTable, qTable] = [tableOf(p.toBytes())!, tableOf(q.toBytes())!];
     const [a, b] = [pickFactor(), pickFactor()];
     const sum = multiply(p, a).add(multiply(q, b)).toBytes();
-    const isSum = (): boolean => tables.isSum(sum, encode(a), pTable, encode(b), qTable);
+    const isSum = (): boolean => holds(sum, encode(a), pTable, encode(b), qTable);
     if (!isSum()) t.fail(`${a} · ${p.toHex()} + ${b} · ${q.toHex()}`);
     sum[random.below(32)]! ^= 1 << random.below(8);
     if (isSum()) t.fail('a changed sum is accepted');
-    if (!tables.isSum(p.toBytes(), encode(1n), pTable, encode(0n), qTable)) t.fail(p.toHex());
+    if (!holds(p.toBytes(), encode(1n), pTable, encode(0n), qTable)) t.fail(p.toHex());
   }
 });
 
 t.test('Ed25519 tables: a sum has one encoding only', async (t) => {
   const [table, zero] = [tableOf(Point.BASE.toBytes())!, encode(0n)];
   t.strictSame(
-    [1n, prime + 1n, 2n ** 255n + 1n].map((y) => tables.isSum(encode(y), zero, table, zero, table)),
+    [1n, prime + 1n, 2n ** 255n + 1n].map((y) => holds(encode(y), zero, table, zero, table)),
     [true, false, false],
   );
 });
@@ -101,10 +105,11 @@ t.test('Ed25519 tables: invalid arguments cause a RangeError', async (t) => {
     () => tables.hashToFactor(new Uint8Array(31), point),
     () => tables.fill(table.subarray(8), point),
     () => tables.fill(unaligned, point),
+    () => tables.checkSums(new Uint8Array(33 * 96), table, ...Array(33).fill(table)),
     () => tables.fill(table, point.subarray(1)),
-    () => tables.isSum(point.subarray(1), one, table, one, table),
-    () => tables.isSum(point, one, table, one, table.subarray(8)),
-    () => tables.isSum(point, one, table, encode(2n ** 255n), table),
+    () => holds(point.subarray(1), one, table, one, table),
+    () => holds(point, one, table, one, table.subarray(8)),
+    () => holds(point, one, table, encode(2n ** 255n), table),
   ])
     t.throws(call, RangeError);
 });
@@ -113,7 +118,7 @@ t.test('Ed25519 tables: invalid arguments cause a RangeError', async (t) => {
 const rejecting: PublicKey = { algorithm: 'ed25519', verify: () => false };
 
 /** A key that has its table already. */
-function keyWithTable(bytes: Uint8Array, plainKey = rejecting): PublicKey {
+function keyWithTable(bytes: Uint8Array, plainKey = rejecting) {
   const keys = new Ed25519TableKeys(tables, { slots: 1, usesMin: 1, periodUses: 1000 });
   const key = keys.key(bytes, plainKey);
   key.verify(new Uint8Array(0), new Uint8Array(64));
@@ -147,6 +152,41 @@ t.test('Ed25519 table keys: accept valid signatures, and none with a changed bit
   }
   t.pass();
 });
+
+t.test(
+  'Ed25519 table keys: each signature of a list gets the verdict that it gets alone',
+  async (t) => {
+    const tableKeys = new Ed25519TableKeys(tables, { slots: 3, usesMin: 1, periodUses: 1000 });
+    const writers = Array.from({ length: 4 }, (_, index) => {
+      const { signer } = generateSigner('ed25519');
+      // The last key is of another kind.
+      if (index === 3) return { signer, key: nodeCrypto.publicKey(signer.publicKeyPem)! };
+      const key = tableKeys.key(parsePublicKey(signer.publicKeyPem)!.bytes, rejecting);
+      key.verify(new Uint8Array(0), new Uint8Array(64));
+      return { signer, key };
+    });
+    for (const length of [0, 1, 2, 43, 44, 300]) {
+      const rows = Array.from({ length }, () => {
+        const { signer, key } = writers[random.below(4)]!;
+        const message = random.bytes(50);
+        const signature = Uint8Array.from(signer.sign(message));
+        const isValid = random.below(3) > 0;
+        if (!isValid) signature[random.below(64)]! ^= 1 << random.below(8);
+        return { key, message, signature, isValid };
+      });
+      const validity = tableKeys.verifyAll(
+        rows.map(({ key }) => key),
+        rows.map(({ message }) => message),
+        rows.map(({ signature }) => signature),
+      );
+      t.same(
+        [...validity],
+        rows.map(({ isValid }) => Number(isValid)),
+        `${length} signatures`,
+      );
+    }
+  },
+);
 
 t.test('Ed25519 table keys: the plain key decides what the table rejects', async (t) => {
   const key = keyWithTable(Point.BASE.toBytes(), { algorithm: 'ed25519', verify: () => true });
